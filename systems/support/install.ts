@@ -1,0 +1,81 @@
+/**
+ * Installs the programs that the system tests need, from Debian, conda-forge and Maven Central.
+ * Downloads are kept in the user's cache folder, so only the first run waits for them.
+ */
+import { spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+
+const cacheFolder = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'godwit-tests');
+
+function run(command: string, args: readonly string[]): void {
+  const { error, status, stdout, stderr } = spawnSync(command, args, {
+    encoding: 'utf8',
+    env: { ...process.env, DEBIAN_FRONTEND: 'noninteractive' },
+    maxBuffer: 64 * 1024 ** 2,
+  });
+  if (error) throw new Error(`cannot run ${command}; please install it`, { cause: error });
+  if (status !== 0) throw new Error(`${command} ${args.join(' ')} failed:\n${stdout}${stderr}`);
+}
+
+/** Returns the cache folder for `names`. Calls `install` to fill it unless an earlier run has. */
+export function cachedFolder(names: readonly string[], install: (folder: string) => void): string {
+  const hash = createHash('sha256').update(names.join('\n')).digest('hex').slice(0, 12);
+  const folder = join(cacheFolder, hash);
+  const marker = join(folder, '.installed');
+  if (existsSync(marker)) return folder;
+  rmSync(folder, { recursive: true, force: true });
+  mkdirSync(folder, { recursive: true });
+  install(folder);
+  writeFileSync(marker, names.join('\n'));
+  return folder;
+}
+
+/** Installs the Debian package `name` unless `command` is on the PATH. Installing needs root. */
+export function debianProgram(command: string, name: string = command): void {
+  if (spawnSync('sh', ['-c', 'command -v "$0"', command]).status === 0) return;
+  const options = ['-q', '-y', '-o', 'DPkg::Lock::Timeout=300'];
+  run('apt-get', [...options, 'update']);
+  run('apt-get', [...options, 'install', '--no-install-recommends', name]);
+}
+
+/** Installs packages from conda-forge with micromamba. Returns the folder of their programs. */
+export function condaPrograms(...packages: string[]): string {
+  const folder = cachedFolder(packages, target =>
+    run('micromamba', [
+      'create',
+      '-y',
+      '-p',
+      join(target, 'env'),
+      '-c',
+      'conda-forge',
+      ...packages,
+    ]),
+  );
+  return join(folder, 'env', 'bin');
+}
+
+/** Downloads `group:artifact:version` with all dependencies. Returns a Java class path. */
+export function mavenClassPath(...artifacts: string[]): string {
+  debianProgram('javac', 'default-jdk-headless');
+  debianProgram('mvn', 'maven');
+  const folder = cachedFolder(artifacts, target => {
+    const pom = join(target, 'pom.xml');
+    const dependencies = artifacts.map(name => `<dependency>${coordinates(name)}</dependency>`);
+    writeFileSync(
+      pom,
+      `<project><modelVersion>4.0.0</modelVersion>${coordinates('godwit:tests:1')}` +
+        `<dependencies>${dependencies.join('')}</dependencies></project>`,
+    );
+    const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
+    run('mvn', ['-B', '-q', '-f', pom, goal, '-DoutputDirectory=jars', '-Dmdep.prependGroupId']);
+  });
+  return join(folder, 'jars', '*');
+}
+
+function coordinates(artifact: string): string {
+  const [group, name, version] = artifact.split(':');
+  return `<groupId>${group}</groupId><artifactId>${name}</artifactId><version>${version}</version>`;
+}
