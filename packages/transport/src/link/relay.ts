@@ -1,0 +1,26 @@
+/** Copies bytes between a client's connection and its stream in a link, with backpressure. */
+import type { ByteStream } from '../byte-stream.ts';
+import type { LinkStream } from './link-stream.ts';
+
+export function relay(client: ByteStream, linked: LinkStream): void {
+  linked.open({
+    onData: chunk => forward(chunk, linked, client),
+    onDrain: () => client.resume(),
+    onEnd: () => client.end(linked.isPeerDone),
+    onClose: () => client.destroy(),
+  });
+  client.open({
+    onData: chunk => forward(chunk, client, linked),
+    onPart: bytes => linked.reportPart(bytes),
+    onDrain: () => linked.resume(),
+    onEnd: () => linked.endWriting(),
+    onClose: (error: NodeJS.ErrnoException | null) =>
+      linked.closeAfterWriting(error === null ? undefined : (error.code ?? 'ECONNRESET')),
+  });
+}
+
+function forward(chunk: Uint8Array, from: ByteStream, to: ByteStream): void {
+  // The chunk is only valid during this call, and `write` may keep it longer.
+  to.write(Buffer.from(chunk));
+  if (to.bufferedBytes > 0) from.pause();
+}
