@@ -1,14 +1,36 @@
 /** A server as its admin listener sees it. */
 import type { AccessRule, AdminSystem, Configuration } from '@godwit/admin';
 import type { AclRule } from '@godwit/auth';
+import type { Limits } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
+import type { Config } from './config/config.ts';
 import { ConfigError } from './config/config-error.ts';
 import { checkAgain, configValues } from './config/config-values.ts';
+import type { LoadedConfig } from './config/load-config.ts';
 import { shownConfig } from './config/shown-config.ts';
-import type { Server } from './server.ts';
+import type { Log } from './log/log.ts';
+import type { Observers } from './observers.ts';
+import type { ServerMetrics } from './server-metrics.ts';
 import { version } from './version.ts';
 
-export function adminSystem(server: Server): AdminSystem {
+/** The members of `Server` that the admin listener uses. */
+export interface Administered extends Pick<AdminSystem, 'broker' | 'users' | 'explain'> {
+  readonly log: Log;
+  readonly observers: Observers;
+  readonly metrics: ServerMetrics;
+  readonly urls: readonly string[];
+  readonly isNative: boolean;
+  readonly faults: readonly string[];
+  readonly engineStats: Readonly<Record<string, number>> | null;
+  readonly rules: readonly AclRule[] | null;
+  readonly config: Config;
+  readonly places: ReadonlyMap<string, string>;
+  readonly loaded: LoadedConfig | null;
+  setLimits(changes: Partial<Limits>, by: string): void;
+  reread(): Promise<readonly string[]>;
+}
+
+export function adminSystem(server: Administered): AdminSystem {
   return {
     broker: server.broker,
     clock: systemClock,
@@ -34,7 +56,7 @@ function shownRule(rule: AclRule): AccessRule {
   return { place, isDeny, actions, topics, qosMax, retain, shared, subject };
 }
 
-function configurationOf(server: Server): Configuration {
+function configurationOf(server: Administered): Configuration {
   const check: NonNullable<Configuration['sources']>['check'] = () =>
     checkAgain(server.config, server.loaded!);
   return {

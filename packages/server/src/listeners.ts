@@ -1,5 +1,5 @@
 /** The listeners of a server: opened, changed and closed as its configuration says. */
-import type { Broker } from '@godwit/broker';
+import type { ByteStream } from '@godwit/transport';
 import type { ListenerConfig } from './config/config.ts';
 import type { FileWatch } from './file-watch.ts';
 import { ListenError } from './listen-error.ts';
@@ -8,8 +8,14 @@ import { type OpenListener, openListener } from './open-listener.ts';
 import type { Rereads } from './rereads.ts';
 import type { ServerMetrics } from './server-metrics.ts';
 
+/** Serves the connections that listeners accept, or passes them on to another node. */
+export interface ConnectionTarget {
+  /** Called once per listener. @returns the function that takes its connections */
+  entrance(listener: ListenerConfig): (stream: ByteStream) => void;
+}
+
 interface Parts {
-  readonly broker: Broker;
+  readonly target: ConnectionTarget;
   readonly log: Log;
   readonly metrics: ServerMetrics;
   /** What somebody has to mend, by what it is of. */
@@ -43,9 +49,8 @@ export class Listeners {
 
   /** @throws ListenError */
   async open(config: ListenerConfig): Promise<void> {
-    const { broker, log, metrics, rereads } = this.#parts;
-    const { ack, connectionsMax, connectsPerSecond } = config;
-    const onStream = broker.entrance({ ack, connectionsMax, connectsPerSecond });
+    const { target, log, metrics, rereads } = this.#parts;
+    const onStream = target.entrance(config);
     const listener = await openListener(config, log, metrics, onStream).catch(cause => {
       throw new ListenError(config, cause);
     });

@@ -2,17 +2,16 @@
 import { AdminServer, type AdminUser } from '@godwit/admin';
 import { Gate, userOf } from '@godwit/auth';
 import { dashboardFolder } from '@godwit/dashboard';
-import { adminSystem } from './admin-system.ts';
+import { type Administered, adminSystem } from './admin-system.ts';
 import { tokenHash, userHash } from './config/admin-rules.ts';
 import type { AdminConfig } from './config/config.ts';
-import type { Server } from './server.ts';
 
 /** Passwords that are checked at once, and that wait for it. */
 const checksMax = 2;
 const checksWaitingMax = 32;
 
 /** @throws Error of the system, or about a token's file */
-export async function openAdmin(config: AdminConfig, server: Server): Promise<AdminServer> {
+export async function openAdmin(config: AdminConfig, server: Administered): Promise<AdminServer> {
   const { host, port = 0, loginSeconds, requestsPerSecondMax } = config;
   const tokens = config.tokens.map(token => ({
     name: token.name,

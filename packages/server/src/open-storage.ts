@@ -2,7 +2,7 @@
 
 import { systemClock } from '@godwit/runtime';
 import type { Engine } from '@godwit/storage';
-import { DataDirectory, LocalEngine, NodeDisk } from '@godwit/storage-local';
+import { DataDirectory, type Disk, LocalEngine, NodeDisk } from '@godwit/storage-local';
 import type { StorageConfig } from './config/config.ts';
 
 export interface OpenStorage {
@@ -15,11 +15,16 @@ export interface OpenStorage {
 
 /**
  * Takes the data directory. What is in it is read by the broker, when it starts.
+ * @param disk used in place of the folder
  * @throws EngineError when it is in use or damaged, Error of the system when it cannot be opened
  */
-export async function openStorage(dataDir: string, config: StorageConfig): Promise<OpenStorage> {
+export async function openStorage(
+  dataDir: string,
+  config: StorageConfig,
+  disk?: Disk,
+): Promise<OpenStorage> {
   const { bytesMax, cacheBytesMax } = config;
-  const data = await DataDirectory.open(await NodeDisk.open(dataDir));
+  const data = await DataDirectory.open(disk ?? (await NodeDisk.open(dataDir)));
   const limits = { acceptBytesMax: bytesMax, cacheBytesMax };
   const engine = new LocalEngine({ clock: systemClock, data, limits });
   const stats = engine.stats as unknown as Readonly<Record<string, number>>;

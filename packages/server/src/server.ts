@@ -6,23 +6,32 @@ import type { AdminServer, Explanation, Question } from '@godwit/admin';
 import type { AclRule, UserStore } from '@godwit/auth';
 import { Broker, fixedLimits, type Limits } from '@godwit/broker';
 import { type Clock, systemClock } from '@godwit/runtime';
+import type { ByteStream } from '@godwit/transport';
 import { changeBans } from './change-bans.ts';
-import type { AdminConfig, Config, StorageConfig, TelemetryConfig } from './config/config.ts';
+import type {
+  AdminConfig,
+  Config,
+  ListenerConfig,
+  StorageConfig,
+  TelemetryConfig,
+} from './config/config.ts';
 import { configDiff } from './config/config-diff.ts';
 import { ConfigError } from './config/config-error.ts';
 import { hasSecurity, isLiveKey } from './config/live-keys.ts';
 import type { LoadedConfig } from './config/load-config.ts';
 import type { FileWatch } from './file-watch.ts';
+import { FrontEnd } from './front-end.ts';
 import { ListenError } from './listen-error.ts';
-import { Listeners } from './listeners.ts';
+import type { Listeners } from './listeners.ts';
 import { Log, type LogStream } from './log/log.ts';
 import { isLoopback } from './loopback.ts';
 import { Observers } from './observers.ts';
 import type { OpenStorage } from './open-storage.ts';
-import { Rereads } from './rereads.ts';
+import type { Rereads } from './rereads.ts';
 import type { Security } from './security.ts';
 import { logObserver, serverHooks } from './server-hooks.ts';
-import { ServerMetrics } from './server-metrics.ts';
+import type { ServerHost } from './server-host.ts';
+import type { ServerMetrics } from './server-metrics.ts';
 import { SysTopics } from './sys-topics.ts';
 
 /** The data directory cannot be used. */
@@ -64,6 +73,8 @@ export class Server {
   /** Of users and rules. */
   #securityWatch: FileWatch | null;
   readonly #rereads: Rereads;
+  /** Null unless a cluster node runs this server. */
+  readonly #host: ServerHost | null;
 
   /**
    * Takes over what the data directory holds, if there is one, and opens every listener. What is
@@ -72,6 +83,7 @@ export class Server {
    * @param from a configuration, or one that can be read again ({@link reread})
    * @param stream takes the log
    * @param clock for noticing that files have changed
+   * @param host the cluster node that runs this server and owns its log, ports and disk
    * @throws StorageError when the data directory cannot be used
    * @throws Error when traces are wanted, and what they take is not installed
    * @throws ListenError when one cannot be opened; those that could are closed again
@@ -80,20 +92,29 @@ export class Server {
     from: Config | LoadedConfig,
     stream: LogStream,
     clock: Clock = systemClock,
+    host: ServerHost | null = null,
   ): Promise<Server> {
     const loaded = 'again' in from ? from : null;
     const config = 'again' in from ? from.config : from;
-    const log = new Log(config.log, stream);
+    if (host === null && 'cluster' in config && config.cluster !== undefined) {
+      throw new Error('a configuration with [cluster] is started by ClusterNode.start');
+    }
+    const log = host?.front.log ?? new Log(config.log, stream);
     const security = await securityOf(config);
-    const server = new Server(config, log, clock, security, await storageOf(config.storage));
+    const storage = await storageOf(config.storage, host);
+    const server = new Server(config, log, clock, security, storage, host);
     server.#loaded = loaded;
     server.#places = loaded?.places ?? server.#places;
     try {
-      if (config.admin.port !== undefined) await server.#administrate(config.admin);
+      if (host === null && config.admin.port !== undefined) {
+        await server.#administrate(config.admin);
+      }
       await server.#trace(config.telemetry);
       await server.#recover(config.storage);
       server.#sys.start(config.sys.intervalSeconds);
-      for (const listener of config.listeners) await server.#listeners.open(listener);
+      if (host === null) {
+        for (const listener of config.listeners) await server.#listeners.open(listener);
+      }
     } catch (error) {
       await server.close();
       throw error;
@@ -113,11 +134,13 @@ export class Server {
     clock: Clock,
     security: Security | null,
     storage: OpenStorage | null,
+    host: ServerHost | null,
   ) {
     const { promise, resolve } = Promise.withResolvers<Error>();
     this.failed = promise;
     this.log = log;
     this.#storage = storage;
+    this.#host = host;
     this.#config = config;
     this.#loaded = null;
     this.#places = new Map();
@@ -137,6 +160,7 @@ export class Server {
       ...(storage !== null && { engine: storage.engine }),
       ack: config.storage.ack,
       ackRules: config.storage.ackRules,
+      willGraceMs: host?.willGraceMs ?? 0,
       onFailure: error => {
         this.log.error('the data directory failed; nothing is acknowledged any more', {
           error: error.message,
@@ -145,12 +169,11 @@ export class Server {
       },
       hooks,
     });
-    this.metrics = new ServerMetrics();
-    this.#faults = new Map();
-    this.#rereads = new Rereads(log, clock);
-    const { broker, metrics } = this;
-    const parts = { broker, log, metrics, faults: this.#faults, rereads: this.#rereads };
-    this.#listeners = new Listeners(parts);
+    const front = host?.front ?? new FrontEnd(log, clock, this);
+    this.metrics = front.metrics;
+    this.#faults = front.faults;
+    this.#rereads = front.rereads;
+    this.#listeners = front.listeners;
     this.#security = security;
     this.#securityWatch = null;
     this.#admin = null;
@@ -207,6 +230,12 @@ export class Server {
   /** The access rules in force; null where there are none. */
   get rules(): readonly AclRule[] | null {
     return this.#security?.authorizer.rules ?? null;
+  }
+
+  /** Returns the function that serves the connections of a listener, here or on another node. */
+  entrance(listener: ListenerConfig): (stream: ByteStream) => void {
+    const { ack, connectionsMax, connectsPerSecond } = listener;
+    return this.broker.entrance({ ack, connectionsMax, connectsPerSecond });
   }
 
   /** What a client would be answered now, and who or which rule decides. */
@@ -300,7 +329,7 @@ export class Server {
     await changeBans(this.broker, inUse.bans, bans).catch(error =>
       this.log.error('not all are banned that should be', { error: (error as Error).message }),
     );
-    await this.#listeners.change(listeners);
+    await (this.#host?.changeListeners(listeners) ?? this.#listeners.change(listeners));
     await this.reload();
     const changed = changes.filter(path => isLiveKey(path, inUse));
     this.log.info('configuration was read again', { changed });
@@ -331,13 +360,13 @@ export class Server {
     await this.#applying;
     this.#securityWatch?.close();
     this.#sys.stop();
-    const listening = this.#listeners.close();
+    const listening = this.#host === null ? this.#listeners.close() : undefined;
     await this.broker.close(this.#config.shutdown);
     await listening;
     await this.#stopTelemetry();
     await this.#admin?.close();
     this.#storage?.close();
-    this.log.info('stopped');
+    if (this.#host === null) this.log.info('stopped');
   }
 
   /** Before anything else that takes a while, so that it can be seen how far it is. */
@@ -421,12 +450,15 @@ export class Server {
 }
 
 /** What reads files is loaded by those who have some. */
-async function storageOf(config: StorageConfig): Promise<OpenStorage | null> {
+async function storageOf(
+  config: StorageConfig,
+  host: ServerHost | null,
+): Promise<OpenStorage | null> {
   const { dataDir } = config;
   if (dataDir === undefined) return null;
   const { openStorage } = await import('./open-storage.ts');
   try {
-    return await openStorage(dataDir, config);
+    return await openStorage(dataDir, config, host?.disk);
   } catch (error) {
     throw new StorageError(dataDir, error as Error);
   }
