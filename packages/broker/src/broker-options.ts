@@ -49,6 +49,11 @@ export interface BrokerOptions {
   readonly ack?: AckLevel;
   /** Topics whose acknowledgements promise something else: the first that matches counts. */
   readonly ackRules?: readonly AckRule[];
+  /**
+   * After `start`, how long the wills of clients that were connected to the previous broker wait.
+   * A client that reconnects in that time is not reported. Default: 0.
+   */
+  readonly willGraceMs?: number;
   /** The engine's medium has failed: nothing is acknowledged any more, and the broker has ended. */
   readonly onFailure?: (error: Error) => void;
   /** Paths of attributes by whose values sessions are found without looking at all of them. */

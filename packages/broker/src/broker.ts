@@ -16,7 +16,8 @@ import type {
 } from './broker-options.ts';
 import { Connection, type ConnectionHandlers, Phase } from './connection/connection.ts';
 import type { Context } from './context.ts';
-import { type AckLevel, checkAckLevel } from './durable/ack-level.ts';
+import { type AckLevel, checkAckLevel, checkQuorum } from './durable/ack-level.ts';
+import { ConfirmedStream } from './durable/confirmed-stream.ts';
 import { Durability } from './durable/durability.ts';
 import type { Features } from './features.ts';
 import { checkedRefusal, isPending } from './handlers/answers.ts';
@@ -76,6 +77,9 @@ export class Broker {
   constructor(options: BrokerOptions = {}) {
     const { engine } = options;
     this.#ack = checkAckLevel(options.ack ?? 'disk');
+    for (const { ack } of [options, ...(options.ackRules ?? [])]) {
+      checkQuorum(ack, engine?.durability);
+    }
     const context = newContext(options);
     const { metrics, received, sent, latencies, limits, features } = context;
     this.metrics = metrics;
@@ -86,6 +90,7 @@ export class Broker {
     this.#context = context;
     if (engine !== undefined) {
       context.durability = new Durability(engine, context, session => this.#unrecorded(session));
+      context.durability.heldWills.graceMs = options.willGraceMs ?? 0;
       engine.onHealth((health, error) => {
         if (health === 'failed') this.#fail(error!, options.onFailure);
       });
@@ -132,7 +137,8 @@ export class Broker {
   }
 
   #newEntrance(options: EntranceOptions): Entrance {
-    const { clock, limits, hooks: access } = this.#context;
+    const { clock, limits, hooks: access, durability } = this.#context;
+    checkQuorum(options.ack, durability?.engine.durability);
     return new Entrance(options, { ack: this.#ack, access, burstMs: limits.rateBurstMs }, clock);
   }
 
@@ -151,7 +157,9 @@ export class Broker {
     }
     metrics.connectionsAccepted += 1;
     metrics.connectionsOpen += 1;
-    const connection = new Connection(this.#context, stream, this.#handlers, ticket);
+    const engine = this.#context.durability?.engine;
+    const input = engine?.confirm === undefined ? stream : new ConfirmedStream(stream, engine);
+    const connection = new Connection(this.#context, input, this.#handlers, ticket);
     this.#connections.add(connection);
     this.tracer.accepted(connection);
     connection.start();

@@ -4,6 +4,8 @@
  * `code` is the system's (`EIO`, `ENOSPC`, …).
  */
 
+import type { Durability } from '@godwit/storage';
+
 /** An open file. */
 export interface DiskFile {
   /** Writes all of `bytes` at offset `at`; when it fails, any part may have been written. */
@@ -14,6 +16,8 @@ export interface DiskFile {
   datasync(): Promise<void>;
   /** Cuts the file, or extends it by zeros, to `size` bytes. */
   truncate(size: number): Promise<void>;
+  /** Extends the file to `size` bytes with zeros that occupy space. If absent, write the zeros. */
+  fill?(size: number): Promise<void>;
   /** Its length in bytes. */
   size(): Promise<number>;
   close(): Promise<void>;
@@ -23,6 +27,8 @@ export interface DiskFile {
 export interface Disk {
   /** What to call it in messages. */
   readonly name: string;
+  /** What a synced write survives. Default: `disk`. */
+  readonly durability?: Durability;
   /** Opens a file for reading and writing; `create`: a new, empty one. */
   open(name: string, create: boolean): Promise<DiskFile>;
   /** Names of all files. */
@@ -38,6 +44,13 @@ export interface Disk {
    * ends. Rejects with an `EngineError`, `locked`, when another one has it.
    */
   lock(): Promise<() => void>;
+  /**
+   * Resolves once it is certain that no other node had taken over the data when this was called;
+   * rejects otherwise. Absent where no other node can.
+   */
+  confirm?(): Promise<void>;
+  /** False when the last confirmation is so old that another node may be serving by now. */
+  isCurrent?(): boolean;
 }
 
 /** Whether an error says that there is no room left, not that the medium is broken. */
