@@ -52,7 +52,9 @@ export interface LocalEngineOptions {
  * data.close();
  */
 export class LocalEngine implements Engine {
-  readonly durability: Durability = 'disk';
+  readonly durability: Durability;
+  readonly confirm?: () => Promise<void>;
+  readonly isCurrent?: () => boolean;
   readonly accepts: AcceptLog;
   readonly sessions: Table;
   readonly subscriptions: Table;
@@ -85,6 +87,9 @@ export class LocalEngine implements Engine {
   constructor({ clock, data, limits = {}, random = systemRandom }: LocalEngineOptions) {
     const { disk } = data;
     const stats = new LocalStats();
+    this.durability = disk.durability ?? 'disk';
+    this.confirm = disk.confirm?.bind(disk);
+    this.isCurrent = disk.isCurrent?.bind(disk);
     this.#clock = clock;
     this.#random = random;
     this.#data = data;

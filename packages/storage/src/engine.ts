@@ -48,4 +48,12 @@ export interface Engine {
   stop(graceMs: number): Promise<void>;
 
   onHealth(listener: HealthListener): void;
+
+  /**
+   * Resolves once it is certain that no other node had taken over the data when this was called;
+   * rejects otherwise. Absent where no other node can.
+   */
+  confirm?(): Promise<void>;
+  /** False when the last confirmation is so old that another node may be serving by now. */
+  isCurrent?(): boolean;
 }

@@ -4,11 +4,12 @@ import { parseTopicFilter, topicMatchesFilter } from '@godwit/protocol';
 /**
  * - `disk`: what a durable session is to get, or is to be retained, survives a crash and a power
  *   cut from the acknowledgement on;
- * - `memory`: it is written as well, but the acknowledgement does not wait for that.
+ * - `memory`: it is written as well, but the acknowledgement does not wait for that;
+ * - `quorum`: like `disk`, on a majority of a cluster's log servers; only a cluster offers it.
  */
 export type AckLevel = (typeof ackLevels)[number];
 
-export const ackLevels = ['memory', 'disk'] as const;
+export const ackLevels = ['memory', 'disk', 'quorum'] as const;
 
 /** An exception from the listener's level. */
 export interface AckRule {
@@ -30,6 +31,12 @@ export function ackRules(rules: readonly AckRule[]): (topic: string) => AckLevel
     checkAckLevel(ack);
   }
   return topic => rules.find(({ filter }) => topicMatchesFilter(topic, filter))?.ack ?? null;
+}
+
+/** @throws RangeError when `ack` is `quorum` and the engine's writes do not reach one */
+export function checkQuorum(ack: AckLevel | undefined, durability: string | undefined): void {
+  if (ack !== 'quorum' || durability === 'quorum') return;
+  throw new RangeError('ack: is "quorum", which needs a cluster; expected one of memory, disk');
 }
 
 /** @throws RangeError when it is no level */

@@ -9,6 +9,7 @@ import type { PendingWill } from '../session/will.ts';
 import { Acceptor, type AcceptorHandlers } from './acceptor.ts';
 import { DurableSession } from './durable-session.ts';
 import { EntryView } from './entry-format.ts';
+import { HeldWills } from './held-wills.ts';
 import { LateMessages } from './late-messages.ts';
 import { Records } from './records.ts';
 import { Recovery } from './recovery.ts';
@@ -19,6 +20,7 @@ export class Durability {
   readonly acceptor: Acceptor;
   readonly records: Records;
   readonly late: LateMessages;
+  readonly heldWills: HeldWills;
   readonly #retained: RetainedSaver;
   readonly #context: Context;
   /** Of the next session that is to be durable. */
@@ -43,6 +45,7 @@ export class Durability {
     this.acceptor = new Acceptor(accepts, handlers, context);
     this.records = new Records(engine, onRefused);
     this.late = new LateMessages(context, this.acceptor, waiter => this.room(waiter));
+    this.heldWills = new HeldWills(context.wheel);
     this.#nextNumber = brokerMark + 1;
     this.#health = 'stalled';
     this.#ending = new Map();

@@ -110,6 +110,8 @@ export class Recovery {
       const client = { ...nobody, clientId: key };
       const pending = new PendingWill(owner, will, client, this.#publishWill);
       this.#durability.records.adoptWill(pending);
+      const { heldWills } = this.#durability;
+      if (dueAtMs === 0 && heldWills.hold(key, pending, owner.expirySeconds)) continue;
       if (session === undefined) this.#lost.push(pending);
       else {
         session.will = pending;

@@ -328,6 +328,7 @@ export class ConnectHandler {
   ): { session: Session; isResumed: boolean } {
     const { sessions, metrics, durability } = this.#context;
     const { clientId } = connection.client;
+    durability?.heldWills.cancel(clientId);
     const current = sessions.get(clientId);
     if (current !== undefined && current.connection !== null) {
       metrics.takeovers += 1;

@@ -241,7 +241,7 @@ export class PublishHandler {
       metrics.messagesDroppedStorageFull += 1;
     }
     const { reasonCode, isStored } = distributed;
-    if (isStored && ackLevel(connection, route) === 'disk') {
+    if (isStored && ackLevel(connection, route) !== 'memory') {
       this.#answer(connection, message.qos, packetId, reasonCode);
     } else this.#acknowledge(connection, message, packetId, reasonCode);
     return undefined;
@@ -283,7 +283,7 @@ export class PublishHandler {
         : await late.storeOf(publisher, packetId, kept);
     // A publisher that has gone asks again.
     if (!isStored || connection.phase !== Phase.open) return;
-    if (ackLevel(connection, route) === 'disk') this.#answer(connection, qos, packetId, 0);
+    if (ackLevel(connection, route) !== 'memory') this.#answer(connection, qos, packetId, 0);
     else this.#acknowledge(connection, kept, packetId, ReasonCode.success);
   }
 

@@ -228,6 +228,10 @@ export class SegmentedLog {
         spare = { name, number: this.#number, file: await disk.open(name, true), size: 0 };
         await disk.syncDirectory();
       }
+      if (spare.file.fill !== undefined && spare.size < size) {
+        await spare.file.fill(size);
+        spare.size = size;
+      }
       while (spare.size < size) {
         const zeros = ZEROS.subarray(0, size - spare.size);
         await spare.file.write(zeros, spare.size);
