@@ -1,0 +1,67 @@
+/**
+ * Forbids import cycles, type imports included: between files, and between the folders of a
+ * package. A file that lies directly in `src` counts as a folder of its own.
+ */
+import { dirname, join } from 'node:path/posix';
+import type { SourceFile } from './source-file.ts';
+
+/** One import, as an arrow between two files or two folders. */
+interface Arrow {
+  readonly from: string;
+  readonly to: string;
+  /** The importing file with its line, and the imported file. */
+  readonly site: string;
+}
+
+/** Reports one import for each cycle between files. */
+export function noFileCycles(files: readonly SourceFile[]): string[] {
+  return cycleFaults(arrowsOf(files, path => path));
+}
+
+/** Reports one import for each cycle between folders of a package. Tests may import any folder. */
+export function noFolderCycles(files: readonly SourceFile[]): string[] {
+  const sources = files.filter(file => file.packageName !== undefined && !file.isTest);
+  return cycleFaults(arrowsOf(sources, path => path.split('/', 4).join('/')));
+}
+
+function arrowsOf(files: readonly SourceFile[], nodeOf: (path: string) => string): Arrow[] {
+  return files
+    .flatMap(({ path, imports }) =>
+      imports
+        .filter(({ specifier }) => specifier.startsWith('.'))
+        .map(({ specifier, line }) => {
+          const target = join(dirname(path), specifier);
+          return {
+            from: nodeOf(path),
+            to: nodeOf(target),
+            site: `${path}:${line} imports ${target}`,
+          };
+        }),
+    )
+    .filter(({ from, to }) => from !== to);
+}
+
+/** Searches depth first: an arrow to a node on the current path closes a cycle. */
+function cycleFaults(arrows: readonly Arrow[]): string[] {
+  const outgoing = Map.groupBy(arrows, ({ from }) => from);
+  const visited = new Set<string>();
+  const faults = new Map<string, string>();
+  const visit = (node: string, path: readonly Arrow[][]): void => {
+    if (visited.has(node)) return;
+    visited.add(node);
+    for (const [to, step] of Map.groupBy(outgoing.get(node) ?? [], ({ to }) => to)) {
+      const start = path.findIndex(([{ from }]) => from === to);
+      if (start === -1) {
+        visit(to, [...path, step]);
+        continue;
+      }
+      const cycle = [...path.slice(start), step];
+      // The step with the fewest imports is most likely the one that points the wrong way.
+      const [{ site }] = cycle.reduce((a, b) => (b.length <= a.length ? b : a));
+      const route = [to, ...cycle.map(([arrow]) => arrow.to)].map(name => name.split('/').at(-1));
+      faults.set(site, `${site}: reverse this import; it closes the cycle ${route.join(' → ')}`);
+    }
+  };
+  for (const node of outgoing.keys()) visit(node, []);
+  return [...faults.values()];
+}
