@@ -17,8 +17,6 @@ import {
   ProtocolError,
   type ProtocolVersion,
   ReasonCode,
-  writeAcknowledgement,
-  writeAcknowledgementReason,
 } from '@godwit/protocol';
 import type { Timer } from '@godwit/runtime';
 import type { ByteStream, StreamHandlers } from '@godwit/transport';
@@ -32,10 +30,12 @@ import { Deadline, tickMs } from '../timer-wheel.ts';
 import type { ConnectionTap } from '../trace/connection-tap.ts';
 import { Ahead, aheadBytesMax } from './ahead.ts';
 import type { Authentication } from './authentication.ts';
+import type { ConnectionEvents } from './connection-events.ts';
 import { InboundRate } from './inbound-rate.ts';
 import { giveReader, takeReader } from './lent-readers.ts';
 import { Outbox, type OutboxOwner } from './outbox.ts';
 import { PermissionEnd } from './permission-end.ts';
+import { appendAcknowledgement, protocolLevel } from './raw-packets.ts';
 import { SlowClient } from './slow-client.ts';
 
 /** Packets between two looks at whether a client has had its turn, less one; others are looked at each. */
@@ -50,23 +50,7 @@ export type Phase = (typeof Phase)[keyof typeof Phase];
 /** Bytes of a packet for a client that has set no bound. */
 export const anySize = 0x7fffffff;
 
-/** What a connection does not decide itself. */
-export interface ConnectionHandlers {
-  /** The reader stands on a PUBLISH of an open connection. A promise holds the connection. */
-  onPublish(connection: Connection): void | Promise<void>;
-  /** The reader stands on any other packet. */
-  onPacket(connection: Connection): void | Promise<void>;
-  /** The same, of a client that has published too much. */
-  onPublishRefused(connection: Connection): void;
-  /** All whole packets of a chunk were handled; its memory is about to be used again. */
-  onChunkEnd(connection: Connection): void;
-  /** The client has hung up: the connection is to be terminated. */
-  onLeft(connection: Connection): void;
-  /** The connection is over: the stream is gone, or about to be closed. Once for each. */
-  onGone(connection: Connection): void;
-  /** The stream is closed: after `onGone`, once. */
-  onClosed(connection: Connection): void;
-}
+export type ConnectionHandlers = ConnectionEvents<Connection>;
 
 export class Connection extends Deadline implements StreamHandlers, OutboxOwner {
   readonly context: Context;
@@ -317,14 +301,7 @@ export class Connection extends Deadline implements StreamHandlers, OutboxOwner 
 
   /** Sends PUBACK, PUBREC, PUBREL or PUBCOMP; the reason is left out where there is none. */
   acknowledge(type: AcknowledgementPacket['type'], packetId: number, reasonCode: number): void {
-    const header = (type << 4) | (type === PacketType.pubrel ? 2 : 0);
-    if (reasonCode === 0 || !this.withProperties) {
-      const at = this.outbox.claim(4);
-      writeAcknowledgement(this.outbox.bytes, at, header, packetId);
-    } else {
-      const at = this.outbox.claim(5);
-      writeAcknowledgementReason(this.outbox.bytes, at, header, packetId, reasonCode);
-    }
+    appendAcknowledgement(this.outbox, type, packetId, this.withProperties ? reasonCode : 0);
   }
 
   /** Refuses a PUBLISH by PUBACK or PUBREC. Before 5.0 that acknowledges it. */
@@ -580,9 +557,7 @@ export class Connection extends Deadline implements StreamHandlers, OutboxOwner 
 
   /** Answers a CONNECT that could not be decoded, in the format of the version it names. */
   #refuseUndecoded(reasonCode: number): void {
-    const { bytes, bodyStart, end } = this.reader;
-    const levelAt = bodyStart + 2 + ((bytes[bodyStart] << 8) | bytes[bodyStart + 1]);
-    const level = levelAt < end ? bytes[levelAt] : 0;
+    const level = protocolLevel(this.reader);
     this.version = level >= 5 ? 5 : 4;
     if (level >= 5 || reasonCode === ReasonCode.unsupportedProtocolVersion) {
       this.refuse(reasonCode);
