@@ -25,6 +25,8 @@ export class Metrics {
   sessions = 0;
   /** Beyond `sessionsMax`, or durable and without room in the storage engine. */
   sessionsRefused = 0;
+  /** Sessions whose expiry interval ran out while the broker was running. */
+  sessionsExpired = 0;
   /** Beyond the bound of their client, or without a proper path. */
   attributesRefused = 0;
   /** Gauge. */
@@ -34,6 +36,8 @@ export class Metrics {
   bytesReceived = 0;
   bytesSent = 0;
   packetsReceived = 0;
+  /** Packets sent, other than PUBLISH. */
+  controlPacketsSent = 0;
   messagesReceived = 0;
   messagesSent = 0;
   /** Gauge: messages that wait in memory, in all queues. */

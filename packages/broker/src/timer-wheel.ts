@@ -9,6 +9,8 @@ const slotCount = 512;
 const handledAtOnce = 1000;
 /** Length of a tick. */
 export const tickMs = 1000;
+/** A turn that comes this late shows that the process was stalled. */
+const stallMs = 500;
 
 /** Something with a deadline; at most one deadline at a time. */
 export abstract class Deadline {
@@ -59,8 +61,12 @@ function remove(entry: Deadline): void {
 
 /** A hashed wheel of 512 slots of one second; longer waits go round it several times. */
 export class TimerWheel {
-  /** Seconds since the wheel was started, never 0; cheap to read for `last seen` stamps. */
+  /** Seconds since the wheel was started, never 0. */
   tick: number;
+  /** Seconds in which the process was running. A client's silence is measured in these. */
+  awakeTick: number;
+  /** The previous turn was left out of {@link awakeTick}. */
+  #wasSkipped: boolean;
   readonly #clock: Clock;
   readonly #slots: Ring[];
   /** What is due and waits to be handled. */
@@ -74,6 +80,8 @@ export class TimerWheel {
   /** @param onTurn is called with each turn, once a second, and told how late that is */
   constructor(clock: Clock, onTurn: (lateMs: number) => void = () => {}) {
     this.tick = 1;
+    this.awakeTick = 1;
+    this.#wasSkipped = false;
     this.#clock = clock;
     this.#slots = Array.from({ length: slotCount }, () => new Ring());
     this.#due = new Ring();
@@ -124,7 +132,11 @@ export class TimerWheel {
   #turn(): void {
     const elapsedMs = this.#clock.monotonicMs() - this.#startMs;
     const now = 1 + Math.floor(elapsedMs / tickMs);
-    this.#onTurn(Math.max(0, elapsedMs - this.tick * tickMs));
+    const lateMs = Math.max(0, elapsedMs - this.tick * tickMs);
+    this.#onTurn(lateMs);
+    // Never skip two turns in a row: a broker that is always late must still drop dead clients.
+    this.#wasSkipped = lateMs >= stallMs && !this.#wasSkipped;
+    if (!this.#wasSkipped && now > this.tick) this.awakeTick += 1;
     // After a long stall no slot has to be looked at twice.
     const first = Math.max(this.tick + 1, now - slotCount + 1);
     this.tick = now;

@@ -4,9 +4,6 @@ import { test } from 'node:test';
 import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
 import { lacks, Running, startServer } from './harness.ts';
 
-/** What is not counted here, but for `load/messages/sent`. */
-const unknown = ['clients/expired', 'messages/sent', 'shared_subscriptions/count'];
-
 const read = async (port: string, count: number): Promise<string> => {
   const args = ['-h', '127.0.0.1', '-p', port, '-t', '$SYS/broker/#', '-v'];
   return (await new Running('mosquitto_sub', [...args, '-C', `${count}`, '-W', '20']).outcome)
@@ -28,9 +25,6 @@ test('mosquitto_sub reads $SYS, and finds what it knows', { skip }, async t => {
   const known = Array.from(server.broker.inspector.retained('$SYS/#'), ({ topic }) =>
     topic.slice('$SYS/broker/'.length),
   );
-  const missing = namesOf(theirs).filter(name => !known.includes(name) && !unknown.includes(name));
-  deepEqual(
-    new Set(missing.map(name => name.replace(/\/\d+min$/, ''))),
-    new Set(['load/messages/sent']),
-  );
+  const missing = namesOf(theirs).filter(name => !known.includes(name));
+  deepEqual(missing, []);
 });

@@ -1,7 +1,8 @@
 import { equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { Broker } from '@godwit/broker';
-import { VirtualClock } from '@godwit/testkit';
+import { bytes, RawClient, VirtualClock } from '@godwit/testkit';
+import { memoryPair } from '@godwit/transport';
 import { SysTopics } from './sys-topics.ts';
 
 test('what changed is published after each interval, retained', async () => {
@@ -27,4 +28,26 @@ test('what changed is published after each interval, retained', async () => {
   sys.stop();
   await clock.advance(60_000);
   equal(value('uptime'), '10 seconds');
+});
+
+test('sent packets, shared subscriptions and expired sessions are counted', async () => {
+  const clock = new VirtualClock();
+  const broker = new Broker({ clock });
+  const value = (name: string): string =>
+    new TextDecoder().decode(broker.inspector.retainedMessage(`$SYS/broker/${name}`)?.payload);
+  new SysTopics(broker, clock).start(1);
+  const [near, far] = memoryPair(clock.defer);
+  broker.accept(far);
+  const client = new RawClient(near, { clock, version: 5 });
+  await client.connect({ properties: { sessionExpiryInterval: 1 } });
+  client.send(bytes`82 10 00 01 00 00 0a 24 73 68 61 72 65 2f 67 2f 74 01`); // $share/g/t
+  client.send(bytes`32 06 00 01 74 00 02 00`); // PUBLISH to t with QoS 1
+  client.send(bytes`c0 00`); // PINGREQ
+  await clock.advance(1_000);
+  equal(value('messages/sent'), '5'); // CONNACK, SUBACK, PUBLISH, PUBACK, PINGRESP
+  equal(value('messages/inflight'), '1');
+  equal(value('shared_subscriptions/count'), '1');
+  near.destroy();
+  await clock.advance(3_000);
+  equal(value('clients/expired'), '1');
 });

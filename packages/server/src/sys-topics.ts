@@ -25,6 +25,11 @@ const counters: readonly Counter[] = [
     load: 'messages/received',
   },
   {
+    read: ({ metrics }) => metrics.messagesSent + metrics.controlPacketsSent,
+    topic: 'messages/sent',
+    load: 'messages/sent',
+  },
+  {
     read: ({ metrics }) => messagesDropped(metrics),
     topic: 'publish/messages/dropped',
     load: 'publish/dropped',
@@ -93,6 +98,7 @@ export class SysTopics {
 
   *#values({
     clients,
+    inflightMessages,
     queuedMessages,
     queuedBytes,
   }: Totals): Generator<readonly [string, unknown]> {
@@ -106,15 +112,20 @@ export class SysTopics {
     yield ['clients/active', connected];
     yield ['clients/disconnected', metrics.sessions - connected];
     yield ['clients/inactive', metrics.sessions - connected];
+    yield ['clients/expired', metrics.sessionsExpired];
     yield ['clients/total', metrics.sessions];
     yield ['clients/maximum', this.#highestOf('clients', connected)];
     yield ['heap/current', heap];
     yield ['heap/maximum', this.#highestOf('heap', heap)];
+    yield ['messages/inflight', inflightMessages];
     yield ['messages/stored', stored];
     yield ['store/messages/count', stored];
     yield ['store/messages/bytes', queuedBytes + metrics.retainedBytes];
     yield ['retained messages/count', metrics.retainedMessages];
     yield ['subscriptions/count', metrics.subscriptions];
+    let shared = 0;
+    for (const { members } of this.#broker.inspector.groups()) shared += members;
+    yield ['shared_subscriptions/count', shared];
     for (const { topic, read } of counters) {
       if (topic !== undefined) yield [topic, read(this.#broker)];
     }

@@ -81,6 +81,14 @@ export class VirtualClock implements Clock {
     this.#wallOffsetMs = wallMs - this.#nowMs;
   }
 
+  /** Lets `ms` pass as in a suspended process: nothing runs, then the overdue timers run first. */
+  stall(ms: number): void {
+    this.#nowMs += ms;
+    while (this.#timers.length > 0 && this.#timers[0].dueMs <= this.#nowMs) {
+      this.#timers.shift()!.call();
+    }
+  }
+
   /**
    * Lets `ms` pass: runs every timer that becomes due, at its time, and settles before the first,
    * after each and at the end.

@@ -12,6 +12,8 @@ export interface StreamHandlers {
    * message that is not whole: `bytes` is the memory that they take by now, about.
    */
   onPart?(bytes: number): void;
+  /** The peer broke a rule or size limit of the transport, which now closes the stream. */
+  onViolation?(message: string, isTooLarge: boolean): void;
   /** The peer will send no more; writing may still work. The owner answers with `end`. */
   onEnd(): void;
   /** Everything that was written has been taken over, after `bufferedBytes` was above zero. */
@@ -62,6 +64,11 @@ export interface ByteStream {
    * written and `done` is called at once.
    */
   write(bytes: Uint8Array, done?: () => void): void;
+  /**
+   * Asks a transport that buffers whole messages (WebSocket) to accept messages of `bytes`.
+   * @returns `bytes`, or the listener's configured limit if that is lower
+   */
+  allowMessageBytes?(bytes: number): number;
   /** Holds back what is written until `uncork`, to send it in one system call. Nests. */
   cork(): void;
   uncork(): void;

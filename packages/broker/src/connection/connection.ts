@@ -9,7 +9,6 @@ import {
   encodePacket,
   type FrameReader,
   type InboundAliases,
-  isKeepAliveOver,
   keepAliveGraceTicks,
   type OutboundAliases,
   type Packet,
@@ -26,16 +25,18 @@ import type { AckLevel } from '../durable/ack-level.ts';
 import type { AccessHooks, ClientInfo, ConnectRefusal, Explanation, Refusal } from '../hooks.ts';
 import type { Route } from '../routing/route.ts';
 import type { Session } from '../session/session.ts';
-import { Deadline, tickMs } from '../timer-wheel.ts';
+import { tickMs } from '../timer-wheel.ts';
 import type { ConnectionTap } from '../trace/connection-tap.ts';
 import { Ahead, aheadBytesMax } from './ahead.ts';
 import type { Authentication } from './authentication.ts';
 import type { ConnectionEvents } from './connection-events.ts';
+import type { DiskBacklog } from './disk-backlog.ts';
 import { InboundRate } from './inbound-rate.ts';
 import { giveReader, takeReader } from './lent-readers.ts';
 import { Outbox, type OutboxOwner } from './outbox.ts';
 import { PermissionEnd } from './permission-end.ts';
 import { appendAcknowledgement, protocolLevel } from './raw-packets.ts';
+import { SilenceDeadline } from './silence-deadline.ts';
 import { SlowClient } from './slow-client.ts';
 
 /** Packets between two looks at whether a client has had its turn, less one; others are looked at each. */
@@ -52,7 +53,7 @@ export const anySize = 0x7fffffff;
 
 export type ConnectionHandlers = ConnectionEvents<Connection>;
 
-export class Connection extends Deadline implements StreamHandlers, OutboxOwner {
+export class Connection extends SilenceDeadline implements StreamHandlers, OutboxOwner {
   readonly context: Context;
   readonly outbox: Outbox;
   phase: Phase;
@@ -80,10 +81,10 @@ export class Connection extends Deadline implements StreamHandlers, OutboxOwner 
   client: ClientInfo;
   /** Monotonic time at which it was accepted, in whole milliseconds. */
   readonly acceptedMs: number;
-  /** Tick of the last complete packet. */
-  lastSeenTick: number;
-  /** Ticks of silence that end the connection; 0: none do. */
-  keepAliveTicks: number;
+  /** The client is another broker's bridge that speaks 3.1 or 3.1.1. */
+  isBridge: boolean;
+  /** Null until an acknowledgement first waits for the disk. */
+  diskBacklog: DiskBacklog | null;
   /** Reason in the DISCONNECT that was sent or received. */
   reasonCode: number;
   /** The client sent DISCONNECT. */
@@ -134,8 +135,8 @@ export class Connection extends Deadline implements StreamHandlers, OutboxOwner 
       peerCertificate: stream.peerCertificate,
     };
     this.acceptedMs = Math.floor(context.clock.monotonicMs());
-    this.lastSeenTick = context.wheel.tick;
-    this.keepAliveTicks = 0;
+    this.isBridge = false;
+    this.diskBacklog = null;
     this.reasonCode = ReasonCode.unspecifiedError;
     this.closedByClient = false;
     this.tap = null;
@@ -172,8 +173,7 @@ export class Connection extends Deadline implements StreamHandlers, OutboxOwner 
 
   /** Begins to read. The stream may turn out to be gone already: then `onClosed` comes at once. */
   start(): void {
-    const { wheel, limits } = this.context;
-    wheel.set(this, limits.connectTimeoutMs);
+    this.allowSilenceMs(this.context.wheel, this.context.limits.connectTimeoutMs);
     this.#stream.open(this);
   }
 
@@ -181,6 +181,7 @@ export class Connection extends Deadline implements StreamHandlers, OutboxOwner 
     this.context.metrics.bytesReceived += chunk.length;
     this.context.turns.begin(this, chunk.length);
     if (this.phase >= Phase.closing) return;
+    this.#markAlive();
     this.#reader ??= this.#newReader();
     if (this.#ahead?.isNew === false) this.#hear(this.#ahead, chunk);
     this.#reader.push(chunk);
@@ -191,6 +192,7 @@ export class Connection extends Deadline implements StreamHandlers, OutboxOwner 
   }
 
   onPart(bytes: number): void {
+    this.#markAlive();
     // Its CONNECT is here, or it is in: what follows has other bounds.
     if (this.phase !== Phase.connecting || this.#held) return;
     const { unfinished, metrics } = this.context;
@@ -199,8 +201,14 @@ export class Connection extends Deadline implements StreamHandlers, OutboxOwner 
     if (size <= 2 * this.packetBytesMax) unfinished.hold(this, size);
     else {
       metrics.connectsCut += 1;
+      this.onViolation(`more than ${2 * this.packetBytesMax} bytes before CONNACK`, true);
       this.terminate();
     }
+  }
+
+  onViolation(message: string, isTooLarge: boolean): void {
+    this.reasonCode = isTooLarge ? ReasonCode.packetTooLarge : ReasonCode.protocolError;
+    this.#report(this.reasonCode, message);
   }
 
   onEnd(): void {
@@ -234,27 +242,36 @@ export class Connection extends Deadline implements StreamHandlers, OutboxOwner 
   /** CONNECT timeout, keep-alive, or the end of the grace for closing, by phase. */
   onDeadline(): void {
     const { wheel, metrics } = this.context;
-    if (this.phase === Phase.connecting) {
-      metrics.connectTimeouts += 1;
-      this.terminate();
-    } else if (this.phase === Phase.closing) this.#stream.destroy();
-    else {
-      // It is we who do not read.
-      if (this.#pause !== null) this.lastSeenTick = wheel.tick;
-      const { lastSeenTick, keepAliveTicks } = this;
-      if (isKeepAliveOver(wheel.tick, lastSeenTick, keepAliveTicks)) {
-        metrics.keepAliveTimeouts += 1;
-        this.disconnect(ReasonCode.keepAliveTimeout);
-      } else wheel.setTicks(this, lastSeenTick + keepAliveTicks - wheel.tick);
+    if (this.#isPausedByBroker()) this.#markAlive();
+    if (this.phase === Phase.closing) this.#stream.destroy();
+    else if (!this.extendDeadline(wheel)) {
+      if (this.phase === Phase.connecting) metrics.connectTimeouts += 1;
+      else metrics.keepAliveTimeouts += 1;
+      this.disconnect(ReasonCode.keepAliveTimeout);
     }
+  }
+
+  /** Any byte counts as a sign of life, but none extends the time allowed for CONNECT. */
+  #markAlive(): void {
+    if (this.phase === Phase.open) this.lastSeenTick = this.context.wheel.awakeTick;
+  }
+
+  /** Whether the broker has stopped reading for its own reasons, so that silence means nothing. */
+  #isPausedByBroker(): boolean {
+    if (!this.#held || this.#onDrained !== null) return false;
+    return this.#ahead === null || this.#pause !== null || this.reader.rest.length > aheadBytesMax;
+  }
+
+  /** Tells the transport the broker's packet limit. @returns the limit to announce, in bytes */
+  negotiatePacketLimit(): number {
+    const { packetBytesMax } = this.context.limits;
+    return this.#stream.allowMessageBytes?.(packetBytesMax) ?? packetBytesMax;
   }
 
   /** Starts counting silence; 0 seconds: any length of it is fine. [MQTT-3.1.2-22] */
   startKeepAlive(seconds: number): void {
-    const { wheel } = this.context;
-    this.keepAliveTicks = seconds === 0 ? 0 : keepAliveGraceTicks(seconds, tickMs);
-    if (seconds === 0) wheel.clear(this);
-    else wheel.setTicks(this, this.keepAliveTicks);
+    const ticks = seconds === 0 ? 0 : keepAliveGraceTicks(seconds, tickMs);
+    this.allowSilenceTicks(this.context.wheel, ticks);
   }
 
   /** The packet waits for room in the log: what is acknowledged behind it may make some. */
@@ -295,12 +312,14 @@ export class Connection extends Deadline implements StreamHandlers, OutboxOwner 
     if (this.phase >= Phase.closing) return true;
     const bytes = this.#encode(packet);
     if (bytes === null) return false;
+    this.context.metrics.controlPacketsSent += 1;
     this.outbox.append(bytes, 0, bytes.length);
     return true;
   }
 
   /** Sends PUBACK, PUBREC, PUBREL or PUBCOMP; the reason is left out where there is none. */
   acknowledge(type: AcknowledgementPacket['type'], packetId: number, reasonCode: number): void {
+    this.context.metrics.controlPacketsSent += 1;
     appendAcknowledgement(this.outbox, type, packetId, this.withProperties ? reasonCode : 0);
   }
 
@@ -322,13 +341,15 @@ export class Connection extends Deadline implements StreamHandlers, OutboxOwner 
     this.#close();
   }
 
-  /** Ends an open connection, saying why where the version can. [MQTT-3.14.0-1] */
-  disconnect(reasonCode: number, details: Partial<ConnectRefusal> = {}): void {
+  /** Ends an open connection. In 5.0 it says why, unless `details` is null. [MQTT-3.14.0-1] */
+  disconnect(reasonCode: number, details: Partial<ConnectRefusal> | null = {}): void {
     if (this.phase !== Phase.open) {
       if (this.phase === Phase.connecting) this.terminate();
       return;
     }
-    if (this.withProperties) this.#sendLast({ type: PacketType.disconnect, reasonCode }, details);
+    if (this.withProperties && details !== null) {
+      this.#sendLast({ type: PacketType.disconnect, reasonCode }, details);
+    }
     this.reasonCode = reasonCode;
     this.#close();
   }
@@ -430,6 +451,11 @@ export class Connection extends Deadline implements StreamHandlers, OutboxOwner 
           this.#hold(pending);
           break;
         }
+        if (this.diskBacklog?.isOverLimit) {
+          metrics.publishersPaused += 1;
+          this.#hold(this.diskBacklog.room());
+          break;
+        }
         if (rate?.isOver) {
           waitMs = rate.fill();
           if (waitMs > 0) break;
@@ -444,7 +470,6 @@ export class Connection extends Deadline implements StreamHandlers, OutboxOwner 
     handlers.onChunkEnd(this);
     if (packets > 0) {
       metrics.packetsReceived += packets;
-      this.lastSeenTick = this.context.wheel.tick;
       if (unfinished.size > 0) unfinished.release(this);
     } else if (this.phase === Phase.connecting) unfinished.hold(this, reader.carriedBytes);
     if (this.phase >= Phase.closing) reader.detach();
@@ -484,7 +509,6 @@ export class Connection extends Deadline implements StreamHandlers, OutboxOwner 
       if (this.phase === Phase.open) void this.#handlers.onPacket(this);
     });
     this.#reader = own;
-    this.lastSeenTick = this.context.wheel.tick;
   }
 
   /** Reads no further for a while. */
@@ -497,7 +521,6 @@ export class Connection extends Deadline implements StreamHandlers, OutboxOwner 
     this.#stop();
     this.#pause = begin(() => {
       this.#pause = null;
-      this.lastSeenTick = this.context.wheel.tick;
       this.context.turns.begin(this, 0);
       this.#release();
     });
@@ -538,21 +561,25 @@ export class Connection extends Deadline implements StreamHandlers, OutboxOwner 
   #release(): void {
     this.#held = false;
     if (this.phase >= Phase.closing) return;
+    this.#markAlive();
     this.#stream.resume();
     this.#readPackets();
   }
 
   /** The peer broke the protocol, or we have a fault: either costs this connection only. */
   #fail(error: unknown): void {
-    const { metrics, hooks } = this.context;
     const isProtocolError = error instanceof ProtocolError;
     const reasonCode = isProtocolError ? error.reasonCode : ReasonCode.implementationSpecificError;
-    metrics.protocolErrors += 1;
-    hooks.onProtocolError?.(this.client, reasonCode, String(error));
+    this.#report(reasonCode, String(error));
     if (this.phase !== Phase.connecting) this.disconnect(reasonCode);
     else if (this.client.clientId !== '') this.refuse(reasonCode);
     else if (this.reader.header >> 4 === PacketType.connect) this.#refuseUndecoded(reasonCode);
     else this.terminate();
+  }
+
+  #report(reasonCode: number, message: string): void {
+    this.context.metrics.protocolErrors += 1;
+    this.context.hooks.onProtocolError?.(this.client, reasonCode, message);
   }
 
   /** Answers a CONNECT that could not be decoded, in the format of the version it names. */

@@ -44,13 +44,15 @@ suite('keep alive', () => {
     await client.expectClosed();
   });
 
-  test('[MQTT-3.1.2-22] a packet that trickles in keeps nobody alive', async () => {
+  test('[MQTT-3.1.2-22] a slow upload keeps a client alive until its bytes stop', async () => {
     const { client, clock, broker } = await keepAliveOf(2);
     client.send(bytes`30 ff ff 7f`);
-    for (let count = 0; count < 5; count += 1) {
+    for (let count = 0; count < 20; count += 1) {
       await clock.advance(1_000);
       client.send(bytes`00`);
     }
+    await client.expectNothing();
+    await clock.advance(4_000);
     await client.expect({ type: disconnect, reasonCode: 0x8d });
     assert.equal(broker.metrics.keepAliveTimeouts, 1);
   });

@@ -24,5 +24,6 @@ export function appendAcknowledgement(
 /** The protocol level of the CONNECT that the reader is at; 0 if the packet ends before it. */
 export function protocolLevel({ bytes, bodyStart, end }: FrameReader): number {
   const levelAt = bodyStart + 2 + ((bytes[bodyStart] << 8) | bytes[bodyStart + 1]);
-  return levelAt < end ? bytes[levelAt] : 0;
+  // The highest bit marks a bridge.
+  return levelAt < end ? bytes[levelAt] & 0x7f : 0;
 }

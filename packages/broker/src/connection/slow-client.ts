@@ -3,10 +3,10 @@
  * acknowledged stays in its session.
  */
 import { ReasonCode } from '@godwit/protocol';
-import { Deadline } from '../timer-wheel.ts';
 import type { Connection } from './connection.ts';
+import { SilenceDeadline } from './silence-deadline.ts';
 
-export class SlowClient extends Deadline {
+export class SlowClient extends SilenceDeadline {
   readonly #connection: Connection;
   /** What it had taken when the time began. */
   #takenBytes: number;
@@ -28,7 +28,7 @@ export class SlowClient extends Deadline {
 
   onDeadline(): void {
     const { outbox, context } = this.#connection;
-    if (!outbox.isFull) return;
+    if (!outbox.isFull || this.extendDeadline(context.wheel)) return;
     if (outbox.takenBytes > this.#takenBytes) {
       this.#wait();
       return;
@@ -40,6 +40,6 @@ export class SlowClient extends Deadline {
   #wait(): void {
     const { outbox, context } = this.#connection;
     this.#takenBytes = outbox.takenBytes;
-    context.wheel.set(this, context.limits.slowClientTimeoutMs);
+    this.allowSilenceMs(context.wheel, context.limits.slowClientTimeoutMs);
   }
 }

@@ -103,7 +103,7 @@ export function sessionInfo(session: Session): SessionInfo {
 
 function connectionInfo({ connection, context }: Session): ConnectionInfo | null {
   if (connection === null) return null;
-  const { client, outbox, acceptedMs, lastSeenTick, keepAliveTicks } = connection;
+  const { client, outbox, acceptedMs, lastSeenTick, allowedTicks } = connection;
   const { username, protocolVersion, remoteAddress, remotePort } = client;
   const { clock, wheel } = context;
   return {
@@ -112,8 +112,8 @@ function connectionInfo({ connection, context }: Session): ConnectionInfo | null
     remoteAddress,
     remotePort,
     connectedSeconds: Math.floor((clock.monotonicMs() - acceptedMs) / 1000),
-    silentSeconds: ((wheel.tick - lastSeenTick) * tickMs) / 1000,
-    silentSecondsMax: keepAliveTicks === 0 ? null : (keepAliveTicks * tickMs) / 1000,
+    silentSeconds: ((wheel.awakeTick - lastSeenTick) * tickMs) / 1000,
+    silentSecondsMax: allowedTicks === 0 ? null : (allowedTicks * tickMs) / 1000,
     outboundBytes: outbox.queuedBytes,
     isSlow: outbox.isFull,
   };

@@ -15,7 +15,7 @@ export class InboundWindow {
   /** Those of them whose PUBLISH has not been seen on this connection: they hold no place. */
   #carried: PacketIdSet | undefined = undefined;
 
-  /** @param receiveMaximum ours, 1 to 65,535 */
+  /** @param receiveMaximum ours, 1 to 65,535; more for a peer that cannot be told a limit */
   constructor(receiveMaximum: number) {
     this.#receiveMaximum = receiveMaximum;
   }

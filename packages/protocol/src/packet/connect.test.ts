@@ -195,7 +195,7 @@ suite('CONNECT refused', () => {
     ['version 6', "0004 'MQTT' 06 02 003c 00 0001 'a'", 0x84],
     ['version 3 under the later name', "0004 'MQTT' 03 02 003c 0001 'a'", 0x84],
     ['version 4 under the earlier name', "0006 'MQIsdp' 04 02 003c 0001 'a'", 0x84],
-    ['version 4 with the bridge bit', "0004 'MQTT' 84 02 003c 0001 'a'", 0x84],
+    ['version 6 with the bridge bit', "0004 'MQTT' 86 02 003c 0001 'a'", 0x84],
     ['an unknown version, whatever follows', "0004 'MQTT' 07", 0x84],
     ['protocol name not UTF-8', '0001 ff 05 02 003c 00 0000', 0x81],
     ['reserved flag [MQTT-3.1.2-3]', "0004 'MQTT' 05 03 003c 00 0001 'a'", 0x81],

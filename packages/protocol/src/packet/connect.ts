@@ -17,9 +17,14 @@ import { malformed, ProtocolError } from './protocol-error.ts';
 import { unsupportedProtocolVersion } from './reasons.ts';
 import { emptyTopicName } from './topic-field.ts';
 
+/** Mosquitto's bridges set this bit in the protocol level of 3.1 and 3.1.1. */
+const bridgeBit = 0x80;
+
 /** @throws ProtocolError 0x84 for a protocol or version that is none of the three */
 export function decodeConnect(reader: FieldReader): ConnectPacket {
-  const version = readVersion(reader);
+  const name = reader.string();
+  const level = reader.integer(1);
+  const version = versionOf(name, level);
   const flags = reader.integer(1);
   checkFlags(flags, version);
   const keepAlive = reader.integer(2);
@@ -40,15 +45,15 @@ export function decodeConnect(reader: FieldReader): ConnectPacket {
     packet.password = reader.binary();
   }
   if (properties !== undefined) packet.properties = properties;
+  if ((level & bridgeBit) !== 0) packet.isBridge = true;
   return packet;
 }
 
 /** The name is `MQTT` for 5.0 and 3.1.1, `MQIsdp` for 3.1 [MQTT-3.1.2-1] [MQTT-3.1.2-2]. */
-function readVersion(reader: FieldReader): ProtocolVersion {
-  const name = reader.string();
-  const level = reader.integer(1);
-  if (name === 'MQTT' && (level === 4 || level === 5)) return level;
-  if (name === 'MQIsdp' && level === 3) return level;
+function versionOf(name: string, level: number): ProtocolVersion {
+  if (name === 'MQTT' && level === 5) return 5;
+  if (name === 'MQTT' && (level & ~bridgeBit) === 4) return 4;
+  if (name === 'MQIsdp' && (level & ~bridgeBit) === 3) return 3;
   throw new ProtocolError(unsupportedProtocolVersion, 'protocol is not MQTT 5.0, 3.1.1 or 3.1');
 }
 
@@ -56,8 +61,8 @@ function checkFlags(flags: number, version: ProtocolVersion): void {
   // [MQTT-3.1.2-3]; 3.1 reserves the bit and does not say what it holds
   if ((flags & 0x01) !== 0 && version !== 3) throw malformed('CONNECT has a reserved flag');
   if ((flags & willFlag) === 0) {
-    // [MQTT-3.1.2-11] [MQTT-3.1.2-13]
-    if ((flags & (willRetainFlag | 0x18)) !== 0) {
+    // [MQTT-3.1.2-11] [MQTT-3.1.2-13]; 3.1 ignores these bits when there is no will
+    if ((flags & (willRetainFlag | 0x18)) !== 0 && version !== 3) {
       throw malformed('CONNECT has Will QoS or Will Retain without a will');
     }
   } else if ((flags & 0x18) === 0x18) {

@@ -19,6 +19,7 @@ function packetsOf(reader: FrameReader, chunks: readonly Uint8Array[]): Uint8Arr
 
 function rejects(bytes: Uint8Array, reasonCode: number, maximum = 1000): void {
   const reader = new FrameReader(maximum);
+  reader.version = 5;
   reader.push(bytes);
   assert.throws(
     () => reader.next(),

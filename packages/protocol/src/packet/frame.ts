@@ -1,13 +1,16 @@
 /**
  * Splits a byte stream into control packets: any chunking in, whole packets out, without copying
- * but for a packet that is spread over chunks. Never looks behind the fixed header.
+ * but for a packet that is spread over chunks. Decodes only the fixed header.
  */
+import { writeVariableByteInteger } from './field-writer.ts';
 import type { ProtocolVersion } from './packet-type.ts';
-import { pubrel, subscribe, unsubscribe } from './packet-types.ts';
+import { connect, pubrel, subscribe, unsubscribe } from './packet-types.ts';
 import { malformed, ProtocolError } from './protocol-error.ts';
 import { packetTooLarge } from './reasons.ts';
 
 const initialCarryBytes = 256;
+/** Offset of the protocol level in the body of a CONNECT with the protocol name `MQTT`. */
+const levelOffset = 6;
 
 /** Where readers keep what is left of a chunk. What they take need not be cleared. */
 export interface FrameMemory {
@@ -131,6 +134,7 @@ export class FrameReader {
           this.bodyStart = bodyStart;
           this.end = end;
           this.#position = end;
+          if (isPadded(chunk, start, bodyStart)) this.#removePadding();
           return true;
         }
       }
@@ -208,7 +212,25 @@ export class FrameReader {
     this.#carried = 0;
     this.#readCarry = this.#carry;
     this.#carry = empty;
+    if (isPadded(this.bytes, 0, bodyStart)) this.#removePadding();
     return true;
+  }
+
+  /**
+   * Replaces the current packet by a copy with the shortest Remaining Length. A broker forwards
+   * packets byte for byte, and many clients accept only that form.
+   */
+  #removePadding(): void {
+    const body = this.bytes.subarray(this.bodyStart, this.end);
+    // [MQTT-1.5.5-1] The version was not known yet when the header of CONNECT was read.
+    if (this.header >> 4 === connect && body[levelOffset] === 5)
+      throw malformed('Remaining Length');
+    this.bytes = new Uint8Array(this.end - this.start);
+    this.bytes[0] = this.header;
+    this.start = 0;
+    this.bodyStart = writeVariableByteInteger(this.bytes, 1, body.length);
+    this.end = this.bodyStart + body.length;
+    this.bytes.set(body, this.bodyStart);
   }
 
   #exhausted(): false {
@@ -271,13 +293,18 @@ export function fixedHeaderEnd(
     length |= (byte & 0x7f) << shift;
     shift += 7;
   } while (byte > 0x7f);
-  // [MQTT-1.5.5-1] the shortest encoding: the last byte of several is never 0
-  if (byte === 0 && shift > 7) throw malformed('Remaining Length');
+  // [MQTT-1.5.5-1] Only 5.0 demands the shortest encoding, which never ends with a 0 byte.
+  if (byte === 0 && shift > 7 && version > 4) throw malformed('Remaining Length');
   if (position - start + length > maximumPacketSize) {
     throw new ProtocolError(packetTooLarge, `larger than ${maximumPacketSize} bytes`);
   }
   remainingLength = length;
   return position;
+}
+
+/** Whether the Remaining Length of the packet at `start` has more bytes than it needs. */
+function isPadded(bytes: Uint8Array, start: number, bodyStart: number): boolean {
+  return bodyStart - start > 2 && bytes[bodyStart - 1] === 0;
 }
 
 function isPublish(header: number): boolean {

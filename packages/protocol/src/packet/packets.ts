@@ -41,6 +41,8 @@ export interface Will {
 export interface ConnectPacket {
   type: typeof PacketType.connect;
   protocolVersion: ProtocolVersion;
+  /** The client announced itself as a bridge (protocol level 0x83 or 0x84). Never encoded. */
+  isBridge?: boolean;
   /** Clean Start (5.0) or Clean Session (3.x). */
   cleanStart: boolean;
   /** Seconds, 0 to 65,535; 0 turns it off. */
