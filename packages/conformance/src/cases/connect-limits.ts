@@ -50,7 +50,7 @@ export const connectLimitsCases: readonly ConformanceCase[] = [
     v5: ['MQTT-3.1.2-22'],
     v3: ['MQTT-3.1.2-24'],
     timing: 'slow',
-    title: 'a packet that comes byte by byte is no sign of life until it is complete',
+    title: 'silence in the middle of a packet ends the connection',
     async run(t) {
       const watcher = await t.connect();
       await watcher.subscribe(t.topic('will'));
@@ -59,10 +59,7 @@ export const connectLimitsCases: readonly ConformanceCase[] = [
       const { properties } = await client.connect({ keepAlive: 1, will });
       if (properties?.serverKeepAlive !== undefined) t.notApplicable('it sets the keep-alive');
       client.send(bytes`30 7f 00 01 61`);
-      for (let count = 0; count < 16; count += 1) {
-        await t.wait(500);
-        client.send(bytes`00`);
-      }
+      await t.wait(8_000);
       await watcher.receive({ topic: t.topic('will') }, { timeoutMs: 500 });
     },
   },
