@@ -83,6 +83,11 @@ export interface CloseOptions {
    * of 0x8B. At most 65,535 bytes.
    */
   readonly serverReference?: string | undefined;
+  /**
+   * Whether clients of 5.0 get a DISCONNECT; true by default. With false the broker only closes
+   * their connections, and `serverReference` is not sent.
+   */
+  readonly notify?: boolean | undefined;
 }
 
 /** What `Broker.disconnect` tells the client: 0x98, administrative action, by default. */

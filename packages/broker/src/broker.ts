@@ -344,9 +344,9 @@ export class Broker {
    * `limits.closeGraceMs`, and everything is stored. Listeners are their
    * owner's to close, before this.
    */
-  close({ serverReference }: CloseOptions = {}): Promise<void> {
+  close(options: CloseOptions = {}): Promise<void> {
     // Not before this is set: a hook that hears of a disconnection may call it, too.
-    this.#closing ??= Promise.resolve().then(() => this.#close(serverReference));
+    this.#closing ??= Promise.resolve().then(() => this.#close(options));
     return this.#closing;
   }
 
@@ -365,7 +365,7 @@ export class Broker {
     return this.#isReady ? 'running' : 'starting';
   }
 
-  async #close(serverReference: string | undefined): Promise<void> {
+  async #close({ serverReference, notify = true }: CloseOptions): Promise<void> {
     // A Server Reference stands with 0x9C and 0x9D only.
     const { serverShuttingDown, useAnotherServer } = ReasonCode;
     const reasonCode = serverReference === undefined ? serverShuttingDown : useAnotherServer;
@@ -375,7 +375,7 @@ export class Broker {
     this.#handlers.onPublish = () => undefined;
     this.#handlers.onPublishRefused = () => undefined;
     await takeLeave([...this.#connections], clock, limits.closeGraceMs / 2, connection =>
-      connection.disconnect(reasonCode, { serverReference }),
+      connection.disconnect(reasonCode, notify ? { serverReference } : null),
     );
     if (this.#connections.size > 0) {
       const { promise, resolve } = Promise.withResolvers<void>();

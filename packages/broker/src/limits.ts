@@ -83,7 +83,11 @@ export interface Limits {
    * refused with 0x83; a PUBLISH before 5.0 with QoS 1 or 2 ends its connection instead.
    */
   hookTimeoutMs: number;
-  /** QoS 1 and 2 PUBLISHes that a client may have unacknowledged: our Receive Maximum (1 to 65,535). */
+  /**
+   * QoS 1 and 2 PUBLISHes that a client may have unacknowledged: our Receive Maximum (1 to 65,535).
+   * A client of 3.1 or 3.1.1 cannot be told, so the broker stops reading from it while more than
+   * this many wait for the disk (`publishersPaused`).
+   */
   receiveMaximum: number;
   /** QoS 1 and 2 PUBLISHes in flight to one client, whatever it allows (1 to 65,535). */
   inflightMax: number;

@@ -7,6 +7,7 @@ import assert from 'node:assert/strict';
 import { PacketType } from '@godwit/protocol';
 import type { AcceptLog } from '@godwit/storage';
 import type { Connection } from '../connection/connection.ts';
+import { DiskBacklog } from '../connection/disk-backlog.ts';
 import type { Context } from '../context.ts';
 import type { Message } from '../routing/message.ts';
 import type { DurableSession } from './durable-session.ts';
@@ -199,7 +200,11 @@ export class Acceptor {
     reasonCode: number,
   ): void {
     if (this.#pending.length === 0) answer(connection, type, packetId, reasonCode);
-    else this.#pending.push(this.#lastAt, connection, packetId, type, reasonCode);
+    else {
+      this.#pending.push(this.#lastAt, connection, packetId, type, reasonCode);
+      connection.diskBacklog ??= new DiskBacklog(connection.context.limits.receiveMaximum);
+      connection.diskBacklog.add();
+    }
   }
 
   /** Whether something that was offered is not durable yet. */
@@ -219,6 +224,7 @@ export class Acceptor {
       pending.shift();
       if (connection === null) this.#dispatch(at);
       else if (connection.session?.connection === connection) {
+        connection.diskBacklog!.remove();
         answer(connection, type, packetId, reasonCode);
       }
     }

@@ -3,6 +3,7 @@
  * which costs the connection that was asked about.
  */
 import { isReasonCodeOf, PacketType, type QoS, ReasonCode } from '@godwit/protocol';
+import { timeoutAfter } from '@godwit/runtime';
 import type { Context } from '../context.ts';
 import type {
   Awaitable,
@@ -29,7 +30,7 @@ export function withinTime<T>(
   const { hookTimeoutMs } = limits;
   if (hookTimeoutMs === 0 || !isPending(answer)) return answer;
   const { promise, resolve, reject } = Promise.withResolvers<T>();
-  const timer = clock.after(hookTimeoutMs, () => {
+  const timer = timeoutAfter(clock, hookTimeoutMs, () => {
     metrics.hookTimeouts += 1;
     resolve(late);
   });

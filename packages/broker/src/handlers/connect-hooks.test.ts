@@ -335,17 +335,19 @@ suite('a client that is held while a hook is asked', () => {
     await client.expectClosed();
   });
 
-  test('and is cut by its keep alive when the hook never answers', async () => {
+  test('is not cut by its keep alive while the broker does not read, but can be disconnected', async () => {
     const question = new Question<boolean>();
     const { connected, clock, broker, settle } = testBroker({
       hooks: { authorizePublish: question.ask },
     });
-    const client = await connected({ keepAlive: 10 });
+    const client = await connected({ clientId: 'waiting', keepAlive: 10 });
     const listener = await connected();
     await subscribe(listener, 't');
     client.send(publishOf('t', '', { qos: 1 }));
     await clock.advance(17_000);
-    await client.expect({ type: disconnect, reasonCode: 0x8d });
+    await client.expectNothing();
+    broker.disconnect('waiting');
+    await client.expect({ type: disconnect, reasonCode: 0x98 });
     await client.expectClosed();
     assert.equal(broker.metrics.connectionsOpen, 1);
     question.answer(true);

@@ -102,6 +102,7 @@ export class ConnectHandler {
     const { protocolVersion, properties } = packet;
     const { remoteAddress, remotePort, peerCertificate } = connection.client;
     connection.version = protocolVersion;
+    connection.isBridge = packet.isBridge === true;
     connection.reader.version = protocolVersion;
     const aliasMaximum = Math.min(
       properties?.topicAliasMaximum ?? 0,
@@ -213,11 +214,12 @@ export class ConnectHandler {
       sessionPresent: false,
       reasonCode: ReasonCode.success,
     };
+    const packetBytesMax = connection.negotiatePacketLimit();
     let keepAlive = packet.keepAlive;
     if (connection.withProperties) {
       const imposed = serverKeepAlive(keepAlive, limits.keepAliveMaxSeconds);
       connack.properties = {
-        ...this.#agreement(connection, packet, expirySeconds, imposed),
+        ...this.#agreement(connection, packet, expirySeconds, imposed, packetBytesMax),
         ...this.#addition(connection, packet, admission),
       };
       keepAlive = imposed ?? keepAlive;
@@ -354,6 +356,7 @@ export class ConnectHandler {
     packet: ConnectPacket,
     expirySeconds: number,
     keepAlive: number | undefined,
+    packetBytesMax: number,
   ): ConnackProperties {
     const { limits } = this.#context;
     const properties: ConnackProperties = {};
@@ -365,7 +368,7 @@ export class ConnectHandler {
       properties.receiveMaximum = limits.receiveMaximum;
     }
     if (limits.maximumQoS !== 2) properties.maximumQoS = limits.maximumQoS;
-    if (limits.packetBytesMax < 268_435_460) properties.maximumPacketSize = limits.packetBytesMax;
+    if (packetBytesMax < 268_435_460) properties.maximumPacketSize = packetBytesMax;
     if (limits.topicAliasMaximum !== 0) properties.topicAliasMaximum = limits.topicAliasMaximum;
     if (keepAlive !== undefined) properties.serverKeepAlive = keepAlive;
     declareFeatures(this.#context.features, properties);

@@ -26,12 +26,10 @@ async function oneByOne<Item>(
   handle: (part: readonly Item[]) => void | Promise<void>,
   done: () => void,
 ): Promise<void> {
-  const { turns, wheel } = connection.context;
+  const { turns } = connection.context;
   for (let at = 0; at < items.length; at += itemsAtOnce) {
     if (at > 0) await new Promise<void>(go => void turns.wait(go));
     if (connection.phase !== Phase.open) return;
-    // It is we who do not read.
-    connection.lastSeenTick = wheel.tick;
     turns.begin(connection, 0);
     await handle(items.slice(at, at + itemsAtOnce));
   }

@@ -74,6 +74,7 @@ function onOpenPacket(connection: Connection, connect: ConnectHandler): void | P
 function onPing(connection: Connection): void {
   const { bytes, header, bodyStart, end } = connection.reader;
   decodePacket(bytes, header, bodyStart, end, connection.version);
+  connection.context.metrics.controlPacketsSent += 1;
   connection.outbox.append(pingresp, 0, pingresp.length);
 }
 

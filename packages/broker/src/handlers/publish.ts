@@ -16,6 +16,8 @@ import { Work } from '../connection/turns.ts';
 import type { Context } from '../context.ts';
 import type { AckLevel } from '../durable/ack-level.ts';
 import type { Durability } from '../durable/durability.ts';
+import { storedInflightMax } from '../durable/durable-session.ts';
+import { checkUnreleased } from '../durable/unreleased-limit.ts';
 import type { PublishAnswer, PublishedMessage, Refusal } from '../hooks.ts';
 import { distribute, exceedsQueue, needsStorage, unstored } from '../routing/distribute.ts';
 import { Message } from '../routing/message.ts';
@@ -127,6 +129,11 @@ export class PublishHandler {
       throw new ProtocolError(ReasonCode.retainNotSupported, 'PUBLISH has RETAIN');
     }
     const { packetId, qos } = view;
+    if (qos === 2 && connection.session!.durable !== null) {
+      const { inbound } = connection.session!;
+      const inflightMax = Math.min(limits.inflightMax, storedInflightMax);
+      if (!inbound.isKnown(packetId)) checkUnreleased(inbound.size, inflightMax);
+    }
     if (qos !== 0 && !connection.session!.inbound.received(qos, packetId)) {
       // [MQTT-4.3.3-10] sent again: answered again, not passed on again
       return this.#answerAgain(connection, packetId);

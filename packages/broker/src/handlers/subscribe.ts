@@ -204,7 +204,12 @@ function subscribe(
       return ReasonCode.quotaExceeded;
     }
     const qos = code as QoS;
-    const subscription = enter(context, session, { ...request, qos }, identifier);
+    // A bridge gets none of its own messages back and keeps RETAIN. [MQTT-3.8.3-4]
+    const bridged = connection.isBridge && {
+      noLocal: parsed.share === null,
+      retainAsPublished: true,
+    };
+    const subscription = enter(context, session, { ...request, ...bridged, qos }, identifier);
     granted[i] = { request, subscription, parsed, before };
     context.hooks.onSubscribe?.(connection.client, filter, qos);
     return code;

@@ -170,6 +170,7 @@ export class Session extends Deadline {
 
   /** The session's expiry interval has passed since its connection ended. */
   onDeadline(): void {
+    this.context.metrics.sessionsExpired += 1;
     this.context.sessions.end(this);
   }
 
@@ -265,8 +266,9 @@ export class Session extends Deadline {
     this.inflightMax = Math.min(receiveMaximum, limits.inflightMax, ours);
     this.connection = connection;
     this.#outbound?.reset(this.inflightMax);
-    this.#receiveMaximum = limits.receiveMaximum;
-    this.#inbound?.reset(limits.receiveMaximum);
+    // Only 5.0 has a Receive Maximum. Older clients are slowed down by their `DiskBacklog`.
+    this.#receiveMaximum = connection.withProperties ? limits.receiveMaximum : 0x3fff_ffff;
+    this.#inbound?.reset(this.#receiveMaximum);
     if (durable !== null) {
       durable.queue.restart();
       if (!durable.isSettled) this.#holdUntilSettled(durable);

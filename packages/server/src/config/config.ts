@@ -191,6 +191,7 @@ export interface TelemetryConfig {
 }
 
 export interface ShutdownConfig {
+  readonly notify?: boolean | undefined;
   readonly serverReference?: string | undefined;
 }
 
@@ -262,7 +263,7 @@ export const defaultConfig: Config = {
   },
   sys: { intervalSeconds: 0 },
   telemetry: { serviceName: 'godwit' },
-  shutdown: {},
+  shutdown: { notify: true },
   features: defaultFeatures,
   limits: defaultLimits,
 };

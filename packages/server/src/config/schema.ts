@@ -283,6 +283,14 @@ const telemetry = z
 
 const shutdown = z
   .strictObject({
+    notify: z
+      .boolean()
+      .default(true)
+      .describe(
+        'Whether clients of MQTT 5.0 get a DISCONNECT when the server stops. With `false` the ' +
+          'server only closes their connections, as Mosquitto does, and sends no `serverReference`. ' +
+          'Some clients, such as `mosquitto_sub` 2.0.11, do not reconnect after a DISCONNECT.',
+      ),
     serverReference: z
       .string()
       .min(1)
