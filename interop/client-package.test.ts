@@ -16,6 +16,7 @@ import { listenTcp, listenWebSocket } from '@godwit/transport/node';
 import { type BuildOptions, build as buildByEsbuild } from 'esbuild';
 import { build as buildByVite, type Rolldown } from 'vite';
 import { packArchives } from '../tools/distribution/archives.ts';
+import { exportedFiles } from './support/exported-files.ts';
 import { suiteMs } from './support/inbox.ts';
 
 /** Of core and WebSocket, in bytes, minified and compressed. */
@@ -25,7 +26,7 @@ const root = join(import.meta.dirname, '..');
 const run = promisify(execFile);
 
 interface Manifest {
-  readonly exports: Readonly<Record<string, { readonly types: string; readonly default: string }>>;
+  readonly exports: Readonly<Record<string, object>>;
   readonly dependencies?: object;
 }
 
@@ -65,15 +66,15 @@ suite('the client’s package', { timeout: suiteMs }, () => {
   test('has all that it exports, the licence of what it took over, and no dependency', async () => {
     equal(manifest.dependencies, undefined);
     deepEqual(Object.keys(manifest.exports).slice(0, 2), ['.', './node']);
-    for (const entry of Object.values(manifest.exports)) {
-      ok((await readFile(join(home, entry.types), 'utf8')).length > 0);
-      ok((await readFile(join(home, entry.default), 'utf8')).length > 0);
+    for (const path of exportedFiles(manifest.exports)) {
+      ok((await readFile(join(home, path), 'utf8')).length > 0);
     }
     const files = await readdir(home);
     deepEqual(files.toSorted(), [
       'LICENSE',
       'LICENSE.ws',
       'README.md',
+      'cjs',
       'dist',
       'package.json',
       'types',

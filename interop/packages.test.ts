@@ -7,10 +7,11 @@ import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { promisify } from 'node:util';
 import { packArchives } from '../tools/distribution/archives.ts';
+import { exportedFiles } from './support/exported-files.ts';
 import { Program } from './support/program.ts';
 
 interface Manifest {
-  readonly exports: Readonly<Record<string, { readonly types: string; readonly default: string }>>;
+  readonly exports: Readonly<Record<string, { readonly types: string | object }>>;
 }
 
 const root = join(import.meta.dirname, '..');
@@ -49,7 +50,9 @@ suite('the packages', { timeout: 300_000 }, () => {
       const { exports }: Manifest = JSON.parse(await readFile(join(home, 'package.json'), 'utf8'));
       for (const [entry, { types }] of Object.entries(exports)) {
         specifiers.push(join(name, entry));
-        assert.ok((await readFile(join(home, types), 'utf8')).length > 0);
+        for (const path of exportedFiles(types)) {
+          assert.ok((await readFile(join(home, path), 'utf8')).length > 0);
+        }
       }
     }
     const program = `for (const name of ${JSON.stringify(specifiers)}) await import(name);`;

@@ -9,6 +9,11 @@ import { declarationFile, packageOf } from '../api/declaration-file.ts';
 /** What stands between the quotes of an import. */
 const specifiers = /(?<=\b(?:from |import |import\()(['"]))[^'"]+(?=\1)/g;
 
+/** Standard types that the declarations use. A project's own `target` or `lib` may lack them. */
+const libraries = ['es2020', 'es2022.error', 'esnext.disposable']
+  .map(name => `/// <reference lib="${name}" />\n`)
+  .join('');
+
 /**
  * Copies what `entries` and all that they import declare into `folder`, each package into a folder of
  * its own. Packages that are not of the workspace are left to those who use them.
@@ -29,7 +34,7 @@ export function copyDeclarations(entries: readonly string[], folder: string): st
       return way.startsWith('.') ? way : `./${way}`;
     });
     mkdirSync(dirname(target), { recursive: true });
-    writeFileSync(target, text);
+    writeFileSync(target, (entries.includes(path) ? libraries : '') + text);
     return target;
   };
   return entries.map(copy);

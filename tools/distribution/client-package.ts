@@ -8,6 +8,7 @@ import { isBuiltin } from 'node:module';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, type Metafile, type Plugin } from 'esbuild';
+import { addCommonJs } from './client-commonjs.ts';
 import { copyDeclarations } from './client-declarations.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -33,7 +34,42 @@ const builtins: Plugin = {
   },
 };
 
-/** Writes it into `folder`, which is made. */
+/** The main entry as Node gets it: the same exports, with Node's transports behind `connect`. */
+const mainOnNode: Plugin = {
+  name: 'main-on-node',
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^index-node$/ }, ({ path }) => ({ path, namespace: 'main' }));
+    onLoad({ filter: /^/, namespace: 'main' }, () => ({
+      resolveDir: join(source, 'src'),
+      contents: `export * from './index.ts';
+        export { connect, createClient } from './connect-on-node.ts';`,
+    }));
+  },
+};
+
+/** Entries whose file depends on the platform: the file's name by export condition. */
+const platformFiles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  index: { browser: 'index', node: 'index-node' },
+  mqttjs: { browser: 'mqttjs-page', 'react-native': 'mqttjs-page' },
+};
+
+/** The export conditions of the entry `name`, whose declarations are in the file `types`. */
+function conditionsOf(name: string, types: string): object {
+  // Loaders that can `require` ESM get the ESM, so that a program has one copy of each class.
+  const formats = (file: string): object => ({
+    module: `./dist/${file}.js`,
+    'module-sync': `./dist/${file}.js`,
+    require: `./cjs/dist/${file}.js`,
+    default: `./dist/${file}.js`,
+  });
+  const files = Object.entries({ ...platformFiles[name], default: name });
+  return {
+    types: { require: `./cjs/${types}`, default: `./${types}` },
+    ...Object.fromEntries(files.map(([condition, file]) => [condition, formats(file)])),
+  };
+}
+
+/** Writes the package into `folder`, which it creates. */
 export async function assembleClient(folder: string): Promise<void> {
   const manifest: Manifest = JSON.parse(readFileSync(join(source, 'package.json'), 'utf8'));
   const entries = Object.entries(manifest.exports).map(([entry, { types, ...conditions }]) => {
@@ -43,7 +79,10 @@ export async function assembleClient(folder: string): Promise<void> {
   const dist = join(folder, 'dist');
   const { metafile } = await build({
     absWorkingDir: source,
-    entryPoints: Object.fromEntries(entries.map(entry => [entry.name, entry.source])),
+    entryPoints: {
+      ...Object.fromEntries(entries.map(entry => [entry.name, entry.source])),
+      'index-node': 'index-node',
+    },
     outdir: dist,
     bundle: true,
     splitting: true,
@@ -52,7 +91,7 @@ export async function assembleClient(folder: string): Promise<void> {
     target: 'es2022',
     conditions: ['godwit-source'],
     external: Object.keys(manifest.peerDependencies),
-    plugins: [builtins],
+    plugins: [builtins, mainOnNode],
     // Constants in their places; names and lines stay, for stack traces.
     minifySyntax: true,
     // WebSocket does without add-ons, which others would have to install.
@@ -62,20 +101,28 @@ export async function assembleClient(folder: string): Promise<void> {
   const declarations = copyDeclarations(
     entries.map(({ types }) => join(source, types)),
     join(folder, 'types'),
+  ).map(path => relative(folder, path));
+  const exports = entries.map(({ entry, name }, at) => [
+    entry,
+    conditionsOf(name, declarations[at]),
+  ]);
+  const typePaths = Object.fromEntries(
+    entries.map(({ name }, at) => [name, [`./cjs/${declarations[at]}`]]),
   );
-  const exports = entries.map(({ entry, name }, at) => {
-    const types = `./${relative(folder, declarations[at])}`;
-    return [entry, { types, default: `./dist/${name}.js` }];
-  });
   const sideEffects = outputsWith(manifest.sideEffects, metafile, folder);
   dropIdleImports(dist, sideEffects);
+  await addCommonJs(folder);
   const licences = copyLicences(metafile, folder);
   const { dependencies, devDependencies, ...kept } = manifest;
   const published = {
     ...kept,
     sideEffects,
-    files: ['dist', 'types', ...licences],
+    files: ['dist', 'cjs', 'types', ...licences],
     exports: Object.fromEntries(exports),
+    // TypeScript 5 with `module: commonjs` does not read `exports`.
+    main: './cjs/dist/index.js',
+    types: typePaths.index[0],
+    typesVersions: { '*': typePaths },
   };
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(published, null, 2)}\n`);
   copyFileSync(join(source, 'README.md'), join(folder, 'README.md'));

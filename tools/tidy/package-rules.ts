@@ -55,7 +55,9 @@ export function packageManifests(tree: Tree): string[] {
       ...(manifest.license === 'Apache-2.0' ? [] : [`${path}: its license is Apache-2.0`]),
       ...(manifest.exports?.['.'] ? [] : [`${path}: it exports nothing`]),
       ...entries
-        .filter(([, conditions]) => Object.keys(conditions).join() !== CONDITIONS.join())
+        .filter(
+          ([, { browser, ...conditions }]) => Object.keys(conditions).join() !== CONDITIONS.join(),
+        )
         .map(([entry]) => `${path}: '${entry}' needs ${CONDITIONS.join(', ')}, in this order`),
       ...entries
         .map(([, conditions]) => conditions['godwit-source'] ?? '')

@@ -1,6 +1,7 @@
 /** The two ways to a client. */
 import type { Client } from './client.ts';
 import type { CallOptions, ClientOptions } from './options.ts';
+import { withResolvers } from './portable.ts';
 import { SessionClient } from './session-client.ts';
 import { requireWebSocket, webSocketTransport } from './web-socket-transport.ts';
 
@@ -25,7 +26,7 @@ export async function connect(
   options: ClientOptions & CallOptions = {},
 ): Promise<Client> {
   const client = createClient(urls, options);
-  const failed = Promise.withResolvers<never>();
+  const failed = withResolvers<never>();
   const stop = client.on('down', error => {
     if (client.state === 'waiting') failed.reject(error);
   });

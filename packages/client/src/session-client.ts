@@ -25,6 +25,7 @@ import type {
   SubscribeInit,
   Transport,
 } from './options.ts';
+import { withResolvers } from './portable.ts';
 import { Publisher } from './publisher.ts';
 import type { Subscription } from './subscription.ts';
 import { Subscriptions } from './subscriptions.ts';
@@ -32,7 +33,7 @@ import { urlCredentials } from './url-credentials.ts';
 import { onWake } from './wake.ts';
 
 export class SessionClient implements Client {
-  readonly #closed: PromiseWithResolvers<MqttError | undefined> = Promise.withResolvers();
+  readonly #closed: PromiseWithResolvers<MqttError | undefined> = withResolvers();
   readonly closed: Promise<MqttError | undefined> = this.#closed.promise;
   readonly #session: Session;
   readonly #inbound: Inbound;
@@ -49,7 +50,7 @@ export class SessionClient implements Client {
   /** The stored session is an earlier process's, which no server has confirmed yet. */
   #isResumed = false;
   /** Settled as long as there is no connection. */
-  #offline: PromiseWithResolvers<void> = Promise.withResolvers();
+  #offline: PromiseWithResolvers<void> = withResolvers();
   #reconnects = -1;
   #undelivered = 0;
 
@@ -251,7 +252,7 @@ export class SessionClient implements Client {
     const isKept = server.sessionPresent || (session.version === 3 && !cleanStart);
     const isCertain = wasOnlyAttempt && !this.#isResumed;
     this.#reconnects += 1;
-    this.#offline = Promise.withResolvers();
+    this.#offline = withResolvers();
     this.#isResumed = false;
     // [MQTT-3.2.2-16] an id that the server assigned is used from now on
     session.goOn(server.clientId);

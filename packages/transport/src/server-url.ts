@@ -28,7 +28,7 @@ const expected = 'mqtt, mqtts, ws or wss://host[:port], or unix:/path';
 
 /** @throws TypeError for what is no URL, or one of another form */
 export function serverPlace(given: URL | string): ServerPlace {
-  const url = URL.parse(`${given}`);
+  const url = URL.canParse(`${given}`) ? new URL(given) : null;
   const scheme = url ? schemes[url.protocol] : undefined;
   const isUnix = scheme?.transport === 'unix';
   const isComplete = isUnix ? url?.hostname === '' && url.pathname !== '' : url?.hostname !== '';

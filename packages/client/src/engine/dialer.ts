@@ -117,7 +117,7 @@ export class Dialer implements ConnectionHandlers {
       if (signal.aborted) return;
       stream = await this.#transport(url, { signal });
       // what aborted it has ended it
-      signal.throwIfAborted();
+      if (signal.aborted) throw signal.reason;
       this.#connection = new Connection(session, stream, connect, this, authentication);
       this.#unanswered += 1;
     } catch (cause) {

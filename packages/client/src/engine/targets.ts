@@ -3,6 +3,7 @@
  * never leads from an encrypted connection to one that is not.
  */
 import * as limits from '../limits.ts';
+import { parseUrl } from '../portable.ts';
 
 export class Targets {
   /** The one in turn first. */
@@ -55,7 +56,7 @@ function referredTo(reference: string, from: URL): URL | undefined {
   const { protocol, username, password, pathname, search } = from;
   for (const address of reference.split(' ')) {
     const isUrl = address.includes('://');
-    const url = URL.parse(isUrl ? address : `${protocol}//${address}${pathname}${search}`);
+    const url = parseUrl(isUrl ? address : `${protocol}//${address}${pathname}${search}`);
     // under other schemes anybody may read along
     const isSafe = (to: string): boolean =>
       to === protocol || /^(mqtts|wss|tls|ssl|https):$/.test(to);

@@ -5,8 +5,8 @@
 import { mkdir, open, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Random } from '@godwit/runtime';
-import { lockFile } from '@godwit/runtime/lock-file';
 import type { StoreChanges, StoreTable } from '../store/store-table.ts';
+import { lockStore } from './lock-store.ts';
 import { LogFile, type OpenFile } from './log-file.ts';
 import { changeHeadBytes } from './log-format.ts';
 
@@ -44,7 +44,7 @@ export class FileTable implements StoreTable {
 
   async open(): Promise<[number, Uint8Array][]> {
     await mkdir(this.#directory, { recursive: true, mode: 0o700 });
-    const unlock = await lockFile(join(this.#directory, 'lock'), this.#directory);
+    const unlock = await lockStore(this.#directory);
     try {
       const entries = await this.#load();
       this.#unlock = unlock;

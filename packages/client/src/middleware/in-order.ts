@@ -1,4 +1,5 @@
 /** Lets work on messages overlap, and what follows it happen in the order in which it began. */
+import { withResolvers } from '../portable.ts';
 
 export class InOrder {
   /** Bytes that are being worked on, as far as the callers say. */
@@ -18,7 +19,7 @@ export class InOrder {
   /** Calls `then` after the work, and after the `then` of all before. */
   async run<T, R>(bytes: number, work: T | Promise<T>, then: (done: T) => R): Promise<Awaited<R>> {
     const before = this.#tail;
-    const turn = Promise.withResolvers<void>();
+    const turn = withResolvers<void>();
     this.#tail = turn.promise;
     this.bytes += bytes;
     let result: R;

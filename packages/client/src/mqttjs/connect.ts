@@ -1,4 +1,6 @@
 /** The ways to a client shaped like that of MQTT.js. */
+
+import { parseUrl } from '../portable.ts';
 import { MqttClient } from './mqtt-client.ts';
 import { givenOptions, type IClientOptions, serverUrls } from './options.ts';
 
@@ -54,7 +56,7 @@ export function connectAsync(
 
 /** User name and password may stand in the URL. */
 function userOf(address: string | undefined): IClientOptions {
-  const { username, password } = (address && URL.parse(address)) || {};
+  const { username, password } = (address && parseUrl(address)) || {};
   if (!username) return {};
   return { username: decodeURIComponent(username), password: decodeURIComponent(password ?? '') };
 }

@@ -15,8 +15,11 @@ export class ConnectionStream extends Emitter {
 
   /** Opens the connection that this object stands for. */
   async open(transport: Transport, url: URL, signal: AbortSignal): Promise<ClientStream> {
-    const either = AbortSignal.any([signal, this.#cut.signal]);
-    this.#stream = await transport(url, { signal: either });
+    // React Native has no AbortSignal.any().
+    const abort = (): void => this.#cut.abort(signal.reason);
+    if (signal.aborted) abort();
+    else signal.addEventListener('abort', abort, { once: true });
+    this.#stream = await transport(url, { signal: this.#cut.signal });
     return this.#stream;
   }
 

@@ -1,5 +1,6 @@
 /** The options of MQTT.js's `connect`, and what they are called here. */
 import type { ClientOptions, WillOptions } from '../options.ts';
+import { parseUrl } from '../portable.ts';
 import type { MqttClient } from './mqtt-client.ts';
 import { type MqttJsProperties, publishInit } from './properties.ts';
 import type { IStore } from './store.ts';
@@ -172,7 +173,7 @@ export function clientOptions(options: IClientOptions, clientId: string): Mapped
  * @throws TypeError when that is no URL of a server
  */
 export function serverUrls(options: IClientOptions, url?: string): URL[] {
-  const named = url ? URL.parse(url) : undefined;
+  const named = url ? parseUrl(url) : undefined;
   if (named === null) {
     throw new TypeError('the URL is not of the form mqtt, mqtts, ws or wss://host[:port]');
   }

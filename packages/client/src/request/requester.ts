@@ -11,6 +11,7 @@ import { MqttError } from '../errors.ts';
 import * as limits from '../limits.ts';
 import type { Message } from '../message.ts';
 import type { CallOptions, PublishInit } from '../options.ts';
+import { withResolvers } from '../portable.ts';
 import { needsVersion5 } from '../publish-packet.ts';
 import { isFailure, RequestError } from './request-error.ts';
 
@@ -148,7 +149,7 @@ export class Requester {
     }
     const prefix = information?.replace(/\/$/, '') ?? 'response';
     const topic = this.#responseTopic ?? `${prefix}/${this.#token}`;
-    const subscribed = Promise.withResolvers<void>();
+    const subscribed = withResolvers<void>();
     const replies: Replies = { topic, information, subscribed: subscribed.promise };
     this.#replies = replies;
     this.#listen(topic, subscribed.resolve).then(

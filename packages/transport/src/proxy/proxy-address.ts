@@ -23,7 +23,7 @@ const socksFieldBytesMax = 255;
  * @throws TypeError for anything else; it does not repeat the URL, which may hold a password
  */
 export function proxyAddress(url: string | URL): ProxyAddress {
-  const parsed = URL.parse(`${url}`);
+  const parsed = URL.canParse(`${url}`) ? new URL(url) : null;
   const known = parsed === null ? undefined : kinds[parsed.protocol];
   const isBare = parsed !== null && /^\/?$/.test(parsed.pathname + parsed.search + parsed.hash);
   if (parsed === null || known === undefined || parsed.hostname === '' || !isBare) {
