@@ -1,4 +1,6 @@
 /** Holds the configuration against its schema, and says of each fault where it stands. */
+
+import { nearest } from '@godwit/runtime';
 import type { z } from 'zod';
 import { adminFaults } from './admin-rules.ts';
 import type { Config } from './config.ts';
@@ -6,7 +8,6 @@ import { ConfigError, type ConfigIssue } from './config-error.ts';
 import { isNetwork } from './is-network.ts';
 import type { Layers } from './layers.ts';
 import { listenerFaults } from './listener-rules.ts';
-import { nearest } from './nearest.ts';
 import { configSchema } from './schema.ts';
 import { expectation, nodeAt, type Path } from './schema-node.ts';
 import { securityIssues } from './security-rules.ts';

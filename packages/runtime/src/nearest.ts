@@ -19,7 +19,7 @@ function distanceOf(name: string, candidate: string): number {
 }
 
 /** Letters to add, drop or replace to get from one to the other. */
-function editDistance(from: string, to: string): number {
+export function editDistance(from: string, to: string): number {
   let row = Array.from({ length: to.length + 1 }, (_, at) => at);
   for (let i = 0; i < from.length; i++) {
     const next = [i + 1];
