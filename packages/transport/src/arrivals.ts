@@ -3,7 +3,7 @@
  * request for a WebSocket. Bounds how long that takes and how many are at it; does none of it.
  */
 import type { Socket } from 'node:net';
-import { type Clock, systemClock, type Timer } from '@godwit/runtime';
+import { type Clock, callGuarded, systemClock, type Timer, warnOnce } from '@godwit/runtime';
 import { Networks } from './networks.ts';
 import { type Peer, peerOf } from './peer.ts';
 import type { ProxyHeader } from './proxy-header.ts';
@@ -67,7 +67,7 @@ export class Arrivals {
       socket.destroy();
       return;
     }
-    const arrival = this.#add(socket);
+    const arrival = this.add(socket);
     if (this.#proxies === null) {
       onward(arrival, nothing);
       return;
@@ -96,7 +96,8 @@ export class Arrivals {
     for (const arrival of this.#waiting) arrival.drop();
   }
 
-  #add(socket: Socket): Arrival {
+  /** Starts the handshake deadline of a connection, without reading a PROXY header. */
+  add(socket: Socket): Arrival {
     const {
       clock = systemClock,
       handshakeTimeoutMs: ms = handshakeMsDefault,
@@ -161,8 +162,17 @@ export class Arrival {
    * @param top the secured socket, from within whose events its own must not be destroyed
    */
   fail(error: Error, top: Socket = this.socket): void {
-    if (!this.isOver) this.#options.onHandshakeError?.(error, this.peer.remoteAddress);
+    this.report(error);
     this.drop(top);
+  }
+
+  /** Calls `onHandshakeError`, unless the handshake is already over. */
+  report(error: Error): void {
+    if (this.isOver) return;
+    callGuarded(
+      () => this.#options.onHandshakeError?.(error, this.peer.remoteAddress),
+      thrown => warnOnce(this.#options, 'onHandshakeError', thrown),
+    );
   }
 
   drop(top: Socket = this.socket): void {

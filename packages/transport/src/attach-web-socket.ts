@@ -1,10 +1,14 @@
 /** WebSockets for MQTT at an HTTP server that somebody else runs, beside whatever else it does. */
+import type { EventEmitter } from 'node:events';
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
+import { type ArrivalOptions, Arrivals } from './arrivals.ts';
 import type { ByteStream } from './byte-stream.ts';
-import { peerOf } from './peer.ts';
 import { refuseUpgrade } from './upgrade.ts';
 import { type UpgradeOptions, Upgrades } from './upgrades.ts';
+
+/** Options for taking WebSockets from an existing HTTP server. */
+export interface AttachOptions extends UpgradeOptions, Omit<ArrivalOptions, 'proxyProtocol'> {}
 
 type OnUpgrade = (request: IncomingMessage, socket: Socket, head: Buffer) => void;
 
@@ -14,13 +18,16 @@ const attached = new WeakMap<object, Upgrades>();
 /** As `attachWebSocket` of listen-on-demand.ts says. */
 export function attachWebSocket(
   server: Server,
-  options: UpgradeOptions,
+  options: AttachOptions,
   onStream: (stream: ByteStream) => void,
 ): () => void {
   const upgrades = new Upgrades(options);
+  const arrivals = new Arrivals(options);
   const onUpgrade: OnUpgrade = (request, socket, head) => {
     if (upgrades.isFor(request)) {
-      upgrades.accept({ request, socket, head, peer: peerOf(socket) }, onStream);
+      // An earlier listener of the application may have refused the request.
+      if (!socket.writable) return;
+      upgrades.accept({ request, socket, head, arrival: arrivals.add(socket) }, onStream);
       return;
     }
     // Another listener's, or nobody's: then one of us has to say so, or it would wait for ever.
@@ -30,5 +37,41 @@ export function attachWebSocket(
   };
   attached.set(onUpgrade, upgrades);
   server.on('upgrade', onUpgrade);
-  return () => void server.off('upgrade', onUpgrade);
+  const restore = hideFromWebSocketServers(server, upgrades);
+  return () => {
+    server.off('upgrade', onUpgrade);
+    restore();
+    arrivals.close();
+  };
+}
+
+/**
+ * Keeps MQTT requests away from the server's other WebSocket servers, which answer every upgrade
+ * whatever its path. An event cannot be stopped from inside a listener, so this wraps `emit`.
+ * @returns a function that undoes it
+ */
+function hideFromWebSocketServers(server: EventEmitter, upgrades: Upgrades): () => void {
+  const original: EventEmitter['emit'] = Reflect.get(server, 'emit');
+  let isActive = true;
+  const emit = (event: string | symbol, ...args: unknown[]): boolean => {
+    const isMqtt = isActive && event === 'upgrade' && upgrades.isFor(args[0] as IncomingMessage);
+    if (!isMqtt) return original.call(server, event, ...args);
+    for (const listener of server.rawListeners(event)) {
+      if (!isWebSocketServer(listener)) listener.apply(server, args);
+    }
+    return true;
+  };
+  server.emit = emit;
+  return () => {
+    isActive = false;
+    if (server.emit === emit) server.emit = original;
+  };
+}
+
+/**
+ * Recognizes `ws` and `@fastify/websocket` by the method that their listeners call; method names
+ * survive minification. Other listeners must see MQTT requests, because they may check access.
+ */
+function isWebSocketServer(listener: object): boolean {
+  return /\.(handleUpgrade|routing)\(/.test(Function.prototype.toString.call(listener));
 }

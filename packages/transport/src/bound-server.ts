@@ -2,8 +2,10 @@
  * Binds an address and accepts connections as bare handles, from which each transport makes its own
  * kind of socket: those that `net.Server` makes cannot be given a shared read buffer.
  */
+
 import { strict as assert } from 'node:assert';
 import { type AddressInfo, createServer, type ListenOptions, type Server } from 'node:net';
+import { callGuarded, warnOnce } from '@godwit/runtime';
 import type { ArrivalOptions, Arrivals } from './arrivals.ts';
 import type { Listener } from './byte-stream.ts';
 
@@ -78,7 +80,12 @@ async function bound(
       resolve();
     });
   });
-  server.on('error', error => onAcceptError?.(error));
+  server.on('error', error =>
+    callGuarded(
+      () => onAcceptError?.(error),
+      thrown => warnOnce(server, 'onAcceptError', thrown),
+    ),
+  );
   takeHandles(server, onHandle);
   return server;
 }

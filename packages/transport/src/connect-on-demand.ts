@@ -2,7 +2,9 @@
  * Connecting by TLS and WebSocket, loaded when it is first done: a program that only speaks TCP starts
  * some 40 ms sooner without them.
  */
+
 import type { ByteStream } from './byte-stream.ts';
+import { importWithRequire } from './import-with-require.ts';
 import type { ConnectTlsOptions } from './tls-connect.ts';
 import type { ConnectWebSocketOptions } from './web-socket-connect.ts';
 
@@ -27,6 +29,6 @@ export async function connectTls(options: ConnectTlsOptions): Promise<ByteStream
  *   reason as its `cause`
  */
 export async function connectWebSocket(options: ConnectWebSocketOptions): Promise<ByteStream> {
-  const module = await import('./web-socket-connect.ts');
+  const module = await importWithRequire(() => import('./web-socket-connect.ts'));
   return module.connectWebSocket(options);
 }

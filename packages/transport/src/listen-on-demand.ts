@@ -1,9 +1,12 @@
 /** Listening for TLS and WebSocket, loaded when it is first done, as in connect-on-demand.ts. */
+
 import type { Server } from 'node:http';
+import type { AttachOptions } from './attach-web-socket.ts';
 import type { ByteStream } from './byte-stream.ts';
+import { guardOnStream } from './guard-on-stream.ts';
+import { importWithRequire } from './import-with-require.ts';
 import type { ListenTlsOptions, TlsListener } from './tls-listener.ts';
 import type { Upgrade } from './upgrade.ts';
-import type { UpgradeOptions } from './upgrades.ts';
 import type { ListenWebSocketOptions } from './web-socket-listener.ts';
 
 /**
@@ -18,7 +21,7 @@ export async function listenTls(
   onStream: (stream: ByteStream) => void,
 ): Promise<TlsListener> {
   const module = await import('./tls-listener.ts');
-  return module.listenTls(options, onStream);
+  return module.listenTls(options, guardOnStream(onStream));
 }
 
 /**
@@ -32,8 +35,8 @@ export async function listenWebSocket(
   options: ListenWebSocketOptions,
   onStream: (stream: ByteStream) => void,
 ): Promise<TlsListener> {
-  const module = await import('./web-socket-listener.ts');
-  return module.listenWebSocket(options, onStream);
+  const module = await importWithRequire(() => import('./web-socket-listener.ts'));
+  return module.listenWebSocket(options, guardOnStream(onStream));
 }
 
 /**
@@ -54,8 +57,8 @@ export async function acceptWebSocket(
   const { socket } = upgrade;
   // Nobody else hears of them from now on.
   socket.on('error', () => socket.destroy());
-  const module = await import('./web-socket-upgrade.ts');
-  module.acceptWebSocket(upgrade, onStream);
+  const module = await importWithRequire(() => import('./web-socket-upgrade.ts'));
+  module.acceptWebSocket(upgrade, guardOnStream(onStream));
 }
 
 /**
@@ -68,9 +71,9 @@ export async function acceptWebSocket(
  */
 export async function attachWebSocket(
   server: Server,
-  options: UpgradeOptions,
+  options: AttachOptions,
   onStream: (stream: ByteStream) => void,
 ): Promise<() => void> {
-  const module = await import('./attach-web-socket.ts');
-  return module.attachWebSocket(server, options, onStream);
+  const module = await importWithRequire(() => import('./attach-web-socket.ts'));
+  return module.attachWebSocket(server, options, guardOnStream(onStream));
 }

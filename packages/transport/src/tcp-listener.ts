@@ -1,7 +1,9 @@
 /** Accepts TCP connections as byte streams. */
+
 import { Arrivals } from './arrivals.ts';
 import { bindPort, type ListenPortOptions } from './bound-server.ts';
 import type { ByteStream, Listener } from './byte-stream.ts';
+import { guardOnStream } from './guard-on-stream.ts';
 import { readPlainHeader } from './proxy-reader.ts';
 import { plainSocket, tcpStream } from './socket-stream.ts';
 
@@ -15,15 +17,16 @@ export async function listenTcp(
   options: ListenPortOptions,
   onStream: (stream: ByteStream) => void,
 ): Promise<Listener> {
+  const serve = guardOnStream(onStream);
   if (options.proxyProtocol === undefined) {
-    return await bindPort(options, handle => onStream(tcpStream(plainSocket({ handle }))));
+    return await bindPort(options, handle => serve(tcpStream(plainSocket({ handle }))));
   }
   const arrivals = new Arrivals(options);
   return await bindPort(
     options,
     handle => {
       arrivals.begin(plainSocket({ handle }), readPlainHeader, (arrival, early) => {
-        if (arrival.complete()) onStream(tcpStream(arrival.socket, arrival.peer, early));
+        if (arrival.complete()) serve(tcpStream(arrival.socket, arrival.peer, early));
       });
     },
     arrivals,

@@ -1,8 +1,10 @@
 /** Accepts connections over a Unix socket as byte streams. Looks after the socket's file. */
+
 import { chmod, lstat, unlink } from 'node:fs/promises';
 import { Arrivals } from './arrivals.ts';
 import { type AcceptOptions, bindPath, type Handle } from './bound-server.ts';
 import type { ByteStream, Listener } from './byte-stream.ts';
+import { guardOnStream } from './guard-on-stream.ts';
 import { readPlainHeader } from './proxy-reader.ts';
 import { plainSocket, unixStream } from './socket-stream.ts';
 import { connectUnix } from './unix-connect.ts';
@@ -31,15 +33,16 @@ export async function listenUnix(
   onStream: (stream: ByteStream) => void,
 ): Promise<Listener> {
   await removeStale(path);
+  const serve = guardOnStream(onStream);
   const own = { remoteAddress: `unix:${path}`, remotePort: 0 };
   const arrivals = options.proxyProtocol === undefined ? undefined : new Arrivals(options);
   const accept = (handle: Handle): void => {
     const socket = plainSocket({ handle });
-    if (arrivals === undefined) onStream(unixStream(socket, own));
+    if (arrivals === undefined) serve(unixStream(socket, own));
     else {
       arrivals.begin(socket, readPlainHeader, (arrival, early) => {
         const peer = arrival.peer.remoteAddress === '' ? own : arrival.peer;
-        if (arrival.complete()) onStream(unixStream(socket, peer, early));
+        if (arrival.complete()) serve(unixStream(socket, peer, early));
       });
     }
   };

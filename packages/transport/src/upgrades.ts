@@ -2,11 +2,15 @@
  * Requests that ask for a WebSocket that carries MQTT, and the streams that they become. Decides who
  * is let in: the path, the subprotocol and the page's origin.
  */
+
 import type { IncomingMessage } from 'node:http';
 import { isIP, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
+import { callGuarded, errorText, isThenable, warnOnce } from '@godwit/runtime';
 import type { WebSocket, WebSocketServer } from 'ws';
+import type { Arrival } from './arrivals.ts';
 import type { ByteStream } from './byte-stream.ts';
+import { httpRequestOf } from './http-request.ts';
 import { Networks } from './networks.ts';
 import type { Peer } from './peer.ts';
 import { plainAddress } from './plain-address.ts';
@@ -23,8 +27,13 @@ export interface UpgradeOptions {
    * the page knows it, as `broker.example.com:8080`. Without `isProved`, neither TLS nor a proxy of
    * `forwardedFor` says that this name is ours: any page may have had its own point here. All may by
    * default. Programs that are no browsers need not name an origin, and are then not asked about.
+   * A promise is awaited. A falsy answer refuses with status 403, an error with status 500.
    */
-  readonly allowsOrigin?: (origin: string, host: string, isProved: boolean) => boolean;
+  readonly allowsOrigin?: (
+    origin: string,
+    host: string,
+    isProved: boolean,
+  ) => boolean | PromiseLike<boolean>;
   /**
    * Bytes of one message, which is kept until it is whole: `onPart` of the stream's handlers hears how
    * much that is. A larger one closes the connection with status 1009. 1 MiB by default.
@@ -41,8 +50,8 @@ export interface UpgradeOptions {
 /** A request, and who it is from. */
 export interface UpgradeRequest extends Upgrade {
   readonly socket: Socket;
-  /** Who is at the other end of the socket. */
-  readonly peer: Peer;
+  /** Knows the peer, and limits how long the handshake may take. */
+  readonly arrival: Arrival;
 }
 
 export class Upgrades {
@@ -53,6 +62,9 @@ export class Upgrades {
 
   /** @throws RangeError when `forwardedFor` has something that is no network */
   constructor(options: UpgradeOptions) {
+    if (typeof (options.allowsOrigin ?? Boolean) !== 'function') {
+      throw new RangeError('allowsOrigin: expected a function, such as origin => origin === ours');
+    }
     this.#path = options.path ?? '/mqtt';
     this.#allowsOrigin = options.allowsOrigin;
     this.#proxies = new Networks(options.forwardedFor ?? []);
@@ -64,26 +76,45 @@ export class Upgrades {
     return url.split('?', 1)[0] === this.#path;
   }
 
-  /**
-   * Answers the request.
-   * @param onStream gets what it became, unless it was refused
-   * @returns why it was refused; undefined where it was not, or `ws` has found fault with it
-   */
-  accept(
-    { request, socket, head, peer }: UpgradeRequest,
-    onStream: (stream: ByteStream) => void,
-  ): string | undefined {
-    const isProved = socket instanceof TLSSocket || this.#proxies.has(peer.remoteAddress);
-    const refusal = this.#refusalOf(request, isProved);
-    if (refusal !== undefined) {
-      const [status, why] = refusal;
-      refuseUpgrade(socket, status);
-      return why;
+  /** Answers the request. `onStream` gets the stream; a refusal is reported to the arrival. */
+  accept(upgrade: UpgradeRequest, onStream: (stream: ByteStream) => void): void {
+    const { request, socket, arrival } = upgrade;
+    const { origin, host = '' } = request.headers;
+    if (!this.isFor(request)) {
+      refuse(upgrade, 404, 'asked for another path');
+      return;
+    }
+    const decide = (isAllowed: unknown): void => {
+      if (isAllowed) this.#upgrade(upgrade, onStream);
+      else refuse(upgrade, 403, `a page of ${origin} may not connect`);
+    };
+    const ask = (): unknown => {
+      if (origin === undefined || !this.#allowsOrigin) return decide(true);
+      const isProved = socket instanceof TLSSocket || this.#proxies.has(arrival.peer.remoteAddress);
+      const answer = this.#allowsOrigin(origin, host, isProved);
+      return isThenable(answer) ? Promise.resolve(answer).then(decide) : decide(answer);
+    };
+    // The HTTP server has removed its own error listener.
+    socket.on('error', ignore);
+    callGuarded(ask, error => {
+      warnOnce(this, 'the WebSocket handshake', error);
+      refuse(upgrade, 500, `the WebSocket handshake failed: ${errorText(error)}`);
+    });
+  }
+
+  #upgrade(upgrade: UpgradeRequest, onStream: (stream: ByteStream) => void): void {
+    const { request, socket, head, arrival } = upgrade;
+    const fault = protocolFault(request);
+    if (fault !== undefined) {
+      refuse(upgrade, 400, fault);
+      return;
     }
     this.#webSockets.handleUpgrade(request, socket, head, (webSocket: WebSocket) => {
-      onStream(new WebSocketStream(webSocket, socket, this.#clientOf(request, peer)));
+      const client = this.#clientOf(request, arrival.peer);
+      const stream = new WebSocketStream(webSocket, socket, client, httpRequestOf(request));
+      if (arrival.complete()) onStream(stream);
+      else socket.destroy();
     });
-    return undefined;
   }
 
   #clientOf({ headers }: IncomingMessage, peer: Peer): Peer {
@@ -93,20 +124,15 @@ export class Upgrades {
     const client = chain.findLast(address => !this.#proxies.has(address)) ?? chain[0];
     return isIP(client) === 0 ? peer : { ...peer, remoteAddress: client, remotePort: 0 };
   }
-
-  #refusalOf(
-    request: IncomingMessage,
-    isProved: boolean,
-  ): [status: number, why: string] | undefined {
-    const { origin, host = '' } = request.headers;
-    if (!this.isFor(request)) return [404, 'asked for another path'];
-    if (origin !== undefined && this.#allowsOrigin?.(origin, host, isProved) === false) {
-      return [403, `a page of ${origin} may not connect`];
-    }
-    const fault = protocolFault(request);
-    return fault === undefined ? undefined : [400, fault];
-  }
 }
+
+function refuse({ socket, arrival }: UpgradeRequest, status: number, reason: string): void {
+  refuseUpgrade(socket, status);
+  arrival.report(new Error(reason));
+}
+
+/** A socket closes itself after an error. */
+function ignore(): void {}
 
 function plainAddressIn(item: string): string {
   return plainAddress(item.trim());

@@ -4,7 +4,6 @@ import type { Socket } from 'node:net';
 import { type Arrival, Arrivals } from './arrivals.ts';
 import { bindPort, type Handle, type ListenPortOptions } from './bound-server.ts';
 import type { ByteStream } from './byte-stream.ts';
-import { peerOf } from './peer.ts';
 import { readSocketHeader } from './proxy-reader.ts';
 import { connectionSocket } from './socket-stream.ts';
 import { TlsAcceptor, type TlsServerOptions } from './tls-acceptor.ts';
@@ -46,14 +45,12 @@ export async function listenWebSocket(
 
 /** Connections from being accepted to being WebSockets; all other HTTP is refused. */
 class Requests {
-  readonly #options: ListenWebSocketOptions;
   readonly #upgrades: Upgrades;
   readonly #onStream: (stream: ByteStream) => void;
   readonly #http: ReturnType<typeof createServer>;
   readonly #arrivals: WeakMap<Socket, Arrival>;
 
   constructor(options: ListenWebSocketOptions, onStream: (stream: ByteStream) => void) {
-    this.#options = options;
     this.#upgrades = new Upgrades(options);
     this.#onStream = onStream;
     this.#arrivals = new WeakMap();
@@ -79,14 +76,7 @@ class Requests {
   }
 
   #upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
-    const arrival = this.#arrivals.get(socket);
-    const peer = arrival?.peer ?? peerOf(socket);
-    const refusal = this.#upgrades.accept({ request, socket, head, peer }, stream => {
-      if (arrival?.complete()) this.#onStream(stream);
-      else socket.destroy();
-    });
-    if (refusal !== undefined) {
-      this.#options.onHandshakeError?.(new Error(refusal), peer.remoteAddress);
-    }
+    const arrival = this.#arrivals.get(socket)!;
+    this.#upgrades.accept({ request, socket, head, arrival }, this.#onStream);
   }
 }

@@ -6,7 +6,7 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { WebSocket } from 'ws';
-import type { ByteStream, PeerCertificate, StreamHandlers } from './byte-stream.ts';
+import type { ByteStream, HttpRequest, PeerCertificate, StreamHandlers } from './byte-stream.ts';
 import { type Peer, peerOf } from './peer.ts';
 import { peerCertificateOf } from './peer-certificate.ts';
 
@@ -56,13 +56,19 @@ export class WebSocketStream implements ByteStream {
   /** The WebSocket is gone; `onClose` follows when what is held has been read. */
   #closed: boolean;
   #error: Error | null;
+  #httpRequest: HttpRequest | undefined;
 
   /**
    * @param webSocket open
    * @param socket that it goes over
    * @param peer whose certificate counts where the socket's own peer has shown none
    */
-  constructor(webSocket: WebSocket, socket: Socket, peer: Peer = peerOf(socket)) {
+  constructor(
+    webSocket: WebSocket,
+    socket: Socket,
+    peer: Peer = peerOf(socket),
+    httpRequest?: HttpRequest,
+  ) {
     const isSecure = socket instanceof TLSSocket;
     this.kind = isSecure ? 'wss' : 'ws';
     this.remoteAddress = peer.remoteAddress;
@@ -87,6 +93,7 @@ export class WebSocketStream implements ByteStream {
     this.#destroyed = false;
     this.#closed = false;
     this.#error = null;
+    this.#httpRequest = httpRequest;
     webSocket.pause();
     webSocket.on('message', (data, isBinary) => this.#receive(data as Buffer, isBinary));
     webSocket.on('error', error => this.#failed(error));
@@ -99,6 +106,12 @@ export class WebSocketStream implements ByteStream {
 
   get bufferedBytes(): number {
     return this.#bufferedBytes;
+  }
+
+  takeHttpRequest(): HttpRequest | undefined {
+    const request = this.#httpRequest;
+    this.#httpRequest = undefined;
+    return request;
   }
 
   open(handlers: StreamHandlers): void {

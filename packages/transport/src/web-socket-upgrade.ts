@@ -2,10 +2,12 @@
  * Takes over connections on which an HTTP server was asked for a WebSocket that carries MQTT. Which
  * path that is, and which pages may, is the caller's.
  */
+
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { WebSocketServer } from 'ws';
 import type { ByteStream } from './byte-stream.ts';
+import { httpRequestOf } from './http-request.ts';
 import { refuseUpgrade, type Upgrade } from './upgrade.ts';
 import { webSocketOptions } from './web-socket-options.ts';
 import { WebSocketStream } from './web-socket-stream.ts';
@@ -48,6 +50,6 @@ export function acceptWebSocket(
   }
   shared ??= mqttUpgrader();
   shared.handleUpgrade(request, socket, head, webSocket => {
-    onStream(new WebSocketStream(webSocket, socket as Socket));
+    onStream(new WebSocketStream(webSocket, socket as Socket, undefined, httpRequestOf(request)));
   });
 }
