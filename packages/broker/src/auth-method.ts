@@ -2,7 +2,9 @@
  * Enhanced authentication as a broker's owner provides it: a method by its name, and the exchange
  * of data by which one client proves who it is. The broker carries the data; it never looks inside.
  */
+
 import type { ReasonCode, UserProperty } from '@godwit/protocol';
+import type { HttpRequest } from '@godwit/transport';
 import type { Awaitable, ClientInfo, ConnectRefusal, Explanation, Welcome } from './hooks.ts';
 
 /** Who is about to prove who it is. */
@@ -12,6 +14,8 @@ export interface AuthRequest extends ClientInfo {
    * once more; `username` is then the one that it has proved.
    */
   readonly isReauthentication: boolean;
+  /** The request that opened the client's WebSocket; present only at CONNECT. */
+  readonly http?: HttpRequest | undefined;
   /** Of the CONNECT, or of the AUTH that began again. */
   readonly userProperties: readonly UserProperty[];
 }

@@ -1,5 +1,7 @@
 /** What the parts of one broker share: handed to connections, sessions and handlers. */
+
 import type { Clock, Random } from '@godwit/runtime';
+import type { HttpRequest } from '@godwit/transport';
 import type { Admission } from './admission/admission.ts';
 import type { AttributeTable } from './attributes/attribute-table.ts';
 import type { Flusher } from './connection/flusher.ts';
@@ -10,7 +12,8 @@ import type { Turns } from './connection/turns.ts';
 import type { UnfinishedConnects } from './connection/unfinished-connects.ts';
 import type { Durability } from './durable/durability.ts';
 import type { Features } from './features.ts';
-import type { Hooks } from './hooks.ts';
+import type { HookRunner } from './hook-runner.ts';
+import type { AsyncHooks } from './hooks.ts';
 import type { Latencies } from './latencies.ts';
 import type { Limits } from './limits.ts';
 import type { LoadMonitor } from './load/load-monitor.ts';
@@ -31,7 +34,10 @@ export interface Context {
   readonly features: Features;
   /** Payloads that say they are UTF-8 are checked. */
   readonly checkPayloadFormat: boolean;
-  readonly hooks: Hooks;
+  readonly hooks: AsyncHooks;
+  readonly hookRunner: HookRunner;
+  /** The HTTP request of each WebSocket connection, until its CONNECT arrives. */
+  readonly httpRequests: WeakMap<object, HttpRequest>;
   readonly metrics: Metrics;
   readonly received: MessageCounts;
   readonly sent: MessageCounts;

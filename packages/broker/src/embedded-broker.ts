@@ -2,23 +2,31 @@
  * The broker inside somebody's program on Node: opens listeners for it, or takes connections from
  * servers that the program has already. What MQTT is, the broker knows.
  */
+
 import type { Server } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { type Clock, systemClock } from '@godwit/runtime';
 import { type ByteStream, memoryPair } from '@godwit/transport';
 import {
+  type AttachOptions,
   attachWebSocket,
   duplexStream,
   type ListenUrlOptions,
   listenUrl,
-  type UpgradeOptions,
   type UrlListener,
 } from '@godwit/transport/node';
 import { Broker } from './broker.ts';
 import type { BrokerOptions, CloseOptions } from './broker-options.ts';
+import { checkListenerOptions } from './check-options.ts';
+import type { Awaitable } from './hooks.ts';
+import { defaultLimits } from './limits.ts';
+
+/** Engines that a broker has taken over. A failed start of another broker must not stop them. */
+const enginesInUse = new WeakSet<object>();
 
 /**
- * A broker that is ready: with an `engine`, once it has taken over what that holds.
+ * A broker that is ready: with an `engine`, once it has taken over what that holds. If the start
+ * fails, the engine is stopped, which unlocks its data directory.
  *
  * ```ts
  * const broker = await createBroker();
@@ -27,21 +35,47 @@ import type { BrokerOptions, CloseOptions } from './broker-options.ts';
  * @throws RangeError for an option that is unknown or out of its range
  * @throws EngineError when the engine cannot start
  */
-export async function createBroker(options: BrokerOptions = {}): Promise<EmbeddedBroker> {
-  const broker = new EmbeddedBroker(options);
-  await broker.start();
-  return broker;
+export function createBroker(options: BrokerOptions = {}): Promise<EmbeddedBroker> {
+  return startBroker(() => new EmbeddedBroker(options), options.engine);
+}
+
+/** Constructs and starts a subclass of {@link EmbeddedBroker}; stops `engine` if either fails. */
+export async function startBroker<Subclass extends EmbeddedBroker>(
+  construct: () => Subclass,
+  engine: BrokerOptions['engine'],
+): Promise<Subclass> {
+  const ownsEngine = engine === undefined || !enginesInUse.has(engine);
+  let broker: Subclass | undefined;
+  try {
+    broker = construct();
+    await broker.start();
+    return broker;
+  } catch (error) {
+    // An error during the cleanup must not hide the cause.
+    if (ownsEngine) await Promise.allSettled([broker?.close() ?? stopEngine(engine)]);
+    throw error;
+  }
+}
+
+/** Also stops an engine whose promise was passed without `await`. */
+async function stopEngine(engine: Awaitable<BrokerOptions['engine']>): Promise<void> {
+  await (await engine)?.stop(defaultLimits.closeGraceMs);
 }
 
 /** A {@link Broker} with ways in; {@link createBroker} makes one. */
 export class EmbeddedBroker extends Broker implements AsyncDisposable {
   /** What {@link close} has to end: listeners, and places at servers of others. */
   readonly #entries: Set<() => Promise<void> | void>;
+  /** Calls of {@link listen} and {@link attach} that have not finished. */
+  readonly #opening: Set<Promise<unknown>> = new Set();
   readonly #defer: Clock['defer'];
+  /** Set by the first {@link close}. */
+  #closing: Promise<void> | null = null;
 
   /** @throws RangeError for an option that is unknown or out of its range */
   constructor(options: BrokerOptions = {}) {
     super(options);
+    if (options.engine !== undefined) enginesInUse.add(options.engine);
     this.#entries = new Set();
     this.#defer = (options.clock ?? systemClock).defer;
   }
@@ -69,16 +103,19 @@ export class EmbeddedBroker extends Broker implements AsyncDisposable {
    * of this machine, `0.0.0.0` or `[::]` for all of them; with port 0 the system chooses one.
    *
    * @throws TypeError for a URL of another form, and for `mqtts:` and `wss:` without `tls`
-   * @throws Error with the system's `code` (`EADDRINUSE`, `EACCES`, …)
+   * @throws Error with the system's `code` (`EADDRINUSE`, `EACCES`, …), or after `close`
+   * @throws RangeError for a misspelled option
    */
-  async listen(url: string | URL, options: ListenUrlOptions = {}): Promise<UrlListener> {
-    const listener = await listenUrl(new URL(url), options, stream => this.accept(stream));
-    const close = (): Promise<void> => {
-      this.#entries.delete(close);
-      return listener.close();
-    };
-    this.#entries.add(close);
-    return { ...listener, close };
+  listen(url: string | URL, options: ListenUrlOptions = {}): Promise<UrlListener> {
+    return this.#open(options, async () => {
+      const listener = await listenUrl(new URL(url), options, stream => this.accept(stream));
+      const close = (): Promise<void> => {
+        this.#entries.delete(close);
+        return listener.close();
+      };
+      this.#entries.add(close);
+      return { ...listener, close };
+    });
   }
 
   /**
@@ -86,20 +123,38 @@ export class EmbeddedBroker extends Broker implements AsyncDisposable {
    * default. Other requests, for other WebSockets too, are left to the server's other listeners.
    *
    * @returns a function that ends it; who is connected stays so
-   * @throws RangeError when `forwardedFor` has something that is no network
+   * @throws RangeError when `forwardedFor` has something that is no network, or for a misspelled option
+   * @throws Error after `close`
    */
-  async attach(server: Server, options: UpgradeOptions = {}): Promise<() => void> {
-    const end = await attachWebSocket(server, options, stream => this.accept(stream));
-    const detach = (): void => {
-      this.#entries.delete(detach);
-      end();
-    };
-    this.#entries.add(detach);
-    return detach;
+  attach(server: Server, options: AttachOptions = {}): Promise<() => void> {
+    return this.#open(options, async () => {
+      const end = await attachWebSocket(server, options, stream => this.accept(stream));
+      const detach = (): void => {
+        this.#entries.delete(detach);
+        end();
+      };
+      this.#entries.add(detach);
+      return detach;
+    });
+  }
+
+  /** Runs `open` and makes {@link close} wait for it. */
+  async #open<T>(options: object, open: () => Promise<T>): Promise<T> {
+    if (this.#closing !== null) throw new Error('the broker is closed; create a new one to listen');
+    checkListenerOptions(options);
+    const opening = open();
+    this.#opening.add(opening);
+    return opening.finally(() => this.#opening.delete(opening));
   }
 
   /** As `Broker.close`, after everything that {@link listen} and {@link attach} have opened. */
-  override async close(options: CloseOptions = {}): Promise<void> {
+  override close(options: CloseOptions = {}): Promise<void> {
+    this.#closing ??= this.#close(options);
+    return this.#closing;
+  }
+
+  async #close(options: CloseOptions): Promise<void> {
+    if (this.#opening.size > 0) await Promise.allSettled(this.#opening);
     for (const end of this.#entries) await end();
     await super.close(options);
   }

@@ -1,11 +1,12 @@
 /**
  * Where a broker's owner takes part: who may connect, what they may do, what happened. A hook that
  * is not given costs nothing; one that answers at once costs no promise. A promise holds only its
- * own connection: nothing more is read from it until the answer is there.
+ * own connection: nothing more is read from it until the answer is there. The arguments of a hook
+ * are copies: they stay valid, and changing them does not affect the broker.
  */
 
 import type { PublishProperties, QoS, ReasonCode, UserProperty } from '@godwit/protocol';
-import type { PeerCertificate } from '@godwit/transport';
+import type { HttpRequest, PeerCertificate } from '@godwit/transport';
 import type { Attribute, Attributes } from './attributes/attributes.ts';
 import type { AuthMethod } from './auth-method.ts';
 import type { Load } from './load/load-monitor.ts';
@@ -32,6 +33,8 @@ export interface ClientInfo {
 /** What a client says of itself in CONNECT. */
 export interface ConnectRequest extends ClientInfo {
   readonly password: Uint8Array | undefined;
+  /** The request that opened the client's WebSocket; absent on other transports. */
+  readonly http?: HttpRequest | undefined;
   readonly cleanStart: boolean;
   readonly userProperties: readonly UserProperty[];
 }
@@ -140,7 +143,8 @@ export interface Hooks {
   /**
    * Asked once per connection, and by `Broker.reauthorize`: what decides by topic which of the
    * messages that the client has subscribed to it gets (`messagesDroppedUnauthorized`), or null for
-   * all of them, which costs nothing. It is called for each message, and must not throw.
+   * all of them, which costs nothing. The filter is called for each message and must answer at
+   * once: if it throws or returns a promise, the message is withheld and the error is reported.
    */
   authorizeReceive?(client: ClientInfo): ((topic: string) => boolean) | null;
   /**
@@ -158,12 +162,29 @@ export interface Hooks {
   onDisconnect?(client: ClientInfo, info: DisconnectInfo): void;
   onSubscribe?(client: ClientInfo, filter: string, granted: QoS): void;
   onUnsubscribe?(client: ClientInfo, filter: string): void;
-  /** Every accepted message, before it is delivered; makes each message cost an object. */
+  /** Gets a copy of every accepted message before delivery. A returned promise is not awaited. */
   onPublish?(client: ClientInfo | null, message: PublishedMessage): void;
   /** The broker became busy or overloaded, or is no more. */
   onLoad?(load: Load): void;
-  /** A client broke the protocol, or a hook threw (0x83); `message` is for logs. */
+  /** A client broke the protocol, or a hook threw or rejected (0x83); `message` is for logs. */
   onProtocolError?(client: ClientInfo, reasonCode: number, message: string): void;
+}
+
+/** Decides by topic whether a client gets a message. */
+export type ReceiveFilter = (topic: string) => boolean;
+
+/** The hooks that a broker accepts: {@link Hooks}, where every question may return a promise. */
+export interface AsyncHooks
+  extends Omit<Hooks, 'authorizeReceive' | 'isStillWelcome' | 'attributesOf'> {
+  /** See {@link Hooks.authorizeReceive}. */
+  authorizeReceive?(client: ClientInfo): Awaitable<ReceiveFilter | null>;
+  /** See {@link Hooks.isStillWelcome}. */
+  isStillWelcome?(client: ClientInfo): Awaitable<boolean>;
+  /** See {@link Hooks.attributesOf}. */
+  attributesOf?(
+    client: ClientInfo,
+    userProperties: readonly UserProperty[],
+  ): Awaitable<readonly Attribute[]>;
 }
 
 /** Those of the hooks that decide who may connect and what they may do. */
@@ -172,9 +193,10 @@ export type AccessHooks = Pick<
   'authenticate' | 'authorizePublish' | 'authorizeSubscribe' | 'authorizeReceive' | 'isStillWelcome'
 >;
 
-/** A message as {@link Hooks.onPublish} sees it; views of memory that is valid during the call. */
+/** A message as {@link Hooks.onPublish} sees it: a copy that the hook may keep. */
 export interface PublishedMessage extends PublishRequest {
+  /** A `Buffer` on every transport, so `toString()` returns the text. */
   readonly payload: Uint8Array;
-  /** Of MQTT 5.0; decoded when they are asked for. Undefined where there are none. */
+  /** The MQTT 5.0 properties; undefined if there are none. */
   readonly properties?: PublishProperties | undefined;
 }

@@ -1,5 +1,6 @@
 /** Makes what all parts of a broker share, as its options say. */
-import { systemClock, systemRandom } from '@godwit/runtime';
+
+import { isThenable, systemClock, systemRandom } from '@godwit/runtime';
 import { Admission } from './admission/admission.ts';
 import { AttributeTable } from './attributes/attribute-table.ts';
 import type { BrokerOptions } from './broker-options.ts';
@@ -12,6 +13,7 @@ import { UnfinishedConnects } from './connection/unfinished-connects.ts';
 import type { Context } from './context.ts';
 import { ackRules } from './durable/ack-level.ts';
 import { resolveFeatures } from './features.ts';
+import { HookRunner } from './hook-runner.ts';
 import { Latencies } from './latencies.ts';
 import { resolveLimits } from './limits.ts';
 import { LoadMonitor } from './load/load-monitor.ts';
@@ -45,8 +47,10 @@ export function newContext(options: BrokerOptions): {
   );
   const metrics = new Metrics();
   const latencies = new Latencies();
-  const load = new LoadMonitor(limits, metrics, memoryUseOf(options.memoryBytes), now =>
-    hooks.onLoad?.(now),
+  const hookRunner = new HookRunner(hooks, clock, limits, metrics);
+  const memory = memoryUseOf(options.memoryBytes, hookRunner);
+  const load = new LoadMonitor(limits, metrics, memory, now =>
+    hookRunner.notify('onLoad', null, () => hooks.onLoad?.(now)),
   );
   return {
     clock,
@@ -55,6 +59,8 @@ export function newContext(options: BrokerOptions): {
     features: resolveFeatures(options.features ?? {}),
     checkPayloadFormat: options.checkPayloadFormat ?? false,
     hooks,
+    hookRunner,
+    httpRequests: new WeakMap(),
     metrics,
     received: new MessageCounts(),
     sent: new MessageCounts(),
@@ -88,8 +94,20 @@ export function newContext(options: BrokerOptions): {
 }
 
 /** @param memoryBytes what the owner of the broker counts; there is no end to it but a limit */
-function memoryUseOf(memoryBytes: (() => number) | undefined): () => MemoryUse {
-  return memoryBytes === undefined ? memoryUse : () => ({ bytes: memoryBytes(), share: 0 });
+function memoryUseOf(memoryBytes: (() => number) | undefined, runner: HookRunner): () => MemoryUse {
+  if (memoryBytes === undefined) return memoryUse;
+  // The last good reading stays in force while the callback fails or has not answered.
+  let bytes = 0;
+  const record = (reading: number): void => {
+    bytes = reading;
+  };
+  return () => {
+    runner.notify('memoryBytes', null, () => {
+      const reading = memoryBytes();
+      return isThenable(reading) ? Promise.resolve<number>(reading).then(record) : record(reading);
+    });
+    return { bytes, share: 0 };
+  };
 }
 
 function policiesOf(

@@ -1,3 +1,3 @@
 export type { Listener } from '@godwit/transport';
 export type { ListenUrlOptions, UpgradeOptions, UrlListener } from '@godwit/transport/node';
-export { createBroker, EmbeddedBroker } from './embedded-broker.ts';
+export { createBroker, EmbeddedBroker, startBroker } from './embedded-broker.ts';

@@ -29,18 +29,12 @@ export class Observers {
     const all = this.#all;
     const isHeard = all.size > 0;
     const set: Observer = {
-      onConnect(client, sessionPresent) {
-        for (const one of all) one.onConnect?.(client, sessionPresent);
-      },
-      onDisconnect(client, info) {
-        for (const one of all) one.onDisconnect?.(client, info);
-      },
-      onSubscribe(client, filter, granted) {
-        for (const one of all) one.onSubscribe?.(client, filter, granted);
-      },
-      onUnsubscribe(client, filter) {
-        for (const one of all) one.onUnsubscribe?.(client, filter);
-      },
+      onConnect: (client, sessionPresent) =>
+        tell(all, one => one.onConnect?.(client, sessionPresent)),
+      onDisconnect: (client, info) => tell(all, one => one.onDisconnect?.(client, { ...info })),
+      onSubscribe: (client, filter, granted) =>
+        tell(all, one => one.onSubscribe?.(client, filter, granted)),
+      onUnsubscribe: (client, filter) => tell(all, one => one.onUnsubscribe?.(client, filter)),
     };
     const none: Observer = {
       onConnect: undefined,
@@ -50,4 +44,9 @@ export class Observers {
     };
     Object.assign(this.#hooks, isHeard ? set : none);
   }
+}
+
+/** Calls every observer, even if one fails. The broker reports a rejection of the result. */
+function tell(observers: Iterable<Observer>, call: (observer: Observer) => unknown): unknown {
+  return Promise.all(Array.from(observers, async observer => call(observer)));
 }

@@ -4,7 +4,7 @@
  */
 import type { Broker, FrameObserver, ObservedConnection } from '@godwit/broker';
 import { decodeUtf8, type FrameReader, PacketType, PublishView } from '@godwit/protocol';
-import { systemClock } from '@godwit/runtime';
+import { callGuarded, systemClock, warnOnce } from '@godwit/runtime';
 import {
   type Attributes,
   ROOT_CONTEXT,
@@ -125,8 +125,16 @@ class MessageSpans implements FrameObserver {
     }
     const { qos, packetId } = this.#view;
     // What needs no acknowledgement is dealt with in this very turn.
-    if (qos === 0) queueMicrotask(() => span.end());
+    if (qos === 0) queueMicrotask(() => this.#end(span));
     else this.open.add(connection, 'received', packetId, span);
+  }
+
+  /** Ends a span outside the tracer's guard, where a span processor's error would be uncaught. */
+  #end(span: Span): void {
+    callGuarded(
+      () => span.end(),
+      error => warnOnce(this, 'a span processor', error),
+    );
   }
 
   #sent(connection: ObservedConnection, publisher: SpanContext): void {

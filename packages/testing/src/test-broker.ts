@@ -4,7 +4,12 @@
  */
 import type { Duplex } from 'node:stream';
 import type { AcceptOptions, BrokerOptions, CloseOptions } from '@godwit/broker';
-import { EmbeddedBroker, type ListenUrlOptions, type UrlListener } from '@godwit/broker/node';
+import {
+  EmbeddedBroker,
+  type ListenUrlOptions,
+  startBroker,
+  type UrlListener,
+} from '@godwit/broker/node';
 import { type Client, type ClientOptions, connect } from '@godwit/client';
 import type { Packet } from '@godwit/protocol';
 import { SeededRandom, VirtualClock } from '@godwit/testkit';
@@ -38,10 +43,8 @@ const patienceDefaultMs = 4_000;
  * ```
  * @throws RangeError for an option that is unknown or out of its range
  */
-export async function createTestBroker(options: TestBrokerOptions = {}): Promise<TestBroker> {
-  const broker = new TestBroker(options);
-  await broker.start();
-  return broker;
+export function createTestBroker(options: TestBrokerOptions = {}): Promise<TestBroker> {
+  return startBroker(() => new TestBroker(options), options.engine);
 }
 
 /** Waits throw an `AssertionError` that shows the recording, when nothing comes. */

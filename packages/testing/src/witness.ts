@@ -1,5 +1,5 @@
 /** Hears from the broker's hooks what has happened, and keeps the messages for tests to ask for. */
-import type { Hooks } from '@godwit/broker';
+import { type AsyncHooks, checkHooks } from '@godwit/broker';
 import { topicMatchesFilter } from '@godwit/protocol';
 import { ReceivedMessage } from './received-message.ts';
 
@@ -30,29 +30,33 @@ export class Witness {
   }
 
   /** The same hooks, with a witness at those that tell of something. */
-  around(hooks: Hooks): Hooks {
-    const told: Partial<Hooks> = {
-      onConnect: (client, sessionPresent) => {
-        hooks.onConnect?.(client, sessionPresent);
-        this.onEvent();
-      },
-      onDisconnect: (client, info) => {
-        hooks.onDisconnect?.(client, info);
-        this.onEvent();
-      },
-      onSubscribe: (client, filter, granted) => {
-        hooks.onSubscribe?.(client, filter, granted);
-        this.onEvent();
-      },
+  around(hooks: AsyncHooks): AsyncHooks {
+    checkHooks(hooks);
+    // Each hook's result goes back to the broker, which reports a rejected promise.
+    const noted = <Result>(result: Result): Result => {
+      this.onEvent();
+      return result;
+    };
+    const told: AsyncHooks = {
+      onConnect: (client, sessionPresent) => noted(hooks.onConnect?.(client, sessionPresent)),
+      onDisconnect: (client, info) => noted(hooks.onDisconnect?.(client, info)),
+      onSubscribe: (client, filter, granted) => noted(hooks.onSubscribe?.(client, filter, granted)),
       onPublish: (client, message) => {
-        hooks.onPublish?.(client, message);
-        if (this.isOwn) return;
-        this.#messages.push(new ReceivedMessage(message, client?.clientId));
+        if (this.isOwn) return hooks.onPublish?.(client, message);
+        // Copied first, because the hook may change its arguments.
+        const received = new ReceivedMessage(structuredClone(message), client?.clientId);
+        const result = hooks.onPublish?.(client, message);
+        this.#messages.push(received);
         if (this.#messages.length > messagesMax) this.#messages.shift();
-        this.onEvent();
+        return noted(result);
       },
     };
-    // Hooks may be an object of a class, whose methods are its prototype's.
-    return Object.assign(Object.create(hooks), told);
+    // The other hooks run on their own object, which may have private fields.
+    return new Proxy(told, {
+      get(target, name) {
+        const member: unknown = Reflect.get(Object.hasOwn(target, name) ? target : hooks, name);
+        return typeof member === 'function' ? member.bind(hooks) : member;
+      },
+    });
   }
 }

@@ -3,8 +3,6 @@
  * which costs the connection that was asked about.
  */
 import { isReasonCodeOf, PacketType, type QoS, ReasonCode } from '@godwit/protocol';
-import { timeoutAfter } from '@godwit/runtime';
-import type { Context } from '../context.ts';
 import type {
   Awaitable,
   ConnectRefusal,
@@ -16,26 +14,21 @@ import type {
 /** What `false` means. */
 export const notAuthorized: ConnectRefusal = { reasonCode: ReasonCode.notAuthorized };
 
-/** Whether the answer is still to come. */
+/** Whether the answer is still to come. `HookRunner.withinTime` makes thenables native. */
 export function isPending<T>(answer: Awaitable<T>): answer is Promise<T> {
   return answer instanceof Promise;
 }
 
-/** The hook's answer, or `late` where it takes longer than it may. What it says then is not heard. */
-export function withinTime<T>(
-  { clock, limits, metrics }: Pick<Context, 'clock' | 'limits' | 'metrics'>,
+/** Stands for the answer of a hook that did not answer in time. */
+export const timedOut: unique symbol = Symbol('timed out');
+export type TimedOut = typeof timedOut;
+
+/** Passes the answer to `next`: at once if it is there, otherwise when it arrives. */
+export function whenAnswered<T, Result>(
   answer: Awaitable<T>,
-  late: T,
-): Awaitable<T> {
-  const { hookTimeoutMs } = limits;
-  if (hookTimeoutMs === 0 || !isPending(answer)) return answer;
-  const { promise, resolve, reject } = Promise.withResolvers<T>();
-  const timer = timeoutAfter(clock, hookTimeoutMs, () => {
-    metrics.hookTimeouts += 1;
-    resolve(late);
-  });
-  answer.then(resolve, reject).finally(() => timer.cancel());
-  return promise;
+  next: (answer: T) => Awaitable<Result>,
+): Awaitable<Result> {
+  return isPending(answer) ? answer.then(next) : next(answer);
 }
 
 /**
@@ -53,6 +46,10 @@ export function checkedRefusal<Given extends ConnectRefusal>(
   refusal: Given,
   type: PacketType,
 ): Given {
+  if (typeof refusal !== 'object' || refusal === null) {
+    const given = refusal === null ? 'null' : typeof refusal;
+    throw new TypeError(`a hook answered with ${given}, expected true, false or { reasonCode }`);
+  }
   const { reasonCode, serverReference } = refusal;
   if (!(reasonCode >= 0x80) || !isReasonCodeOf(type, reasonCode)) {
     throw new TypeError(

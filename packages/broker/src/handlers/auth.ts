@@ -2,6 +2,7 @@
  * Enhanced authentication (section 4.12): carries data between a client and the method it chose,
  * before CONNACK and again whenever the client wishes. What the data means is the method's.
  */
+
 import {
   type AuthPacket,
   type AuthProperties,
@@ -16,8 +17,9 @@ import type { AuthRequest, AuthStep, AuthSuccess } from '../auth-method.ts';
 import { Authentication } from '../connection/authentication.ts';
 import { type Connection, Phase } from '../connection/connection.ts';
 import type { Context } from '../context.ts';
+import { changedClient, copyClient, copyUserProperties } from '../hook-arguments.ts';
 import type { ConnectRefusal } from '../hooks.ts';
-import { checkedRefusal, isPending, withinTime } from './answers.ts';
+import { checkedRefusal, isPending, timedOut, whenAnswered } from './answers.ts';
 import { losesSubscriptions } from './reauthorize.ts';
 
 /** Of the method that was asked. */
@@ -48,6 +50,7 @@ export class AuthHandler {
     connection: Connection,
     packet: ConnectPacket,
     methodName: string,
+    http: AuthRequest['http'],
   ): void | Promise<void> {
     const method = this.#context.hooks.authMethods?.find(({ name }) => name === methodName);
     if (method === undefined) {
@@ -58,8 +61,8 @@ export class AuthHandler {
     const { userProperties, authenticationData } = packet.properties!;
     const authentication = new Authentication(method, packet);
     connection.authentication = authentication;
-    authentication.exchange = method.begin(requestOf(connection, userProperties));
-    return this.#step(connection, authentication, authenticationData);
+    const request = { ...requestOf(connection, userProperties), ...(http && { http }) };
+    return this.#begin(connection, authentication, request, authenticationData);
   }
 
   /** The connection's reader stands on an AUTH, before CONNACK or after. */
@@ -85,11 +88,25 @@ export class AuthHandler {
       );
     }
     const { userProperties, authenticationData } = packet.properties!;
-    if (!isBegun) {
-      authentication.challenges = 0;
-      authentication.exchange = authentication.method.begin(requestOf(connection, userProperties));
-    }
-    return this.#step(connection, authentication, authenticationData);
+    if (isBegun) return this.#step(connection, authentication, authenticationData);
+    authentication.challenges = 0;
+    const request = requestOf(connection, userProperties);
+    return this.#begin(connection, authentication, request, authenticationData);
+  }
+
+  #begin(
+    connection: Connection,
+    authentication: Authentication,
+    request: AuthRequest,
+    data: Uint8Array | undefined,
+  ): void | Promise<void> {
+    const begun = authentication.method.begin(request);
+    return whenAnswered(this.#context.hookRunner.withinTime(begun, timedOut), exchange => {
+      if (connection.phase >= Phase.closing) return undefined;
+      if (exchange === timedOut) return this.#refuse(connection, noAnswer);
+      authentication.exchange = exchange;
+      return this.#step(connection, authentication, data);
+    });
   }
 
   #step(
@@ -97,7 +114,7 @@ export class AuthHandler {
     authentication: Authentication,
     data: Uint8Array | undefined,
   ): void | Promise<void> {
-    const step = withinTime<AuthStep>(this.#context, authentication.exchange!.next(data), noAnswer);
+    const step = this.#context.hookRunner.withinTime(authentication.exchange!.next(data), noAnswer);
     const answered = (answer: AuthStep): void | Promise<void> =>
       // The client may have gone while we asked.
       connection.phase < Phase.closing
@@ -144,7 +161,7 @@ export class AuthHandler {
     }
     // Who proves anew who it is may have been given or denied permissions.
     const { client } = connection;
-    connection.client = { ...client, identity: success.identity };
+    connection.client = changedClient(client, { identity: success.identity });
     connection.permitUntil(success.expiresAtMs);
     const answered = (isLost: boolean): void =>
       isLost
@@ -186,5 +203,9 @@ function requestOf(
   { client, phase }: Connection,
   userProperties: AuthRequest['userProperties'] = [],
 ): AuthRequest {
-  return { ...client, isReauthentication: phase === Phase.open, userProperties };
+  return {
+    ...copyClient(client),
+    isReauthentication: phase === Phase.open,
+    userProperties: copyUserProperties(userProperties),
+  };
 }

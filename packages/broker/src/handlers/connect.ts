@@ -10,19 +10,20 @@ import {
   ReasonCode,
   serverKeepAlive,
 } from '@godwit/protocol';
-import { Attributes } from '../attributes/attributes.ts';
+import type { HttpRequest } from '@godwit/transport';
 import type { AuthSuccess } from '../auth-method.ts';
 import { anySize, type Connection, Phase } from '../connection/connection.ts';
 import type { Context } from '../context.ts';
 import { declareFeatures } from '../features.ts';
-import type { AuthenticateAnswer, ConnectRefusal, PublishAnswer, Welcome } from '../hooks.ts';
+import { copyClient, copyUserProperties, hookClient } from '../hook-arguments.ts';
+import type { AuthenticateAnswer, ConnectRefusal, Welcome } from '../hooks.ts';
 import { neverExpires, type Session } from '../session/session.ts';
 import { mayTakeOver, provedName } from '../session/session-owner.ts';
 import { PendingWill } from '../session/will.ts';
-import { checkedRefusal, isPending, notAuthorized, refusalOf, withinTime } from './answers.ts';
+import { checkedRefusal, isPending, notAuthorized } from './answers.ts';
 import { AuthHandler } from './auth.ts';
+import { ConnectChecks } from './connect-checks.ts';
 import { onDisconnect } from './disconnect.ts';
-import { losesSubscriptions } from './reauthorize.ts';
 import { willRefusal } from './will-refusal.ts';
 
 /** Absent Receive Maximum means this. */
@@ -47,10 +48,16 @@ const foreignSession: Partial<ConnectRefusal> = {
 export class ConnectHandler {
   readonly #context: Context;
   readonly #publishWill: (will: PendingWill) => void;
+  readonly #onResumed: (session: Session) => void;
   readonly #auth: AuthHandler;
 
-  constructor(context: Context, publishWill: (will: PendingWill) => void) {
+  constructor(
+    context: Context,
+    publishWill: (will: PendingWill) => void,
+    onResumed: (session: Session) => void,
+  ) {
     this.#context = context;
+    this.#onResumed = onResumed;
     this.#publishWill = publishWill;
     this.#auth = new AuthHandler(context, (connection, packet, success) =>
       this.#admit(connection, packet, success),
@@ -92,9 +99,12 @@ export class ConnectHandler {
       return undefined;
     }
     const method = packet.properties?.authenticationMethod;
+    const { httpRequests } = this.#context;
+    const http = httpRequests.get(connection);
+    httpRequests.delete(connection);
     return method === undefined
-      ? this.#authenticate(connection, packet)
-      : this.#auth.onConnect(connection, packet, method);
+      ? this.#authenticate(connection, packet, http)
+      : this.#auth.onConnect(connection, packet, method, http);
   }
 
   /** Takes over from CONNECT what holds for the connection whatever comes of it. */
@@ -133,22 +143,27 @@ export class ConnectHandler {
     return will === undefined ? 0 : willRefusal(will, this.#context);
   }
 
-  #authenticate(connection: Connection, packet: ConnectPacket): void | Promise<void> {
+  #authenticate(
+    connection: Connection,
+    packet: ConnectPacket,
+    http: HttpRequest | undefined,
+  ): void | Promise<void> {
     const { client, access } = connection;
     if (access.authenticate === undefined) {
-      return this.#authorizeWill(connection, packet, unproved);
+      return this.#check(connection, packet, unproved);
     }
     const asked = access.authenticate({
-      ...client,
+      ...copyClient(client),
+      ...(http && { http }),
       password: packet.password,
       cleanStart: packet.cleanStart,
-      userProperties: packet.properties?.userProperties ?? [],
+      userProperties: copyUserProperties(packet.properties?.userProperties),
     });
-    const answer = withinTime(this.#context, asked, unavailable);
+    const answer = this.#context.hookRunner.withinTime(asked, unavailable);
     const decided = (verdict: AuthenticateAnswer): void | Promise<void> => {
-      if (verdict === true) return this.#authorizeWill(connection, packet, plainWelcome);
+      if (verdict === true) return this.#check(connection, packet, plainWelcome);
       const said = verdict === false ? notAuthorized : verdict;
-      if (said.reasonCode === ReasonCode.success) return this.#admit(connection, packet, said);
+      if (said?.reasonCode === ReasonCode.success) return this.#admit(connection, packet, said);
       const refusal = checkedRefusal(said, PacketType.connack);
       this.#context.metrics.authenticationsRefused += 1;
       connection.refuse(refusal.reasonCode, refusal);
@@ -167,46 +182,27 @@ export class ConnectHandler {
     if (username !== client.username || identity !== undefined) {
       connection.client = { ...client, username, identity };
     }
-    return this.#authorizeWill(connection, packet, admission);
+    return this.#check(connection, packet, admission);
   }
 
-  #authorizeWill(
+  #check(
     connection: Connection,
     packet: ConnectPacket,
     admission: Admission,
   ): void | Promise<void> {
-    const { access } = connection;
-    const { will } = packet;
-    if (will === undefined || access.authorizePublish === undefined) {
-      this.#welcome(connection, packet, admission);
-      return undefined;
-    }
-    const decided = (answer: PublishAnswer): void => {
-      const refusal = refusalOf(answer, PacketType.connack);
-      if (refusal === null) this.#welcome(connection, packet, admission);
-      else connection.refuse(refusal.reasonCode, refusal);
-    };
-    const stored = packet.cleanStart
-      ? undefined
-      : this.#context.sessions.get(connection.client.clientId);
-    this.#describe(connection, packet, stored, provedName(connection.client, admission));
-    const asked = access.authorizePublish(connection.client, will);
-    const answer = withinTime(this.#context, asked, unavailable);
-    return isPending(answer) ? answer.then(decided) : decided(answer);
+    const checks = new ConnectChecks(connection, packet, provedName(connection.client, admission));
+    return checks.run(() => this.#welcome(connection, packet, admission, checks));
   }
 
-  #welcome(connection: Connection, packet: ConnectPacket, admission: Admission): void {
-    // The client may have gone while we asked.
-    if (connection.phase !== Phase.connecting) return;
+  #welcome(
+    connection: Connection,
+    packet: ConnectPacket,
+    admission: Admission,
+    checks: ConnectChecks,
+  ): void {
     const { limits, hooks, durability, clock, latencies, attributes, metrics, sessions } =
       this.#context;
-    // What let the client in may have been taken back while somebody else was asked.
-    if (connection.access.isStillWelcome?.(connection.client) === false) {
-      this.#context.metrics.authenticationsRefused += 1;
-      connection.refuse(ReasonCode.notAuthorized);
-      return;
-    }
-    const owner = provedName(connection.client, admission);
+    const { owner } = checks;
     const expirySeconds = this.#expirySeconds(packet);
     if (!this.#mayHaveSession(connection, owner, expirySeconds)) return;
     const connack: ConnackPacket = {
@@ -236,7 +232,7 @@ export class ConnectHandler {
     }
     const { session, isResumed } = this.#session(connection, packet, expirySeconds);
     connection.session = session;
-    this.#describe(connection, packet, session, owner);
+    checks.refreshAttributes(session);
     attributes.set(session, connection.client.attributes);
     metrics.attributesRefused += connection.client.attributes?.refused ?? 0;
     sessions.give(session, owner);
@@ -257,10 +253,11 @@ export class ConnectHandler {
     connection.startKeepAlive(keepAlive);
     connection.permitUntil(admission.expiresAtMs);
     // What a session has subscribed to may have been allowed at another time, or to another user.
-    void losesSubscriptions(connection);
+    checks.applyPermissions(session);
     session.attach(connection, packet.properties?.receiveMaximum ?? receiveMaximumDefault);
     if (session.durable !== null) void durability!.records.putSession(session, clock.wallMs());
-    hooks.onConnect?.(connection.client, isResumed);
+    const result = hooks.onConnect?.(hookClient(connection.client), isResumed);
+    this.#context.hookRunner.watch('onConnect', connection.client, result);
   }
 
   /** Whether a session for this client is there and its own, or may be made; refuses it otherwise. */
@@ -275,26 +272,6 @@ export class ConnectHandler {
     metrics.sessionsRefused += 1;
     connection.refuse(ReasonCode.quotaExceeded);
     return false;
-  }
-
-  /**
-   * Finds out what is known of the client: what its session has, unless that was another user's, and
-   * what it brings.
-   */
-  #describe(
-    connection: Connection,
-    packet: ConnectPacket,
-    session: Session | undefined,
-    owner: string | null,
-  ): void {
-    const { hooks, attributes, limits } = this.#context;
-    const { client } = connection;
-    const isTheirs = session !== undefined && mayTakeOver(session, owner, 'same-user');
-    const stored = isTheirs ? attributes.of(session) : undefined;
-    const told = hooks.attributesOf?.(client, packet.properties?.userProperties ?? []) ?? [];
-    if (stored === undefined && told.length === 0) return;
-    const known = (stored ?? Attributes.none).connected(told, limits.attributeBytesMax);
-    connection.client = { ...client, attributes: known };
   }
 
   /** The reason code to refuse a client with that would be welcome, 0 for none. */
@@ -340,6 +317,7 @@ export class ConnectHandler {
     const stored = sessions.get(clientId);
     if (stored !== undefined && !packet.cleanStart) {
       sessions.resumed(stored);
+      this.#onResumed(stored);
       return { session: stored, isResumed: true };
     }
     // [MQTT-3.1.2-4]

@@ -1,9 +1,11 @@
 /** What each packet of a connection leads to: the one place that knows all handlers. */
+
 import { decodePacket, PacketType, ProtocolError, ReasonCode } from '@godwit/protocol';
 import { Portions } from '@godwit/runtime';
 import { type Connection, type ConnectionHandlers, Phase } from '../connection/connection.ts';
 import { FastLane } from '../connection/fast-lane.ts';
 import type { Context } from '../context.ts';
+import { hookClient } from '../hook-arguments.ts';
 import type { PendingWill } from '../session/will.ts';
 import { onAcknowledgement } from './acknowledgement.ts';
 import { ConnectHandler } from './connect.ts';
@@ -23,8 +25,8 @@ export function packetHandlers(
 ): Omit<ConnectionHandlers, 'onClosed'> {
   const lane = new FastLane(context);
   const departures = new Portions<Connection>(context.clock, endedAtOnce, one => one.terminate());
-  const connect = new ConnectHandler(context, publishWill);
   const publish = new PublishHandler(context, lane);
+  const connect = new ConnectHandler(context, publishWill, session => publish.onResumed(session));
   return {
     onPublish: connection => publish.onPublish(connection),
     onPublishRefused: connection => publish.onRefused(connection),
@@ -83,14 +85,12 @@ function onGone(context: Context, connection: Connection): void {
   const { session, reasonCode, closedByClient } = connection;
   if (session === null) return;
   const isGoodbye = closedByClient && reasonCode === ReasonCode.normalDisconnection;
-  const { sessions, hooks, admission } = context;
+  const { sessions, hooks, hookRunner, admission } = context;
   admission.exit(connection.client);
   sessions.disconnected(session, connection, isGoodbye);
-  try {
-    hooks.onDisconnect?.(connection.client, { reasonCode, byClient: closedByClient });
-  } catch (error) {
-    // There is no packet to answer, and the connection is over as it is.
-    const fault = ReasonCode.implementationSpecificError;
-    hooks.onProtocolError?.(connection.client, fault, String(error));
-  }
+  if (hooks.onDisconnect === undefined) return;
+  const { client } = connection;
+  hookRunner.notify('onDisconnect', client, () =>
+    hooks.onDisconnect?.(hookClient(client), { reasonCode, byClient: closedByClient }),
+  );
 }

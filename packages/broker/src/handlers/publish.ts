@@ -1,7 +1,7 @@
 /** PUBLISH from a client: checked, allowed, retained, delivered, acknowledged. */
+
 import { isUtf8 } from 'node:buffer';
 import {
-  decodePublishProperties,
   InboundAliases,
   PacketType,
   ProtocolError,
@@ -18,12 +18,14 @@ import type { AckLevel } from '../durable/ack-level.ts';
 import type { Durability } from '../durable/durability.ts';
 import { storedInflightMax } from '../durable/durable-session.ts';
 import { checkUnreleased } from '../durable/unreleased-limit.ts';
-import type { PublishAnswer, PublishedMessage, Refusal } from '../hooks.ts';
+import { hookClient, publishedMessage, publishRequest } from '../hook-arguments.ts';
+import type { PublishAnswer, Refusal } from '../hooks.ts';
 import { distribute, exceedsQueue, needsStorage, unstored } from '../routing/distribute.ts';
 import { Message } from '../routing/message.ts';
 import type { Route } from '../routing/route.ts';
+import type { Session } from '../session/session.ts';
 import { accountName } from '../session/session-owner.ts';
-import { isPending, refusalOf, withinTime } from './answers.ts';
+import { isPending, refusalOf } from './answers.ts';
 
 /** Of the hook that was asked. */
 const noAnswer: Refusal = { reasonCode: ReasonCode.implementationSpecificError };
@@ -45,12 +47,20 @@ export class PublishHandler {
   readonly #live: Message;
   /** Reads every PUBLISH; it too is done with before the next one. */
   readonly #view: PublishView;
+  /** For each session, the message that waits for the answer of `authorizePublish`. */
+  readonly #undecided: WeakMap<Session, Message>;
 
   constructor(context: Context, lane: FastLane) {
     this.#context = context;
     this.#lane = lane;
     this.#live = new Message('live');
     this.#view = new PublishView();
+    this.#undecided = new WeakMap();
+  }
+
+  /** The client has reconnected and will resend the message that still waits for its permission. */
+  onResumed(session: Session): void {
+    this.#undecided.delete(session);
   }
 
   /** The connection's reader stands on a PUBLISH. */
@@ -147,20 +157,71 @@ export class PublishHandler {
     if (this.#isAllowed(connection, route)) {
       return this.#accept(connection, message, route, packetId);
     }
+    return this.#authorize(connection, message, route, packetId);
+  }
+
+  #authorize(
+    connection: Connection,
+    message: Message,
+    route: Route,
+    packetId: number,
+  ): void | Promise<void> {
     const { access, client } = connection;
-    const asked = !route.isReserved && access.authorizePublish!(client, message);
-    const answer = withinTime(this.#context, asked, noAnswer);
-    if (!isPending(answer)) return this.#decided(connection, message, route, packetId, answer);
-    const kept = message.kept();
-    return answer.then(answer => {
-      if (answer === true && kept.isExpired(this.#context.clock.wallMs())) {
-        // [MQTT-3.3.2-5]
-        this.#context.metrics.messagesDroppedExpired += 1;
-        this.#acknowledge(connection, kept, packetId, ReasonCode.success);
-        return undefined;
+    let refusal: Refusal | null;
+    try {
+      const asked =
+        !route.isReserved && access.authorizePublish!(hookClient(client), publishRequest(message));
+      const answer = this.#context.hookRunner.withinTime(asked, noAnswer);
+      if (isPending(answer)) {
+        return this.#awaitAnswer(connection, message.kept(), route, packetId, answer);
       }
-      return this.#decided(connection, kept, route, packetId, answer);
-    });
+      refusal = refusalOf(answer, PacketType.puback);
+    } catch (error) {
+      allowResend(connection, message, packetId);
+      throw error;
+    }
+    if (refusal === null) cachePermission(connection, message, route);
+    return this.#decided(connection, message, route, packetId, refusal);
+  }
+
+  /** Until the hook has answered, the message does not count as received. */
+  async #awaitAnswer(
+    connection: Connection,
+    message: Message,
+    route: Route,
+    packetId: number,
+    answer: Promise<PublishAnswer>,
+  ): Promise<void> {
+    const { hookRunner, clock, metrics } = this.#context;
+    const { rulesVersion } = hookRunner;
+    const session = connection.session!;
+    allowResend(connection, message, packetId);
+    this.#undecided.set(session, message);
+    let refusal: Refusal | null;
+    let isCurrent: boolean;
+    try {
+      refusal = refusalOf(await answer, PacketType.puback);
+    } finally {
+      isCurrent = this.#undecided.get(session) === message;
+      if (isCurrent) this.#undecided.delete(session);
+    }
+    if (hookRunner.isStopped || (!isCurrent && message.qos > 0)) return;
+    if (refusal === noAnswer && message.qos > 0 && !connection.withProperties) {
+      // An acknowledgement would say that the message was taken.
+      connection.disconnect(refusal.reasonCode);
+      return;
+    }
+    if (message.qos === 2) session.inbound.received(2, packetId);
+    if (refusal === null && message.isExpired(clock.wallMs())) {
+      // [MQTT-3.3.2-5]
+      metrics.messagesDroppedExpired += 1;
+      this.#acknowledge(connection, message, packetId, ReasonCode.success);
+      return;
+    }
+    if (refusal === null && rulesVersion === hookRunner.rulesVersion) {
+      cachePermission(connection, message, route);
+    }
+    return this.#decided(connection, message, route, packetId, refusal);
   }
 
   /** The payload says that it is UTF-8, and the owner wants to know. (Section 3.3.2.3.2) */
@@ -189,19 +250,11 @@ export class PublishHandler {
     message: Message,
     route: Route,
     packetId: number,
-    answer: PublishAnswer,
+    refusal: Refusal | null,
   ): void | Promise<void> {
-    const refusal = refusalOf(answer, PacketType.puback);
     if (refusal === null) {
-      connection.allowedRoute = route;
-      connection.allowedHeader = publishHeader(message.qos, message.retain, false);
       this.#context.router.refresh(route);
       return this.#accept(connection, message, route, packetId);
-    }
-    if (answer === noAnswer && message.qos > 0 && !connection.withProperties) {
-      // An acknowledgement would say that the message was taken.
-      connection.disconnect(refusal.reasonCode);
-      return undefined;
     }
     this.#context.metrics.publishesUnauthorized += 1;
     this.#acknowledge(connection, message, packetId, refusal.reasonCode, refusal);
@@ -238,7 +291,7 @@ export class PublishHandler {
       metrics.messagesDroppedOverload += 1;
       return undefined;
     }
-    hooks.onPublish?.(connection.client, published(message));
+    if (hooks.onPublish !== undefined) this.#callOnPublish(connection, message, route, packetId);
     const publisher = message.qos === 2 ? connection.session!.durable : null;
     const distributed = distribute(this.#context, message, route, publisher, packetId);
     if (distributed === unstored) {
@@ -252,6 +305,20 @@ export class PublishHandler {
       this.#answer(connection, message.qos, packetId, reasonCode);
     } else this.#acknowledge(connection, message, packetId, reasonCode);
     return undefined;
+  }
+
+  #callOnPublish(connection: Connection, message: Message, route: Route, packetId: number): void {
+    const { hooks, hookRunner, router } = this.#context;
+    const { client } = connection;
+    try {
+      const result = hooks.onPublish?.(hookClient(client), publishedMessage(message));
+      hookRunner.watch('onPublish', client, result);
+    } catch (error) {
+      allowResend(connection, message, packetId);
+      throw error;
+    }
+    // The hook may have ended a subscriber's session.
+    if (route.generation !== router.generation) router.refresh(route);
   }
 
   async #wait(
@@ -405,17 +472,15 @@ export class PublishHandler {
   }
 }
 
-function published(message: Message): PublishedMessage {
-  const { topic, qos, retain, bytes, payloadStart, payloadEnd } = message;
-  return {
-    topic,
-    qos,
-    retain,
-    payload: bytes.subarray(payloadStart, payloadEnd),
-    get properties() {
-      return decodePublishProperties(message);
-    },
-  };
+/** Forgets a QoS 2 identifier, so that a resend is handled as a new message, not as a duplicate. */
+function allowResend({ session }: Connection, { qos }: Message, packetId: number): void {
+  if (qos === 2) session!.inbound.release(packetId);
+}
+
+/** Lets the client repeat this topic, QoS and RETAIN flag without asking the hook again. */
+function cachePermission(connection: Connection, { qos, retain }: Message, route: Route): void {
+  connection.allowedRoute = route;
+  connection.allowedHeader = publishHeader(qos, retain, false);
 }
 
 /** U+0000 is fine here, unlike in MQTT's own strings. */

@@ -2,113 +2,103 @@
  * Asks the hooks once more about what a client was allowed some time ago: its subscriptions, its
  * will, what it may receive. What is refused now ends; whether the client has to go is the caller's.
  */
-import { ReasonCode } from '@godwit/protocol';
-import type { Connection } from '../connection/connection.ts';
+import { type Connection, Phase } from '../connection/connection.ts';
 import type { Context } from '../context.ts';
-import type { Awaitable, PublishAnswer, SubscribeAnswer } from '../hooks.ts';
-import type { Subscription } from '../routing/subscription.ts';
+import { hookClient, publishRequest } from '../hook-arguments.ts';
+import type { Awaitable, ClientInfo } from '../hooks.ts';
 import type { PendingWill } from '../session/will.ts';
-import { isPending, subackCode } from './answers.ts';
-import { leave } from './subscribe.ts';
+import { isPending, timedOut, whenAnswered } from './answers.ts';
+import { applyReadPermissions, askReadPermissions } from './read-permissions.ts';
+
+/** The newest pending question of each connection. A slower, older answer must not override it. */
+const newestQuestions = new WeakMap<Connection, object>();
 
 /**
- * Of an open connection: is its client still welcome, and does it keep all it was allowed? A hook
- * that fails has refused, and `onProtocolError` hears of it.
+ * Whether a connected client is still welcome and keeps all its permissions. A hook that fails or
+ * times out counts as no.
  */
 export function keepsAll(connection: Connection): Awaitable<boolean> {
-  const { access } = connection;
-  const ask = (): boolean => access.isStillWelcome?.(connection.client) ?? true;
-  if (settled(connection, ask, isWelcome => !isWelcome) === true) return false;
-  const lost = anyOf([isWillLost(connection), losesSubscriptions(connection)]);
-  return isPending(lost) ? lost.then(isLost => !isLost) : !lost;
+  const { access, client, context } = connection;
+  connection.allowedRoute = null;
+  const welcome = falseOnError('isStillWelcome', context, client, () => {
+    if (!access.isStillWelcome) return true;
+    return context.hookRunner.withinTime(access.isStillWelcome(hookClient(client)), false);
+  });
+  return whenAnswered(welcome, isWelcome => {
+    if (!isWelcome) return false;
+    if (connection.phase !== Phase.open) return true;
+    const will = keepsWill(connection);
+    return whenAnswered(losesSubscriptions(connection), isLost =>
+      whenAnswered(will, isKept => isKept && !isLost),
+    );
+  });
 }
 
-/** Asks about the subscriptions only; true: there is one that the client had and has not any more. */
+/**
+ * Renews the client's receive filter and ends the subscriptions that are refused now.
+ * @returns true if a subscription ended or a hook failed; the caller then disconnects the client
+ */
 export function losesSubscriptions(connection: Connection): Awaitable<boolean> {
-  const { session, access, client } = connection;
+  const { session, client, context } = connection;
   if (session === null) return false;
   connection.allowedRoute = null;
-  session.receives = access.authorizeReceive?.(client) ?? null;
-  if (access.authorizeSubscribe === undefined || session.subscriptions.size === 0) return false;
-  return anyOf(Array.from(session.subscriptions.values(), one => isLost(connection, one)));
-}
-
-/** Of a will whose client went some time ago: may it still publish that? */
-export function isStillAllowed(will: PendingWill, context: Context): Awaitable<boolean> {
-  const { access, client, delaySeconds } = will;
-  if (delaySeconds === 0 || !access?.authorizePublish) return true;
-  const ask = (): Awaitable<PublishAnswer> => access.authorizePublish!(client, will.will);
-  const refused = settled({ client, context }, ask, answer => answer !== true);
-  return isPending(refused) ? refused.then(isRefused => !isRefused) : !refused;
-}
-
-function anyOf(answers: readonly Awaitable<boolean>[]): Awaitable<boolean> {
-  if (!answers.some(isPending)) return answers.includes(true);
-  const settled = answers.map(answer => Promise.resolve(answer));
-  return Promise.all(settled).then(values => values.includes(true));
-}
-
-function isWillLost(connection: Connection): Awaitable<boolean> {
-  const { session, access, client } = connection;
-  const will = session?.will ?? null;
-  if (session === null || will === null || access.authorizePublish === undefined) return false;
-  const drop = (): void => {
-    if (session.will === will) will.discard();
-  };
-  const refused = (answer: PublishAnswer): boolean => {
-    if (answer !== true) drop();
-    return answer !== true;
-  };
-  const ask = (): Awaitable<PublishAnswer> => access.authorizePublish!(client, will.will);
-  return settled(connection, ask, refused, drop);
-}
-
-function isLost(connection: Connection, subscription: Subscription): Awaitable<boolean> {
-  const { filter, qos } = subscription;
-  return settled(
-    connection,
-    () => connection.access.authorizeSubscribe!(connection.client, { filter, qos }),
-    (answer: SubscribeAnswer) => {
-      if (subackCode(answer, qos) < 0x80) return false;
-      revoke(connection, subscription);
-      return true;
-    },
-    () => revoke(connection, subscription),
+  const question = {};
+  newestQuestions.set(connection, question);
+  const kept = falseOnError('authorizeSubscribe or authorizeReceive', context, client, () =>
+    whenAnswered(askReadPermissions(connection, session), permissions => {
+      // A client that has left is checked again when it returns.
+      if (connection.phase !== Phase.open) return true;
+      if (permissions === timedOut) return false;
+      const isNewest = newestQuestions.get(connection) === question;
+      if (isNewest) newestQuestions.delete(connection);
+      const filter =
+        newestQuestions.has(connection) || isNewest ? permissions.filter : session.receives;
+      return !applyReadPermissions(connection, { ...permissions, filter });
+    }),
   );
+  return whenAnswered(kept, isKept => !isKept);
 }
 
-/** Ends a subscription as UNSUBSCRIBE would. */
-function revoke({ context, client }: Connection, subscription: Subscription): void {
-  const { metrics, hooks, durability } = context;
-  const { session, filter } = subscription;
-  // The client may have ended it while its permission was asked for.
-  if (!leave(session, subscription)) return;
-  const isAwaited = session.load > 0;
-  if (isAwaited) session.withdraw(filter);
-  metrics.subscriptionsRevoked += 1;
-  if (session.durable !== null) {
-    // What else ends a write ends the engine, which says so to everybody.
-    durability!.records.withdrawSubscription(subscription, isAwaited).catch(() => {});
-  }
-  hooks.onUnsubscribe?.(client, filter);
+/** Whether a delayed will may still be published, some time after its client left. */
+export function isStillAllowed(will: PendingWill, context: Context): Awaitable<boolean> {
+  return will.delaySeconds === 0 || mayPublish(will, will.client, context);
 }
 
-/** What `decide` makes of the answer; true, after `onFault`, where there is none. */
-function settled<Answer>(
-  { client, context }: Pick<Connection, 'client' | 'context'>,
-  ask: () => Awaitable<Answer>,
-  decide: (answer: Answer) => boolean,
-  onFault: () => void = () => {},
+function keepsWill({ session, client, context }: Connection): Awaitable<boolean> {
+  if (!session?.will) return true;
+  const { will } = session;
+  return whenAnswered(mayPublish(will, client, context), isAllowed => {
+    if (!isAllowed && session.will === will && !context.hookRunner.isStopped) will.discard();
+    return isAllowed;
+  });
+}
+
+function mayPublish(
+  { access, will }: PendingWill,
+  client: ClientInfo,
+  context: Context,
+): Awaitable<boolean> {
+  if (!access?.authorizePublish) return true;
+  return falseOnError('authorizePublish', context, client, () => {
+    const asked = access.authorizePublish!(hookClient(client), publishRequest(will));
+    return whenAnswered(context.hookRunner.withinTime(asked, false), answer => answer === true);
+  });
+}
+
+/** Returns the result of `ask`. If `ask` fails, reports the error and returns false. */
+function falseOnError(
+  name: string,
+  { hookRunner }: Context,
+  client: ClientInfo,
+  ask: () => Awaitable<boolean>,
 ): Awaitable<boolean> {
   const failed = (error: unknown): boolean => {
-    const fault = ReasonCode.implementationSpecificError;
-    onFault();
-    context.hooks.onProtocolError?.(client, fault, String(error));
-    return true;
+    hookRunner.failed(name, client, error);
+    return false;
   };
   try {
     const answer = ask();
-    return isPending(answer) ? answer.then(decide).catch(failed) : decide(answer);
+    return isPending(answer) ? answer.catch(failed) : answer;
   } catch (error) {
     return failed(error);
   }

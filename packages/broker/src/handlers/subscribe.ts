@@ -1,4 +1,5 @@
 /** SUBSCRIBE and UNSUBSCRIBE from a client. */
+
 import {
   decodePacket,
   type Packet,
@@ -15,10 +16,11 @@ import {
 import type { Connection } from '../connection/connection.ts';
 import { Work } from '../connection/turns.ts';
 import type { Context } from '../context.ts';
+import { hookClient } from '../hook-arguments.ts';
 import type { SubscribeAnswer } from '../hooks.ts';
 import { Subscription, type SubscriptionOptions } from '../routing/subscription.ts';
 import type { Session } from '../session/session.ts';
-import { isPending, subackCode, withinTime } from './answers.ts';
+import { isPending, subackCode } from './answers.ts';
 import { inParts } from './in-parts.ts';
 
 /** Of the hook that was asked. */
@@ -106,7 +108,7 @@ function unsubscribe(
   reasonCodes: number[],
 ): void | Promise<void> {
   const session = connection.session!;
-  const { hooks, durability, turns } = connection.context;
+  const { hooks, hookRunner, durability, turns } = connection.context;
   turns.add(filters.length * Work.unsubscribe);
   const removals: Promise<void>[] = [];
   const codes = filters.map(filter => {
@@ -117,7 +119,8 @@ function unsubscribe(
     if (session.durable !== null) {
       removals.push(durability!.records.removeSubscription(subscription));
     }
-    hooks.onUnsubscribe?.(connection.client, filter);
+    const { client } = connection;
+    hookRunner.watch('onUnsubscribe', client, hooks.onUnsubscribe?.(hookClient(client), filter));
     return ReasonCode.success;
   });
   reasonCodes.push(...codes);
@@ -163,8 +166,8 @@ function ask(
   if (access.authorizeSubscribe === undefined) return granted;
   const code = (answer: SubscribeAnswer): number => subackCode(answer, granted);
   try {
-    const asked = access.authorizeSubscribe(connection.client, { filter, qos });
-    const answer = withinTime<SubscribeAnswer>(context, asked, noAnswer);
+    const asked = access.authorizeSubscribe(hookClient(connection.client), { filter, qos });
+    const answer = context.hookRunner.withinTime(asked, noAnswer);
     return isPending(answer) ? answer.then(code) : code(answer);
   } catch (error) {
     // Answers to other filters may be under way: they and this one are waited for together.
@@ -211,7 +214,8 @@ function subscribe(
     };
     const subscription = enter(context, session, { ...request, ...bridged, qos }, identifier);
     granted[i] = { request, subscription, parsed, before };
-    context.hooks.onSubscribe?.(connection.client, filter, qos);
+    const result = context.hooks.onSubscribe?.(hookClient(connection.client), filter, qos);
+    context.hookRunner.watch('onSubscribe', connection.client, result);
     return code;
   });
   const answered = (final: readonly number[]): void => {

@@ -1,4 +1,5 @@
 /** Reads along on one connection, in both directions. Never changes what it sees. */
+
 import {
   decodePacket,
   FrameReader,
@@ -7,6 +8,7 @@ import {
   type ProtocolVersion,
 } from '@godwit/protocol';
 import type { Connection } from '../connection/connection.ts';
+import { hookClient } from '../hook-arguments.ts';
 import type { ClientInfo } from '../hooks.ts';
 import { packetFields } from './packet-text.ts';
 import type { ObservedConnection, TracedPacket, TracedSubject } from './tracer.ts';
@@ -38,7 +40,7 @@ export class ConnectionTap implements ObservedConnection {
   }
 
   get client(): ClientInfo {
-    return this.#connection.client;
+    return hookClient(this.#connection.client);
   }
 
   get version(): ProtocolVersion {

@@ -2,7 +2,14 @@
  * Shows what goes over connections, packet by packet, to whoever asked, while they do. Without
  * anybody, a connection has no tap, and all it costs is to see that.
  */
-import { type FrameReader, type ProtocolVersion, topicMatchesFilter } from '@godwit/protocol';
+
+import {
+  type FrameReader,
+  ProtocolError,
+  type ProtocolVersion,
+  topicMatchesFilter,
+} from '@godwit/protocol';
+import { callGuarded, warnOnce } from '@godwit/runtime';
 import type { Connection } from '../connection/connection.ts';
 import type { ClientInfo } from '../hooks.ts';
 import { ConnectionTap, type TapOwner } from './connection-tap.ts';
@@ -63,8 +70,17 @@ export class Tracer {
   /** Of all connections while somebody looks; else of none. */
   readonly #taps: Map<Connection, ConnectionTap>;
   readonly #owner: TapOwner;
+  readonly #onError: (client: ClientInfo | null, error: unknown) => void;
+  /** Traces and observers whose first error has been reported. */
+  readonly #reported: WeakSet<object> = new WeakSet();
 
-  constructor(connections: ReadonlySet<Connection>) {
+  /** @param onError gets the first error of each trace or observer */
+  constructor(
+    connections: ReadonlySet<Connection>,
+    onError: (client: ClientInfo | null, error: unknown) => void = (_, error) =>
+      warnOnce(this, 'a trace callback', error),
+  ) {
+    this.#onError = onError;
     this.#connections = connections;
     this.#traces = new Set();
     this.#observers = new Set();
@@ -72,7 +88,9 @@ export class Tracer {
     const traces = this.#traces;
     this.#owner = {
       onFrame: (connection, direction, frame) => {
-        for (const observer of this.#observers) observer.onFrame(connection, direction, frame);
+        for (const observer of this.#observers) {
+          this.#call(observer, connection, () => observer.onFrame(connection, direction, frame));
+        }
       },
       get isShowing() {
         return traces.size > 0;
@@ -106,7 +124,7 @@ export class Tracer {
     const tap = this.#taps.get(connection);
     if (tap === undefined) return;
     this.#taps.delete(connection);
-    for (const observer of this.#observers) observer.onClosed(tap);
+    for (const observer of this.#observers) this.#call(observer, tap, () => observer.onClosed(tap));
   }
 
   get #isWatched(): boolean {
@@ -130,12 +148,22 @@ export class Tracer {
   }
 
   #show(subject: TracedSubject, describe: () => TracedPacket): void {
-    let packet: TracedPacket | null = null;
-    for (const { filter, onPacket } of this.#traces) {
-      if (!matches(filter, subject)) continue;
-      packet ??= describe();
-      onPacket(packet);
+    for (const trace of this.#traces) {
+      if (!matches(trace.filter, subject)) continue;
+      const packet = this.#traces.size > 1 ? structuredClone(describe()) : describe();
+      this.#call(trace, null, () => trace.onPacket(packet));
     }
+  }
+
+  /** Calls a trace or an observer. Its errors never affect a connection. */
+  #call(listener: object, connection: ObservedConnection | null, call: () => unknown): void {
+    callGuarded(call, error => {
+      // The connection itself reports a malformed packet that an observer failed to decode.
+      if (error instanceof ProtocolError || this.#reported.has(listener)) return;
+      this.#reported.add(listener);
+      // Deferred, because the report may publish while an outbox is in the middle of a write.
+      queueMicrotask(() => this.#onError(connection?.client ?? null, error));
+    });
   }
 }
 

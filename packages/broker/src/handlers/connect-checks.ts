@@ -1,0 +1,163 @@
+/**
+ * The questions that hooks answer between authentication and CONNACK: attributes, the will, whether
+ * the client is still welcome, and what it may read. The session is not touched before all of them
+ * are answered, so no queued message leaves unchecked.
+ */
+import { type ConnectPacket, PacketType, ReasonCode } from '@godwit/protocol';
+import { type Attribute, Attributes } from '../attributes/attributes.ts';
+import { type Connection, Phase } from '../connection/connection.ts';
+import {
+  changedClient,
+  copyUserProperties,
+  hookClient,
+  publishRequest,
+} from '../hook-arguments.ts';
+import type { Awaitable } from '../hooks.ts';
+import type { Session } from '../session/session.ts';
+import { mayTakeOver } from '../session/session-owner.ts';
+import { isPending, refusalOf, type TimedOut, timedOut, whenAnswered } from './answers.ts';
+import {
+  applyReadPermissions,
+  askReadPermissions,
+  type ReadPermissions,
+} from './read-permissions.ts';
+import { losesSubscriptions } from './reauthorize.ts';
+
+type Next = () => Awaitable<void>;
+
+export class ConnectChecks {
+  /** The user name that authentication has proved; null for an anonymous client. */
+  readonly owner: string | null;
+  readonly #connection: Connection;
+  readonly #packet: ConnectPacket;
+  /** The answer of `attributesOf`. */
+  #newAttributes: readonly Attribute[] = [];
+  /** The session's attributes at the time the hooks were asked. */
+  #storedAttributes: Attributes | undefined;
+  #permissions: ReadPermissions | undefined;
+  /** The rules version at which the permissions were asked for; -1 if their attributes are stale. */
+  #rulesVersion = -1;
+
+  constructor(connection: Connection, packet: ConnectPacket, owner: string | null) {
+    this.owner = owner;
+    this.#connection = connection;
+    this.#packet = packet;
+  }
+
+  /** Asks the hooks, then calls `welcome` or refuses the client. Throws or rejects if a hook does. */
+  run(welcome: Next): Awaitable<void> {
+    if (this.#connection.phase !== Phase.connecting) return undefined;
+    return this.#askAttributes(() =>
+      this.#askWill(() => this.#askWelcome(() => this.#askPermissions(welcome))),
+    );
+  }
+
+  /** Updates the client's attributes if those of its session changed while the hooks were asked. */
+  refreshAttributes(session: Session): void {
+    const stored = this.#attributesOf(session);
+    if (stored === this.#storedAttributes) return;
+    this.#setAttributes(stored);
+    this.#rulesVersion = -1;
+  }
+
+  /** Puts the permissions into force on the client's session, and asks again if they are stale. */
+  applyPermissions(session: Session): void {
+    const connection = this.#connection;
+    const permissions = this.#permissions!;
+    applyReadPermissions(connection, permissions);
+    // An earlier connection of the client may have subscribed while the hooks were asked.
+    const isComplete =
+      connection.access.authorizeSubscribe === undefined ||
+      Array.from(session.subscriptions.values()).every(one => permissions.verdicts.has(one));
+    if (isComplete && this.#rulesVersion === connection.context.hookRunner.rulesVersion) return;
+    void Promise.resolve(losesSubscriptions(connection)).then(isLost => {
+      if (isLost) connection.disconnect(ReasonCode.notAuthorized);
+    });
+  }
+
+  #askAttributes(next: Next): Awaitable<void> {
+    const { client, context } = this.#connection;
+    const properties = this.#packet.properties?.userProperties;
+    const asked = context.hooks.attributesOf?.(hookClient(client), copyUserProperties(properties));
+    return this.#await<readonly Attribute[] | undefined>(asked, attributes => {
+      if (attributes) this.#newAttributes = Array.from(attributes, one => ({ ...one }));
+      this.#setAttributes(this.#attributesOf(this.#sessionToResume()));
+      return next();
+    });
+  }
+
+  #askWill(next: Next): Awaitable<void> {
+    const { access, client } = this.#connection;
+    const { will } = this.#packet;
+    if (will === undefined || access.authorizePublish === undefined) return next();
+    return this.#await(
+      access.authorizePublish(hookClient(client), publishRequest(will)),
+      answer => {
+        const refusal = refusalOf(answer, PacketType.connack);
+        return refusal === null ? next() : this.#connection.refuse(refusal.reasonCode, refusal);
+      },
+    );
+  }
+
+  /** The client's login may have been revoked while another hook was awaited. */
+  #askWelcome(next: Next): Awaitable<void> {
+    const { access, client, context } = this.#connection;
+    if (!access.isStillWelcome) return next();
+    return this.#await(access.isStillWelcome(hookClient(client)), isWelcome => {
+      if (isWelcome) return next();
+      context.metrics.authenticationsRefused += 1;
+      return this.#connection.refuse(ReasonCode.notAuthorized);
+    });
+  }
+
+  #askPermissions(next: Next): Awaitable<void> {
+    this.#rulesVersion = this.#connection.context.hookRunner.rulesVersion;
+    const asked = askReadPermissions(this.#connection, this.#sessionToResume());
+    return this.#proceed<ReadPermissions>(asked, permissions => {
+      this.#permissions = permissions;
+      return isPending(asked) ? this.#askWelcome(next) : next();
+    });
+  }
+
+  #await<T>(asked: Awaitable<T>, next: (answer: T) => Awaitable<void>): Awaitable<void> {
+    return this.#proceed(this.#connection.context.hookRunner.withinTime(asked, timedOut), next);
+  }
+
+  /** Passes the answer to `next`, unless the client has left or the hook timed out. */
+  #proceed<T>(
+    asked: Awaitable<T | TimedOut>,
+    next: (answer: T) => Awaitable<void>,
+  ): Awaitable<void> {
+    const connection = this.#connection;
+    return whenAnswered(asked, answer => {
+      if (connection.phase !== Phase.connecting) return undefined;
+      return answer === timedOut ? connection.refuse(ReasonCode.serverUnavailable) : next(answer);
+    });
+  }
+
+  #sessionToResume(): Session | undefined {
+    if (this.#packet.cleanStart) return undefined;
+    const { client, context } = this.#connection;
+    const session = context.sessions.get(client.clientId);
+    return mayTakeOver(session, this.owner, context.sessionTakeover) ? session : undefined;
+  }
+
+  /** The attributes of `session`, unless it belonged to another user. */
+  #attributesOf(session: Session | undefined): Attributes | undefined {
+    if (session === undefined || !mayTakeOver(session, this.owner, 'same-user')) return undefined;
+    return this.#connection.context.attributes.of(session);
+  }
+
+  #setAttributes(stored: Attributes | undefined): void {
+    const { client, context } = this.#connection;
+    this.#storedAttributes = stored;
+    const isEmpty = stored === undefined && this.#newAttributes.length === 0;
+    if (isEmpty && client.attributes === undefined) return;
+    const { attributeBytesMax } = context.limits;
+    const attributes = (stored ?? Attributes.none).connected(
+      this.#newAttributes,
+      attributeBytesMax,
+    );
+    this.#connection.client = changedClient(client, { attributes });
+  }
+}
