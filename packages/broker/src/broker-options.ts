@@ -6,7 +6,7 @@ import type { BanRequest } from './admission/bans.ts';
 import type { PublishRatePolicy } from './connection/inbound-rate.ts';
 import type { AckLevel, AckRule } from './durable/ack-level.ts';
 import type { Features } from './features.ts';
-import type { ConnectRefusal, Hooks } from './hooks.ts';
+import type { AsyncHooks, ConnectRefusal } from './hooks.ts';
 import type { Limits } from './limits.ts';
 import type { SharedStrategyName } from './routing/shared-strategy.ts';
 import type { QueueFullPolicy } from './session/queue-full-policy.ts';
@@ -58,7 +58,7 @@ export interface BrokerOptions {
   readonly onFailure?: (error: Error) => void;
   /** Paths of attributes by whose values sessions are found without looking at all of them. */
   readonly indexedAttributes?: readonly string[];
-  readonly hooks?: Hooks;
+  readonly hooks?: AsyncHooks;
   readonly clock?: Clock;
   readonly random?: Random;
 }

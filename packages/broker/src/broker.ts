@@ -2,7 +2,8 @@
  * The broker as its owner sees it: takes byte streams, speaks MQTT on them, and lets the owner
  * publish. Opens no socket, file or timer of its own: all of that is handed in.
  */
-import { isValidTopicName, PacketType, ReasonCode } from '@godwit/protocol';
+
+import { PacketType, ReasonCode } from '@godwit/protocol';
 import type { ByteStream } from '@godwit/transport';
 import { type Ban, type BanKind, type BanRequest, isMeant } from './admission/bans.ts';
 import { Entrance, type EntranceOptions } from './admission/entrance.ts';
@@ -14,6 +15,8 @@ import type {
   DisconnectOptions,
   PublishOptions,
 } from './broker-options.ts';
+import { checkHooks } from './check-hooks.ts';
+import { checkListenerOptions, checkOptions } from './check-options.ts';
 import { Connection, type ConnectionHandlers, Phase } from './connection/connection.ts';
 import type { Context } from './context.ts';
 import { type AckLevel, checkAckLevel, checkQuorum } from './durable/ack-level.ts';
@@ -23,7 +26,8 @@ import type { Features } from './features.ts';
 import { checkedRefusal, isPending } from './handlers/answers.ts';
 import { packetHandlers } from './handlers/packet-handlers.ts';
 import { isStillAllowed, keepsAll } from './handlers/reauthorize.ts';
-import type { ClientInfo } from './hooks.ts';
+import { changedClient, hookClient, publishedMessage } from './hook-arguments.ts';
+import type { AccessHooks, Awaitable, ClientInfo } from './hooks.ts';
 import { type BrokerPhase, Inspector } from './inspect/inspector.ts';
 import type { Latencies } from './latencies.ts';
 import { fixedLimits, type Limits, resolveLimits } from './limits.ts';
@@ -31,6 +35,7 @@ import type { Load } from './load/load-monitor.ts';
 import type { MessageCounts } from './message-counts.ts';
 import type { Metrics } from './metrics.ts';
 import { newContext } from './new-context.ts';
+import { publishArguments } from './publish-arguments.ts';
 import { distribute, unstored } from './routing/distribute.ts';
 import { encodeMessage, type MessageInit } from './routing/encode-message.ts';
 import type { Message } from './routing/message.ts';
@@ -75,6 +80,7 @@ export class Broker {
 
   /** @throws RangeError for an option that is unknown or out of its range */
   constructor(options: BrokerOptions = {}) {
+    checkOptions(options);
     const { engine } = options;
     this.#ack = checkAckLevel(options.ack ?? 'disk');
     for (const { ack } of [options, ...(options.ackRules ?? [])]) {
@@ -99,7 +105,9 @@ export class Broker {
     const handlers = packetHandlers(this.#context, will => this.#publishWill(will));
     this.#handlers = { ...handlers, onClosed: connection => this.#onClosed(connection) };
     this.#connections = new Set();
-    this.tracer = new Tracer(this.#connections);
+    this.tracer = new Tracer(this.#connections, (client, error) =>
+      context.hookRunner.failed('a trace callback', client, error),
+    );
     this.inspector = this.#inspect();
     this.#closing = null;
     this.#onEmpty = null;
@@ -132,12 +140,16 @@ export class Broker {
    * @throws RangeError for a bound that is no whole number above 0
    */
   entrance(options: EntranceOptions): (stream: ByteStream) => void {
+    checkListenerOptions(options);
+    if (options.access) checkHooks(options.access, 'access');
     const entrance = this.#newEntrance(options);
     return stream => this.#accept(stream, entrance);
   }
 
   #newEntrance(options: EntranceOptions): Entrance {
-    const { clock, limits, hooks: access, durability } = this.#context;
+    const { clock, limits, hooks, durability } = this.#context;
+    // The handlers await every answer, whatever its declared type.
+    const access = hooks as AccessHooks;
     checkQuorum(options.ack, durability?.engine.durability);
     return new Entrance(options, { ack: this.#ack, access, burstMs: limits.rateBurstMs }, clock);
   }
@@ -160,6 +172,8 @@ export class Broker {
     const engine = this.#context.durability?.engine;
     const input = engine?.confirm === undefined ? stream : new ConfirmedStream(stream, engine);
     const connection = new Connection(this.#context, input, this.#handlers, ticket);
+    const http = stream.takeHttpRequest?.();
+    if (http !== undefined) this.#context.httpRequests.set(connection, http);
     this.#connections.add(connection);
     this.tracer.accepted(connection);
     connection.start();
@@ -171,17 +185,14 @@ export class Broker {
    * @returns false when no session wants it, or a bound forbids to retain or to store it
    * @throws RangeError for a topic that is no topic name, a field out of its range, or `retain`
    *   where that feature is off
+   * @throws TypeError for an argument of the wrong type
    */
   publish(topic: string, payload: Uint8Array | string, options: PublishOptions = {}): boolean {
-    if (!isValidTopicName(topic)) {
-      throw new RangeError('topic: expected 1 to 65,535 bytes without U+0000, + and #');
-    }
-    const bytes = typeof payload === 'string' ? new TextEncoder().encode(payload) : payload;
-    const { qos = 0, retain = false, properties } = options;
-    if (retain && !this.#context.features.retain) {
+    const init = publishArguments(topic, payload, options);
+    if (init.retain && !this.#context.features.retain) {
       throw new RangeError('retain: expected false, since features.retain is off');
     }
-    return this.#publish({ topic, payload: bytes, qos, retain, properties }, null);
+    return this.#publish(init, null);
   }
 
   /**
@@ -232,9 +243,11 @@ export class Broker {
     const changed = before.changed(changes, limits.attributeBytesMax);
     attributes.set(session, changed);
     const { connection } = session;
-    if (connection !== null) connection.client = { ...connection.client, attributes: changed };
+    if (connection !== null) {
+      connection.client = changedClient(connection.client, { attributes: changed });
+    }
     if (session.durable !== null) await durability!.records.putSession(session, clock.wallMs());
-    await this.reauthorize(client => client.clientId === clientId);
+    await this.#reauthorize(client => client.clientId === clientId);
     return changed;
   }
 
@@ -306,15 +319,22 @@ export class Broker {
    * @param isMeant whom to ask about; everybody by default
    * @returns how many connections it ended, once all answers are there
    */
-  async reauthorize(isMeant: (client: ClientInfo) => boolean = () => true): Promise<number> {
-    const { clock } = this.#context;
+  reauthorize(isMeant?: (client: ClientInfo) => boolean): Promise<number> {
+    return this.#reauthorize(client => isMeant === undefined || isMeant(hookClient(client)));
+  }
+
+  async #reauthorize(isMeant: (client: ClientInfo) => Awaitable<boolean>): Promise<number> {
+    const { clock, hookRunner } = this.#context;
+    hookRunner.rulesVersion += 1;
     let ended = 0;
     let seen = 0;
     for (const connection of this.#connections) {
       seen += 1;
       // Others get their turn in between.
       if (seen % reauthorizedAtOnce === 0) await new Promise<void>(next => clock.defer(next));
-      if (connection.phase !== Phase.open || !isMeant(connection.client)) continue;
+      if (connection.phase !== Phase.open) continue;
+      const meant = hookRunner.withinTime(isMeant(connection.client), true);
+      if (!(isPending(meant) ? await meant : meant)) continue;
       if (await keepsAll(connection)) continue;
       connection.disconnect(ReasonCode.notAuthorized);
       ended += 1;
@@ -386,6 +406,7 @@ export class Broker {
       for (const connection of this.#connections) connection.terminate();
     }
     this.#context.wheel.stop();
+    this.#context.hookRunner.stop();
     await this.#context.durability?.engine.stop(this.limits.closeGraceMs);
   }
 
@@ -403,7 +424,8 @@ export class Broker {
     this.#closing ??= Promise.resolve();
     for (const connection of this.#connections) connection.terminate();
     this.#context.wheel.stop();
-    onFailure?.(error);
+    this.#context.hookRunner.stop();
+    this.#context.hookRunner.notify('onFailure', null, () => onFailure?.(error));
   }
 
   /**
@@ -417,11 +439,16 @@ export class Broker {
       this.metrics.messagesDroppedStorageFull += 1;
     },
   ): boolean {
-    const { router, clock, hooks, retained } = this.#context;
+    const { router, clock, hooks, hookRunner, retained } = this.#context;
     const message = encodeMessage(init, will?.client.clientId ?? '');
     message.startExpiry(clock.wallMs());
     message.account = retained.accounts.of(will?.account ?? '');
-    hooks.onPublish?.(null, init);
+    if (hooks.onPublish !== undefined) {
+      const call = (): unknown => hooks.onPublish?.(null, publishedMessage(message));
+      // The caller of `publish` gets a thrown error and can retry. Nobody can resend a will.
+      if (will === null) hookRunner.watch('onPublish', null, call());
+      else hookRunner.notify('onPublish', will.client, call);
+    }
     const route = router.route(message.bytes, message.topicStart, message.topicEnd);
     const distributed = distribute(this.#context, message, route, null, 0);
     if (distributed === unstored) onUnstored(message);
@@ -437,7 +464,9 @@ export class Broker {
 
   #speak(pending: PendingWill, isAllowed: boolean): void {
     const { will, client } = pending;
-    const { durability, hooks } = this.#context;
+    const { durability, hookRunner } = this.#context;
+    // The will stays on record for the next start.
+    if (hookRunner.isStopped) return;
     let isLate = false;
     if (isAllowed) {
       this.metrics.willsPublished += 1;
@@ -448,9 +477,7 @@ export class Broker {
           void this.#storeWill(pending, message);
         });
       } catch (error) {
-        // A hook failed; whatever it was that ended this client's connection goes on.
-        const fault = ReasonCode.implementationSpecificError;
-        hooks.onProtocolError?.(client, fault, String(error));
+        hookRunner.failed('publishing a will', client, error);
       }
     } else this.metrics.publishesUnauthorized += 1;
     if (!isLate) durability?.published(pending);

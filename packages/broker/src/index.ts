@@ -36,12 +36,14 @@ export type {
   DisconnectOptions,
   PublishOptions,
 } from './broker-options.ts';
+export { checkHooks } from './check-hooks.ts';
 export { type PublishRatePolicy, publishRatePolicies } from './connection/inbound-rate.ts';
 export { type AckLevel, type AckRule, ackLevels } from './durable/ack-level.ts';
 export { defaultFeatures, type Features } from './features.ts';
 export { Histogram } from './histogram.ts';
 export type {
   AccessHooks,
+  AsyncHooks,
   AuthenticateAnswer,
   Awaitable,
   ClientInfo,
@@ -53,6 +55,7 @@ export type {
   PublishAnswer,
   PublishedMessage,
   PublishRequest,
+  ReceiveFilter,
   Refusal,
   RefusalCode,
   SubscribeAnswer,

@@ -102,7 +102,13 @@ export class Server {
     const log = host?.front.log ?? new Log(config.log, stream);
     const security = await securityOf(config);
     const storage = await storageOf(config.storage, host);
-    const server = new Server(config, log, clock, security, storage, host);
+    let server: Server;
+    try {
+      server = new Server(config, log, clock, security, storage, host);
+    } catch (error) {
+      storage?.close();
+      throw error;
+    }
     server.#loaded = loaded;
     server.#places = loaded?.places ?? server.#places;
     try {

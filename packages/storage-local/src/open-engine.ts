@@ -20,7 +20,12 @@ export async function openEngine(
   limits: Partial<LocalLimits> = {},
 ): Promise<LocalEngine> {
   const data = await DataDirectory.open(await NodeDisk.open(directory));
-  return new OwningEngine({ clock: systemClock, data, limits });
+  try {
+    return new OwningEngine({ clock: systemClock, data, limits });
+  } catch (error) {
+    data.close();
+    throw error;
+  }
 }
 
 class OwningEngine extends LocalEngine {

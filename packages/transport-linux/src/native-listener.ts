@@ -1,9 +1,11 @@
 /** Accepts TCP connections as streams over the sockets of this package. */
+
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
-import { type Clock, systemClock, type Timer } from '@godwit/runtime';
+import { type Clock, callGuarded, systemClock, type Timer, warnOnce } from '@godwit/runtime';
 import type { ByteStream, Listener } from '@godwit/transport';
 import type { ListenPortOptions } from '@godwit/transport/node';
+import { guardOnStream } from '@godwit/transport/node';
 import { loadSockets } from './load-sockets.ts';
 import { NativeStream } from './native-stream.ts';
 import { type AcceptOwner, type Sockets, Watch } from './sockets.ts';
@@ -67,7 +69,7 @@ class Acceptor implements AcceptOwner {
   ) {
     this.#sockets = sockets;
     this.#fd = fd;
-    this.#onStream = onStream;
+    this.#onStream = guardOnStream(onStream);
     this.#onAcceptError = onAcceptError;
     this.#clock = clock;
     this.#retry = null;
@@ -87,7 +89,10 @@ class Acceptor implements AcceptOwner {
     });
     if (this.#isStuck) return;
     this.#isStuck = true;
-    this.#onAcceptError?.(systemError(code, 'accept'));
+    callGuarded(
+      () => this.#onAcceptError?.(systemError(code, 'accept')),
+      error => warnOnce(this, 'onAcceptError', error),
+    );
   }
 
   close(): void {

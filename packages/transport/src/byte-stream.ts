@@ -37,6 +37,16 @@ export interface PeerCertificate {
   readonly fingerprint256: string;
 }
 
+/** The HTTP request that opened a WebSocket. The client chose every value in it. */
+export interface HttpRequest {
+  /** Path and query, such as `/mqtt?token=abc`. */
+  readonly url: string;
+  /** Header values by lower-case name. Repeated headers are joined. */
+  readonly headers: Readonly<Record<string, string | undefined>>;
+  /** Cookie values by name, percent-decoded. If a name repeats, the first value counts. */
+  readonly cookies: Readonly<Record<string, string | undefined>>;
+}
+
 /** One connection, seen from one end. */
 export interface ByteStream {
   /** 'tcp', 'tls', 'unix', 'ws', 'wss', 'memory'; for logs and metrics. */
@@ -55,6 +65,8 @@ export interface ByteStream {
   readonly peerCertificate?: PeerCertificate | undefined;
   /** Bytes given to `write` that the operating system, or the peer, has not taken yet. */
   readonly bufferedBytes: number;
+  /** Returns the request of an accepted WebSocket, once: the stream then frees its headers. */
+  takeHttpRequest?(): HttpRequest | undefined;
   /** Starts reading. Nothing is delivered, and nothing is read, before; must be called once. */
   open(handlers: StreamHandlers): void;
   /**

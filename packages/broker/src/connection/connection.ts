@@ -570,16 +570,15 @@ export class Connection extends SilenceDeadline implements StreamHandlers, Outbo
   #fail(error: unknown): void {
     const isProtocolError = error instanceof ProtocolError;
     const reasonCode = isProtocolError ? error.reasonCode : ReasonCode.implementationSpecificError;
-    this.#report(reasonCode, String(error));
+    this.#report(reasonCode, error);
     if (this.phase !== Phase.connecting) this.disconnect(reasonCode);
     else if (this.client.clientId !== '') this.refuse(reasonCode);
     else if (this.reader.header >> 4 === PacketType.connect) this.#refuseUndecoded(reasonCode);
     else this.terminate();
   }
 
-  #report(reasonCode: number, message: string): void {
-    this.context.metrics.protocolErrors += 1;
-    this.context.hooks.onProtocolError?.(this.client, reasonCode, message);
+  #report(reasonCode: number, error: unknown): void {
+    this.context.hookRunner.report(this.client, reasonCode, error);
   }
 
   /** Answers a CONNECT that could not be decoded, in the format of the version it names. */

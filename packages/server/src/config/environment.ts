@@ -3,8 +3,9 @@
  * underscores part the steps of a path, because an orchestrator may invent variables that begin
  * with `GODWIT_` for a service of that name.
  */
+
+import { nearest } from '@godwit/runtime';
 import { environmentPrefix } from './config.ts';
-import { nearest } from './nearest.ts';
 import { type Path, rootNode, type SchemaNode } from './schema-node.ts';
 
 /** The path that a variable stands for; undefined when there is no such key. */
