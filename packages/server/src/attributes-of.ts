@@ -29,9 +29,10 @@ export function attributesOf(
     });
 }
 
-/** The first part of a subject of this type, as RFC 4514 writes it: `CN=meter 7,OU=north`. */
+/** The certificate's first subject part of this type. RFC 4514 writes it last: `CN=7,OU=north`. */
 function partOf(subject: string, type: string): string | undefined {
-  for (const [, name, value] of subject.matchAll(/(?:^|[,+])([^=,+]+)=((?:\\.|[^\\,+])*)/gs)) {
+  const parts = [...subject.matchAll(/(?:^|[,+])([^=,+]+)=((?:\\.|[^\\,+])*)/gs)];
+  for (const [, name, value] of parts.reverse()) {
     if (name.toUpperCase() === type.toUpperCase()) return value.replace(/\\(.)/gs, '$1');
   }
   return undefined;

@@ -131,7 +131,7 @@ suite('tls', { skip: missing }, async () => {
     await listener.close();
   });
 
-  test('speaks mqtt to who asks, and nothing to who asks for something else', async () => {
+  test('prefers the ALPN name mqtt, and serves a client that offers only another', async () => {
     const { near, far, close } = await tlsPair();
     near.destroy();
     far.destroy();
@@ -143,8 +143,11 @@ suite('tls', { skip: missing }, async () => {
     await once(asking, 'secureConnect');
     assert.equal(asking.alpnProtocol, 'mqtt');
     asking.destroy();
-    const other = connectSecure({ host, port, ca, ALPNProtocols: ['http/1.1'] });
-    await assert.rejects(once(other, 'secureConnect'), /no application protocol/);
+    const other = connectSecure({ host, port, ca, ALPNProtocols: ['x-amzn-mqtt-ca'] });
+    other.on('error', () => {});
+    await once(other, 'secureConnect');
+    assert.equal(other.alpnProtocol, 'x-amzn-mqtt-ca');
+    other.destroy();
     await listener.close();
   });
 

@@ -12,23 +12,28 @@ export function peerCertificateOf(socket: TLSSocket): PeerCertificate | undefine
   if (fingerprint256 === undefined) return undefined;
   const commonName: unknown = subject.CN;
   return {
-    subject: nameOf(subject),
+    subject: distinguishedName(socket.getPeerX509Certificate()?.subject ?? ''),
     commonName: typeof commonName === 'string' ? commonName : undefined,
     subjectAltNames: (subjectaltname.match(altName) ?? []).map(name => name.trim()),
     fingerprint256,
   };
 }
 
-/** A distinguished name as RFC 4514 writes it, of the parts as Node has them. */
-function nameOf(parts: object): string {
-  return Object.entries(parts)
-    .reverse()
-    .flatMap(([type, value]: [string, string | string[]]) =>
-      [value].flat().map(one => `${type}=${escaped(one)}`),
-    )
-    .join(',');
+/**
+ * Writes a subject in the order of RFC 4514.
+ * @param lines the subject from OpenSSL: one escaped part a line, ` + ` between a part's attributes
+ */
+function distinguishedName(lines: string): string {
+  const parts = lines.split('\n').map(part => part.split(' + ').map(respelled).reverse().join('+'));
+  return parts.reverse().join(',');
 }
 
-function escaped(value: string): string {
-  return value.replace(/[,+"\\<>;=]|^[ #]| $/g, '\\$&');
+/** Stored names have `=` escaped in values and control characters unescaped, unlike OpenSSL's. */
+function respelled(attribute: string): string {
+  const valueAt = attribute.indexOf('=') + 1;
+  const value = attribute.slice(valueAt).replace(/\\([\dA-F]{2})|\\.|=/g, (found, hex?: string) => {
+    if (hex !== undefined) return String.fromCharCode(Number.parseInt(hex, 16));
+    return found === '=' ? '\\=' : found;
+  });
+  return attribute.slice(0, valueAt) + value;
 }

@@ -7,6 +7,7 @@ import { plainAddress } from './plain-address.ts';
 export interface Peer {
   readonly remoteAddress: string;
   readonly remotePort: number;
+  readonly claimedAddress?: string | undefined;
   readonly peerCertificate?: PeerCertificate | undefined;
 }
 

@@ -105,7 +105,9 @@ export class TlsAcceptor {
     this.#contexts = this.#contextsOf(options);
     this.#server = createServer({
       ...this.#contextOptions(options)[0],
-      ALPNProtocols: [protocol],
+      // Devices built for a cloud offer its name for MQTT, such as `x-amzn-mqtt-ca`.
+      ALPNCallback: ({ protocols }) =>
+        protocols.includes(protocol) ? protocol : (protocols.find(name => name !== 'h2') ?? 'h2'),
       SNICallback: (name, done) => done(null, this.#contextFor(name)),
       allowHalfOpen: true,
       requestCert: Boolean(options.requestClientCert),
@@ -214,7 +216,7 @@ export class TlsAcceptor {
       key,
       passphrase,
       ca,
-      crl: crl === undefined ? undefined : [...crl],
+      crl: crl?.flatMap(revocationLists),
       minVersion,
       ciphers,
       ecdhCurve: curves,
@@ -230,6 +232,11 @@ export class TlsAcceptor {
       certificate.checkHost(name) !== undefined;
     return (this.#contexts.find(isFor) ?? this.#contexts[0]).context;
   }
+}
+
+/** Splits a PEM text into its CRLs: Node reads only the first list of each text. */
+function revocationLists(pem: string): string[] {
+  return pem.match(/-----BEGIN X509 CRL-----.*?-----END X509 CRL-----/gs) ?? [pem];
 }
 
 /** RFC 8446, section 5.1: type, version, and the length of the rest, which is 16 KiB at most. */

@@ -18,7 +18,10 @@ import {
 const windowBytes = 256 * 1024;
 
 /** The facts about a client's connection that travel with its stream. */
-export type Origin = Pick<ByteStream, 'kind' | 'remoteAddress' | 'remotePort' | 'peerCertificate'>;
+export type Origin = Pick<
+  ByteStream,
+  'kind' | 'remoteAddress' | 'remotePort' | 'peerCertificate' | 'claimedAddress'
+>;
 
 /** The link, as its streams see it. */
 export interface Trunk {
@@ -36,6 +39,7 @@ export class LinkStream implements ByteStream {
   readonly kind: string;
   readonly remoteAddress: string;
   readonly remotePort: number;
+  readonly claimedAddress: string | undefined;
   readonly peerCertificate: PeerCertificate | undefined;
   bufferedBytes = 0;
   /** The argument that the other end passed to `end`. */
@@ -66,6 +70,7 @@ export class LinkStream implements ByteStream {
     this.kind = origin.kind;
     this.remoteAddress = origin.remoteAddress;
     this.remotePort = origin.remotePort;
+    this.claimedAddress = origin.claimedAddress;
     this.peerCertificate = origin.peerCertificate;
   }
 

@@ -114,8 +114,8 @@ export class Link {
    * `entrance`. Closes the client if the link is closed, or its certificate's names exceed 64 KiB.
    */
   carry(client: ByteStream, entrance: string, details: object = {}): void {
-    const { kind, remoteAddress, remotePort, peerCertificate } = client;
-    const origin: Origin = { kind, remoteAddress, remotePort, peerCertificate };
+    const { kind, remoteAddress, remotePort, peerCertificate, claimedAddress } = client;
+    const origin: Origin = { kind, remoteAddress, remotePort, peerCertificate, claimedAddress };
     const body = encodeFields({ ...origin, entrance, details });
     if (this.#isClosed || body.length > bodyBytesMax) {
       client.destroy();

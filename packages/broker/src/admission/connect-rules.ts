@@ -1,0 +1,44 @@
+/** A listener's rules for protocol versions and client identifiers. */
+import { type ConnectPacket, ReasonCode } from '@godwit/protocol';
+
+export interface ConnectRules {
+  /** Accepted versions: 3 (MQTT 3.1), 4 (3.1.1), 5. Others get 0x84. Default: all. */
+  readonly protocolVersions?: readonly number[] | undefined;
+  /** If false, an empty client identifier is refused with 0x85. Default: true. */
+  readonly allowEmptyClientId?: boolean | undefined;
+  /** Start of the identifiers that the broker assigns. Default: `godwit-`. */
+  readonly assignedClientIdPrefix?: string | undefined;
+  /** Every client identifier, also an assigned one, must start with this. Others get 0x87. */
+  readonly requiredClientIdPrefix?: string | undefined;
+  /** The user name replaces the client identifier. A client without a name gets 0x87. */
+  readonly usernameAsClientId?: boolean | undefined;
+}
+
+/** A rule that a CONNECT breaks. */
+export interface BrokenRule {
+  readonly reasonCode: number;
+  /** For the log. */
+  readonly message: string;
+}
+
+/**
+ * The first rule that a CONNECT breaks, or null.
+ * @param clientId the identifier in `packet`, or the assigned one
+ */
+export function brokenConnectRule(
+  { protocolVersions, allowEmptyClientId, requiredClientIdPrefix = '' }: ConnectRules,
+  packet: ConnectPacket,
+  clientId: string,
+): BrokenRule | null {
+  if (protocolVersions?.includes(packet.protocolVersion) === false) {
+    const message = `version ${packet.protocolVersion} is not in the listener's protocolVersions`;
+    return { reasonCode: ReasonCode.unsupportedProtocolVersion, message };
+  }
+  if (packet.clientId === '' && allowEmptyClientId === false) {
+    const message = 'the client identifier is empty, and allowEmptyClientId is false';
+    return { reasonCode: ReasonCode.clientIdentifierNotValid, message };
+  }
+  if (clientId.startsWith(requiredClientIdPrefix)) return null;
+  const message = 'the client identifier does not start with requiredClientIdPrefix';
+  return { reasonCode: ReasonCode.notAuthorized, message };
+}
