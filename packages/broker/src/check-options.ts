@@ -88,6 +88,10 @@ const listenerNames = [
   'onHandshakeError',
   'path',
   'proxyProtocol',
+  'allowEmptyClientId',
+  'assignedClientIdPrefix',
+  'requiredClientIdPrefix',
+  'usernameAsClientId',
 ];
 const originAliases = ['verifyClient', 'origin', 'origins', 'allowedOrigins', 'checkOrigin'];
 

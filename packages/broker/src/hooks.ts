@@ -22,6 +22,13 @@ export interface ClientInfo {
   readonly protocolVersion: 3 | 4 | 5;
   readonly remoteAddress: string;
   readonly remotePort: number;
+  /**
+   * The remote address that a forwarding header names on a connection from this machine, if no trusted
+   * proxy vouches for it. It may be forged or no address at all: use it to refuse, never to allow.
+   */
+  readonly claimedAddress?: string | undefined;
+  /** Name of the listener that accepted the client; absent if the listener has no name. */
+  readonly listener?: string | undefined;
   /** Of a client that has shown one over TLS, and whose certificate is trusted. */
   readonly peerCertificate?: PeerCertificate | undefined;
   /** {@link Welcome.identity} as it was given; absent before that. */
@@ -37,6 +44,12 @@ export interface ConnectRequest extends ClientInfo {
   readonly http?: HttpRequest | undefined;
   readonly cleanStart: boolean;
   readonly userProperties: readonly UserProperty[];
+}
+
+/** A CONNECT that waits for its answer. */
+export interface ConnectAttempt {
+  /** True once nobody waits for the answer, so that an expensive check can be skipped. */
+  isAbandoned(): boolean;
 }
 
 /** A reason code of 0x80 or above. */
@@ -59,6 +72,8 @@ export interface Explanation {
 export interface Refusal extends Explanation {
   /** One that the packet which answers may carry; another is a fault of the hook's (0x83). */
   readonly reasonCode: RefusalCode;
+  /** When a will is refused: discard only the will and serve the client. Default: false. */
+  readonly dropsWill?: boolean;
 }
 
 /** A client is not let in, or has to go. */
@@ -127,7 +142,7 @@ export interface Hooks {
    */
   readonly authMethods?: readonly AuthMethod[];
   /** Asked once per CONNECT without Authentication Method. Without this hook all are welcome. */
-  authenticate?(request: ConnectRequest): Awaitable<AuthenticateAnswer>;
+  authenticate?(request: ConnectRequest, attempt?: ConnectAttempt): Awaitable<AuthenticateAnswer>;
   /**
    * Asked when topic, QoS or RETAIN differ from the client's last PUBLISH, or that was refused; and
    * for every will, whose refusal is that of its CONNECT.

@@ -1,4 +1,5 @@
 export { type Ban, type BanKind, type BanRequest, banKinds } from './admission/bans.ts';
+export type { ConnectRules } from './admission/connect-rules.ts';
 export type { EntranceOptions } from './admission/entrance.ts';
 export { customerOf } from './admission/ip-network.ts';
 export { readArchive } from './archive/archive-reader.ts';
@@ -47,6 +48,7 @@ export type {
   AuthenticateAnswer,
   Awaitable,
   ClientInfo,
+  ConnectAttempt,
   ConnectRefusal,
   ConnectRequest,
   DisconnectInfo,

@@ -61,6 +61,11 @@ export interface Limits {
   /** Bytes of one packet after CONNACK; a larger one closes with 0x95. */
   packetBytesMax: number;
   /**
+   * Bytes of one payload from a client. A larger message is dropped and answered with 0x97; before 5.0
+   * it is acknowledged (`payloadsInvalid`). A CONNECT with a larger will is refused with 0x95.
+   */
+  payloadBytesMax: number;
+  /**
    * Bytes of one packet after CONNACK that is no PUBLISH, such as SUBSCRIBE; a larger one closes with
    * 0x95.
    */
@@ -229,6 +234,7 @@ export const defaultLimits: Readonly<Limits> = Object.freeze({
   flappingClientsMax: 65_536,
   connectTimeoutMs: 10_000,
   packetBytesMax: 268_435_455 + 5,
+  payloadBytesMax: 268_435_455,
   subscribeBytesMax: 1024 * 1024,
   connectBytesMax: 262_144,
   totalConnectBytesMax: 64 * 1024 * 1024,
@@ -311,6 +317,7 @@ export const limitRanges: { readonly [key in keyof Limits]: readonly [number, nu
   flappingClientsMax: [1, 16_777_216],
   connectTimeoutMs: [1, 3_600_000],
   packetBytesMax: [64, 268_435_460],
+  payloadBytesMax: [1, 268_435_455],
   subscribeBytesMax: [64, 268_435_460],
   connectBytesMax: [64, 268_435_460],
   totalConnectBytesMax: [64, Number.MAX_SAFE_INTEGER],

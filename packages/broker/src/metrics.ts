@@ -70,7 +70,7 @@ export class Metrics {
   messagesDroppedNoMember = 0;
   /** Of a shared subscription: went to another member than the one that had them first. */
   messagesReassigned = 0;
-  /** Said to be UTF-8 and were not; see `checkPayloadFormat`. */
+  /** Payloads above `payloadBytesMax`, or wrongly declared as UTF-8 (`checkPayloadFormat`). */
   payloadsInvalid = 0;
   /** Refused by `authenticate` or an authentication method, at CONNECT or later. */
   authenticationsRefused = 0;

@@ -59,6 +59,11 @@ export interface ByteStream {
   /** Peer's port (0 where there is none). */
   readonly remotePort: number;
   /**
+   * The remote address that a forwarding header names on a connection from this machine, if no trusted
+   * proxy vouches for it. It may be forged or no address at all: use it to refuse, never to allow.
+   */
+  readonly claimedAddress?: string | undefined;
+  /**
    * Over TLS, of a peer that has shown a certificate and whose certificate is trusted: by us, or by
    * a proxy that may speak for its clients.
    */

@@ -4,16 +4,15 @@
  */
 
 import type { IncomingMessage } from 'node:http';
-import { isIP, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { callGuarded, errorText, isThenable, warnOnce } from '@godwit/runtime';
 import type { WebSocket, WebSocketServer } from 'ws';
 import type { Arrival } from './arrivals.ts';
 import type { ByteStream } from './byte-stream.ts';
+import { forwardedClient } from './forwarded-client.ts';
 import { httpRequestOf } from './http-request.ts';
 import { Networks } from './networks.ts';
-import type { Peer } from './peer.ts';
-import { plainAddress } from './plain-address.ts';
 import { refuseUpgrade, type Upgrade } from './upgrade.ts';
 import { WebSocketStream } from './web-socket-stream.ts';
 import { mqttUpgrader, protocolFault } from './web-socket-upgrade.ts';
@@ -110,19 +109,11 @@ export class Upgrades {
       return;
     }
     this.#webSockets.handleUpgrade(request, socket, head, (webSocket: WebSocket) => {
-      const client = this.#clientOf(request, arrival.peer);
+      const client = forwardedClient(request.headers, arrival.peer, this.#proxies);
       const stream = new WebSocketStream(webSocket, socket, client, httpRequestOf(request));
       if (arrival.complete()) onStream(stream);
       else socket.destroy();
     });
-  }
-
-  #clientOf({ headers }: IncomingMessage, peer: Peer): Peer {
-    if (!this.#proxies.has(peer.remoteAddress)) return peer;
-    const chain = [headers['x-forwarded-for'] ?? []].flat().join().split(',').map(plainAddressIn);
-    // Where all of them are proxies' addresses, it is a client of their network.
-    const client = chain.findLast(address => !this.#proxies.has(address)) ?? chain[0];
-    return isIP(client) === 0 ? peer : { ...peer, remoteAddress: client, remotePort: 0 };
   }
 }
 
@@ -133,7 +124,3 @@ function refuse({ socket, arrival }: UpgradeRequest, status: number, reason: str
 
 /** A socket closes itself after an error. */
 function ignore(): void {}
-
-function plainAddressIn(item: string): string {
-  return plainAddress(item.trim());
-}

@@ -32,6 +32,7 @@ export class WebSocketStream implements ByteStream {
   readonly kind: string;
   readonly remoteAddress: string;
   readonly remotePort: number;
+  readonly claimedAddress: string | undefined;
   readonly peerCertificate: PeerCertificate | undefined;
   readonly #webSocket: WebSocket;
   readonly #socket: Socket;
@@ -72,6 +73,7 @@ export class WebSocketStream implements ByteStream {
     const isSecure = socket instanceof TLSSocket;
     this.kind = isSecure ? 'wss' : 'ws';
     this.remoteAddress = peer.remoteAddress;
+    this.claimedAddress = peer.claimedAddress;
     this.remotePort = peer.remotePort;
     this.peerCertificate =
       (isSecure ? peerCertificateOf(socket) : undefined) ?? peer.peerCertificate;

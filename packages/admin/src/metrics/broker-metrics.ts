@@ -82,7 +82,7 @@ export const brokerMetrics: Readonly<Record<Counted, BrokerMetric>> = {
     'messages_reassigned',
     'Messages that went to another member of a shared subscription than had them first.',
   ),
-  payloadsInvalid: counter('payloads_invalid', 'Payloads that were not the UTF-8 they said.'),
+  payloadsInvalid: counter('payloads_invalid', 'Payloads too large, or not the UTF-8 they said.'),
   authenticationsRefused: counter('authentications_refused', 'Clients not let in.'),
   publishesUnauthorized: counter('publishes_unauthorized', 'Messages not allowed to be published.'),
   subscriptionsRevoked: counter('subscriptions_revoked', 'Subscriptions not allowed any more.'),

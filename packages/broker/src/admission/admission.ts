@@ -75,11 +75,12 @@ export class Admission {
     release(this.#addresses, addressKey);
   }
 
-  /** Whether a client is banned by its names, of which the user name is what it says itself. */
-  isBanned({ clientId, username }: ClientInfo): boolean {
+  /** Whether a client is banned by its identifier, or by the user name or address it claims. */
+  isBanned({ clientId, username, claimedAddress }: ClientInfo): boolean {
     const { bans } = this;
     const isBanned =
       bans.hasName('clientId', clientId) ||
+      (claimedAddress !== undefined && bans.hasAddress(claimedAddress)) ||
       (username !== undefined && bans.hasName('username', username));
     if (isBanned) this.#context.metrics.connectsRefusedBanned += 1;
     return isBanned;

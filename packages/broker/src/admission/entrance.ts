@@ -1,11 +1,15 @@
 /** A way in: one listener's own bounds, who decides about its clients, and what has come by it. */
+
 import type { Clock } from '@godwit/runtime';
 import type { AckLevel } from '../durable/ack-level.ts';
 import type { AccessHooks } from '../hooks.ts';
 import { bucketOf, type TokenBucket } from '../token-bucket.ts';
+import type { ConnectRules } from './connect-rules.ts';
 
 /** How clients of one listener are served; see {@link Broker.entrance}. */
-export interface EntranceOptions {
+export interface EntranceOptions extends ConnectRules {
+  /** Hooks see this name as `client.listener`. */
+  readonly name?: string | undefined;
   /** What acknowledgements promise; the broker's by default. */
   readonly ack?: AckLevel | undefined;
   /** Open connections; one more is closed unanswered (`connectionsRefusedListener`). */
@@ -38,6 +42,8 @@ export interface Ticket {
 export class Entrance {
   /** Of all who are welcome and whose addresses are not counted. */
   readonly plainTicket: Ticket;
+  readonly name: string | undefined;
+  readonly rules: ConnectRules;
   readonly ack: AckLevel;
   readonly access: AccessHooks;
   readonly connectionsMax: number;
@@ -53,6 +59,8 @@ export class Entrance {
       if (value === undefined || (Number.isInteger(value) && value > 0)) continue;
       throw new RangeError(`${name}: is ${value}, expected a whole number above 0`);
     }
+    this.name = options.name;
+    this.rules = options;
     this.ack = options.ack ?? defaults.ack;
     this.access = options.access ?? defaults.access;
     this.connectionsMax = connectionsMax;

@@ -133,6 +133,7 @@ export class Connection extends SilenceDeadline implements StreamHandlers, Outbo
       remoteAddress: stream.remoteAddress,
       remotePort: stream.remotePort,
       peerCertificate: stream.peerCertificate,
+      ...(stream.claimedAddress !== undefined && { claimedAddress: stream.claimedAddress }),
     };
     this.acceptedMs = Math.floor(context.clock.monotonicMs());
     this.isBridge = false;
@@ -187,12 +188,14 @@ export class Connection extends SilenceDeadline implements StreamHandlers, Outbo
     this.#reader.push(chunk);
     if (this.#held) {
       this.#reader.detach();
+      if (this.phase === Phase.connecting) this.#stream.pause();
       if (this.#ahead !== null && this.#reader.rest.length > aheadBytesMax) this.#stream.pause();
     } else this.#readPackets();
   }
 
   onPart(bytes: number): void {
     this.#markAlive();
+    if (this.phase === Phase.connecting && this.#held && bytes > 0) this.#stream.pause();
     // Its CONNECT is here, or it is in: what follows has other bounds.
     if (this.phase !== Phase.connecting || this.#held) return;
     const { unfinished, metrics } = this.context;
@@ -536,6 +539,8 @@ export class Connection extends SilenceDeadline implements StreamHandlers, Outbo
   /** Reads no further until `pending` is settled. */
   #hold(pending: Promise<void>): void {
     this.#stop();
+    // Read on behind a lone CONNECT, to notice a client that gives up while it is checked.
+    if (this.phase === Phase.connecting && this.reader.rest.length === 0) this.#stream.resume();
     if (this.#ahead !== null) {
       const { rest } = this.reader;
       if (this.#ahead.isNew) this.#hear(this.#ahead, rest);

@@ -28,6 +28,8 @@ type Next = () => Awaitable<void>;
 export class ConnectChecks {
   /** The user name that authentication has proved; null for an anonymous client. */
   readonly owner: string | null;
+  /** The will was refused, and the client connects without it. */
+  dropsWill = false;
   readonly #connection: Connection;
   readonly #packet: ConnectPacket;
   /** The answer of `attributesOf`. */
@@ -94,7 +96,9 @@ export class ConnectChecks {
       access.authorizePublish(hookClient(client), publishRequest(will)),
       answer => {
         const refusal = refusalOf(answer, PacketType.connack);
-        return refusal === null ? next() : this.#connection.refuse(refusal.reasonCode, refusal);
+        this.dropsWill = refusal?.dropsWill === true;
+        if (refusal === null || this.dropsWill) return next();
+        return this.#connection.refuse(refusal.reasonCode, refusal);
       },
     );
   }

@@ -1,4 +1,5 @@
 /** CONNECT: who it is, whether they are welcome, which session is theirs, what we agree on. */
+
 import {
   type ConnackPacket,
   type ConnackProperties,
@@ -11,11 +12,12 @@ import {
   serverKeepAlive,
 } from '@godwit/protocol';
 import type { HttpRequest } from '@godwit/transport';
+import { brokenConnectRule } from '../admission/connect-rules.ts';
 import type { AuthSuccess } from '../auth-method.ts';
 import { anySize, type Connection, Phase } from '../connection/connection.ts';
 import type { Context } from '../context.ts';
 import { declareFeatures } from '../features.ts';
-import { copyClient, copyUserProperties, hookClient } from '../hook-arguments.ts';
+import { changedClient, copyClient, copyUserProperties, hookClient } from '../hook-arguments.ts';
 import type { AuthenticateAnswer, ConnectRefusal, Welcome } from '../hooks.ts';
 import { neverExpires, type Session } from '../session/session.ts';
 import { mayTakeOver, provedName } from '../session/session-owner.ts';
@@ -110,7 +112,8 @@ export class ConnectHandler {
   /** Takes over from CONNECT what holds for the connection whatever comes of it. */
   #adopt(connection: Connection, packet: ConnectPacket): void {
     const { protocolVersion, properties } = packet;
-    const { remoteAddress, remotePort, peerCertificate } = connection.client;
+    const { remoteAddress, remotePort, peerCertificate, claimedAddress } = connection.client;
+    const { name, rules } = connection.ticket.entrance;
     connection.version = protocolVersion;
     connection.isBridge = packet.isBridge === true;
     connection.reader.version = protocolVersion;
@@ -122,19 +125,27 @@ export class ConnectHandler {
     connection.peerPacketBytesMax = Math.min(properties?.maximumPacketSize ?? anySize, anySize);
     connection.wantsProblemInformation = properties?.requestProblemInformation ?? true;
     connection.client = {
-      clientId: packet.clientId === '' ? this.#newClientId() : packet.clientId,
+      clientId:
+        packet.clientId === '' ? this.#newClientId(rules.assignedClientIdPrefix) : packet.clientId,
       username: packet.username,
       protocolVersion,
       remoteAddress,
       remotePort,
       peerCertificate,
+      ...(claimedAddress !== undefined && { claimedAddress }),
+      ...(name !== undefined && { listener: name }),
     };
   }
 
   /** The reason code to refuse this CONNECT with, 0 for none. */
-  #refusal({ client }: Connection, packet: ConnectPacket): number {
+  #refusal({ client, ticket }: Connection, packet: ConnectPacket): number {
     const { protocolVersion, clientId, cleanStart, will } = packet;
     if (this.#context.admission.isBanned(client)) return ReasonCode.banned;
+    const broken = brokenConnectRule(ticket.entrance.rules, packet, client.clientId);
+    if (broken !== null) {
+      this.#context.hookRunner.report(client, broken.reasonCode, broken.message);
+      return broken.reasonCode;
+    }
     if (clientId === '') {
       // 3.1 has no empty identifiers; 3.1.1 allows them with Clean Session only
       if (protocolVersion === 3) return ReasonCode.clientIdentifierNotValid;
@@ -152,13 +163,16 @@ export class ConnectHandler {
     if (access.authenticate === undefined) {
       return this.#check(connection, packet, unproved);
     }
-    const asked = access.authenticate({
-      ...copyClient(client),
-      ...(http && { http }),
-      password: packet.password,
-      cleanStart: packet.cleanStart,
-      userProperties: copyUserProperties(packet.properties?.userProperties),
-    });
+    const asked = access.authenticate(
+      {
+        ...copyClient(client),
+        ...(http && { http }),
+        password: packet.password,
+        cleanStart: packet.cleanStart,
+        userProperties: copyUserProperties(packet.properties?.userProperties),
+      },
+      { isAbandoned: () => connection.phase !== Phase.connecting },
+    );
     const answer = this.#context.hookRunner.withinTime(asked, unavailable);
     const decided = (verdict: AuthenticateAnswer): void | Promise<void> => {
       if (verdict === true) return this.#check(connection, packet, plainWelcome);
@@ -190,8 +204,26 @@ export class ConnectHandler {
     packet: ConnectPacket,
     admission: Admission,
   ): void | Promise<void> {
+    const { usernameAsClientId } = connection.ticket.entrance.rules;
+    if (usernameAsClientId && !this.#nameAfterUser(connection)) return undefined;
     const checks = new ConnectChecks(connection, packet, provedName(connection.client, admission));
     return checks.run(() => this.#welcome(connection, packet, admission, checks));
+  }
+
+  /** Makes the user name the client identifier. @returns false if the client was refused instead */
+  #nameAfterUser(connection: Connection): boolean {
+    const { client } = connection;
+    const { hookRunner, admission } = this.#context;
+    if (client.username) {
+      connection.client = changedClient(client, { clientId: client.username });
+      if (!admission.isBanned(connection.client)) return true;
+      connection.refuse(ReasonCode.banned);
+    } else {
+      const message = 'the client has no user name, and usernameAsClientId is true';
+      hookRunner.report(client, ReasonCode.notAuthorized, message);
+      connection.refuse(ReasonCode.notAuthorized);
+    }
+    return false;
   }
 
   #welcome(
@@ -237,7 +269,7 @@ export class ConnectHandler {
     metrics.attributesRefused += connection.client.attributes?.refused ?? 0;
     sessions.give(session, owner);
     session.expirySeconds = expirySeconds;
-    if (packet.will !== undefined) {
+    if (packet.will !== undefined && !checks.dropsWill) {
       const { client, access } = connection;
       session.will = new PendingWill(session, packet.will, client, this.#publishWill, access);
       session.will.record(0);
@@ -372,8 +404,8 @@ export class ConnectHandler {
     return properties;
   }
 
-  #newClientId(): string {
+  #newClientId(prefix = 'godwit-'): string {
     const bytes = this.#context.random.bytes(assignedIdBytes);
-    return `godwit-${Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('')}`;
+    return `${prefix}${Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('')}`;
   }
 }

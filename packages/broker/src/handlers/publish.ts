@@ -77,6 +77,7 @@ export class PublishHandler {
       !view.hasSubscriptionIdentifier &&
       view.qos <= route.plainQoS &&
       !this.#mustCheckPayload(view) &&
+      view.payloadEnd - view.payloadStart <= this.#context.limits.payloadBytesMax &&
       this.#isAllowed(connection, route) &&
       this.#context.hooks.onPublish === undefined &&
       (view.qos === 0 || this.#isNumberedPlain(connection, view))
@@ -150,6 +151,10 @@ export class PublishHandler {
     }
     if (view.retain) this.#context.turns.add(Work.retain);
     const message = this.#message(connection, view, route);
+    if (message.payloadSize > limits.payloadBytesMax) {
+      this.#refuseSize(connection, message, packetId);
+      return undefined;
+    }
     if (this.#mustCheckPayload(view) && !hasTextPayload(view)) {
       this.#refusePayload(connection, message, packetId);
       return undefined;
@@ -227,6 +232,15 @@ export class PublishHandler {
   /** The payload says that it is UTF-8, and the owner wants to know. (Section 3.3.2.3.2) */
   #mustCheckPayload({ payloadFormatAt, bytes }: PublishView): boolean {
     return this.#context.checkPayloadFormat && payloadFormatAt >= 0 && bytes[payloadFormatAt] === 1;
+  }
+
+  /** Drops a message above `payloadBytesMax`. PUBACK cannot carry 0x95, so the answer is 0x97. */
+  #refuseSize(connection: Connection, message: Message, packetId: number): void {
+    const { metrics, hookRunner } = this.#context;
+    const text = `payload of ${message.payloadSize} bytes exceeds payloadBytesMax: ${message.topic}`;
+    metrics.payloadsInvalid += 1;
+    hookRunner.report(connection.client, ReasonCode.quotaExceeded, text);
+    this.#acknowledge(connection, message, packetId, ReasonCode.quotaExceeded);
   }
 
   /** QoS 0 has no other answer than the end of the connection. */

@@ -67,21 +67,30 @@ export function isStillAllowed(will: PendingWill, context: Context): Awaitable<b
 function keepsWill({ session, client, context }: Connection): Awaitable<boolean> {
   if (!session?.will) return true;
   const { will } = session;
-  return whenAnswered(mayPublish(will, client, context), isAllowed => {
+  let staysConnected = false;
+  const allowed = mayPublish(will, client, context, () => {
+    staysConnected = true;
+  });
+  return whenAnswered(allowed, isAllowed => {
     if (!isAllowed && session.will === will && !context.hookRunner.isStopped) will.discard();
-    return isAllowed;
+    return isAllowed || staysConnected;
   });
 }
 
+/** @param onDrop called if the refusal costs only the will, not the connection */
 function mayPublish(
   { access, will }: PendingWill,
   client: ClientInfo,
   context: Context,
+  onDrop?: () => void,
 ): Awaitable<boolean> {
   if (!access?.authorizePublish) return true;
   return falseOnError('authorizePublish', context, client, () => {
     const asked = access.authorizePublish!(hookClient(client), publishRequest(will));
-    return whenAnswered(context.hookRunner.withinTime(asked, false), answer => answer === true);
+    return whenAnswered(context.hookRunner.withinTime(asked, false), answer => {
+      if (typeof answer === 'object' && answer?.dropsWill) onDrop?.();
+      return answer === true;
+    });
   });
 }
 

@@ -13,6 +13,7 @@ export function willRefusal(will: Will, context: Context): number {
   if (will.retain && !features.retain) return ReasonCode.retainNotSupported;
   if (Buffer.byteLength(will.topic) > limits.topicBytesMax) return ReasonCode.topicNameInvalid;
   if (isReserved(will.topic)) return ReasonCode.notAuthorized;
+  if (will.payload.length > limits.payloadBytesMax) return ReasonCode.packetTooLarge;
   const delaySeconds = will.properties?.willDelayInterval ?? 0;
   if (delaySeconds > limits.willDelayMaxSeconds) return ReasonCode.quotaExceeded;
   if (will.topic.split('/').length > limits.topicLevelsMax) return ReasonCode.topicNameInvalid;
