@@ -19,3 +19,21 @@ export class RemoteError extends Error {
     this.retryAfterMs = retryAfterMs;
   }
 }
+
+/** Returns the innermost errors of `error`, following `errors` and `cause`. */
+export function rootCauses(error: unknown): Error[] {
+  if (!(error instanceof Error)) return [new Error(String(error))];
+  if (error instanceof AggregateError && error.errors.length > 0) {
+    return error.errors.filter(Boolean).flatMap(rootCauses);
+  }
+  return error.cause instanceof Error ? rootCauses(error.cause) : [error];
+}
+
+/** Classifies an error of the network: a bad certificate is `failed`, everything else `down`. */
+export function toRemoteError(error: unknown): RemoteError {
+  if (error instanceof RemoteError) return error;
+  const causes: NodeJS.ErrnoException[] = rootCauses(error);
+  const isTls = causes.some(({ code }) => /CERT|^UNABLE_TO_|^ERR_O?SSL_/.test(String(code)));
+  const messages = new Set(causes.map(cause => cause.message.trim()));
+  return new RemoteError(isTls ? 'failed' : 'down', [...messages].join('; '));
+}

@@ -1,6 +1,6 @@
 /**
- * The contract between a flow and a kind of remote. A target or source stands for one connection:
- * it never reconnects. After an error that is not `refused`, the flow closes it and opens another.
+ * The contract between a flow and a kind of remote. A target or source does not wait for a remote
+ * that is down. After an error that is not `refused`, the flow closes it and opens another.
  */
 import type { PublishProperties } from '@godwit/protocol';
 import type { Clock } from '@godwit/runtime';
@@ -28,6 +28,8 @@ export interface FlowContext {
   readonly previousPlace?: string;
   /** Reports that the connection was lost, even if no call is in progress. */
   readonly onLost?: (error: Error) => void;
+  /** Sources: reports messages that came faster than they were read and will not come again. */
+  readonly onDropped?: (count: number) => void;
 }
 
 export type Role = 'source' | 'target';

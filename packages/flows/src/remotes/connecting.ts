@@ -1,0 +1,43 @@
+/** The steps that all kinds of remote take to connect: load a library, try each server in turn. */
+import type { FlowContext } from './remote.ts';
+import { RemoteError, toRemoteError } from './remote-error.ts';
+
+/** Waits for an `import()`. If it lacks an optional package, the error says what to install. */
+export async function needing<T>(packages: string, module: Promise<T>): Promise<T> {
+  try {
+    return await module;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ERR_MODULE_NOT_FOUND') throw error;
+    throw new RemoteError('failed', `a package is missing: npm install ${packages}`);
+  }
+}
+
+/** Returns the first connection that succeeds. Otherwise the error has each server's reason. */
+export async function connectInTurn<T>(
+  urls: readonly URL[],
+  connect: (url: URL) => Promise<T>,
+): Promise<T> {
+  const errors: RemoteError[] = [];
+  for (const url of urls) {
+    try {
+      return await connect(url);
+    } catch (error) {
+      errors.push(toRemoteError(error));
+    }
+  }
+  if (errors.length === 1) throw errors[0];
+  throw new RemoteError(
+    errors.every(error => error.kind === 'failed') ? 'failed' : 'down',
+    errors.map((error, index) => `${urls[index].host}: ${error.message}`).join('; '),
+  );
+}
+
+/** Returns the host, without the brackets of an IPv6 address, and the port. */
+export function addressOf(url: URL, defaultPort: number): { host: string; port: number } {
+  return { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port || defaultPort) };
+}
+
+/** The name of a flow at a remote. It differs between brokers, so they can share the remote. */
+export function flowId(flow: FlowContext): string {
+  return `godwit-${flow.name}-${flow.brokerId}`;
+}

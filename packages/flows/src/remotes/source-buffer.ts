@@ -1,0 +1,86 @@
+/** Collects the messages that a library delivers one by one into the batches that a flow reads. */
+import type { Clock } from '@godwit/runtime';
+import type { SourceRecord } from './remote.ts';
+
+const batchMessagesMax = 1000;
+const messagesMax = 10_000;
+const bytesMax = 4 * 1024 ** 2;
+
+/** A record with the library's own message, which is needed to acknowledge it. */
+export interface Received<Message> extends SourceRecord {
+  readonly message: Message;
+}
+
+export class SourceBuffer<Item extends SourceRecord> {
+  readonly #clock: Clock;
+  readonly #items: Item[] = [];
+  #bytes = 0;
+  #isClosed = false;
+  #error: Error | null = null;
+  #change: PromiseWithResolvers<void> | null = null;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get isFull(): boolean {
+    return this.#items.length >= messagesMax || this.#bytes >= bytesMax;
+  }
+
+  push(item: Item): void {
+    this.#items.push(item);
+    this.#bytes += item.payload.length;
+    // Waking the reader later lets all messages of one network read form one batch.
+    if (this.#items.length === 1) this.#clock.defer(() => this.#wake());
+  }
+
+  /**
+   * Takes messages while there is room. Rejects if they end before `close`.
+   * @param convert returns null for a message that is to be left out
+   */
+  async fill<Message>(
+    messages: AsyncIterable<Message>,
+    convert: (message: Message) => Item | null,
+  ): Promise<void> {
+    for await (const message of messages) {
+      const item = convert(message);
+      if (item !== null) this.push(item);
+      while (this.isFull && !this.#isClosed) await this.#changed();
+      if (this.#isClosed) return;
+    }
+    if (!this.#isClosed) throw new Error('the connection was closed');
+  }
+
+  /** Waits for a batch; null after `close`. After `fail` it rejects once the buffer is empty. */
+  async read(): Promise<Item[] | null> {
+    while (!this.#isClosed && this.#items.length === 0) {
+      if (this.#error !== null) throw this.#error;
+      await this.#changed();
+    }
+    if (this.#isClosed) return null;
+    const batch = this.#items.splice(0, batchMessagesMax);
+    for (const item of batch) this.#bytes -= item.payload.length;
+    this.#wake();
+    return batch;
+  }
+
+  fail(error: Error): void {
+    this.#error ??= error;
+    this.#wake();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#wake();
+  }
+
+  #changed(): Promise<void> {
+    this.#change ??= Promise.withResolvers();
+    return this.#change.promise;
+  }
+
+  #wake(): void {
+    this.#change?.resolve();
+    this.#change = null;
+  }
+}

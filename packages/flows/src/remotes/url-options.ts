@@ -1,0 +1,37 @@
+/** Checks the options of a remote, which are the query parameters of its URL. */
+
+export interface UrlOption {
+  /** Completes the sentence "NAME must be …". */
+  readonly expected: string;
+  accepts(value: string): boolean;
+}
+
+export type UrlOptions = Readonly<Record<string, UrlOption>>;
+
+export function oneOf(...values: string[]): UrlOption {
+  return { expected: `one of ${values.join(', ')}`, accepts: value => values.includes(value) };
+}
+
+export function wholeNumber(min: number, max: number): UrlOption {
+  return {
+    expected: `a whole number from ${min} to ${max}`,
+    accepts: value => /^(0|[1-9]\d*)$/.test(value) && Number(value) >= min && Number(value) <= max,
+  };
+}
+
+export const plainName: UrlOption = {
+  expected: 'a name of letters, digits, "_" and "-"',
+  accepts: value => /^[\w-]+$/.test(value),
+};
+
+/** Returns an error message, or null. It never repeats a value, which might be a secret. */
+export function checkUrl(url: URL, options: UrlOptions): string | null {
+  if (url.hostname === '' && url.protocol !== 'file:') return 'the URL has no host';
+  for (const [name, value] of url.searchParams) {
+    if (!Object.hasOwn(options, name)) {
+      return `unknown option "${name}"; the options are ${Object.keys(options).join(', ')}`;
+    }
+    if (!options[name].accepts(value)) return `${name} must be ${options[name].expected}`;
+  }
+  return null;
+}
