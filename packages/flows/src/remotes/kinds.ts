@@ -1,7 +1,24 @@
 /** Finds the kind of a remote by the scheme of its URL. Importing this file loads no library. */
+import { fileKind } from './file-kind.ts';
+import { httpKind } from './http-kind.ts';
+import { kafkaKind } from './kafka-kind.ts';
+import { mqttKind } from './mqtt-kind.ts';
+import { natsKind } from './nats-kind.ts';
+import { postgresKind } from './postgres-kind.ts';
+import { redisKind } from './redis-kind.ts';
 import type { RemoteKind } from './remote.ts';
+import { s3Kind } from './s3-kind.ts';
 
-const kinds: readonly RemoteKind[] = [];
+const kinds: readonly RemoteKind[] = [
+  fileKind,
+  httpKind,
+  kafkaKind,
+  mqttKind,
+  natsKind,
+  postgresKind,
+  redisKind,
+  s3Kind,
+];
 
 /** All URL schemes, without the colon. */
 export const remoteSchemes: readonly string[] = kinds.flatMap(kind => kind.schemes);
