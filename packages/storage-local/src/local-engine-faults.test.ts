@@ -179,12 +179,33 @@ suite('a disk that fails', () => {
     assert.equal((await world.start()).found.size, taken.length + 1);
   });
 
-  test('a disk without room for a log cannot be started on', async () => {
-    const world = new World();
-    world.disk.bytesMax = 8 * KIB;
-    await assert.rejects(world.start(), { code: 'full' });
-    assert.equal(world.open, 0, 'no file is left open');
-  });
+  for (const hasData of [false, true]) {
+    test(`starts on a full disk ${hasData ? 'with' : 'without'} data, and writes when there is room`, async () => {
+      const world = new World();
+      if (hasData) {
+        const first = await world.start();
+        await first.accept(new Uint8Array(10));
+        await first.engine.stop(1000);
+        await world.crash();
+      }
+      world.disk.bytesMax = world.disk.bytesUsed + KIB;
+      const { engine, accept, found } = await world.start();
+      assert.equal(found.size, hasData ? 1 : 0);
+      const health: string[] = [];
+      engine.onHealth(now => health.push(now));
+      assert.equal(engine.accepts.offer(new Uint8Array(1), 0, 1, 1), 0);
+      const removed = engine.retained.put('old', null);
+      await world.clock.advance(5000);
+      await assert.rejects(engine.retained.put('t', new Uint8Array(1)), { code: 'full' });
+      world.disk.bytesMax = Number.POSITIVE_INFINITY;
+      await world.clock.advance(5000);
+      await removed;
+      assert.deepEqual(health, ['ready']);
+      await accept(new Uint8Array(10));
+      await world.crash();
+      assert.equal((await world.start()).found.size, hasData ? 2 : 1);
+    });
+  }
 });
 
 suite('room', () => {

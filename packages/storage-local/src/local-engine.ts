@@ -185,6 +185,9 @@ export class LocalEngine implements Engine {
    */
   async compact(): Promise<void> {
     if (this.#journal.error !== null) throw this.#journal.error;
+    if (this.#acceptStore.log.isReadOnly || this.#stateStore.log.isReadOnly) {
+      throw new EngineError('full', `${this.#data.disk.name} has no room to begin a log`);
+    }
     await this.#acceptStore.cleaner.cleanAll();
     await this.#stateStore.cleaner.cleanAll();
   }

@@ -28,6 +28,16 @@ export interface AcceptLog {
   /** Largest entry in bytes: above that of any MQTT packet. */
   readonly entryBytesMax: number;
 
+  /** How full the log is. The broker derives the default bounds of stored queues from it. */
+  readonly usage?: {
+    /** Entries that have a holder. */
+    readonly entries: number;
+    /** Bytes of the entries that have a holder. */
+    readonly entryBytes: number;
+    /** Bytes that the log can expect to hold, given its quota and its medium. */
+    readonly capacityBytes: number;
+  };
+
   /** Reads what earlier runs left. Once. Rejects with `EngineError`. */
   load(visitor: AcceptLogVisitor): Promise<void>;
 

@@ -42,6 +42,8 @@ export class AcceptLane implements Lane {
   /** What the next batch may follow in memory. */
   #before: LogWriter | null = null;
   #accepted = 0;
+  /** The log is loaded. Until then the lane neither writes nor removes segments. */
+  #isOpen = false;
   #parked = false;
   /** Not even marks have room. */
   #held = false;
@@ -78,6 +80,7 @@ export class AcceptLane implements Lane {
   /** Begins after position `accepted`. */
   open(accepted: number): void {
     this.#accepted = accepted;
+    this.#isOpen = true;
   }
 
   /** Encodes the entry of a position; gives where its bytes are in its batch. */
@@ -127,6 +130,7 @@ export class AcceptLane implements Lane {
 
   get waiting(): boolean {
     const { marks, mover, set } = this.#store;
+    if (!this.#isOpen) return false;
     if (set.oldestIsDead) return true;
     if (this.#held) return false;
     return (
@@ -138,6 +142,7 @@ export class AcceptLane implements Lane {
   }
 
   take(): void {
+    if (!this.#isOpen) return;
     const { marks, mover, set } = this.#store;
     this.#dead = set.deadCount;
     const batch = this.#parked || this.#held ? null : (this.#batches.shift() ?? null);
@@ -155,6 +160,7 @@ export class AcceptLane implements Lane {
   }
 
   async commit(): Promise<void> {
+    if (!this.#isOpen) return;
     const { log, mover, set } = this.#store;
     const needed = this.#bytes;
     const adding = this.#batch !== null;
@@ -170,6 +176,7 @@ export class AcceptLane implements Lane {
   }
 
   finish(): void {
+    if (!this.#isOpen) return;
     const { log, mover, cleaner } = this.#store;
     const batch = this.#batch;
     this.#batch = null;

@@ -61,6 +61,8 @@ export class AcceptStore {
   readonly reader: LogReader;
   readonly mover: Mover<MovingEntry>;
   readonly cleaner: LogCleaner<MovingEntry>;
+  /** Bytes of entries that the disk had room for when the log was loaded. */
+  capacityBytes: number = Number.POSITIVE_INFINITY;
   readonly #disk: Disk;
   readonly #stats: LocalStats;
   #begun: readonly BegunSegment[] = [];
@@ -152,6 +154,9 @@ export class AcceptStore {
       loader.record(record, bodyAddress),
     );
     this.#opened = true;
+    const freeBytes = (await this.#disk.freeBytes?.()) ?? Number.POSITIVE_INFINITY;
+    // The log's files may take twice the bytes of its entries.
+    this.capacityBytes = Math.floor((freeBytes + set.bytes) / 2);
     loader.finish();
     const position = last + POSITIONS_LEFT_OUT;
     await this.log.open(position);

@@ -9,6 +9,9 @@ const CHUNK = 1024;
 /** A chunk with so few entries is given up. */
 const SPARSE = CHUNK / 8;
 
+/** Number of maps for single entries. One `Map` holds at most 2^24 keys. */
+const SHARDS = 16;
+
 interface Chunk {
   readonly number: number;
   readonly addresses: Float64Array;
@@ -29,7 +32,7 @@ export class EntryIndex {
   goneAddress = 0;
   goneLength = 0;
   readonly #chunks = new Map<number, Chunk>();
-  readonly #singles = new Map<number, Single>();
+  readonly #singles = Array.from({ length: SHARDS }, () => new Map<number, Single>());
   #newest: Chunk = newChunk(-1);
   #hot: Chunk = this.#newest;
 
@@ -38,7 +41,7 @@ export class EntryIndex {
     const number = Math.floor(position / CHUNK);
     const chunk = number === this.#newest.number ? this.#newest : this.#chunkFor(number);
     if (chunk === null) {
-      this.#singles.set(position, { address, length, holders });
+      this.#singlesAt(position).set(position, { address, length, holders });
       return;
     }
     const slot = position - number * CHUNK;
@@ -51,7 +54,7 @@ export class EntryIndex {
   /** Where an entry is stored, negative while it is not; NaN when it is not there. */
   addressOf(position: number): number {
     const chunk = this.#find(position);
-    if (chunk === null) return this.#singles.get(position)?.address ?? Number.NaN;
+    if (chunk === null) return this.#singlesAt(position).get(position)?.address ?? Number.NaN;
     const slot = position - chunk.number * CHUNK;
     return chunk.holders[slot] === 0 ? Number.NaN : chunk.addresses[slot];
   }
@@ -59,14 +62,14 @@ export class EntryIndex {
   /** Bytes of an entry that is there. */
   lengthOf(position: number): number {
     const chunk = this.#find(position);
-    if (chunk === null) return this.#singles.get(position)!.length;
+    if (chunk === null) return this.#singlesAt(position).get(position)!.length;
     return chunk.lengths[position - chunk.number * CHUNK];
   }
 
   /** An entry that is there is stored elsewhere from now on. */
   move(position: number, address: number): void {
     const chunk = this.#find(position);
-    if (chunk === null) this.#singles.get(position)!.address = address;
+    if (chunk === null) this.#singlesAt(position).get(position)!.address = address;
     else chunk.addresses[position - chunk.number * CHUNK] = address;
   }
 
@@ -87,14 +90,18 @@ export class EntryIndex {
   }
 
   #releaseSingle(position: number): number {
-    const single = this.#singles.get(position);
+    const single = this.#singlesAt(position).get(position);
     if (single === undefined) return -1;
     single.holders -= 1;
     if (single.holders > 0) return single.holders;
     this.goneAddress = single.address;
     this.goneLength = single.length;
-    this.#singles.delete(position);
+    this.#singlesAt(position).delete(position);
     return 0;
+  }
+
+  #singlesAt(position: number): Map<number, Single> {
+    return this.#singles[Math.floor(position / CHUNK) % SHARDS];
   }
 
   #find(position: number): Chunk | null {
@@ -126,7 +133,8 @@ export class EntryIndex {
         length: chunk.lengths[slot],
         holders: chunk.holders[slot],
       };
-      this.#singles.set(chunk.number * CHUNK + slot, single);
+      const position = chunk.number * CHUNK + slot;
+      this.#singlesAt(position).set(position, single);
       chunk.count -= 1;
     }
   }

@@ -10,6 +10,7 @@ import type { Journal } from '../journal.ts';
 import type { LocalStats } from '../local-stats.ts';
 import { AcceptLane } from './accept-lane.ts';
 import { type AcceptStore, placeInBatch } from './accept-store.ts';
+import { LogUsage } from './log-usage.ts';
 import { MARK_BYTES_MAX } from './mark-book.ts';
 
 export interface LocalAcceptLogOptions {
@@ -28,6 +29,7 @@ export class LocalAcceptLog implements AcceptLog {
   readonly entryBytesMax: number;
   readonly markBytesMax: number = MARK_BYTES_MAX;
   readonly lane: AcceptLane;
+  readonly usage: LogUsage;
   readonly #clock: Clock;
   readonly #journal: Journal;
   readonly #quota: Quota;
@@ -54,6 +56,7 @@ export class LocalAcceptLog implements AcceptLog {
       onAccepted: upTo => this.#acceptedListener(upTo),
       onRoom: () => this.#tellDrained(),
     });
+    this.usage = new LogUsage(options.stats, options.quota.bytesMax);
     this.#clock = clock;
     this.#journal = journal;
     this.#quota = options.quota;
@@ -65,7 +68,9 @@ export class LocalAcceptLog implements AcceptLog {
 
   /** Whether offers are refused for want of room. */
   get refusing(): boolean {
-    return this.lane.parked || this.#refusedCost < Number.POSITIVE_INFINITY;
+    return (
+      this.#store.log.isReadOnly || this.lane.parked || this.#refusedCost < Number.POSITIVE_INFINITY
+    );
   }
 
   async load(visitor: AcceptLogVisitor): Promise<void> {
@@ -74,6 +79,7 @@ export class LocalAcceptLog implements AcceptLog {
     this.#loading = true;
     try {
       this.#next = await this.#store.load(visitor);
+      this.usage.capacityBytes = Math.min(this.#quota.bytesMax, this.#store.capacityBytes);
       this.#quota.charge(this.#stats.entries * ITEM_BYTES + this.#stats.entryBytes);
     } catch (error) {
       this.#onError(error);
@@ -83,6 +89,7 @@ export class LocalAcceptLog implements AcceptLog {
     if (this.#journal.error !== null) throw this.#journal.error;
     this.lane.open(this.#next - 1);
     this.#open = true;
+    this.#onRoom();
   }
 
   offer(bytes: Uint8Array, start: number, end: number, holders: number): number {

@@ -4,8 +4,8 @@
  */
 
 import { constants } from 'node:fs';
-import { type FileHandle, mkdir, open, readdir, rename, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { type FileHandle, mkdir, open, readdir, rename, rm, statfs } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
 import type { Disk, DiskFile } from './disk.ts';
 import { lockDirectory } from './lock-directory.ts';
 
@@ -27,6 +27,9 @@ export class NodeDisk implements Disk {
   /** Rejects with the system's error when there can be no such directory. */
   static async open(path: string): Promise<NodeDisk> {
     await mkdir(path, { recursive: true, mode: 0o700 });
+    // Also for an empty folder that an installer, or a start that crashed, has just made.
+    if (!(await readdir(path)).some(name => name.endsWith('.log')))
+      await syncParents(resolve(path));
     return new NodeDisk(path);
   }
 
@@ -48,19 +51,41 @@ export class NodeDisk implements Disk {
     return rm(join(this.name, name));
   }
 
-  async syncDirectory(): Promise<void> {
-    // Windows has no such call; NTFS keeps its directories in a journal.
-    if (process.platform === 'win32') return;
-    const handle = await open(this.name, O_RDONLY);
-    try {
-      await handle.sync();
-    } finally {
-      await handle.close();
-    }
+  syncDirectory(): Promise<void> {
+    return syncFolder(this.name);
+  }
+
+  freeBytes(): Promise<number> {
+    // Some network file systems fail here, or report no blocks at all.
+    return statfs(this.name).then(
+      ({ blocks, bavail, bsize }) => (blocks === 0 ? Number.POSITIVE_INFINITY : bavail * bsize),
+      () => Number.POSITIVE_INFINITY,
+    );
   }
 
   lock(): Promise<() => void> {
     return lockDirectory(this.name);
+  }
+}
+
+async function syncFolder(path: string): Promise<void> {
+  // Windows has no such call; NTFS keeps its directories in a journal.
+  if (process.platform === 'win32') return;
+  const handle = await open(path, O_RDONLY);
+  try {
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
+}
+
+/** Syncs the folders above `path`. A new folder survives a power cut only if its parent is synced. */
+async function syncParents(path: string): Promise<void> {
+  for (let child = path; dirname(child) !== child; child = dirname(child)) {
+    await syncFolder(dirname(child)).catch((error: NodeJS.ErrnoException) => {
+      // A parent may be unreadable or on a read-only file system. Only a failing disk matters.
+      if (error.code === 'EIO') throw error;
+    });
   }
 }
 

@@ -7,7 +7,6 @@
 
 import assert from 'node:assert/strict';
 import type { Clock, Random } from '@godwit/runtime';
-import { EngineError } from '@godwit/storage';
 import { type Disk, type DiskFile, saysFull } from '../disk/disk.ts';
 import type { LocalStats } from '../local-stats.ts';
 import {
@@ -25,6 +24,9 @@ const ZEROS = Buffer.alloc(1024 * 1024);
 
 /** Of each segment, one part in so many is kept for removals when no room is left. */
 const RESERVE = 8;
+
+/** Size of the first segment of a run if the disk has no room for a whole one. */
+const SMALL_SEGMENT_BYTES = 256 * 1024;
 
 /** What a `SegmentedLog` is made from. */
 export interface SegmentedLogOptions {
@@ -61,6 +63,8 @@ export class SegmentedLog {
   #removing: Promise<void> = Promise.resolve();
   #lacksRoom = false;
   #retrying = false;
+  /** This run has begun a segment. Segments of earlier runs are never appended to. */
+  #hasBegun = false;
   #number = 0;
 
   constructor(options: SegmentedLogOptions) {
@@ -74,7 +78,7 @@ export class SegmentedLog {
 
   /** Whether all that was appended is synced. */
   get synced(): boolean {
-    return this.current.end === this.current.durableEnd;
+    return !this.#hasBegun || this.current.end === this.current.durableEnd;
   }
 
   /** Whether the medium had no room when it was last asked for some. */
@@ -87,15 +91,26 @@ export class SegmentedLog {
     return this.#lacksRoom && this.#spare === null && this.#left(true) < RECORD_HEADER_BYTES;
   }
 
-  /** Begins the first segment of this run. Rejects with `full` or the system's error. */
+  /** Whether the disk has had no room for a segment since the log was opened. */
+  get isReadOnly(): boolean {
+    return this.#lacksRoom && !this.#hasBegun;
+  }
+
+  /**
+   * Begins the first segment of this run. On a full disk the log opens read-only, and begins the
+   * segment when there is room. Rejects with the system's error.
+   */
   async open(sequence: number): Promise<void> {
     const { segments } = this.#set;
     this.#number = segments.at(-1)?.number ?? 0;
     this.#options.stats.segments += segments.length;
-    if (!(await this.#prepare(0))) {
-      throw new EngineError('full', `${this.#options.disk.name} has no room to begin a log`);
-    }
-    await this.#rotate(sequence);
+    const { segmentBytes } = this.#options;
+    this.#lacksRoom = !(await this.#fill(segmentBytes));
+    // A small segment still takes the marks and removals that free space.
+    if (this.#lacksRoom && segmentBytes > SMALL_SEGMENT_BYTES)
+      await this.#fill(SMALL_SEGMENT_BYTES);
+    if (this.#spare !== null) await this.#rotate(sequence);
+    if (this.#lacksRoom) void this.#retry();
   }
 
   /**
@@ -140,9 +155,9 @@ export class SegmentedLog {
 
   /** Makes everything appended before survive a power cut. */
   async sync(): Promise<void> {
+    if (this.synced) return;
     const segment = this.current;
     const { end } = segment;
-    if (end === segment.durableEnd) return;
     const { clock, stats } = this.#options;
     const sinceMs = clock.monotonicMs();
     await segment.file.datasync();
@@ -169,6 +184,7 @@ export class SegmentedLog {
    * that any damage to it will be seen. What was only made ready goes.
    */
   async seal(sequence: number): Promise<void> {
+    if (this.isReadOnly) return;
     await this.sync();
     if (!(await this.reserve(0, false, sequence))) return;
     await this.append(new LogWriter(), sequence);
@@ -190,6 +206,7 @@ export class SegmentedLog {
   }
 
   #left(adding: boolean): number {
+    if (!this.#hasBegun) return 0;
     const { size, end } = this.current;
     return size - end - (adding ? Math.floor(size / RESERVE) : 0);
   }
@@ -271,6 +288,7 @@ export class SegmentedLog {
     const place = { ...spare, ...header };
     this.#set.segments.push(new Segment(place, SEGMENT_HEADER_BYTES));
     this.#options.stats.segments += 1;
+    this.#hasBegun = true;
     this.#spare = null;
     this.#prepareAhead();
   }

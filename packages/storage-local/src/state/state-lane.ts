@@ -44,7 +44,7 @@ export class StateLane implements Lane {
 
   /** Whether the medium had no room for what was put last. */
   get refusing(): boolean {
-    return this.#refusing;
+    return this.#refusing || this.#store.log.isReadOnly;
   }
 
   get empty(): boolean {
@@ -55,6 +55,7 @@ export class StateLane implements Lane {
   put(held: HeldValues, key: string, bytes: Uint8Array | null): Promise<void> {
     if (this.#journal.error !== null) return Promise.reject(this.#journal.error);
     if (this.#closing) return Promise.reject(new EngineError('closed', 'the engine is stopping'));
+    if (bytes !== null && this.#held) return Promise.reject(this.#refusal());
     if (bytes !== null && !held.reserve(key, bytes.length)) {
       this.#stats.fullRefusals += 1;
       return Promise.reject(held.quota.refusal());
@@ -148,17 +149,22 @@ export class StateLane implements Lane {
     const full = new EngineError('full', 'the medium has no room left');
     if (mover.taken) mover.finish(full);
     if (batch === null) return;
-    if (batch.adds) {
-      this.#stats.fullRefusals += 1;
-      batch.refuse(full);
-      this.#refusing = true;
-      this.#onRoom();
-    }
+    if (batch.adds) batch.refuse(this.#refusal());
     const needed = batch.writer.bodyBytes;
     if (needed === 0 || (await log.reserve(needed, false, 1))) return;
     this.#batch = null;
     this.#batches.unshift(batch);
     this.#held = true;
+    for (const waiting of this.#batches) if (waiting.adds) waiting.refuse(this.#refusal());
+    this.#last = null;
+  }
+
+  /** Counts and reports a put that the disk has no room for. */
+  #refusal(): EngineError {
+    this.#stats.fullRefusals += 1;
+    this.#refusing = true;
+    this.#onRoom();
+    return new EngineError('full', 'the medium has no room left');
   }
 
   async #append(): Promise<void> {
