@@ -88,6 +88,6 @@ suite('serverHooks', () => {
       null,
       log,
     );
-    deepEqual(Object.keys(hooks), ['onLoad', 'onProtocolError']);
+    deepEqual(Object.keys(hooks), ['onQueueAlarm', 'onStorageHealth', 'onLoad', 'onProtocolError']);
   });
 });

@@ -14,6 +14,7 @@ import { attributesOf } from './attributes-of.ts';
 import type { Config } from './config/config.ts';
 import { FrequentLog } from './log/frequent-log.ts';
 import type { Log, LogFields } from './log/log.ts';
+import { storageWarnings } from './log/storage-warnings.ts';
 import { isLocalClient } from './loopback.ts';
 import type { Security } from './security.ts';
 
@@ -40,6 +41,7 @@ export function serverHooks(
   const hooks: Hooks = {
     ...security?.hooks,
     ...(attributes.length > 0 && { attributesOf: attributesOf(attributes) }),
+    ...storageWarnings(often),
     onLoad({ state, reasons, loopDelayMs, memoryBytes }) {
       const fields = { reasons: reasons.join(', '), loopDelayMs, memoryBytes };
       if (state === 'normal') log.info('load is normal again', fields);

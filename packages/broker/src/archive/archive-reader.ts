@@ -5,11 +5,11 @@
  */
 import type { PublishPacket } from '@godwit/protocol';
 import type { Engine } from '@godwit/storage';
+import { brokerMark, readBrokerMark } from '../durable/broker-mark.ts';
 import { EntryView, publishOf } from '../durable/entry-format.ts';
-import { readUint48 } from '../durable/numbers.ts';
 import { isOver, noProgress, type ProgressMark, readProgress } from '../durable/progress-mark.ts';
-import { readSession, readSubscription, readWill } from '../durable/records.ts';
-import { brokerMark } from '../durable/retained-saver.ts';
+import { readSession, readSubscription } from '../durable/records.ts';
+import { readWill } from '../durable/will-record.ts';
 import { decodeIdentifiers } from '../routing/subscription-identifiers.ts';
 import type {
   ArchivedContent,
@@ -48,25 +48,10 @@ export async function* readArchive(engine: Engine): AsyncGenerator<ArchiveRecord
   yield* reader.subscriptions();
   yield* reader.messages();
   yield* reader.retained();
-  for await (const { key, bytes } of engine.wills.load()) {
-    const { dueAtMs, will } = readWill(bytes);
-    const { topic, payload, qos, retain, properties = {} } = will;
-    const dueAt = dueAtMs === 0 ? null : dueAtMs;
-    yield {
-      kind: 'will',
-      clientId: key,
-      dueAtMs: dueAt,
-      topic,
-      payload,
-      qos,
-      retain,
-      properties,
-    };
-  }
-  for (const kind of ['ban', 'user'] as const) {
-    for await (const { key, bytes } of engine[`${kind}s`].load()) {
-      yield { kind, key, value: new TextDecoder().decode(bytes) };
-    }
+  yield* reader.wills();
+  yield* reader.bans();
+  for await (const { key, bytes } of engine.users.load()) {
+    yield { kind: 'user', key, value: new TextDecoder().decode(bytes) };
   }
 }
 
@@ -77,6 +62,9 @@ class ArchiveReader {
   /** Positions of entries that sessions hold, and of those that are to be retained messages. */
   readonly #held: number[];
   #toRetain: number[];
+  readonly #publishedWills = new Set<number>();
+  /** How far the stored deadlines are ahead of the calendar. */
+  #leadMs = 0;
 
   constructor(engine: Engine) {
     this.#engine = engine;
@@ -101,8 +89,11 @@ class ArchiveReader {
     await this.#engine.accepts.load({
       entry: (at, bytes) => this.#entry(at, bytes),
       mark: (key, bytes) => {
-        if (key === brokerMark) savedUpTo = readUint48(bytes, 0);
-        else this.#mark(key, bytes);
+        if (key === brokerMark) {
+          const { retainedUpTo, anchor } = readBrokerMark(bytes);
+          savedUpTo = retainedUpTo;
+          if (anchor !== undefined) this.#leadMs = anchor.steadyMs - anchor.calendarMs;
+        } else this.#mark(key, bytes);
       },
     });
     this.#held.sort((a, b) => a - b);
@@ -119,7 +110,7 @@ class ArchiveReader {
         clientId,
         owner,
         expirySeconds,
-        expiresAtMs: expiresAtMs === 0 ? null : expiresAtMs,
+        expiresAtMs: this.#dateOf(expiresAtMs),
         sentUpTo: mark.sentUpTo,
         received: mark.received,
         inbound: [...known].sort((a, b) => a - b),
@@ -171,10 +162,37 @@ class ArchiveReader {
     }
   }
 
+  async *wills(): AsyncGenerator<ArchiveRecord> {
+    for await (const { bytes } of this.#engine.wills.load()) {
+      const { clientId, dueAtMs, will, origin } = readWill(bytes);
+      if (origin !== undefined && this.#publishedWills.has(origin.id)) continue;
+      const { topic, payload, qos, retain, properties = {} } = will;
+      const content = { topic, payload, qos, retain, properties };
+      yield { kind: 'will', clientId, dueAtMs: this.#dateOf(dueAtMs), ...content };
+    }
+  }
+
+  async *bans(): AsyncGenerator<ArchiveRecord> {
+    for await (const { key, bytes } of this.#engine.bans.load()) {
+      let value = new TextDecoder().decode(bytes);
+      if (this.#leadMs !== 0) {
+        const ban = JSON.parse(value) as { expiresAtMs: number | null };
+        value = JSON.stringify({ ...ban, expiresAtMs: this.#dateOf(ban.expiresAtMs ?? 0) });
+      }
+      yield { kind: 'ban', key, value };
+    }
+  }
+
+  /** Converts a stored deadline to calendar time; null for 0, which means no deadline. */
+  #dateOf(steadyMs: number): number | null {
+    return steadyMs === 0 ? null : Math.max(1, steadyMs - this.#leadMs);
+  }
+
   #entry(at: number, bytes: Uint8Array): number {
     const view = this.#view;
     view.read(bytes);
     if (view.targetCount > 0) this.#held.push(at);
+    if (view.willId !== 0) this.#publishedWills.add(view.willId);
     if (view.retained) this.#toRetain.push(at);
     if (view.inbound !== 0) {
       view.readMessage();
@@ -213,6 +231,6 @@ class ArchiveReader {
   /** Of the entry that was read last. */
   #content({ topic, payload, qos, properties = {} }: PublishPacket): ArchivedContent {
     const { expiresAtMs } = this.#view.message;
-    return { topic, payload, qos, expiresAtMs: expiresAtMs === 0 ? null : expiresAtMs, properties };
+    return { topic, payload, qos, expiresAtMs: this.#dateOf(expiresAtMs), properties };
   }
 }

@@ -6,9 +6,10 @@
 import { isValidTopicName, parseTopicFilter } from '@godwit/protocol';
 import { type Engine, EngineError } from '@godwit/storage';
 import { Attributes } from '../attributes/attributes.ts';
+import { brokerMark } from '../durable/broker-mark.ts';
 import { EntryWriter, type TargetInit } from '../durable/entry-format.ts';
-import { subscriptionKey, writeSession, writeSubscription, writeWill } from '../durable/records.ts';
-import { brokerMark } from '../durable/retained-saver.ts';
+import { subscriptionKey, writeSession, writeSubscription } from '../durable/records.ts';
+import { spareWillKey, writeWill } from '../durable/will-record.ts';
 import { encodeMessage } from '../routing/encode-message.ts';
 import type { Message } from '../routing/message.ts';
 import { encodeIdentifiers } from '../routing/subscription-identifiers.ts';
@@ -37,6 +38,7 @@ export class ArchiveWriter {
   readonly #writer: EntryWriter;
   /** Rejects when the engine fails; never resolves. */
   readonly #failed: Promise<never>;
+  readonly #willKeys = new Set<string>();
   #puts: Promise<void>[];
   #pendingBytes: number;
   #pendingRecords: number;
@@ -181,8 +183,10 @@ export class ArchiveWriter {
     if (dueAtMs !== null) checkInteger(dueAtMs, 1, timeMaxMs, 'dueAtMs');
     const { payload, qos, retain, properties } = rest;
     const will = { topic, payload, qos, retain, properties };
-    const bytes = writeWill(clientId, { dueAtMs: dueAtMs ?? 0, will });
-    this.#put(this.#engine.wills.put(clientId, bytes), bytes.length);
+    const bytes = writeWill({ clientId, dueAtMs: dueAtMs ?? 0, will });
+    const key = this.#willKeys.has(clientId) ? spareWillKey(this.#willKeys.size) : clientId;
+    this.#willKeys.add(key);
+    this.#put(this.#engine.wills.put(key, bytes), bytes.length);
   }
 
   #row({ kind, key, value }: ArchivedRow): void {

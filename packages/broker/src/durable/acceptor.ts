@@ -42,6 +42,8 @@ export interface AcceptorHandlers {
   onRetained(at: number, view: EntryView): void;
   /** A session has ended before it got what came to it by a shared subscription. */
   onOrphan(view: EntryView): void;
+  /** The entry just offered at `at` publishes a stored will. The handler must release it once. */
+  onWill(id: number, at: number): void;
 }
 
 /** Targets kept for the next message. */
@@ -61,8 +63,8 @@ export class Acceptor {
   #count: number;
   /** What is being collected for; null between messages. */
   #message: Message | null;
-  /** Position of the last offer. */
-  #lastAt: number;
+  /** Position of the newest entry, also if an earlier run wrote it. */
+  lastAt: number;
   readonly #context: Pick<Context, 'clock' | 'latencies'>;
   /** Position of the offer that is being timed; 0: none is. */
   #timedAt: number;
@@ -83,7 +85,7 @@ export class Acceptor {
     this.#targets = [];
     this.#count = 0;
     this.#message = null;
-    this.#lastAt = 0;
+    this.lastAt = 0;
     this.#context = context;
     this.#timedAt = 0;
     this.#timedSinceMs = 0;
@@ -125,7 +127,7 @@ export class Acceptor {
     target.retain = retain;
     target.identifiers = identifiers;
     target.share = share;
-    return !isAlone || this.commit(message, false, null, 0) === Accepted.offered;
+    return !isAlone || this.commit(message, false, null, 0, 0) === Accepted.offered;
   }
 
   /**
@@ -134,12 +136,14 @@ export class Acceptor {
    * @param retained it is to become its topic's retained message
    * @param publisher the durable session that published it with QoS 2, or null
    * @param packetId the publisher's
+   * @param willId the stored will that the entry publishes; 0 for none
    */
   commit(
     message: Message,
     retained: boolean,
     publisher: DurableSession | null,
     packetId: number,
+    willId: number = message.willId,
   ): Accepted {
     this.#message = null;
     const count = this.#count;
@@ -147,8 +151,9 @@ export class Acceptor {
     const targets = this.#targets;
     const inbound = publisher === null ? 0 : publisher.number;
     const writer = this.#writer;
-    const size = writer.write(message, targets, count, retained, inbound, packetId);
-    const at = this.#log.offer(writer.bytes, 0, size, count + (retained ? 1 : 0));
+    const size = writer.write(message, targets, count, retained, inbound, packetId, willId);
+    const holders = count + (retained ? 1 : 0) + (willId === 0 ? 0 : 1);
+    const at = this.#log.offer(writer.bytes, 0, size, holders);
     if (at === 0) {
       this.isFull = true;
       for (let i = count - 1; i >= 0; i -= 1) {
@@ -156,9 +161,10 @@ export class Acceptor {
         durable!.queue.nextNumber = number;
       }
     } else {
-      this.#lastAt = at;
+      this.lastAt = at;
       for (let i = 0; i < count; i += 1) targets[i].durable!.queue.offered(writer.messageSize);
       this.#pending.push(at, null, 0, 0, 0);
+      if (willId !== 0) this.#handlers.onWill(willId, at);
       if (this.#timedAt === 0) {
         this.#timedAt = at;
         this.#timedSinceMs = this.#context.clock.monotonicMs();
@@ -201,7 +207,7 @@ export class Acceptor {
   ): void {
     if (this.#pending.length === 0) answer(connection, type, packetId, reasonCode);
     else {
-      this.#pending.push(this.#lastAt, connection, packetId, type, reasonCode);
+      this.#pending.push(this.lastAt, connection, packetId, type, reasonCode);
       connection.diskBacklog ??= new DiskBacklog(connection.context.limits.receiveMaximum);
       connection.diskBacklog.add();
     }

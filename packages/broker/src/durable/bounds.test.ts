@@ -52,7 +52,7 @@ suite('a full queue', () => {
     assert.deepEqual(await texts(await next.lasting(), 2), ['b', 'c']);
   });
 
-  test('reject: 0x97 and nobody has it; before 5.0 as drop-newest', async () => {
+  test('reject: 0x97 and nobody has it; before 5.0 the publisher waits', async () => {
     const world = await durableWorld({ limits, queueFullPolicy: 'reject' });
     const other = await world.lasting({ clientId: 'other' }, 't');
     await away(world);
@@ -68,8 +68,15 @@ suite('a full queue', () => {
     const old = await world.connected({ protocolVersion: 4 });
     old.send(publishOf('t', 'd', { qos: 1, packetId: 3 }));
     await world.sync();
+    await old.expectNothing();
+    const back = await world.lasting();
+    assert.deepEqual(await texts(back, 2), ['a', 'b']);
+    await world.clock.advance(100);
+    await world.sync();
     await old.expect({ type: puback, packetId: 3 });
+    assert.deepEqual(await texts(back, 1), ['d']);
     assert.deepEqual(await texts(other, 1), ['d']);
+    assert.equal(world.broker.metrics.messagesDroppedQueueFull, 2);
   });
 
   test('what counted as waiting does not any more once it is sent, however it had come', async () => {

@@ -26,8 +26,11 @@ export class DeliveryList {
   /** The page of the oldest row, and that row in it. */
   #page: number;
   #row: number;
+  readonly #total: { length: number };
 
-  constructor() {
+  /** @param total counts the rows of all lists that share it */
+  constructor(total: { length: number } = { length: 0 }) {
+    this.#total = total;
     this.bytes = 0;
     this.length = 0;
     this.#pages = [];
@@ -62,6 +65,7 @@ export class DeliveryList {
     page.cells[cell + 2] = size;
     page.length += 1;
     this.length += 1;
+    this.#total.length += 1;
     this.bytes += size;
   }
 
@@ -70,6 +74,7 @@ export class DeliveryList {
     const page = this.#pages[this.#page];
     this.bytes -= page.cells[this.#row * width + 2];
     this.length -= 1;
+    this.#total.length -= 1;
     this.#row += 1;
     if (this.length === 0) this.#reset();
     else if (this.#row === page.length) this.#leavePage();
@@ -90,16 +95,22 @@ export class DeliveryList {
 
   /** Puts rows that were added out of order in the order of their numbers. */
   sort(): void {
-    const rows: number[][] = [];
+    // Typed arrays: an object for each of millions of rows could exhaust the heap.
+    const rows = new Float64Array(4 * this.length);
+    const starts = new Uint32Array(this.length);
+    let count = 0;
     this.forEach((...row) => {
-      rows.push(row);
+      starts[count] = 4 * count;
+      rows.set(row, 4 * count);
+      count += 1;
     });
-    rows.sort(([a], [b]) => a - b);
+    starts.sort((a, b) => rows[a] - rows[b]);
     this.clear();
-    for (const [number, at, place, size] of rows) this.push(number, at, place, size);
+    for (const i of starts) this.push(rows[i], rows[i + 1], rows[i + 2], rows[i + 3]);
   }
 
   clear(): void {
+    this.#total.length -= this.length;
     this.bytes = 0;
     this.length = 0;
     this.#reset();

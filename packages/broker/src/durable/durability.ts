@@ -4,22 +4,31 @@
  */
 import type { Engine, EngineHealth } from '@godwit/storage';
 import type { Context } from '../context.ts';
+import { machineBytes } from '../load/memory-use.ts';
+import type { Subscription } from '../routing/subscription.ts';
 import type { Session } from '../session/session.ts';
 import type { PendingWill } from '../session/will.ts';
 import { Acceptor, type AcceptorHandlers } from './acceptor.ts';
+import { brokerMark, writeBrokerMark } from './broker-mark.ts';
 import { DurableSession } from './durable-session.ts';
 import { EntryView } from './entry-format.ts';
 import { HeldWills } from './held-wills.ts';
 import { LateMessages } from './late-messages.ts';
+import { QueueShares } from './queue-shares.ts';
 import { Records } from './records.ts';
 import { Recovery } from './recovery.ts';
-import { brokerMark, RetainedSaver } from './retained-saver.ts';
+import { RetainedSaver } from './retained-saver.ts';
+import { TimeSaver } from './time-saver.ts';
+import { WillStore } from './will-store.ts';
 
 export class Durability {
   readonly engine: Engine;
   readonly acceptor: Acceptor;
   readonly records: Records;
   readonly late: LateMessages;
+  readonly wills: WillStore;
+  readonly shares: QueueShares;
+  readonly #time: TimeSaver;
   readonly heldWills: HeldWills;
   readonly #retained: RetainedSaver;
   readonly #context: Context;
@@ -41,9 +50,13 @@ export class Durability {
     const handlers: AcceptorHandlers = {
       onRetained: (at, { message }) => this.#retained.save(message, at),
       onOrphan: view => this.#passOn(view, null),
+      onWill: (id, at) => this.wills.offered(id, at),
     };
     this.acceptor = new Acceptor(accepts, handlers, context);
     this.records = new Records(engine, onRefused);
+    this.wills = new WillStore(engine);
+    this.shares = new QueueShares(accepts, this.acceptor.sessions, machineBytes());
+    this.#time = new TimeSaver(context.clock, context.wheel, accepts);
     this.late = new LateMessages(context, this.acceptor, waiter => this.room(waiter));
     this.heldWills = new HeldWills(context.wheel);
     this.#nextNumber = brokerMark + 1;
@@ -55,6 +68,7 @@ export class Durability {
     accepts.onDrain(() => this.#hasRoom());
     engine.onHealth(health => {
       this.#health = health;
+      context.clock.defer(() => context.hooks.onStorageHealth?.(health));
       if (health === 'ready') this.#hasRoom();
     });
   }
@@ -75,12 +89,36 @@ export class Durability {
    */
   async start(publishWill: (will: PendingWill) => void): Promise<void> {
     await this.engine.start();
-    await this.#context.admission.bans.load();
     const recovery = new Recovery(this.#context, this, this.#retained, publishWill);
     this.#nextNumber = await recovery.run(this.#nextNumber);
     // What was offered before now had no log to go to; that tells nothing of its room.
     this.acceptor.isFull = false;
+    this.#time.start();
     recovery.resume();
+  }
+
+  /** Saves the time and stops the engine, waiting up to `graceMs` for pending writes. */
+  stop(graceMs: number): Promise<void> {
+    this.#time.stop();
+    return this.engine.stop(graceMs);
+  }
+
+  /**
+   * Stores a subscription. Resolves when it is durable, or with false if there is no room.
+   * @param wantsRetained the subscription is about to get the retained messages that it matches
+   */
+  subscribe(subscription: Subscription, wantsRetained: boolean): Promise<boolean> {
+    if (wantsRetained && subscription.isStored && this.#mayMatchRetained(subscription.filter)) {
+      this.records.oweFeed(subscription, this.acceptor.lastAt);
+    }
+    return this.records.putSubscription(subscription);
+  }
+
+  /** Tries one step of the search, which spares most subscriptions a second write. */
+  #mayMatchRetained(filter: string): boolean {
+    const { retained, clock } = this.#context;
+    const [first] = retained.match(filter, clock);
+    return first !== undefined;
   }
 
   /** Makes a new session durable. */
@@ -180,7 +218,7 @@ export class Durability {
 
   /** A will was published, or is not to be: it is not needed on record once that is durable. */
   published(will: PendingWill): void {
-    this.engine.accepts.settle(() => this.records.removeWill(will));
+    this.wills.remove(will.id);
   }
 
   /**
@@ -203,6 +241,7 @@ export class Durability {
     this.acceptor.isFull = false;
     if (this.#health === 'full') return;
     this.#retained.retry();
+    this.wills.retry();
     this.records.retry(this.#context.clock.wallMs());
     const waiting = this.#waiting;
     this.#waiting = new Map();
@@ -210,7 +249,14 @@ export class Durability {
   }
 
   #writeMark(key: number, into: Uint8Array): number {
-    if (key === brokerMark) return this.#retained.writeMark(into);
+    if (key === brokerMark) {
+      const { clock, retained } = this.#context;
+      return writeBrokerMark(into, {
+        retainedUpTo: this.#retained.savedUpTo,
+        anchor: clock.anchor(),
+        accountSeed: retained.accounts.seed,
+      });
+    }
     const ending = this.#ending.get(key);
     if (ending === undefined) return this.acceptor.sessions.get(key)!.writeMark(into);
     into.set(ending);

@@ -3,8 +3,10 @@
  * layout of 5.0 whatever the publisher's version. Little-endian.
  *
  *     entry    flags u8, offset of PUBLISH u32, [expiresAtMs u48], [publisher's session u32],
- *              count u32, targets, PUBLISH
+ *              count u32, targets, [will u48], [account u16], PUBLISH
  *     target   session u32, number u48, flags u8, [length u16, identifiers], [length u16, share]
+ *
+ * `will` and `account` are found backwards from the PUBLISH, so version 0.1.0 skips them.
  */
 import {
   copyBytes,
@@ -27,10 +29,10 @@ import {
   writeUint48,
 } from './numbers.ts';
 
-const EntryFlag = { expires: 1, retained: 2, inbound: 4 } as const;
+const EntryFlag = { expires: 1, retained: 2, inbound: 4, will: 64, account: 128 } as const;
 const TargetFlag = { qos: 3, retain: 4, identifiers: 8, share: 16 } as const;
 
-const entryHeadBytesMax = 1 + 4 + 6 + 4 + 4;
+const entryHeadBytesMax = 1 + 4 + 6 + 4 + 4 + 6 + 2;
 const targetBytes = 4 + 6 + 1;
 const scratchBytes = 65_536;
 /** Scratch memory that was needed once for a large message is not kept. */
@@ -69,6 +71,7 @@ export class EntryWriter {
    * @param retained whether the message is to become its topic's retained one
    * @param inbound number of the durable session that published with QoS 2; 0 for none
    * @param packetId the publisher's; 0 for none
+   * @param willId the stored will that the entry publishes; 0 for none
    * @returns the entry's length
    */
   write(
@@ -78,6 +81,7 @@ export class EntryWriter {
     retained: boolean,
     inbound: number,
     packetId: number,
+    willId = 0,
   ): number {
     const id = message.qos === 0 ? 0 : packetId || anyPacketId;
     const frameBytes = publishFrameSize(message, true, id !== 0, 0);
@@ -93,6 +97,14 @@ export class EntryWriter {
     if (inbound !== 0) at = writeUint32(into, at, inbound);
     at = writeUint32(into, at, count);
     for (let i = 0; i < count; i += 1) at = writeTarget(into, at, targets[i]);
+    if (willId !== 0) {
+      into[0] |= EntryFlag.will;
+      at = writeUint48(into, at, willId);
+    }
+    if (retained && message.account !== 0) {
+      into[0] |= EntryFlag.account;
+      at = writeUint16(into, at, message.account);
+    }
     writeUint32(into, 1, at);
     const start = at;
     const header = publishHeader(message.qos, message.retain, false);
@@ -219,6 +231,14 @@ export class EntryView {
     return this.#shareStart !== 0;
   }
 
+  /** Id of the stored will that the entry publishes; 0 for none. */
+  get willId(): number {
+    const bytes = this.#bytes;
+    if ((bytes[0] & EntryFlag.will) === 0) return 0;
+    const accountBytes = (bytes[0] & EntryFlag.account) === 0 ? 0 : 2;
+    return readUint48(bytes, readUint32(bytes, 1) - accountBytes - 6);
+  }
+
   /** Reads an entry's head; targets and then the message are read on demand. */
   read(bytes: Uint8Array): void {
     const flags = bytes[0];
@@ -291,5 +311,6 @@ export class EntryView {
     view.read(bytes, bytes[start], bodyOf(bytes, start), bytes.length, 5);
     this.packetId = view.packetId;
     this.message.setStored(view);
+    this.message.account = (bytes[0] & EntryFlag.account) === 0 ? 0 : readUint16(bytes, start - 2);
   }
 }

@@ -67,7 +67,7 @@ export class LateMessages {
       await this.#room(kept);
       if (!isWanted()) return false;
     } while (!offer());
-    if (kept.retain) retained.put(kept, Math.floor(clock.wallMs() / 1000));
+    if (kept.retain) retained.put(kept, Math.floor(clock.calendarMs() / 1000));
     return true;
   }
 }

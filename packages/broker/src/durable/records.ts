@@ -1,25 +1,18 @@
 /**
- * Sessions, subscriptions and wills as an engine's tables hold them: what each record says, and
+ * Sessions and subscriptions as an engine's tables hold them: what each record says, and
  * when it is written. Little-endian.
  *
  *     session       number u32, expirySeconds u32, expiresAtMs u48 (0: was connected), owner (u16 and
  *                   as many bytes), attributes in JSON
- *     subscription  flags u8, identifier u32; its key: number of the session, '/', filter
- *     will          dueAtMs u48 (0: when its connection is over), a CONNECT of 5.0 that has it
+ *     subscription  flags u8, identifier u32, [feedAfter u48]
+ *
+ * A subscription's key is its session's number, '/' and its filter. `feedAfter` is present while the
+ * subscription is owed retained messages: those queued so far lie after this log position.
  */
-import {
-  type ConnectPacket,
-  decodePacket,
-  encodePacket,
-  FrameReader,
-  PacketType,
-  type QoS,
-  type Will,
-} from '@godwit/protocol';
+import type { QoS } from '@godwit/protocol';
 import { type Engine, EngineError } from '@godwit/storage';
 import type { Subscription, SubscriptionOptions } from '../routing/subscription.ts';
 import { neverExpires, type Session } from '../session/session.ts';
-import type { PendingWill } from '../session/will.ts';
 import { tickMs } from '../timer-wheel.ts';
 import {
   readUint16,
@@ -41,22 +34,19 @@ export interface SessionRecord {
   readonly owner: string | null;
 }
 
-export interface WillRecord {
-  readonly dueAtMs: number;
-  readonly will: Will;
-}
-
 const SubscriptionFlag = { qos: 3, noLocal: 4, retainAsPublished: 8, withdrawn: 16 } as const;
 const sessionBytes = 4 + 4 + 6 + 2;
 const subscriptionBytes = 1 + 4;
-const willHeadBytes = 6;
+const feedBytes = 6;
 const texts = new TextDecoder('utf-8', { ignoreBOM: true });
 
 export class Records {
   readonly #engine: Engine;
   readonly #onRefused: (session: Session) => void;
-  /** The will that is on record, by client identifier. */
-  readonly #wills: Map<string, PendingWill>;
+  /** Subscriptions that are owed retained messages. Each SUBSCRIBE makes a new value. */
+  readonly #feeds: WeakMap<Subscription, { readonly after: number }>;
+  /** Subscriptions whose feed is complete, but whose record found no room to say so. */
+  readonly #unsavedFeeds: Set<Subscription>;
   /** Sessions whose record is out of date, since there was no room. */
   readonly #unsaved: Set<Session>;
 
@@ -64,7 +54,8 @@ export class Records {
   constructor(engine: Engine, onRefused: (session: Session) => void) {
     this.#engine = engine;
     this.#onRefused = onRefused;
-    this.#wills = new Map();
+    this.#feeds = new WeakMap();
+    this.#unsavedFeeds = new Set();
     this.#unsaved = new Set();
   }
 
@@ -96,6 +87,8 @@ export class Records {
     const unsaved = [...this.#unsaved];
     this.#unsaved.clear();
     for (const session of unsaved) void this.putSession(session, wallMs);
+    for (const subscription of this.#unsavedFeeds) this.#rewrite(subscription);
+    this.#unsavedFeeds.clear();
   }
 
   /**
@@ -117,7 +110,8 @@ export class Records {
     const { session, filter } = subscription;
     const key = subscriptionKey(session.durable!.number, filter);
     try {
-      await this.#engine.subscriptions.put(key, writeSubscription(subscription, false));
+      const bytes = writeSubscription(subscription, false, this.#feeds.get(subscription)?.after);
+      await this.#engine.subscriptions.put(key, bytes);
       return true;
     } catch (error) {
       if (isFull(error)) return false;
@@ -142,25 +136,29 @@ export class Records {
     await this.#engine.subscriptions.put(key, writeSubscription(subscription, true));
   }
 
-  /** Writes a will that is due when its connection is over, or at a time. Without room it is lost. */
-  putWill(pending: PendingWill, dueAtMs: number): void {
-    const { clientId } = pending.client;
-    this.#wills.set(clientId, pending);
-    const bytes = writeWill(clientId, { dueAtMs, will: pending.will });
-    ignoreEnd(this.#engine.wills.put(clientId, bytes));
+  /** Notes for the subscription's record that its retained messages follow log position `after`. */
+  oweFeed(subscription: Subscription, after: number): void {
+    this.#feeds.set(subscription, { after });
   }
 
-  /** The will is published, or shall not be. */
-  removeWill(pending: PendingWill): void {
-    const { clientId } = pending.client;
-    if (this.#wills.get(clientId) !== pending) return;
-    this.#wills.delete(clientId);
-    ignoreEnd(this.#engine.wills.put(clientId, null));
+  /** The function to call when the subscription's retained messages are all queued, if it is owed any. */
+  feedCompletion(subscription: Subscription): (() => void) | undefined {
+    const feed = this.#feeds.get(subscription);
+    if (feed === undefined) return undefined;
+    return () =>
+      this.#engine.accepts.settle(() => {
+        if (this.#feeds.get(subscription) !== feed) return;
+        this.#feeds.delete(subscription);
+        this.#rewrite(subscription);
+      });
   }
 
-  /** A will that was on record already. */
-  adoptWill(pending: PendingWill): void {
-    this.#wills.set(pending.client.clientId, pending);
+  #rewrite(subscription: Subscription): void {
+    if (subscription.session.subscriptions.get(subscription.filter) !== subscription) return;
+    const written = this.putSubscription(subscription).then(hadRoom => {
+      if (!hadRoom) this.#unsavedFeeds.add(subscription);
+    });
+    ignoreEnd(written);
   }
 }
 
@@ -195,8 +193,13 @@ export function subscriptionKey(number: number, filter: string): string {
   return `${number}/${filter}`;
 }
 
-export function writeSubscription(options: SubscriptionOptions, isWithdrawn: boolean): Uint8Array {
-  const bytes = new Uint8Array(subscriptionBytes);
+export function writeSubscription(
+  options: SubscriptionOptions,
+  isWithdrawn: boolean,
+  feedAfter?: number,
+): Uint8Array {
+  const bytes = new Uint8Array(subscriptionBytes + (feedAfter === undefined ? 0 : feedBytes));
+  if (feedAfter !== undefined) writeUint48(bytes, subscriptionBytes, feedAfter);
   bytes[0] =
     options.qos |
     (options.noLocal ? SubscriptionFlag.noLocal : 0) |
@@ -210,7 +213,13 @@ export function writeSubscription(options: SubscriptionOptions, isWithdrawn: boo
 export function readSubscription(
   key: string,
   bytes: Uint8Array,
-): { number: number; filter: string; options: SubscriptionOptions; isWithdrawn: boolean } {
+): {
+  number: number;
+  filter: string;
+  options: SubscriptionOptions;
+  isWithdrawn: boolean;
+  feedAfter: number | null;
+} {
   const slash = key.indexOf('/');
   return {
     number: Number(key.slice(0, slash)),
@@ -222,32 +231,8 @@ export function readSubscription(
       identifier: readUint32(bytes, 1),
     },
     isWithdrawn: (bytes[0] & SubscriptionFlag.withdrawn) !== 0,
+    feedAfter: bytes.length > subscriptionBytes ? readUint48(bytes, subscriptionBytes) : null,
   };
-}
-
-/** @throws RangeError for a will that no CONNECT can have */
-export function writeWill(clientId: string, { dueAtMs, will }: WillRecord): Uint8Array {
-  const packet: ConnectPacket = {
-    type: PacketType.connect,
-    protocolVersion: 5,
-    cleanStart: true,
-    keepAlive: 0,
-    clientId,
-    will,
-  };
-  const frame = encodePacket(packet, 5)!;
-  const bytes = new Uint8Array(willHeadBytes + frame.length);
-  writeUint48(bytes, 0, dueAtMs);
-  bytes.set(frame, willHeadBytes);
-  return bytes;
-}
-
-export function readWill(bytes: Uint8Array): WillRecord {
-  const reader = new FrameReader(bytes.length);
-  reader.push(bytes.subarray(willHeadBytes));
-  reader.next();
-  const packet = decodePacket(reader.bytes, reader.header, reader.bodyStart, reader.end, 5);
-  return { dueAtMs: readUint48(bytes, 0), will: (packet as ConnectPacket).will! };
 }
 
 function isFull(error: unknown): boolean {

@@ -2,6 +2,7 @@
  * How a broker finds what it had: sessions and their subscriptions, retained messages, wills, and
  * from the accept log what each session is still to get. Runs once, before anyone connects.
  */
+import { topicMatchesFilter } from '@godwit/protocol';
 import type { AcceptLog } from '@godwit/storage';
 import { Attributes } from '../attributes/attributes.ts';
 import type { Context } from '../context.ts';
@@ -9,12 +10,13 @@ import type { ClientInfo } from '../hooks.ts';
 import { Subscription } from '../routing/subscription.ts';
 import { Session } from '../session/session.ts';
 import { PendingWill } from '../session/will.ts';
+import { type BrokerMark, brokerMark, readBrokerMark } from './broker-mark.ts';
 import type { Durability } from './durability.ts';
 import type { DurableSession } from './durable-session.ts';
 import { EntryView } from './entry-format.ts';
 import { isOver, noProgress, type ProgressMark, readProgress } from './progress-mark.ts';
-import { readSession, readSubscription, readWill, type SessionRecord } from './records.ts';
-import { brokerMark, type RetainedSaver } from './retained-saver.ts';
+import { readSession, readSubscription, type SessionRecord } from './records.ts';
+import type { RetainedSaver } from './retained-saver.ts';
 import { placeOf, StoredDelivery } from './stored-delivery.ts';
 
 /** A client that is not there any more. */
@@ -26,12 +28,21 @@ const nobody: ClientInfo = {
   remotePort: 0,
 };
 
+/** A subscription that was still owed retained messages when the last run ended. */
+interface OpenFeed {
+  readonly subscription: Subscription;
+  /** Log position at which the feed began. */
+  readonly after: number;
+  readonly queuedTopics: Set<string>;
+}
+
 /** A session while it is put together. */
 interface Found {
   readonly session: Session;
   readonly durable: DurableSession;
   readonly record: SessionRecord;
   mark: ProgressMark;
+  readonly feeds: OpenFeed[];
   /** Its own QoS 2 messages: packet identifier and position. */
   readonly inbound: [packetId: number, at: number][];
   /** Deliveries did not come in the order of their numbers. */
@@ -49,11 +60,13 @@ export class Recovery {
   readonly #toRetain: number[];
   readonly #view: EntryView;
   readonly #publishWill: (will: PendingWill) => void;
-  /** Wills of sessions that are over. */
-  readonly #lost: PendingWill[];
+  /** Wills to publish before any client connects. */
+  readonly #dueWills: PendingWill[];
+  /** Positions of the entries that published wills, by will id. */
+  readonly #publishedWills: Map<number, number>;
   /** Keys of subscriptions whose sessions had ended; the process died before they were removed. */
   readonly #orphans: string[];
-  #brokerMark: Uint8Array | null;
+  #brokerMark: BrokerMark;
   /** Highest number of a session that anything names. */
   #lastNumber: number;
 
@@ -65,7 +78,8 @@ export class Recovery {
   ) {
     this.#context = context;
     this.#publishWill = publishWill;
-    this.#lost = [];
+    this.#dueWills = [];
+    this.#publishedWills = new Map();
     this.#orphans = [];
     this.#durability = durability;
     this.#retained = retained;
@@ -73,7 +87,7 @@ export class Recovery {
     this.#found = new Map();
     this.#toRetain = [];
     this.#view = new EntryView();
-    this.#brokerMark = null;
+    this.#brokerMark = { retainedUpTo: 0 };
     this.#lastNumber = 0;
   }
 
@@ -86,10 +100,15 @@ export class Recovery {
       entry: (at, bytes) => this.#entry(at, bytes),
       mark: (key, bytes) => this.#mark(key, bytes),
     });
+    const { clock, retained, admission } = this.#context;
+    const { retainedUpTo, anchor, accountSeed } = this.#brokerMark;
+    const movedMs = anchor === undefined ? 0 : clock.resume(anchor);
+    if (accountSeed !== undefined) retained.accounts.seed = accountSeed;
     const { subscriptions } = this.#durability.engine;
     for (const key of this.#orphans) subscriptions.put(key, null).catch(() => {});
     for (const found of this.#found.values()) this.#restore(found);
-    await this.#retained.restore(this.#brokerMark, this.#toRetain);
+    await this.#retained.restore(retainedUpTo, this.#toRetain);
+    await admission.bans.load(movedMs);
     await this.#loadWills();
     return this.#lastNumber + 1;
   }
@@ -97,33 +116,37 @@ export class Recovery {
   /** Lets time go on: ends what is over by now, publishes the wills that are due. */
   resume(): void {
     for (const { session, record } of this.#found.values()) this.#await(session, record);
-    for (const will of this.#lost) will.publish();
-  }
-
-  async #loadWills(): Promise<void> {
-    const { sessions } = this.#context;
-    for await (const { key, bytes } of this.#durability.engine.wills.load()) {
-      const { dueAtMs, will } = readWill(bytes);
-      const session = sessions.get(key);
-      // The session of a will must be somewhere, if only for its name.
-      const owner = session ?? new Session(this.#context, key, 0);
-      const client = { ...nobody, clientId: key };
-      const pending = new PendingWill(owner, will, client, this.#publishWill);
-      this.#durability.records.adoptWill(pending);
-      const { heldWills } = this.#durability;
-      if (dueAtMs === 0 && heldWills.hold(key, pending, owner.expirySeconds)) continue;
-      if (session === undefined) this.#lost.push(pending);
-      else {
-        session.will = pending;
-        this.#awaitWill(pending, session, dueAtMs);
+    for (const will of this.#dueWills) will.publish();
+    const { retained, clock } = this.#context;
+    for (const { session, feeds } of this.#found.values()) {
+      for (const { subscription, queuedTopics } of feeds) {
+        session.feed(subscription, retained.match(subscription.filter, clock), queuedTopics);
       }
     }
   }
 
-  #awaitWill(will: PendingWill, session: Session, dueAtMs: number): void {
-    const delayMs =
-      dueAtMs === 0 ? will.delaySeconds * 1000 : dueAtMs - this.#context.clock.wallMs();
-    if (delayMs < session.expirySeconds * 1000) will.publishIn(Math.max(0, delayMs));
+  async #loadWills(): Promise<void> {
+    const { sessions, clock } = this.#context;
+    const wills = await this.#durability.wills.load(this.#publishedWills);
+    const newest = new Map(wills.map(([id, { clientId }]) => [clientId, id]));
+    for (const [id, { clientId, dueAtMs, will, origin }] of wills) {
+      const found = sessions.get(clientId);
+      const isOwn = origin === undefined || origin.session === found?.durable?.number;
+      const session = isOwn && newest.get(clientId) === id ? found : undefined;
+      // A will that has outlived its session gets a stand-in.
+      const owner = session ?? new Session(this.#context, clientId, 0);
+      const pending = new PendingWill(owner, will, { ...nobody, clientId }, this.#publishWill);
+      pending.id = id;
+      pending.storedAccount = origin?.account ?? null;
+      if (origin === undefined) pending.record(dueAtMs);
+      const fullDelayMs = pending.delaySeconds * 1000;
+      const delayMs = dueAtMs === 0 ? fullDelayMs : dueAtMs - clock.wallMs();
+      if (session === undefined || delayMs <= 0) this.#dueWills.push(pending);
+      else {
+        session.will = pending;
+        if (delayMs < session.expirySeconds * 1000) pending.publishIn(delayMs);
+      }
+    }
   }
 
   async #loadSessions(): Promise<void> {
@@ -144,6 +167,7 @@ export class Recovery {
         record,
         mark: noProgress,
         inbound: [],
+        feeds: [],
         isUnsorted: false,
         lastNumber: 0,
       });
@@ -154,7 +178,7 @@ export class Recovery {
     const { router, metrics } = this.#context;
     const { subscriptions } = this.#durability.engine;
     for await (const { key, bytes } of subscriptions.load()) {
-      const { number, filter, options, isWithdrawn } = readSubscription(key, bytes);
+      const { number, filter, options, isWithdrawn, feedAfter } = readSubscription(key, bytes);
       const found = this.#found.get(number);
       this.#seen(number);
       if (found === undefined) {
@@ -169,19 +193,29 @@ export class Recovery {
       found.session.subscribed(subscription);
       router.add(subscription);
       metrics.subscriptions += 1;
+      if (feedAfter === null) continue;
+      this.#durability.records.oweFeed(subscription, feedAfter);
+      found.feeds.push({ subscription, after: feedAfter, queuedTopics: new Set() });
     }
   }
 
   #entry(at: number, bytes: Uint8Array): number {
     const view = this.#view;
     view.read(bytes);
+    const { acceptor } = this.#durability;
+    acceptor.lastAt = Math.max(acceptor.lastAt, at);
     let holders = 0;
+    if (view.willId !== 0) {
+      this.#publishedWills.set(view.willId, at);
+      holders += 1;
+    }
     while (view.nextTarget()) {
       const { session, number, offset, qos, isShared, size } = view;
       this.#seen(session);
       const found = this.#found.get(session);
       if (found === undefined) continue;
       found.durable.queue.waiting.push(number, at, placeOf(offset, qos, isShared), size);
+      if (view.retain) this.#noteQueuedTopic(found.feeds, at);
       found.isUnsorted ||= number < found.lastNumber;
       found.lastNumber = Math.max(found.lastNumber, number);
       holders += 1;
@@ -198,11 +232,21 @@ export class Recovery {
     return holders;
   }
 
+  /** Keeps interrupted feeds from queueing the current entry's retained message again. */
+  #noteQueuedTopic(feeds: readonly OpenFeed[], at: number): void {
+    for (const { subscription, after, queuedTopics } of feeds) {
+      if (at <= after) continue;
+      this.#view.readMessage();
+      const { topic } = this.#view.message;
+      if (topicMatchesFilter(topic, subscription.filter)) queuedTopics.add(topic);
+    }
+  }
+
   #mark(key: number, bytes: Uint8Array): void {
     this.#seen(key);
     const found = this.#found.get(key);
     if (found !== undefined) found.mark = readProgress(bytes);
-    else if (key === brokerMark) this.#brokerMark = new Uint8Array(bytes);
+    else if (key === brokerMark) this.#brokerMark = readBrokerMark(bytes);
     else this.#log.forget(key);
   }
 

@@ -6,11 +6,8 @@
 import type { AcceptLog, Table } from '@godwit/storage';
 import type { Message } from '../routing/message.ts';
 import type { Retained } from '../routing/retained.ts';
+import { brokerMark } from './broker-mark.ts';
 import { EntryView, EntryWriter } from './entry-format.ts';
-import { readUint48, writeUint48 } from './numbers.ts';
-
-/** Number of the broker's own mark; sessions have those above. */
-export const brokerMark = 0;
 
 export class RetainedSaver {
   readonly #log: AcceptLog;
@@ -58,22 +55,22 @@ export class RetainedSaver {
     }
   }
 
-  /** Writes the broker's mark. @returns its length */
-  writeMark(into: Uint8Array): number {
-    return writeUint48(into, 0, this.#savedUpTo);
+  /** The table holds all retained messages up to this log position. */
+  get savedUpTo(): number {
+    return this.#savedUpTo;
   }
 
   /** Takes over the table, and from the log what did not get into it. */
-  async restore(mark: Uint8Array | null, found: readonly number[]): Promise<void> {
-    this.#savedUpTo = mark === null ? 0 : readUint48(mark, 0);
-    for await (const { bytes } of this.#table.load()) this.#retained.put(messageOf(bytes));
+  async restore(savedUpTo: number, found: readonly number[]): Promise<void> {
+    this.#savedUpTo = savedUpTo;
+    for await (const { bytes } of this.#table.load()) this.#retained.restore(messageOf(bytes));
     for (const at of [...found].sort((a, b) => a - b)) {
       if (at <= this.#savedUpTo) {
         this.#log.release(at);
         continue;
       }
       const message = messageOf(await this.#log.read(at));
-      this.#retained.put(message);
+      this.#retained.restore(message);
       this.save(message, at);
     }
   }

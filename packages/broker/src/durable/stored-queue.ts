@@ -13,6 +13,7 @@ import type { SessionQueue } from '../session/session-queue.ts';
 import { DeliveryList } from './delivery-list.ts';
 import { EntryView } from './entry-format.ts';
 import type { OutboundProgress } from './progress-mark.ts';
+import type { QueueShares } from './queue-shares.ts';
 import {
   isSharedPlace,
   offsetOf,
@@ -32,6 +33,7 @@ export class StoredQueue implements SessionQueue {
   nextNumber: number;
   readonly #session: Session;
   readonly #log: AcceptLog;
+  readonly #shares: QueueShares;
   /** Some of it became over, or was sent. */
   readonly #onProgress: () => void;
   /** Offered and not durable yet: they count as waiting. */
@@ -49,7 +51,8 @@ export class StoredQueue implements SessionQueue {
   #stalledId: number;
 
   constructor(session: Session, log: AcceptLog, onProgress: () => void) {
-    this.waiting = new DeliveryList();
+    this.#shares = session.context.durability!.shares;
+    this.waiting = new DeliveryList(this.#shares.total);
     this.nextNumber = 1;
     this.#session = session;
     this.#log = log;
@@ -74,17 +77,24 @@ export class StoredQueue implements SessionQueue {
     return this.waiting.bytes + this.#offeredBytes;
   }
 
+  get messagesMax(): number {
+    return this.#shares.messagesMax(this.length);
+  }
+
+  get bytesMax(): number {
+    return this.#shares.bytesMax(this.length, this.bytes);
+  }
+
   hasRoomFor(size: number): boolean {
-    const { context, connection, outbound, inflightMax } = this.#session;
-    const { queueMessagesMax, queueBytesMax } = context.limits;
-    const { length } = this;
-    const fits = this.bytes + size <= queueBytesMax;
-    if (fits && length < queueMessagesMax) return true;
+    const { connection, outbound, inflightMax } = this.#session;
+    const { length, messagesMax } = this;
+    const fits = this.bytes + size <= this.#shares.bytesMax(length + 1, this.bytes + size);
+    if (fits && length < messagesMax) return true;
     // What is on its way to the disk and can be sent at once then does not count as waiting.
     const isFlowing = connection !== null && this.waiting.length === 0;
     const sendable = isFlowing ? inflightMax - outbound.size : 0;
     if (length < sendable) return true;
-    return sendable > 0 && length - sendable < queueMessagesMax && fits;
+    return sendable > 0 && length - sendable < messagesMax && fits;
   }
 
   /** Has the log take a message for the session; it is sent once it is durable. */

@@ -117,15 +117,19 @@ export class Inspector {
 
   /** What waits in a session, oldest first; undefined when there is no session. */
   queued(clientId: string, countMax: number): Promise<readonly QueuedInfo[]> | undefined {
-    const session = this.#inspected.context.sessions.get(clientId);
-    return session === undefined ? undefined : queuedOf(session, countMax);
+    const { sessions, clock } = this.#inspected.context;
+    const session = sessions.get(clientId);
+    if (session === undefined) return undefined;
+    return queuedOf(session, countMax).then(queued =>
+      queued.map(one => ({ ...one, expiresAtMs: clock.toCalendar(one.expiresAtMs) })),
+    );
   }
 
   /** Retained messages whose topics match, as they are come to. A walk not ended is to be closed. */
   *retained(filter: string): Generator<RetainedInfo, void, undefined> {
     const { retained, clock } = this.#inspected.context;
     for (const message of retained.match(filter, clock)) {
-      if (message !== null) yield retainedInfo(message.kept());
+      if (message !== null) yield retainedInfo(message.kept(), clock);
     }
   }
 
@@ -137,7 +141,7 @@ export class Inspector {
     const { retained, clock } = this.#inspected.context;
     return retained.levels(path, offset, limit).map(({ name, message, below }) => {
       const isThere = message !== undefined && !message.isExpired(clock.wallMs());
-      return { name, message: isThere ? retainedInfo(message) : null, below };
+      return { name, message: isThere ? retainedInfo(message, clock) : null, below };
     });
   }
 
@@ -145,6 +149,6 @@ export class Inspector {
     const { retained, clock } = this.#inspected.context;
     const message = retained.get(topic);
     if (message === undefined || message.isExpired(clock.wallMs())) return undefined;
-    return retainedInfo(message);
+    return retainedInfo(message, clock);
   }
 }

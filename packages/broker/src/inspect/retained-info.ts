@@ -1,6 +1,7 @@
 /** A retained message as those who look into a broker see it. */
 import type { QoS } from '@godwit/protocol';
 import type { Message } from '../routing/message.ts';
+import type { SteadyClock } from '../steady-clock.ts';
 
 export interface RetainedInfo {
   readonly topic: string;
@@ -24,9 +25,10 @@ export interface RetainedLevel {
   readonly below: number;
 }
 
-export function retainedInfo(message: Message): RetainedInfo {
+export function retainedInfo(message: Message, clock: SteadyClock): RetainedInfo {
   const { topic, bytes, payloadStart, payloadEnd, qos, publisher } = message;
-  const { expiresAtMs, retainedAtSeconds: setAtSeconds } = message;
+  const expiresAtMs = clock.toCalendar(message.expiresAtMs);
+  const { retainedAtSeconds: setAtSeconds } = message;
   const payload = bytes.subarray(payloadStart, payloadEnd);
   return { topic, payload, qos, publisher, expiresAtMs, setAtSeconds };
 }

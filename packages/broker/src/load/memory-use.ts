@@ -20,7 +20,8 @@ export function memoryUse(): MemoryUse {
 
 let machine = 0;
 
-function machineBytes(): number {
+/** Memory of the machine, or of the container if that has less. */
+export function machineBytes(): number {
   // 0, or more than there is, where nothing constrains the process.
   if (machine === 0) machine = Math.min(process.constrainedMemory() || totalmem(), totalmem());
   return machine;

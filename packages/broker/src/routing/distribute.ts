@@ -41,16 +41,20 @@ export function distribute(
 ): Distributed {
   const { durability, retained, router, metrics, clock } = context;
   // What cannot be retained as asked is refused whole.
-  if (message.retain && !retained.admits(message)) return refused;
+  if (message.retain && !retained.admits(message)) {
+    context.queueGate.reset();
+    return refused;
+  }
   durability?.acceptor.begin(message);
   const isWanted = router.deliver(message, route);
+  context.queueGate.reset();
   if (!isWanted) metrics.messagesUnrouted += 1;
   const accepted =
     durability === null
       ? Accepted.notNeeded
       : durability.acceptor.commit(message, message.retain, publisher, packetId);
   if (accepted === Accepted.refused) return unstored;
-  if (message.retain) retained.put(message, Math.floor(clock.wallMs() / 1000));
+  if (message.retain) retained.put(message, Math.floor(clock.calendarMs() / 1000));
   if (accepted === Accepted.offered) return isWanted ? stored : retainedOnly;
   return isWanted ? delivered : unrouted;
 }
@@ -62,14 +66,5 @@ export function needsStorage(message: Message, route: Route): boolean {
   return (
     route.subscriptions.some(({ session, qos }) => qos > 0 && session.durable !== null) ||
     route.groups.some(({ members }) => members.some(({ session }) => session.durable !== null))
-  );
-}
-
-/** Whether a session that is to get the message has no room for it. */
-export function exceedsQueue(message: Message, route: Route): boolean {
-  const { size } = message;
-  return (
-    message.qos > 0 &&
-    route.subscriptions.some(({ session, qos }) => qos > 0 && !session.queue.hasRoomFor(size))
   );
 }

@@ -50,6 +50,8 @@ export class Message implements PublishParts {
   retainedAtSeconds: number;
   /** Of a message that is to be retained: whose that will be, as `RetainedAccounts` has it. */
   account: number;
+  /** Id of the stored will that this message publishes; 0 for other messages. */
+  willId: number;
   /** Frames encoded for the receivers of a live message; null for any other. */
   readonly frames: FrameCache | null;
   /** Queues in which a kept message waits. */
@@ -79,6 +81,7 @@ export class Message implements PublishParts {
     this.expiresAtMs = 0;
     this.retainedAtSeconds = 0;
     this.account = 0;
+    this.willId = 0;
     this.frames = kind === 'live' ? new FrameCache() : null;
     this.holders = 0;
     this.#room = room;
@@ -265,6 +268,7 @@ export class Message implements PublishParts {
     copy.expiresAtMs = this.expiresAtMs;
     copy.retainedAtSeconds = this.retainedAtSeconds;
     copy.account = this.account;
+    copy.willId = this.willId;
     return copy;
   }
 }

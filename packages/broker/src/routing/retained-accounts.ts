@@ -4,15 +4,15 @@
  * have the same one, which neither notices as long as both have little.
  */
 
-/** Whoever is not counted: the broker's owner, and those whose messages an earlier run left. */
-const uncounted = 0;
+/** Account without a quota: the embedding program, and messages stored without an account. */
+export const uncounted = 0;
 
 const accounts = 1 << 14;
 /** A publisher may have so many times what is left for all: nine tenths when it is alone. */
 const timesLeft = 9;
 
 export class RetainedAccounts {
-  readonly #hashSeed: number;
+  #hashSeed: number;
   /** By account. */
   readonly #messages: Uint32Array;
   readonly #bytes: Float64Array;
@@ -25,6 +25,17 @@ export class RetainedAccounts {
     this.#hashSeed = hashSeed;
     this.#messages = new Uint32Array(accounts);
     this.#bytes = new Float64Array(accounts);
+    this.#name = '';
+    this.#account = uncounted;
+  }
+
+  /** The hash seed. It is stored, so that a publisher keeps its number over a restart. */
+  get seed(): number {
+    return this.#hashSeed;
+  }
+
+  set seed(seed: number) {
+    this.#hashSeed = seed;
     this.#name = '';
     this.#account = uncounted;
   }

@@ -89,6 +89,7 @@ export class RetainedRecords {
     message.payloadEnd = size;
     message.qos = ((words[at + 3] >>> 16) & 3) as QoS;
     message.retain = true;
+    message.account = words[at + 3] >>> 18;
     message.publisher = this.#nameAt(from + size, words[at + 3] & 0xffff);
     message.retainedAtSeconds = words[at + 4] >>> 0;
     message.messageExpiryAt = expiryAt === 0 ? -1 : expiryAt;

@@ -10,7 +10,7 @@ import type { Limits } from '../limits.ts';
 import type { Metrics } from '../metrics.ts';
 import { KeepRoom } from './keep-room.ts';
 import { Message } from './message.ts';
-import { RetainedAccounts } from './retained-accounts.ts';
+import { RetainedAccounts, uncounted } from './retained-accounts.ts';
 import { RetainedRecords } from './retained-record.ts';
 import { root, TopicNodes } from './topic-nodes.ts';
 import { TopicWalk } from './topic-walk.ts';
@@ -81,12 +81,22 @@ export class Retained {
    * @returns false when a bound does not allow it; what the topic had is then left
    */
   put(message: Message, atSeconds: number = 0): boolean {
+    return this.#put(message, atSeconds, message.account);
+  }
+
+  /** Takes over a stored message. It counts against its publisher's quota, but may exceed it. */
+  restore(message: Message): void {
+    this.#put(message, 0, uncounted);
+  }
+
+  /** @param account the account whose quota must have room */
+  #put(message: Message, atSeconds: number, account: number): boolean {
     const found = this.#nodeOf(message);
     if (message.payloadSize === 0) {
       this.#remove(found);
       return true;
     }
-    if (!this.#hasRoomFor(message, found)) return false;
+    if (!this.#hasRoomFor(message, found, account)) return false;
     const { bytes, topicStart, topicEnd, size } = message;
     const nodes = this.#nodes;
     const node = found === root ? nodes.reach(bytes, topicStart, topicEnd) : found;
@@ -166,10 +176,9 @@ export class Retained {
     }
   }
 
-  #hasRoomFor(message: Message, node: number): boolean {
+  #hasRoomFor(message: Message, node: number, account: number = message.account): boolean {
     const { retainedMessages, retainedBytes } = this.#metrics;
     const { retainedMessagesMax, retainedBytesMax } = this.#limits;
-    const { account } = message;
     const isNew = this.#nodes.held(node) === 0;
     const growth = message.size - this.#sizeAt(node);
     const messagesLeft = retainedMessagesMax - retainedMessages;

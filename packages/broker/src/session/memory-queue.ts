@@ -29,6 +29,14 @@ export class MemoryQueue implements SessionQueue {
     return this.#waiting === null ? 0 : this.#waiting.bytes;
   }
 
+  get messagesMax(): number {
+    return this.#session.context.limits.queueMessagesMax;
+  }
+
+  get bytesMax(): number {
+    return this.#session.context.limits.queueBytesMax;
+  }
+
   hasRoomFor(size: number): boolean {
     const { length, bytes } = this;
     const { limits, queued } = this.#session.context;
@@ -55,9 +63,11 @@ export class MemoryQueue implements SessionQueue {
       return isSent ? Outcome.taken : Outcome.tooLarge;
     }
     // What all have together is no reason to drop what this one has: it may make no room.
-    if (!context.queued.hasRoomFor(message.size) || !session.makeRoom(message.size)) {
+    if (!context.queued.hasRoomFor(message.size) && !context.queueGate.hasAdmitted(session)) {
+      session.reportFullQueue();
       return Outcome.queueFull;
     }
+    if (!session.makeRoom(message.size)) return Outcome.queueFull;
     this.#waiting ??= new DeliveryQueue(context.queued);
     this.#waiting.push(new Delivery(message, qos, retain, identifiers, share));
     return Outcome.taken;

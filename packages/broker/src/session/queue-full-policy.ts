@@ -4,7 +4,7 @@
  * - `drop-newest`: it is dropped for that session;
  * - `drop-oldest`: the message that waits longest there is dropped for it;
  * - `reject`: its publisher is refused (0x97), and nobody gets it. Before 5.0 a publisher cannot be
- *   told: then as `drop-newest`.
+ *   told, so it waits for room without an acknowledgement.
  */
 export type QueueFullPolicy = (typeof queueFullPolicies)[number];
 

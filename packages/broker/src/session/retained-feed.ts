@@ -1,12 +1,13 @@
 /**
- * The retained messages that new subscriptions of one session still have to get. They are looked up
- * as the client takes them, so that neither many of them nor a slow client cost memory or get lost;
- * and in parts, so that others get their turn in between.
+ * The retained messages that new subscriptions of one session are owed. They are looked up in parts,
+ * so that other clients get their turn. A session in memory gets them as fast as its client reads.
+ * A stored session gets them through its queue, ahead of its client, so that they survive a restart.
  */
 import type { QoS } from '@godwit/protocol';
 import { Work } from '../connection/turns.ts';
 import type { Message } from '../routing/message.ts';
 import type { Subscription } from '../routing/subscription.ts';
+import { countDrop, Outcome } from './outcome.ts';
 import type { Session } from './session.ts';
 
 /** Null: nothing was found for a while. */
@@ -15,18 +16,34 @@ export type RetainedWalk = Generator<Message | null, void, undefined>;
 /** Messages that are looked up before others get their turn; finding none for a while counts, too. */
 const stepsAtOnce = 256;
 const barrenSteps = 64;
+/** Bytes that a feed offers to the log before it waits for the disk. */
+const unsyncedBytesMax = 1024 * 1024;
+
+/** How far the feed of one subscription has come. */
+interface Cursor {
+  readonly walk: RetainedWalk;
+  /** Topics that an earlier run had queued; null if the feed began in this run. */
+  readonly queuedTopics: ReadonlySet<string> | null;
+  /** Removes the note in the subscription's record that retained messages are owed. */
+  readonly complete: (() => void) | undefined;
+  /** A topic whose message found no room. It is looked up again, since it may have changed. */
+  postponed: string | null;
+}
 
 export class RetainedFeed {
   readonly #session: Session;
   /** In the order of subscribing; bounded, since each subscription has one at most. */
-  readonly #walks: Map<Subscription, RetainedWalk>;
+  readonly #walks: Map<Subscription, Cursor>;
   /** Others have their turn. */
   #isResting: boolean;
+  /** Bytes offered to the log since the last sync. */
+  #unsyncedBytes: number;
 
   constructor(session: Session) {
     this.#session = session;
     this.#walks = new Map();
     this.#isResting = false;
+    this.#unsyncedBytes = 0;
   }
 
   /** Nothing is left to be sent. */
@@ -35,36 +52,99 @@ export class RetainedFeed {
   }
 
   /** Adds the messages of a subscription, all over again if it has some to come already. */
-  add(subscription: Subscription, walk: RetainedWalk): void {
+  add(
+    subscription: Subscription,
+    walk: RetainedWalk,
+    queuedTopics: ReadonlySet<string> | null,
+  ): void {
     this.#drop(subscription);
-    this.#walks.set(subscription, walk);
+    const complete = this.#session.context.durability?.records.feedCompletion(subscription);
+    this.#walks.set(subscription, { walk, queuedTopics, complete, postponed: null });
   }
 
-  /** Sends as many as the client takes now. */
+  /** Sends or queues as many messages as the session takes now. */
   advance(): void {
     if (this.#isResting) return;
-    const session = this.#session;
+    const { subscriptions } = this.#session;
     let steps = 0;
-    for (const [subscription, walk] of this.#walks) {
+    for (const [subscription, cursor] of this.#walks) {
       // [MQTT-3.10.4-2] none for a subscription that ended meanwhile
-      if (session.subscriptions.get(subscription.filter) === subscription) {
-        while (session.takesMore) {
-          if (steps >= stepsAtOnce) {
-            this.#rest(steps);
-            return;
-          }
-          const next = walk.next();
-          if (next.done) break;
-          const message = next.value;
-          steps += message === null ? barrenSteps : 1;
-          if (message === null) continue;
-          const qos = Math.min(message.qos, subscription.qos) as QoS;
-          session.offerAs(message, qos, true, subscription.identifiers);
+      while (subscriptions.get(subscription.filter) === subscription) {
+        if (!this.#takesMore(subscription, cursor)) return;
+        if (steps >= stepsAtOnce) {
+          this.#rest(steps);
+          return;
         }
-        if (!session.takesMore) return;
+        const message = this.#next(cursor);
+        if (message === undefined) break;
+        steps += message === null ? barrenSteps : 1;
+        if (message === null || this.#offer(message, subscription, cursor)) continue;
+        cursor.postponed = message.topic;
+        return;
       }
+      cursor.complete?.();
       this.#drop(subscription);
     }
+  }
+
+  #takesMore({ isStored }: Subscription, { queuedTopics }: Cursor): boolean {
+    if (!isStored) return this.#session.takesMore;
+    if (this.#unsyncedBytes >= unsyncedBytesMax) return false;
+    const { connection, queue, outbound } = this.#session;
+    const isWritable = connection !== null && !connection.outbox.isFull;
+    // The next message may have QoS 0, which cannot be queued. A resumed feed skips such messages.
+    if (!isWritable && queuedTopics === null) return false;
+    if (isWritable && queue.length < outbound.room) return true;
+    // Half of the queue stays free for live messages.
+    return 2 * (queue.length + 1) <= queue.messagesMax && 2 * queue.bytes < queue.bytesMax;
+  }
+
+  /** @returns undefined at the end, and null if this step found nothing */
+  #next(cursor: Cursor): Message | null | undefined {
+    const { walk, postponed } = cursor;
+    if (postponed === null) {
+      const next = walk.next();
+      return next.done ? undefined : next.value;
+    }
+    cursor.postponed = null;
+    const { retained, clock } = this.#session.context;
+    const message = retained.get(postponed);
+    return message === undefined || message.isExpired(clock.wallMs()) ? null : message;
+  }
+
+  /** @returns false if the message has to wait for room in the queue or on the disk */
+  #offer(message: Message, subscription: Subscription, { queuedTopics }: Cursor): boolean {
+    const session = this.#session;
+    const { metrics, durability } = session.context;
+    const qos = Math.min(message.qos, subscription.qos) as QoS;
+    if (queuedTopics !== null && (qos === 0 || queuedTopics.has(message.topic))) return true;
+    const isStored = qos > 0 && subscription.isStored;
+    if (isStored && !session.queue.hasRoomFor(message.size)) return false;
+    const outcome = session.takeRetained(message, qos, subscription);
+    if (outcome === Outcome.storageFull) {
+      void durability!.room(this).then(() => session.advanceRetained());
+      return false;
+    }
+    if (outcome !== Outcome.taken) countDrop(metrics, outcome);
+    else if (isStored) this.#continueAfterSync(message.size);
+    return true;
+  }
+
+  /** The feed cannot rely on acknowledgements: a message too large for the client gets none. */
+  #continueAfterSync(size: number): void {
+    const isFirst = this.#unsyncedBytes === 0;
+    this.#unsyncedBytes += size;
+    if (!isFirst) return;
+    // A microtask later, so that the sync covers all messages of this step.
+    queueMicrotask(() => {
+      const covered = this.#unsyncedBytes;
+      this.#session.durable!.afterSettled(() => {
+        const rest = this.#unsyncedBytes - covered;
+        this.#unsyncedBytes = 0;
+        if (rest > 0) this.#continueAfterSync(rest);
+        this.#session.advanceRetained();
+      });
+    });
   }
 
   #rest(steps: number): void {
@@ -74,18 +154,19 @@ export class RetainedFeed {
     turns.add(steps * Work.retained);
     turns.wait(() => {
       this.#isResting = false;
-      session.pump();
+      session.advanceRetained();
     });
   }
 
   /** Gives up what has not been sent. */
   clear(): void {
+    this.#session.context.durability?.leave(this);
     for (const subscription of this.#walks.keys()) this.#drop(subscription);
   }
 
   /** A walk that is not closed would hold on to the topic it rests on. */
   #drop(subscription: Subscription): void {
-    this.#walks.get(subscription)?.return();
+    this.#walks.get(subscription)?.walk.return();
     this.#walks.delete(subscription);
   }
 }

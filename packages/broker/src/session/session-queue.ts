@@ -10,6 +10,9 @@ export interface SessionQueue {
   /** Messages that wait to be sent, and their bytes. */
   readonly length: number;
   readonly bytes: number;
+  /** Current upper bounds on `length` and `bytes`. */
+  readonly messagesMax: number;
+  readonly bytesMax: number;
   /** Whether a message of this size could be sent or wait. */
   hasRoomFor(size: number): boolean;
   /**

@@ -21,6 +21,7 @@ import { Deadline } from '../timer-wheel.ts';
 import type { Delivery } from './delivery.ts';
 import { MemoryQueue } from './memory-queue.ts';
 import { countDrop, Outcome } from './outcome.ts';
+import { nearlyFullFraction, type QueueAlarm } from './queue-alarm.ts';
 import { RetainedFeed, type RetainedWalk } from './retained-feed.ts';
 import type { SessionQueue } from './session-queue.ts';
 import { SubscriptionSet } from './subscription-set.ts';
@@ -64,6 +65,8 @@ export class Session extends Deadline {
   #retained: RetainedFeed | null;
   /** Above 0, nothing is sent that follows from what is not durable yet. */
   #holds: number;
+  /** The last alarm since the queue was empty. */
+  #alarm: QueueAlarm['level'] | null;
 
   constructor(context: Context, clientId: string, expirySeconds: number) {
     super();
@@ -85,6 +88,7 @@ export class Session extends Deadline {
     this.#receiveMaximum = 0;
     this.#retained = null;
     this.#holds = 0;
+    this.#alarm = null;
   }
 
   get isConnected(): boolean {
@@ -125,7 +129,7 @@ export class Session extends Deadline {
     const { connection } = this;
     if (connection === null || connection.outbox.isFull) return false;
     const { length } = this.queue;
-    return length === 0 || length < this.context.limits.queueMessagesMax;
+    return length === 0 || length < this.queue.messagesMax;
   }
 
   /** Messages of QoS 1 and 2 that the client has not acknowledged or not even been sent. */
@@ -203,6 +207,11 @@ export class Session extends Deadline {
     return this.#take(message, qos, retain, member.identifiers, member.filter) === Outcome.taken;
   }
 
+  /** Offers a retained message to a new subscription. The caller counts a drop. */
+  takeRetained(message: Message, qos: QoS, { identifiers }: Subscription): Outcome {
+    return this.#take(message, qos, true, identifiers, null);
+  }
+
   #take(
     message: Message,
     qos: QoS,
@@ -226,24 +235,59 @@ export class Session extends Deadline {
    * @returns false when it has to be dropped itself
    */
   makeRoom(size: number): boolean {
-    const { queueFullPolicy, metrics } = this.context;
-    while (!this.queue.hasRoomFor(size)) {
-      if (queueFullPolicy !== 'drop-oldest' || !this.queue.dropOldest()) return false;
+    const { queueFullPolicy, queueGate, metrics } = this.context;
+    const { queue } = this;
+    if (queue.length > 0) this.#reportNearlyFullQueue();
+    else if (this.#alarm !== null && queue.hasRoomFor(size)) this.#alarm = null;
+    while (!queue.hasRoomFor(size) && !queueGate.hasAdmitted(this)) {
+      this.reportFullQueue();
+      if (queueFullPolicy !== 'drop-oldest' || !queue.dropOldest()) return false;
       metrics.messagesDroppedQueueFull += 1;
     }
     return true;
   }
 
-  /** Sends the retained messages in `walk` because of a new `subscription`, now or by and by. */
-  feed(subscription: Subscription, walk: RetainedWalk): void {
-    this.#retained ??= new RetainedFeed(this);
-    this.#retained.add(subscription, walk);
-    this.#advanceRetained(this.#retained);
+  /** Raises the alarm for the first message that does not fit into the queue. */
+  reportFullQueue(): void {
+    if (this.#alarm !== 'full') this.#raise('full');
   }
 
-  #advanceRetained(feed: RetainedFeed): void {
-    feed.advance();
-    if (feed.isDone) this.#retained = null;
+  #reportNearlyFullQueue(): void {
+    if (this.#alarm !== null) return;
+    const { length, bytes, messagesMax, bytesMax } = this.queue;
+    if (length >= nearlyFullFraction * messagesMax || bytes >= nearlyFullFraction * bytesMax) {
+      this.#raise('nearly-full');
+    }
+  }
+
+  #raise(level: QueueAlarm['level']): void {
+    const { clientId, context } = this;
+    const { length: messages, messagesMax, bytes, bytesMax } = this.queue;
+    this.#alarm = level;
+    if (context.hooks.onQueueAlarm === undefined) return;
+    const alarm = { clientId, level, messages, messagesMax, bytes, bytesMax };
+    // Deferred, because the hook may publish and a message is being delivered right now.
+    context.clock.defer(() => context.hooks.onQueueAlarm?.(alarm));
+  }
+
+  /**
+   * Sends the retained messages in `walk` to a new subscription, now or by and by.
+   * @param queuedTopics for a feed that a restart interrupted: the topics that it had queued
+   */
+  feed(
+    subscription: Subscription,
+    walk: RetainedWalk,
+    queuedTopics: ReadonlySet<string> | null = null,
+  ): void {
+    this.#retained ??= new RetainedFeed(this);
+    this.#retained.add(subscription, walk, queuedTopics);
+    this.advanceRetained();
+  }
+
+  /** Sends or queues more of the retained messages that new subscriptions are owed. */
+  advanceRetained(): void {
+    this.#retained?.advance();
+    if (this.#retained?.isDone) this.#retained = null;
   }
 
   /** Sends what waits, as far as the window and the connection's budget allow. */
@@ -251,7 +295,7 @@ export class Session extends Deadline {
     const { connection } = this;
     if (connection === null || this.#holds > 0) return;
     this.queue.pump(connection);
-    if (this.#retained !== null) this.#advanceRetained(this.#retained);
+    if (this.#retained !== null) this.advanceRetained();
   }
 
   /**

@@ -11,6 +11,10 @@ export class PendingWill extends Deadline {
   readonly client: ClientInfo;
   /** Who has allowed it, to be asked again; null where that is not known. */
   readonly access: AccessHooks | null;
+  /** Names the will on disk; 0 while it has no record. */
+  id: number;
+  /** The account from the record of a restored will; otherwise null. */
+  storedAccount: string | null;
   readonly #session: Session;
   readonly #publish: (will: PendingWill) => void;
 
@@ -25,6 +29,8 @@ export class PendingWill extends Deadline {
     this.will = will;
     this.client = client;
     this.access = access;
+    this.id = 0;
+    this.storedAccount = null;
     this.#session = session;
     this.#publish = publish;
   }
@@ -36,12 +42,17 @@ export class PendingWill extends Deadline {
 
   /** For whom it counts should it be retained. */
   get account(): string {
-    return accountName(this.#session, this.client);
+    return this.storedAccount ?? accountName(this.#session, this.client);
   }
 
   /** Puts the will on record, so that it is published even if the broker is gone by then. */
   record(dueAtMs: number): void {
-    this.#session.context.durability?.records.putWill(this, dueAtMs);
+    const { clientId, durable, context } = this.#session;
+    if (context.durability === null) return;
+    const { wills } = context.durability;
+    if (this.id === 0) this.id = wills.add(clientId);
+    const origin = { id: this.id, session: durable?.number ?? 0, account: this.account };
+    wills.put({ clientId, dueAtMs, will: this.will, origin });
   }
 
   /** The connection is over: publishes the message after a while, unless the client is back. */
@@ -54,7 +65,7 @@ export class PendingWill extends Deadline {
   /** The message shall not be published. */
   discard(): void {
     this.#drop();
-    this.#session.context.durability?.records.removeWill(this);
+    this.#session.context.durability?.wills.remove(this.id);
   }
 
   /** Publishes the message; the session has no will from then on. [MQTT-3.1.2-10] */
@@ -69,6 +80,6 @@ export class PendingWill extends Deadline {
 
   #drop(): void {
     this.#session.context.wheel.clear(this);
-    this.#session.will = null;
+    if (this.#session.will === this) this.#session.will = null;
   }
 }

@@ -1,0 +1,80 @@
+/**
+ * A will as the engine's table holds it. Little-endian. Version 0.1.0 and imports write only the
+ * first two fields.
+ *
+ *     will     dueAtMs u48, a CONNECT of 5.0 with the will, [id u48, session u32, account in UTF-8]
+ */
+import {
+  type ConnectPacket,
+  decodePacket,
+  encodePacket,
+  FrameReader,
+  PacketType,
+  type Will,
+} from '@godwit/protocol';
+import { readUint32, readUint48, writeUint32, writeUint48 } from './numbers.ts';
+
+export interface WillRecord {
+  readonly clientId: string;
+  /** Steady time at which the will is due; 0 while its client is connected. */
+  readonly dueAtMs: number;
+  readonly will: Will;
+  readonly origin?: WillOrigin;
+}
+
+export interface WillOrigin {
+  /** Names the will in the log entry that publishes it. Later wills have higher numbers. */
+  readonly id: number;
+  /** Number of the will's durable session; 0 if the session is not durable. */
+  readonly session: number;
+  /** Whose quota the will uses if it is retained. */
+  readonly account: string;
+}
+
+const headBytes = 6;
+const originBytes = 6 + 4;
+
+/**
+ * The key for a will whose usual key, the client identifier, is held by an earlier will. No client
+ * identifier contains U+0000.
+ */
+export function spareWillKey(id: number): string {
+  return `\0${id}`;
+}
+
+/** @throws RangeError for a will that no CONNECT can carry */
+export function writeWill({ clientId, dueAtMs, will, origin }: WillRecord): Uint8Array {
+  const packet: ConnectPacket = {
+    type: PacketType.connect,
+    protocolVersion: 5,
+    cleanStart: true,
+    keepAlive: 0,
+    clientId,
+    will,
+  };
+  const frame = encodePacket(packet, 5)!;
+  const end = headBytes + frame.length;
+  const account = Buffer.from(origin?.account ?? '');
+  const bytes = new Uint8Array(origin === undefined ? end : end + originBytes + account.length);
+  writeUint48(bytes, 0, dueAtMs);
+  bytes.set(frame, headBytes);
+  if (origin !== undefined) {
+    writeUint32(bytes, writeUint48(bytes, end, origin.id), origin.session);
+    bytes.set(account, end + originBytes);
+  }
+  return bytes;
+}
+
+export function readWill(bytes: Uint8Array): WillRecord {
+  const reader = new FrameReader(bytes.length);
+  reader.push(bytes.subarray(headBytes));
+  reader.next();
+  const packet = decodePacket(reader.bytes, reader.header, reader.bodyStart, reader.end, 5);
+  const { clientId, will } = packet as ConnectPacket;
+  const record = { clientId, dueAtMs: readUint48(bytes, 0), will: will! };
+  const end = headBytes + reader.end - reader.start;
+  if (end === bytes.length) return record;
+  const account = Buffer.from(bytes.subarray(end + originBytes)).toString();
+  const origin = { id: readUint48(bytes, end), session: readUint32(bytes, end + 6), account };
+  return { ...record, origin };
+}

@@ -1,0 +1,15 @@
+/** The warning that a session's queue is nearly full or full. */
+
+/** A queue is nearly full from this fraction of a bound. */
+export const nearlyFullFraction = 0.8;
+
+/** Each level is reported once, and again only after the queue has been empty. */
+export interface QueueAlarm {
+  readonly clientId: string;
+  /** `nearly-full`: at 80 % of a bound. `full`: a message did not fit, and the policy applies. */
+  readonly level: 'nearly-full' | 'full';
+  readonly messages: number;
+  readonly messagesMax: number;
+  readonly bytes: number;
+  readonly bytesMax: number;
+}

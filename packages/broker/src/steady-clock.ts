@@ -1,0 +1,75 @@
+/**
+ * The broker's clock. Its `wallMs` is steady time: it starts at the calendar's time and then follows
+ * elapsed time, so setting the system's clock moves no deadline. All deadlines in memory and on disk
+ * are in steady time. Dates that enter or leave the broker are in calendar time.
+ */
+import type { Clock, Timer } from '@godwit/runtime';
+
+/** A smaller change of the calendar is treated as measuring noise. */
+const jumpMinMs = 1000;
+
+/** One moment in both steady time and calendar time. */
+export interface TimeAnchor {
+  readonly steadyMs: number;
+  readonly calendarMs: number;
+}
+
+export class SteadyClock implements Clock {
+  readonly #system: Clock;
+  /** Steady time minus monotonic time. */
+  #baseMs: number;
+  /** Steady time minus calendar time, as last measured. */
+  #leadMs: number;
+
+  constructor(system: Clock) {
+    this.#system = system;
+    this.#baseMs = system.wallMs() - system.monotonicMs();
+    this.#leadMs = 0;
+  }
+
+  readonly wallMs = (): number => Math.round(this.#baseMs + this.#system.monotonicMs());
+
+  readonly monotonicMs = (): number => this.#system.monotonicMs();
+
+  readonly after = (delayMs: number, call: () => void): Timer => this.#system.after(delayMs, call);
+
+  readonly defer = (call: () => void): void => this.#system.defer(call);
+
+  /** The system's date, in milliseconds since 1970. */
+  calendarMs(): number {
+    return this.#system.wallMs();
+  }
+
+  /** How far steady time is ahead of the calendar. It is 0 until the calendar is set. */
+  leadMs(): number {
+    const measuredMs = Math.round(this.wallMs() - this.calendarMs());
+    if (Math.abs(measuredMs - this.#leadMs) >= jumpMinMs) this.#leadMs = measuredMs;
+    return this.#leadMs;
+  }
+
+  /** Converts a deadline to calendar time. 0 means "no deadline" and stays 0. */
+  toCalendar(steadyMs: number): number {
+    return steadyMs === 0 ? 0 : steadyMs - this.leadMs();
+  }
+
+  /** The present moment, to be stored for {@link resume}. */
+  anchor(): TimeAnchor {
+    const steadyMs = this.wallMs();
+    return { steadyMs, calendarMs: Math.max(0, steadyMs - this.leadMs()) };
+  }
+
+  /**
+   * Continues the steady time of an earlier run. Downtime counts by the calendar, or as zero if the
+   * calendar went backwards.
+   *
+   * @returns the milliseconds by which steady time moved
+   */
+  resume(anchor: TimeAnchor): number {
+    const calendarMs = this.calendarMs();
+    const steadyMs = anchor.steadyMs + Math.max(0, calendarMs - anchor.calendarMs);
+    const movedMs = steadyMs - this.wallMs();
+    this.#baseMs += movedMs;
+    this.#leadMs = Math.round(steadyMs - calendarMs);
+    return movedMs;
+  }
+}
