@@ -68,7 +68,11 @@ export class Durability {
     accepts.onDrain(() => this.#hasRoom());
     engine.onHealth(health => {
       this.#health = health;
-      context.clock.defer(() => context.hooks.onStorageHealth?.(health));
+      context.clock.defer(() =>
+        context.hookRunner.notify('onStorageHealth', null, () =>
+          context.hooks.onStorageHealth?.(health),
+        ),
+      );
       if (health === 'ready') this.#hasRoom();
     });
   }

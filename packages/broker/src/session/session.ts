@@ -267,7 +267,9 @@ export class Session extends Deadline {
     if (context.hooks.onQueueAlarm === undefined) return;
     const alarm = { clientId, level, messages, messagesMax, bytes, bytesMax };
     // Deferred, because the hook may publish and a message is being delivered right now.
-    context.clock.defer(() => context.hooks.onQueueAlarm?.(alarm));
+    context.clock.defer(() =>
+      context.hookRunner.notify('onQueueAlarm', null, () => context.hooks.onQueueAlarm?.(alarm)),
+    );
   }
 
   /**
