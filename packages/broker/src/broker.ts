@@ -97,6 +97,7 @@ export class Broker {
     if (engine !== undefined) {
       context.durability = new Durability(engine, context, session => this.#unrecorded(session));
       context.durability.heldWills.graceMs = options.willGraceMs ?? 0;
+      context.durability.shares.configure(options.limits ?? {});
       engine.onHealth((health, error) => {
         if (health === 'failed') this.#fail(error!, options.onFailure);
       });
@@ -206,6 +207,7 @@ export class Broker {
     const fixed = fixedLimits.find(name => changed[name] !== this.limits[name]);
     if (fixed !== undefined) throw new RangeError(`limits.${fixed}: holds until the broker ends`);
     Object.assign(this.limits, changed);
+    this.#context.durability?.shares.configure(limits);
   }
 
   /**
@@ -307,7 +309,10 @@ export class Broker {
 
   /** The bans that are in force, the oldest first. */
   get bans(): readonly Ban[] {
-    return this.#context.admission.bans.list();
+    const { admission, clock } = this.#context;
+    return admission.bans
+      .list()
+      .map(ban => ({ ...ban, expiresAtMs: ban.expiresAtMs && clock.toCalendar(ban.expiresAtMs) }));
   }
 
   /**
@@ -407,7 +412,7 @@ export class Broker {
     }
     this.#context.wheel.stop();
     this.#context.hookRunner.stop();
-    await this.#context.durability?.engine.stop(this.limits.closeGraceMs);
+    await this.#context.durability?.stop(this.limits.closeGraceMs);
   }
 
   /** There is no room to remember the session, so it must not be promised to its client. */
@@ -443,13 +448,19 @@ export class Broker {
     const message = encodeMessage(init, will?.client.clientId ?? '');
     message.startExpiry(clock.wallMs());
     message.account = retained.accounts.of(will?.account ?? '');
+    message.willId = will?.id ?? 0;
+    const route = router.route(message.bytes, message.topicStart, message.topicEnd);
+    if (will === null && this.#context.queueGate.rejects(message, route)) {
+      this.metrics.messagesDroppedQueueFull += 1;
+      return false;
+    }
     if (hooks.onPublish !== undefined) {
       const call = (): unknown => hooks.onPublish?.(null, publishedMessage(message));
       // The caller of `publish` gets a thrown error and can retry. Nobody can resend a will.
       if (will === null) hookRunner.watch('onPublish', null, call());
       else hookRunner.notify('onPublish', will.client, call);
     }
-    const route = router.route(message.bytes, message.topicStart, message.topicEnd);
+    router.refresh(route);
     const distributed = distribute(this.#context, message, route, null, 0);
     if (distributed === unstored) onUnstored(message);
     return distributed.reasonCode === ReasonCode.success;

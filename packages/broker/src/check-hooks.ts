@@ -22,6 +22,8 @@ const aliases: Readonly<Record<HookName, readonly string[]>> = {
   onUnsubscribe: [],
   onPublish: ['published'],
   onLoad: [],
+  onQueueAlarm: [],
+  onStorageHealth: [],
   onProtocolError: ['clientError', 'connectionError'],
 };
 const hookNames = Object.keys(aliases) as HookName[];

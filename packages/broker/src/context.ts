@@ -1,6 +1,6 @@
 /** What the parts of one broker share: handed to connections, sessions and handlers. */
 
-import type { Clock, Random } from '@godwit/runtime';
+import type { Random } from '@godwit/runtime';
 import type { HttpRequest } from '@godwit/transport';
 import type { Admission } from './admission/admission.ts';
 import type { AttributeTable } from './attributes/attribute-table.ts';
@@ -23,12 +23,14 @@ import type { Retained } from './routing/retained.ts';
 import type { Router } from './routing/router.ts';
 import type { QueueTotal } from './session/delivery.ts';
 import type { QueueFullPolicy } from './session/queue-full-policy.ts';
+import type { QueueGate } from './session/queue-gate.ts';
 import type { SessionTakeover } from './session/session-owner.ts';
 import type { SessionTable } from './session/session-table.ts';
+import type { SteadyClock } from './steady-clock.ts';
 import type { TimerWheel } from './timer-wheel.ts';
 
 export interface Context {
-  readonly clock: Clock;
+  readonly clock: SteadyClock;
   readonly random: Random;
   readonly limits: Limits;
   readonly features: Features;
@@ -55,6 +57,7 @@ export interface Context {
   readonly outbound: OutboundBudget;
   readonly unfinished: UnfinishedConnects;
   readonly queued: QueueTotal;
+  readonly queueGate: QueueGate;
   readonly queueFullPolicy: QueueFullPolicy;
   readonly publishRatePolicy: PublishRatePolicy;
   readonly sessionTakeover: SessionTakeover;

@@ -6,10 +6,12 @@
  */
 
 import type { PublishProperties, QoS, ReasonCode, UserProperty } from '@godwit/protocol';
+import type { EngineHealth } from '@godwit/storage';
 import type { HttpRequest, PeerCertificate } from '@godwit/transport';
 import type { Attribute, Attributes } from './attributes/attributes.ts';
 import type { AuthMethod } from './auth-method.ts';
 import type { Load } from './load/load-monitor.ts';
+import type { QueueAlarm } from './session/queue-alarm.ts';
 
 /** A value, or a promise of it where an outside authority has to be asked. */
 export type Awaitable<T> = T | Promise<T>;
@@ -181,6 +183,10 @@ export interface Hooks {
   onPublish?(client: ClientInfo | null, message: PublishedMessage): void;
   /** The broker became busy or overloaded, or is no more. */
   onLoad?(load: Load): void;
+  /** A session's queue has reached 80 % of a bound, or is full. */
+  onQueueAlarm?(alarm: QueueAlarm): void;
+  /** The storage engine's health has changed, for example to `full`. */
+  onStorageHealth?(health: EngineHealth): void;
   /** A client broke the protocol, or a hook threw or rejected (0x83); `message` is for logs. */
   onProtocolError?(client: ClientInfo, reasonCode: number, message: string): void;
 }

@@ -89,6 +89,7 @@ export type { MessageCount, MessageCounts } from './message-counts.ts';
 export { Metrics, messagesDropped } from './metrics.ts';
 export { isReserved } from './routing/reserved-topic.ts';
 export { type SharedStrategyName, sharedStrategyNames } from './routing/shared-strategy.ts';
+export type { QueueAlarm } from './session/queue-alarm.ts';
 export { type QueueFullPolicy, queueFullPolicies } from './session/queue-full-policy.ts';
 export { type SessionTakeover, sessionTakeovers } from './session/session-owner.ts';
 export { packetFields, shownUsername } from './trace/packet-text.ts';

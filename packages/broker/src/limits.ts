@@ -146,10 +146,14 @@ export interface Limits {
   topicLevelsMax: number;
   /**
    * Messages waiting in one session; another one is for the policy of full queues
-   * (`messagesDroppedQueueFull`).
+   * (`messagesDroppedQueueFull`). The default holds for queues in memory. Unless this is set, a
+   * stored queue is bounded by its share of memory instead.
    */
   queueMessagesMax: number;
-  /** Bytes of messages waiting in one session; above it the same happens as for `queueMessagesMax`. */
+  /**
+   * Bytes of messages waiting in one session; above it the same happens as for `queueMessagesMax`.
+   * Unless this is set, a stored queue is bounded by its share of the disk instead.
+   */
   queueBytesMax: number;
   /**
    * Messages waiting in memory in all sessions together; another one for a session that is not

@@ -25,8 +25,10 @@ import { Router } from './routing/router.ts';
 import { sharedStrategy } from './routing/shared-strategy.ts';
 import { QueueTotal } from './session/delivery.ts';
 import { queueFullPolicies } from './session/queue-full-policy.ts';
+import { QueueGate } from './session/queue-gate.ts';
 import { sessionTakeovers } from './session/session-owner.ts';
 import { SessionTable } from './session/session-table.ts';
+import { SteadyClock } from './steady-clock.ts';
 import { TimerWheel } from './timer-wheel.ts';
 
 /** Memory kept for output blocks that are not in use, in bytes. */
@@ -39,7 +41,8 @@ const slabPoolBytesMax = 32 * 1024 * 1024;
 export function newContext(options: BrokerOptions): {
   -readonly [key in keyof Context]: Context[key];
 } {
-  const { clock = systemClock, random = systemRandom, hooks = {} } = options;
+  const { random = systemRandom, hooks = {} } = options;
+  const clock = new SteadyClock(options.clock ?? systemClock);
   const limits = resolveLimits(options.limits ?? {});
   const newStrategy = sharedStrategy(
     options.sharedStrategy ?? 'round-robin',
@@ -88,6 +91,7 @@ export function newContext(options: BrokerOptions): {
     ),
     unfinished: new UnfinishedConnects(limits.totalConnectBytesMax, metrics),
     queued: new QueueTotal(metrics, limits.totalQueueMessagesMax, limits.totalQueueBytesMax),
+    queueGate: new QueueGate(clock, options.queueFullPolicy === 'reject'),
     ...policiesOf(options),
     durability: null,
   };

@@ -6,6 +6,9 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 
+/** SQLite's result code for a file that another connection has locked. */
+const sqliteBusy = 5;
+
 /** Somebody else has the lock; the message says who. */
 export class LockedError extends Error {
   constructor(message: string, options: ErrorOptions) {
@@ -24,12 +27,18 @@ export async function lockFile(path: string, what: string): Promise<() => void> 
   const { DatabaseSync } = await import('node:sqlite');
   const lock = new DatabaseSync(path, { timeout: 0 });
   try {
-    lock.exec('BEGIN EXCLUSIVE');
+    // Without a journal file, the lock needs no room on the disk.
+    lock.exec('PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE');
   } catch (error) {
     lock.close();
+    if ((error as { errcode?: number }).errcode !== sqliteBusy) throw error;
     throw new LockedError(`${what} is in use by ${holder(path)}`, { cause: error });
   }
-  writeFileSync(`${path}.holder`, `${process.pid} ${hostname()}\n`, { mode: 0o600 });
+  try {
+    writeFileSync(`${path}.holder`, `${process.pid} ${hostname()}\n`, { mode: 0o600 });
+  } catch {
+    // The disk may be full. The lock holds without this note.
+  }
   return () => {
     if (!lock.isOpen) return;
     rmSync(`${path}.holder`, { force: true });

@@ -27,6 +27,7 @@ import { Log, type LogStream } from './log/log.ts';
 import { isLoopback } from './loopback.ts';
 import { Observers } from './observers.ts';
 import type { OpenStorage } from './open-storage.ts';
+import { withoutQueueDefaults } from './queue-limits.ts';
 import type { Rereads } from './rereads.ts';
 import type { Security } from './security.ts';
 import { logObserver, serverHooks } from './server-hooks.ts';
@@ -111,6 +112,7 @@ export class Server {
     }
     server.#loaded = loaded;
     server.#places = loaded?.places ?? server.#places;
+    server.#applyLimits();
     try {
       if (host === null && config.admin.port !== undefined) {
         await server.#administrate(config.admin);
@@ -290,6 +292,7 @@ export class Server {
         ...this.#places.entries().filter(([key]) => !isLiveKey(key, inUse)),
         ...loaded.places.entries().filter(([key]) => isLiveKey(key, inUse)),
       ]);
+      this.#applyLimits();
       return ignored;
     } catch (error) {
       const { message } = error as Error;
@@ -316,6 +319,10 @@ export class Server {
     return applied;
   }
 
+  #applyLimits(): void {
+    this.broker.setLimits(withoutQueueDefaults(this.#config.limits, this.#places));
+  }
+
   async #apply(config: Config): Promise<readonly string[]> {
     if (this.#isClosing) return [];
     const inUse = this.#config;
@@ -328,7 +335,7 @@ export class Server {
     const { acl, authenticators } = hasSecurity(inUse) ? config : inUse;
     if (this.#security !== null) await this.#secureBy({ acl, authenticators }, this.#security);
     this.#config = { ...inUse, limits, log, listeners, bans, sys, shutdown, acl, authenticators };
-    this.broker.setLimits(limits);
+    this.#applyLimits();
     await this.log.setLevel(log.level);
     this.#observe();
     this.#sys.start(sys.intervalSeconds);

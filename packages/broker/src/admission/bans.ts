@@ -88,8 +88,15 @@ export class Bans {
     await this.#table.put(key, new TextEncoder().encode(record));
   }
 
-  /** Takes over what was stored, but for what is known already. Rejects with `EngineError`. */
-  async load(): Promise<void> {
+  /**
+   * Loads the stored bans, except those that are known already. Rejects with `EngineError`.
+   * @param movedMs how far recovery has moved the clock since the known bans were added
+   */
+  async load(movedMs = 0): Promise<void> {
+    for (const [key, ban] of this.#bans) {
+      if (ban.expiresAtMs === null) continue;
+      this.#bans.set(key, { ...ban, expiresAtMs: ban.expiresAtMs + movedMs });
+    }
     const over: string[] = [];
     for await (const { key, bytes } of this.#table?.load() ?? []) {
       const ban = JSON.parse(new TextDecoder().decode(bytes)) as Ban;

@@ -17,7 +17,7 @@ export class PermissionEnd extends Deadline {
   /** @param expiresAtMs wall time in milliseconds; a time that has passed is due with the next tick */
   set(expiresAtMs: number): void {
     const { clock, wheel } = this.#connection.context;
-    const delayMs = expiresAtMs - clock.wallMs();
+    const delayMs = expiresAtMs - clock.calendarMs();
     wheel.set(this, Math.min(Math.max(0, delayMs), delayMsMax));
   }
 

@@ -316,8 +316,9 @@ export class ConnectHandler {
   /** Whether a session for this client is there or may be made. */
   #hasRoom({ client }: Connection, owner: string | null, expirySeconds: number): boolean {
     const { sessions, limits, durability } = this.#context;
-    if (sessions.get(client.clientId) !== undefined) return true;
-    if (expirySeconds > 0 && durability?.isFull) return false;
+    const session = sessions.get(client.clientId);
+    if (expirySeconds > 0 && durability?.isFull && !session?.durable) return false;
+    if (session !== undefined) return true;
     const { sessionsMax, sessionsPerUsernameMax: ownMax } = limits;
     const hasOwn = ownMax > 0 && owner !== null;
     return sessions.size < sessionsMax && (!hasOwn || sessions.ownedBy(owner) < ownMax);

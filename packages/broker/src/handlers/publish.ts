@@ -15,12 +15,11 @@ import { publishHeader } from '../connection/publish-writer.ts';
 import { Work } from '../connection/turns.ts';
 import type { Context } from '../context.ts';
 import type { AckLevel } from '../durable/ack-level.ts';
-import type { Durability } from '../durable/durability.ts';
 import { storedInflightMax } from '../durable/durable-session.ts';
 import { checkUnreleased } from '../durable/unreleased-limit.ts';
 import { hookClient, publishedMessage, publishRequest } from '../hook-arguments.ts';
 import type { PublishAnswer, Refusal } from '../hooks.ts';
-import { distribute, exceedsQueue, needsStorage, unstored } from '../routing/distribute.ts';
+import { distribute, needsStorage, unstored } from '../routing/distribute.ts';
 import { Message } from '../routing/message.ts';
 import type { Route } from '../routing/route.ts';
 import type { Session } from '../session/session.ts';
@@ -288,13 +287,18 @@ export class PublishHandler {
       if (!connection.withProperties && message.qos > 0) {
         // Should the client go meanwhile, it sends this again, and that must not pass for taken.
         if (message.qos === 2) connection.session!.inbound.release(packetId);
-        return this.#wait(durability, connection, message.kept(), route, packetId);
+        return this.#wait(durability.room(connection), connection, message.kept(), route, packetId);
       }
       metrics.messagesDroppedStorageFull += 1;
       this.#acknowledge(connection, message, packetId, ReasonCode.quotaExceeded);
       return undefined;
     }
-    if (this.#isRejected(connection, message, route)) {
+    const { queueGate } = this.#context;
+    if (queueGate.rejects(message, route)) {
+      if (!connection.withProperties) {
+        if (message.qos === 2) connection.session!.inbound.release(packetId);
+        return this.#wait(queueGate.pause(), connection, message.kept(), route, packetId);
+      }
       metrics.messagesDroppedQueueFull += 1;
       this.#acknowledge(connection, message, packetId, ReasonCode.quotaExceeded);
       return undefined;
@@ -315,6 +319,13 @@ export class PublishHandler {
       metrics.messagesDroppedStorageFull += 1;
     }
     const { reasonCode, isStored } = distributed;
+    const isUntold = reasonCode >= 0x80 && message.qos > 0 && !connection.withProperties;
+    if (isUntold && this.#context.queueFullPolicy === 'reject') {
+      // A retained message above its quota. Before 5.0, any acknowledgement means success.
+      if (message.qos === 2) connection.session!.inbound.release(packetId);
+      connection.disconnect(reasonCode);
+      return undefined;
+    }
     if (isStored && ackLevel(connection, route) !== 'memory') {
       this.#answer(connection, message.qos, packetId, reasonCode);
     } else this.#acknowledge(connection, message, packetId, reasonCode);
@@ -336,14 +347,14 @@ export class PublishHandler {
   }
 
   async #wait(
-    durability: Durability,
+    room: Promise<void>,
     connection: Connection,
     message: Message,
     route: Route,
     packetId: number,
   ): Promise<void> {
     connection.hearAhead();
-    await durability.room(connection);
+    await room;
     if (connection.phase !== Phase.open) return;
     if (message.qos === 2) connection.session!.inbound.received(2, packetId);
     this.#context.router.refresh(route);
@@ -373,12 +384,6 @@ export class PublishHandler {
     if (!isStored || connection.phase !== Phase.open) return;
     if (ackLevel(connection, route) !== 'memory') this.#answer(connection, qos, packetId, 0);
     else this.#acknowledge(connection, kept, packetId, ReasonCode.success);
-  }
-
-  /** Someone's queue is full, and that is the publisher's to hear. */
-  #isRejected(connection: Connection, message: Message, route: Route): boolean {
-    if (this.#context.queueFullPolicy !== 'reject' || !connection.withProperties) return false;
-    return exceedsQueue(message, route);
   }
 
   /** What was taken before may not be durable yet, or not even stored: that holds the connection. */

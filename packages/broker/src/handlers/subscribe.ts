@@ -1,5 +1,6 @@
 /** SUBSCRIBE and UNSUBSCRIBE from a client. */
 
+import { isDeepStrictEqual } from 'node:util';
 import {
   decodePacket,
   type Packet,
@@ -248,18 +249,30 @@ async function record(
   granted: (Granted | null)[],
   reasonCodes: readonly number[],
 ): Promise<number[]> {
-  const { records } = session.context.durability!;
+  const durability = session.context.durability!;
   const kept = await Promise.all(
-    granted.map(async one => one === null || (await records.putSubscription(one.subscription))),
+    granted.map(
+      async one =>
+        one === null || (await durability.subscribe(one.subscription, wantsRetained(one))),
+    ),
   );
   return reasonCodes.map((code, i) => {
     const one = granted[i];
-    if (one === null || kept[i]) return code;
+    if (one === null || kept[i] || isUnchanged(one)) return code;
     granted[i] = null;
     if (one.before === null) leave(session, one.subscription);
     else session.context.router.replace(one.subscription, one.before);
     return ReasonCode.quotaExceeded;
   });
+}
+
+/** A subscription that is repeated with the same options is on record already, even on a full disk. */
+function isUnchanged({ subscription, before }: Granted): boolean {
+  const { session, filter } = subscription;
+  return (
+    session.subscriptions.get(filter) === subscription &&
+    isDeepStrictEqual(before, optionsOf(subscription))
+  );
 }
 
 function confirm(
@@ -316,9 +329,14 @@ export function leave(session: Session, subscription: Subscription): boolean {
 }
 
 /** [MQTT-3.3.1-9] [MQTT-3.3.1-10] [MQTT-3.3.1-11]; a shared subscription gets none (4.8.2) */
-function sendRetained(session: Session, { request, subscription, parsed, before }: Granted): void {
-  if (parsed.share !== null || request.retainHandling === 2) return;
-  if (request.retainHandling === 1 && before !== null) return;
+function wantsRetained({ request, parsed, before }: Granted): boolean {
+  if (parsed.share !== null || request.retainHandling === 2) return false;
+  return request.retainHandling === 0 || before === null;
+}
+
+function sendRetained(session: Session, granted: Granted): void {
+  if (!wantsRetained(granted)) return;
+  const { request, subscription, parsed } = granted;
   const { retained, clock } = session.context;
   if (session.subscriptions.get(request.filter) !== subscription) return;
   session.feed(subscription, retained.match(parsed.filter, clock));

@@ -156,7 +156,7 @@ const delivery = z
       .describe(
         'What happens to a message with QoS 1 or 2 for a session whose queue is full: it is ' +
           'dropped for that session, or the oldest one there is dropped for it, or its publisher ' +
-          'is refused with 0x97 (before 5.0: as `drop-newest`) (`messagesDroppedQueueFull`).',
+          'is refused with 0x97 (before 5.0: it waits for room) (`messagesDroppedQueueFull`).',
       ),
     publishRatePolicy: z
       .enum(publishRatePolicies)

@@ -31,6 +31,8 @@ export interface Disk {
   readonly durability?: Durability;
   /** Opens a file for reading and writing; `create`: a new, empty one. */
   open(name: string, create: boolean): Promise<DiskFile>;
+  /** Bytes that can still be written; infinite if that is unknown. */
+  freeBytes?(): Promise<number>;
   /** Names of all files. */
   list(): Promise<string[]>;
   /** Gives a file another name, in place of the file that had it. */
