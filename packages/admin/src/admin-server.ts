@@ -1,7 +1,6 @@
 /** The admin listener: opens it, and ends it with all that it runs. */
-import { once } from 'node:events';
 import type { Server } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import type { Listener } from '@godwit/transport';
 import { createAdaptorServer } from '@hono/node-server';
 import type { AdminSystem } from './admin-system.ts';
 import { Access, type AdminToken } from './http/access.ts';
@@ -9,6 +8,7 @@ import { adminApp } from './http/admin-app.ts';
 import { AuditLog } from './http/audit-log.ts';
 import { boundConnections } from './http/bound-connections.ts';
 import { EventStreams } from './http/events.ts';
+import { listenHttp } from './http/listen-http.ts';
 import { type AdminUser, Logins } from './http/logins.ts';
 import { MqttDoor } from './http/mqtt-door.ts';
 import { ProcessWatch } from './metrics/process-watch.ts';
@@ -47,6 +47,7 @@ export class AdminServer {
   /** As `http://127.0.0.1:9090`. */
   readonly url: string;
   readonly #server: Server;
+  readonly #listener: Listener;
   readonly #running: readonly Running[];
 
   /** Rejects with the system's error when it cannot listen. */
@@ -69,23 +70,19 @@ export class AdminServer {
     server.on('upgrade', (request, socket, head) => void mqtt.accept(request, socket, head));
     boundConnections(server, connectionsMax);
     server.requestTimeout = requestTimeoutMs;
+    const onAcceptError = (error: Error): void =>
+      system.audit('cannot accept a connection', { error: error.message });
     try {
-      server.listen(port, host);
-      await once(server, 'listening');
+      return new AdminServer(server, await listenHttp(server, host, port, onAcceptError), running);
     } catch (error) {
       for (const one of running) one.close();
       throw error;
     }
-    // Out of file descriptors, for instance: unheard, it would end the process.
-    server.on('error', error =>
-      system.audit('cannot accept a connection', { error: error.message }),
-    );
-    return new AdminServer(server, running);
   }
 
-  private constructor(server: Server, running: readonly Running[]) {
-    const { family, address, port } = server.address() as AddressInfo;
-    this.url = `http://${family === 'IPv6' ? `[${address}]` : address}:${port}`;
+  private constructor(server: Server, listener: Listener, running: readonly Running[]) {
+    this.url = `http://${listener.address}`;
+    this.#listener = listener;
     this.#server = server;
     this.#running = running;
   }
@@ -93,8 +90,7 @@ export class AdminServer {
   /** Ends streams and connections; resolves when the address is free. */
   async close(): Promise<void> {
     for (const one of this.#running) one.close();
-    const closed = once(this.#server, 'close');
-    this.#server.close();
+    const closed = this.#listener.close();
     this.#server.closeAllConnections();
     await closed;
   }

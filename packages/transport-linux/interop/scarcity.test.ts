@@ -39,6 +39,23 @@ test('who cannot be accepted for want of files waits until there are some', { sk
   await once(child, 'exit');
 });
 
+test("Node's listener reports the last file descriptor and recovers", { skip }, async t => {
+  const node = [process.execPath, '--conditions=godwit-source', program.pathname, 'node-driver'];
+  const child = spawn('sh', ['-c', 'ulimit -n 64; exec "$@"', 'sh', ...node]);
+  const exited = once(child, 'close');
+  t.after(() => child.kill() && exited);
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  const port = Number((await lines.next()).value);
+  const clients = Array.from({ length: 100 }, () => greet(port).on('error', () => {}));
+  const closed = clients.map(client => new Promise(done => client.resume().on('close', done)));
+  equal((await lines.next()).value, 'EMFILE');
+  for (const client of clients) client.end();
+  await Promise.all(closed);
+  const again = greet(port);
+  await once(again, 'data');
+  again.destroy();
+});
+
 test('connections end with their thread, and leave no file open', { skip }, async () => {
   const before = (await readdir('/proc/self/fd')).length;
   const worker = new Worker(program, { execArgv: ['--conditions=godwit-source'] });

@@ -335,6 +335,20 @@ static napi_value finish(napi_env env, napi_callback_info info) {
   return number(env, shutdown(fd, SHUT_WR) == 0 ? 0 : -errno);
 }
 
+/* probe(fd, idleSeconds): turns on TCP keep-alive, with ten probes ten seconds apart. */
+static napi_value probe(napi_env env, napi_callback_info info) {
+  napi_value given[2];
+  struct loop *loop = arguments(env, info, 2, given);
+  int fd = integer(env, given[0]);
+  if (!is_owned(loop, fd)) return NULL;
+  int on = 1, idle = integer(env, given[1]), interval = 10, count = 10;
+  setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle, sizeof idle);
+  setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof interval);
+  setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof count);
+  setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+  return NULL;
+}
+
 /* close(fd) */
 static napi_value close_one(napi_env env, napi_callback_info info) {
   napi_value given[1];
@@ -423,6 +437,7 @@ static napi_value open_loop(napi_env env, napi_callback_info info) {
                  define(env, receiver, "write", write_block, loop) &&
                  define(env, receiver, "writeAll", write_blocks, loop) &&
                  define(env, receiver, "finish", finish, loop) &&
+                 define(env, receiver, "probe", probe, loop) &&
                  define(env, receiver, "close", close_one, loop);
   return defined ? receiver : NULL;
 }

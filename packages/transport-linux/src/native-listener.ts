@@ -4,8 +4,11 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { type Clock, callGuarded, systemClock, type Timer, warnOnce } from '@godwit/runtime';
 import type { ByteStream, Listener } from '@godwit/transport';
-import type { ListenPortOptions } from '@godwit/transport/node';
-import { guardOnStream } from '@godwit/transport/node';
+import {
+  guardOnStream,
+  type ListenPortOptions,
+  listenOnEveryAddress,
+} from '@godwit/transport/node';
 import { loadSockets } from './load-sockets.ts';
 import { NativeStream } from './native-stream.ts';
 import { type AcceptOwner, type Sockets, Watch } from './sockets.ts';
@@ -27,7 +30,16 @@ export interface ListenNativeOptions
  * @throws Error with the system's `code` (`EADDRINUSE`, `EACCES`, …), or without where nothing is
  *   compiled for this system
  */
-export async function listenNative(
+export function listenNative(
+  options: ListenNativeOptions,
+  onStream: (stream: ByteStream) => void,
+): Promise<Listener> {
+  return listenOnEveryAddress(options, (host, port) =>
+    listenOnAddress({ ...options, host, port }, onStream),
+  );
+}
+
+async function listenOnAddress(
   { host, port, fd, reusePort = false, backlog = 1024, ...options }: ListenNativeOptions,
   onStream: (stream: ByteStream) => void,
 ): Promise<Listener> {
@@ -85,7 +97,8 @@ class Acceptor implements AcceptOwner {
 
   refused(code: number): void {
     this.#retry = this.#clock.after(retryMs, () => {
-      this.#sockets.native.watch(this.#fd, Watch.accept);
+      const result = this.#sockets.native.watch(this.#fd, Watch.accept);
+      if (result < 0) this.refused(result);
     });
     if (this.#isStuck) return;
     this.#isStuck = true;

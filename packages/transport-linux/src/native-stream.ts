@@ -23,6 +23,8 @@ const put = 128;
 const drained = 256;
 /** Blocks are being given back; whoever gets one may call anything here. */
 const flushing = 512;
+/** A write has failed. Further writes are discarded, and the stream closes after the last read. */
+const unwritable = 1024;
 
 export class NativeStream implements ByteStream, SocketOwner {
   readonly remoteAddress: string;
@@ -76,7 +78,7 @@ export class NativeStream implements ByteStream, SocketOwner {
       return;
     }
     const taken = bytes.length === 0 ? 0 : this.#sockets.native.write(this.#fd, bytes, 0);
-    if (taken === bytes.length) {
+    if (taken === bytes.length || this.#survives(taken)) {
       done?.();
       return;
     }
@@ -84,6 +86,10 @@ export class NativeStream implements ByteStream, SocketOwner {
     this.#backlog.add(bytes, Math.max(0, taken), done);
     if (taken < 0 && taken !== tryAgain) this.failed(taken);
     else this.#watch();
+  }
+
+  probeWhenIdle(idleSeconds: number): void {
+    if (!this.#is(closed)) this.#sockets.native.probe?.(this.#fd, idleSeconds);
   }
 
   cork(): void {
@@ -145,8 +151,8 @@ export class NativeStream implements ByteStream, SocketOwner {
     // Read before the owner paused: it is there to be read again.
     if (this.#is(paused) && !this.#is(ended)) return;
     this.#flags |= peerEnded;
-    if (this.#is(finished)) {
-      this.#close(null);
+    if (this.#is(finished | unwritable)) {
+      this.#close(this.#error);
       return;
     }
     this.#watch();
@@ -178,6 +184,14 @@ export class NativeStream implements ByteStream, SocketOwner {
     if (held === null || this.#is(paused | closed)) return;
     this.#held = null;
     handlers?.onData(held);
+  }
+
+  /** Whether a write failed because of a reset, while the peer's last bytes may still be unread. */
+  #survives(result: number): boolean {
+    if ((result !== brokenPipe && result !== reset) || this.#is(ended | peerEnded)) return false;
+    this.#flags |= unwritable;
+    this.#error ??= systemError(result, 'connection');
+    return true;
   }
 
   #is(flags: number): boolean {
@@ -221,7 +235,8 @@ export class NativeStream implements ByteStream, SocketOwner {
   /** @returns false when something is left, or the stream is closed */
   #writeAll(backlog: Backlog): boolean {
     while (backlog.bytes > 0 && backlog.corks === 0) {
-      const taken = backlog.write(this.#sockets.native, this.#fd);
+      const result = backlog.write(this.#sockets.native, this.#fd);
+      const taken = this.#survives(result) ? backlog.bytes : result;
       if (taken === tryAgain) {
         this.#watch();
         return false;
@@ -257,3 +272,5 @@ export class NativeStream implements ByteStream, SocketOwner {
 }
 
 const tryAgain = -constants.errno.EAGAIN;
+const brokenPipe = -constants.errno.EPIPE;
+const reset = -constants.errno.ECONNRESET;

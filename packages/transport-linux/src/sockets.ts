@@ -17,6 +17,8 @@ export interface NativeSockets {
   writeAll(fd: number, blocks: readonly Uint8Array[], from: number): number;
   /** Says that no more comes. @returns 0 or the error */
   finish(fd: number): number;
+  /** Turns on TCP keep-alive. Missing in an add-on that was compiled from older source. */
+  probe?(fd: number, idleSeconds: number): void;
   close(fd: number): void;
 }
 

@@ -1,5 +1,5 @@
 /** The attempt to connect, whatever the transport: its deadline, and giving it up. */
-import { type Clock, systemClock } from '@godwit/runtime';
+import { type Clock, systemClock, timeoutAfter } from '@godwit/runtime';
 
 /** Options of every attempt. */
 export interface AttemptOptions {
@@ -47,7 +47,7 @@ export function attempt<T>(
     const timer =
       timeoutMs === undefined
         ? undefined
-        : clock.after(timeoutMs, () =>
+        : timeoutAfter(clock, timeoutMs, () =>
             fail(attemptError('ETIMEDOUT', `took more than ${timeoutMs} ms`)),
           );
     const succeed = (result: T): void => {

@@ -5,6 +5,11 @@
 
 /** Callbacks of one stream; set once, by {@link ByteStream.open}. None comes after `onClose`. */
 export interface StreamHandlers {
+  /**
+   * Asks for every byte that the peer sent, even if a write fails first. While the stream is paused,
+   * `onEnd` and `onClose` then wait until it is resumed, ended or destroyed.
+   */
+  readonly readsToEnd?: boolean;
   /** Bytes arrived. The chunk is only valid during the call: its memory is used again. */
   onData(chunk: Uint8Array): void;
   /**
@@ -86,6 +91,8 @@ export interface ByteStream {
    * @returns `bytes`, or the listener's configured limit if that is lower
    */
   allowMessageBytes?(bytes: number): number;
+  /** Turns on TCP keep-alive: after `idleSeconds` of silence the system probes the peer. */
+  probeWhenIdle?(idleSeconds: number): void;
   /** Holds back what is written until `uncork`, to send it in one system call. Nests. */
   cork(): void;
   uncork(): void;

@@ -10,6 +10,10 @@ import type { Handle } from './bound-server.ts';
 import type { ByteStream, PeerCertificate, StreamHandlers } from './byte-stream.ts';
 import { type Peer, peerOf } from './peer.ts';
 import { peerCertificateOf } from './peer-certificate.ts';
+import { hasFailedWrite, readToEnd } from './read-to-end.ts';
+
+/** Time between TCP keep-alive probes. Node before 24.19 ignores this and uses one second. */
+export const probeIntervalMs = 10_000;
 
 const nothing = new Uint8Array(0);
 
@@ -192,6 +196,10 @@ class SocketStream implements ByteStream {
   #destroyed: boolean;
   #closed: boolean;
   #error: Error | null;
+  /** Paused by an owner that `readsToEnd`. */
+  #isPaused: boolean;
+  /** Events that a socket with a read buffer of its own emitted while the stream was paused. */
+  #postponed: 'end' | 'close' | null;
 
   constructor(
     socket: Socket,
@@ -219,6 +227,8 @@ class SocketStream implements ByteStream {
     this.#destroyed = false;
     this.#closed = false;
     this.#error = null;
+    this.#isPaused = false;
+    this.#postponed = null;
     this.#socket[owner] = this;
     if (kind !== 'duplex') socket.setNoDelay(true);
     if (this.#isForeign) socket.pause().on('data', onData);
@@ -235,12 +245,13 @@ class SocketStream implements ByteStream {
   open(handlers: StreamHandlers): void {
     if (this.#handlers !== null) throw new TypeError('stream has been opened before');
     this.#handlers = handlers;
+    if (handlers.readsToEnd && this.kind !== 'duplex') readToEnd(this.#socket);
     if (this.#closed) handlers.onClose(this.#error);
     else this.resume();
   }
 
   write(bytes: Uint8Array, done?: () => void): void {
-    if (this.#ended || this.#destroyed) {
+    if (this.#ended || this.#destroyed || this.#postponed === 'close') {
       done?.();
       return;
     }
@@ -253,6 +264,11 @@ class SocketStream implements ByteStream {
     if (done === undefined) return;
     if (socket.writableLength === 0) done();
     else this.#keepPending(done);
+  }
+
+  probeWhenIdle(idleSeconds: number): void {
+    if (this.kind !== 'tcp' && this.kind !== 'tls') return;
+    this.#socket.setKeepAlive(true, idleSeconds * 1000, probeIntervalMs);
   }
 
   cork(): void {
@@ -269,18 +285,26 @@ class SocketStream implements ByteStream {
   }
 
   pause(): void {
-    if (!this.#ended) this.#socket.pause();
+    if (this.#ended) return;
+    this.#isPaused = this.#handlers?.readsToEnd === true;
+    this.#socket.pause();
   }
 
   resume(): void {
     if (this.#handlers === null) return;
-    this.#socket.resume();
+    this.#unpause();
+    if (this.#postponed !== 'close') this.#socket.resume();
     // Before what the socket reads next, which is never in this turn of the loop.
     if (this.#early.length > 0) queueMicrotask(() => this.#deliverEarly());
   }
 
   end(isPeerDone = false): void {
     if (this.#ended || this.#destroyed) return;
+    if (this.#postponed === 'close') {
+      this.destroy();
+      return;
+    }
+    this.#unpause();
     // One system call, and the kernel still sends what it has.
     if (isPeerDone && !this.#isForeign && this.#socket.writableLength === 0) {
       this.destroy();
@@ -297,6 +321,7 @@ class SocketStream implements ByteStream {
   destroy(): void {
     if (this.#destroyed) return;
     this.#destroyed = true;
+    this.#unpause();
     this.#socket.destroy();
   }
 
@@ -307,7 +332,9 @@ class SocketStream implements ByteStream {
   }
 
   peerEnded(): void {
-    if (!this.#ended && !this.#destroyed) this.#handlers?.onEnd();
+    if (this.#ended || this.#destroyed || hasFailedWrite(this.#socket)) return;
+    if (this.#isPaused) this.#postponed ??= 'end';
+    else this.#handlers?.onEnd();
   }
 
   drained(): void {
@@ -320,12 +347,44 @@ class SocketStream implements ByteStream {
   }
 
   closed(): void {
+    if (this.#closed) return;
+    if (
+      this.#isForeign &&
+      this.#handlers?.readsToEnd &&
+      !this.#destroyed &&
+      !this.#deliverBuffered()
+    ) {
+      this.#postponed = 'close';
+      return;
+    }
     this.#destroyed = true;
     this.#closed = true;
     const pending = this.#pending;
     this.#pending = nothingPending;
     for (const { done } of pending) done();
     this.#handlers?.onClose(this.#error);
+  }
+
+  #unpause(): void {
+    this.#isPaused = false;
+    if (this.#postponed === null) return;
+    queueMicrotask(() => {
+      const event = this.#postponed;
+      this.#postponed = null;
+      if (event === 'close') this.closed();
+      else if (event === 'end') this.peerEnded();
+    });
+  }
+
+  /** Delivers the bytes left in a closed socket's buffer. @returns false if the owner has paused */
+  #deliverBuffered(): boolean {
+    const socket = this.#socket.off('data', onData).pause();
+    while (!this.#isPaused && socket.readableLength > 0) {
+      const chunk: Uint8Array | null = socket.read();
+      if (chunk === null) break;
+      this.receive(chunk);
+    }
+    return !this.#isPaused || this.#destroyed;
   }
 
   #deliverEarly(): void {

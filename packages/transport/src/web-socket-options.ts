@@ -1,4 +1,5 @@
 /** How both sides set up the WebSockets that carry MQTT. */
+import type { WebSocket } from 'ws';
 
 interface WebSocketOptions {
   readonly maxPayload: number;
@@ -31,4 +32,15 @@ export function webSocketOptions(messageBytesMax: number = messageBytesDefault):
     // How long the peer may take to answer Close.
     closeTimeout: closeMs,
   };
+}
+
+/** Changes the message limit of an open WebSocket. `ws` has no public way to do this. */
+export function setMessageLimit(webSocket: WebSocket, messageBytesMax: number): void {
+  const { maxPayload, maxFragments, maxBufferedChunks } = webSocketOptions(messageBytesMax);
+  // Bun replaces `ws` with its own module, which has no receiver.
+  Object.assign((webSocket as { _receiver?: object })._receiver ?? {}, {
+    _maxPayload: maxPayload,
+    _maxFragments: maxFragments,
+    _maxBufferedChunks: maxBufferedChunks,
+  });
 }

@@ -43,6 +43,8 @@ import { SlowClient } from './slow-client.ts';
 const lookMask = 63;
 /** Between two reads of a publisher while the broker is overloaded. */
 const overloadPauseMs = 100;
+/** Silence after which TCP probes a client that has no MQTT keep alive. */
+const probeAfterSeconds = 300;
 
 /** Before CONNACK, after it, after we decided to close, and after the stream is gone. */
 export const Phase = { connecting: 0, open: 1, closing: 2, closed: 3 } as const;
@@ -162,6 +164,10 @@ export class Connection extends SilenceDeadline implements StreamHandlers, Outbo
     return this.ticket.entrance.ack;
   }
 
+  get readsToEnd(): boolean {
+    return true;
+  }
+
   /** Version 5.0: packets have properties. */
   get withProperties(): boolean {
     return this.version === 5;
@@ -262,7 +268,7 @@ export class Connection extends SilenceDeadline implements StreamHandlers, Outbo
   /** Whether the broker has stopped reading for its own reasons, so that silence means nothing. */
   #isPausedByBroker(): boolean {
     if (!this.#held || this.#onDrained !== null) return false;
-    return this.#ahead === null || this.#pause !== null || this.reader.rest.length > aheadBytesMax;
+    return this.#ahead === null || this.#pause !== null;
   }
 
   /** Tells the transport the broker's packet limit. @returns the limit to announce, in bytes */
@@ -273,6 +279,7 @@ export class Connection extends SilenceDeadline implements StreamHandlers, Outbo
 
   /** Starts counting silence; 0 seconds: any length of it is fine. [MQTT-3.1.2-22] */
   startKeepAlive(seconds: number): void {
+    if (seconds === 0) this.#stream.probeWhenIdle?.(probeAfterSeconds);
     const ticks = seconds === 0 ? 0 : keepAliveGraceTicks(seconds, tickMs);
     this.allowSilenceTicks(this.context.wheel, ticks);
   }
@@ -421,12 +428,9 @@ export class Connection extends SilenceDeadline implements StreamHandlers, Outbo
   }
 
   #newReader(): FrameReader {
-    const reader = takeReader();
-    reader.version = this.version;
-    reader.maximumPacketSize = this.packetBytesMax;
     const isOpen = this.phase === Phase.open;
-    reader.maximumOtherSize = isOpen ? this.context.limits.subscribeBytesMax : this.packetBytesMax;
-    return reader;
+    const otherBytesMax = isOpen ? this.context.limits.subscribeBytesMax : this.packetBytesMax;
+    return takeReader(this.version, this.packetBytesMax, otherBytesMax);
   }
 
   #readPackets(): void {

@@ -2,7 +2,7 @@
  * Readers for connections that have something to be read. Between two packets a connection needs
  * none, and most connections are between two packets most of the time.
  */
-import { FrameReader } from '@godwit/protocol';
+import { FrameReader, type ProtocolVersion } from '@godwit/protocol';
 import { ReadMemory } from './read-memory.ts';
 
 /** As many as may hold half a packet, or wait, in an ordinary moment. */
@@ -14,9 +14,17 @@ const nothing = new Uint8Array(0);
 const free: FrameReader[] = [];
 const memory = new ReadMemory();
 
-/** An empty reader; its version and bounds are the taker's to set. */
-export function takeReader(): FrameReader {
-  return free.pop() ?? new FrameReader(0, memory);
+/** An empty reader. `otherBytesMax` limits packets other than PUBLISH. */
+export function takeReader(
+  version: ProtocolVersion,
+  packetBytesMax: number,
+  otherBytesMax: number,
+): FrameReader {
+  const reader = free.pop() ?? new FrameReader(0, memory);
+  reader.version = version;
+  reader.maximumPacketSize = packetBytesMax;
+  reader.maximumOtherSize = otherBytesMax;
+  return reader;
 }
 
 /** Takes back a reader, which must be empty. */

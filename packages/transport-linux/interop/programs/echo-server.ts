@@ -3,6 +3,7 @@
  * as a line, or a message to the parent thread.
  */
 import { parentPort } from 'node:worker_threads';
+import { listenTcp } from '@godwit/transport/node';
 import { listenNative } from '@godwit/transport-linux';
 
 const tell = (what: string): void => {
@@ -10,7 +11,8 @@ const tell = (what: string): void => {
   else parentPort.postMessage(what);
 };
 
-const listener = await listenNative(
+const listen = process.argv.includes('node-driver') ? listenTcp : listenNative;
+const listener = await listen(
   { host: '127.0.0.1', port: 0, onAcceptError: error => tell((error as { code?: string }).code!) },
   stream => {
     stream.open({
