@@ -185,7 +185,7 @@ suite('godwit serve', { timeout }, () => {
     const url = await urlOf(serving);
     match(url, /^mqtt:\/\/127\.0\.0\.1:\d+$/);
     equal((await godwit('pub', '-L', `${url}/a`, '-m', 'x', '-q', '1').outcome).code, 0);
-    const receiving = godwit('sub', '-L', `${url}/a`, '-d');
+    const receiving = godwit('sub', '-L', `${url}/a`, '-d', '--no-reconnect');
     await receiving.says(/subscribed/);
     serving.kill('SIGTERM');
     // a repetition by whoever passes signals on does not count as insisting

@@ -101,7 +101,7 @@ export function connecting(values: ConnectionValues): Connecting {
       tls,
       proxy,
       keepAliveMs: values.keepalive * 1000,
-      // A lost connection ends the command: what runs it decides what comes then.
+      // Long-running commands override this with `reconnectingClient`.
       reconnect: false,
       will: will(values, property),
     },

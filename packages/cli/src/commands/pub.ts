@@ -2,7 +2,6 @@
 import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import type { Client, PublishInit } from '@godwit/client';
-import { connect } from '@godwit/client/node';
 import type { QoS } from '@godwit/protocol';
 import { type Clock, systemClock } from '@godwit/runtime';
 import { Command } from 'commander';
@@ -16,9 +15,10 @@ import type { CliCommand } from '../cli-command.ts';
 import { debugTo } from '../debug.ts';
 import { ExitCode } from '../exit-code.ts';
 import { linesOf } from '../lines.ts';
+import { type ReconnectValues, reconnectingClient } from '../reconnection.ts';
 import { UsageError } from '../usage-error.ts';
 
-interface Values extends ConnectionValues {
+interface Values extends ConnectionValues, ReconnectValues {
   readonly topic?: string;
   readonly message?: string;
   readonly file?: string;
@@ -44,6 +44,7 @@ export function pubCommand(): CliCommand {
       .option('-m, --message <text>', 'the payload')
       .option('-f, --file <file>', 'the payload is in this file')
       .option('-l, --stdin-line', 'each line of standard input is a message')
+      .option('--no-reconnect', 'with -l: end when the connection is lost')
       .option('-s, --stdin-file', 'all of standard input is the payload')
       .option('-n, --null-message', 'an empty payload')
       .option('-q, --qos <qos>', '0, 1 or 2', qos, 0)
@@ -62,9 +63,11 @@ async function publish(values: Values, clock: Clock): Promise<number> {
   const init: PublishInit = { qos, retain, ...values.property?.publish };
   const payload = await payloadOf(values);
   const debug = debugTo(values.debug === true ? process.stderr : undefined);
-  const client = await connect(url, options);
-  debug.connected(client);
+  const reconnect = values.reconnect && payload === undefined;
+  const client = reconnectingClient('godwit pub', url, options, { ...values, reconnect });
   try {
+    await client.ready();
+    debug.connected(client);
     const send = async (bytes: Uint8Array): Promise<void> => {
       debug.published(topic, bytes, await client.publish(topic, bytes, init));
     };
@@ -111,7 +114,7 @@ async function publishRepeatedly(
   }
 }
 
-/** Publishes as fast as the server acknowledges; ends with the input, or the connection. */
+/** Publishes as fast as the server acknowledges; ends with the input or when the client gives up. */
 async function publishLines(
   input: NodeJS.ReadStream,
   client: Client,

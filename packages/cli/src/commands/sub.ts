@@ -1,6 +1,5 @@
 /** `godwit sub`: subscribes, and prints what arrives. */
 import type { Client, Message } from '@godwit/client';
-import { createClient } from '@godwit/client/node';
 import { type QoS, reasonCodeName } from '@godwit/protocol';
 import { type Clock, systemClock } from '@godwit/runtime';
 import { Command, Option } from 'commander';
@@ -15,11 +14,12 @@ import type { CliCommand } from '../cli-command.ts';
 import { debugTo } from '../debug.ts';
 import { ExitCode } from '../exit-code.ts';
 import { formatterOf, type OutputValues } from '../format/formatter.ts';
+import { type ReconnectValues, reconnectingClient } from '../reconnection.ts';
 import { onStopSignals } from '../stop-signals.ts';
 import { UsageError } from '../usage-error.ts';
 import { Printer } from './sub-printer.ts';
 
-interface Values extends ConnectionValues, OutputValues {
+interface Values extends ConnectionValues, OutputValues, ReconnectValues {
   readonly topic?: readonly string[];
   readonly unsubscribe?: readonly string[];
   readonly filterOut?: readonly string[];
@@ -30,7 +30,6 @@ interface Values extends ConnectionValues, OutputValues {
   readonly skipRetained?: boolean;
   readonly retainedOnly?: boolean;
   readonly retainAsPublished?: boolean;
-  readonly quiet?: boolean;
 }
 
 const countMax = 2 ** 53 - 1;
@@ -47,6 +46,7 @@ export function subCommand(): CliCommand {
       .option('-C, --count <count>', 'end after so many messages', integer(1, countMax))
       .option('-W, --timeout <seconds>', 'end with code 27 after this time', secondsToMs)
       .option('-E, --exit-subscribed', 'end when the server has answered')
+      .option('--no-reconnect', 'end when the connection is lost')
       .option('-R, --skip-retained', 'leave out retained messages')
       .option('--retained-only', 'end at the first message that is not retained')
       .option('--retain-as-published', 'keep the retain flag as it was published')
@@ -68,7 +68,7 @@ async function subscribe(values: Values, clock: Clock): Promise<number> {
     throw new UsageError('no topic; expected -t or -U, or a topic in -L');
   }
   const print = formatterOf(values, clock);
-  const client = createClient(url, options);
+  const client = reconnectingClient('godwit sub', url, options, values);
   let exitCode: number | undefined;
   const end = (code: number): void => {
     exitCode ??= code;
@@ -81,7 +81,7 @@ async function subscribe(values: Values, clock: Clock): Promise<number> {
   const printer = new Printer(process.stdout, { ...values, print }, () => end(ExitCode.success));
   let timer: ReturnType<Clock['after']> | undefined;
   client.on('up', () => {
-    if (timeout !== undefined) timer = clock.after(timeout, () => end(ExitCode.timedOut));
+    if (timeout !== undefined) timer ??= clock.after(timeout, () => end(ExitCode.timedOut));
   });
   try {
     await receive(client, filters, unsubscribe, values, printer);
