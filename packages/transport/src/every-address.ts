@@ -1,6 +1,7 @@
 /** Listens on every address of a host name. Node binds only the first. */
 import dns from 'node:dns/promises';
 import { isIP } from 'node:net';
+import { callGuarded, warnOnce } from '@godwit/runtime';
 import type { Listener } from './byte-stream.ts';
 
 interface Place {
@@ -45,7 +46,10 @@ export async function listenOnEveryAddress(
       failure ??= error;
       if (isUnusable(error)) continue;
       if (first === undefined) throw error;
-      onAcceptError?.(error as Error);
+      callGuarded(
+        () => onAcceptError?.(error as Error),
+        thrown => warnOnce(bound, 'onAcceptError', thrown),
+      );
     }
   }
   if (first === undefined) throw failure;
