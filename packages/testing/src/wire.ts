@@ -71,6 +71,7 @@ export class Wire implements ByteStream {
     const { toBroker } = this.#lanes;
     this.#stream.open({
       onData: chunk => this.#read('toBroker', chunk),
+      onViolation: (message, isTooLarge) => handlers.onViolation?.(message, isTooLarge),
       onEnd: () => toBroker.push(() => this.#endedBy === 'client' && handlers.onEnd()),
       onDrain: () => handlers.onDrain(),
       onClose: error => {
@@ -78,6 +79,10 @@ export class Wire implements ByteStream {
         toBroker.push(() => this.#closed(error));
       },
     });
+  }
+
+  allowMessageBytes(bytes: number): number {
+    return this.#stream.allowMessageBytes?.(bytes) ?? bytes;
   }
 
   write(bytes: Uint8Array, done: () => void = () => {}): void {

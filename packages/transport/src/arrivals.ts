@@ -3,7 +3,14 @@
  * request for a WebSocket. Bounds how long that takes and how many are at it; does none of it.
  */
 import type { Socket } from 'node:net';
-import { type Clock, callGuarded, systemClock, type Timer, warnOnce } from '@godwit/runtime';
+import {
+  type Clock,
+  callGuarded,
+  systemClock,
+  type Timer,
+  timeoutAfter,
+  warnOnce,
+} from '@godwit/runtime';
 import { Networks } from './networks.ts';
 import { type Peer, peerOf } from './peer.ts';
 import type { ProxyHeader } from './proxy-header.ts';
@@ -109,7 +116,7 @@ export class Arrivals {
       oldest.fail(new Error(`was the oldest of ${handshakesMax} that had not finished`));
     }
     const arrival = new Arrival(socket, this.#waiting, this.#options);
-    arrival.deadline = clock.after(ms, () => {
+    arrival.deadline = timeoutAfter(clock, ms, () => {
       arrival.fail(new Error(`had not finished after ${ms} ms`));
     });
     return arrival;

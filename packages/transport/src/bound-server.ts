@@ -4,10 +4,13 @@
  */
 
 import { strict as assert } from 'node:assert';
+import { closeSync, openSync } from 'node:fs';
 import { type AddressInfo, createServer, type ListenOptions, type Server } from 'node:net';
+import { devNull } from 'node:os';
 import { callGuarded, warnOnce } from '@godwit/runtime';
 import type { ArrivalOptions, Arrivals } from './arrivals.ts';
 import type { Listener } from './byte-stream.ts';
+import { listenOnEveryAddress } from './every-address.ts';
 
 /** Options that every kind of listener has. */
 export interface AcceptOptions extends ArrivalOptions {
@@ -19,7 +22,7 @@ export interface AcceptOptions extends ArrivalOptions {
 
 /** Options of listeners on TCP ports. */
 export interface ListenPortOptions extends AcceptOptions {
-  /** Address or name to bind; all addresses, IPv6 and IPv4, by default. */
+  /** Address to bind, or a name for all its addresses. By default every IPv6 and IPv4 address. */
   readonly host?: string;
   /** 0 to 65,535; 0 lets the system choose. */
   readonly port: number;
@@ -39,9 +42,25 @@ export type Handle = object;
  *   no socket of TCP
  */
 export async function bindPort(
-  { host, port, fd, reusePort = false, ...options }: ListenPortOptions,
+  options: ListenPortOptions,
   onHandle: (handle: Handle) => void,
   arrivals?: Arrivals,
+): Promise<Listener> {
+  const listener = await listenOnEveryAddress(options, (host, port) =>
+    bindAddress({ ...options, host, port }, onHandle),
+  );
+  return {
+    ...listener,
+    close() {
+      arrivals?.close();
+      return listener.close();
+    },
+  };
+}
+
+async function bindAddress(
+  { host, port, fd, reusePort = false, ...options }: ListenPortOptions,
+  onHandle: (handle: Handle) => void,
 ): Promise<Listener> {
   const where = fd === undefined ? { host, port, reusePort } : { fd };
   const server = await bound(where, options, onHandle);
@@ -49,7 +68,7 @@ export async function bindPort(
   return {
     address: address.includes(':') ? `[${address}]:${boundPort}` : `${address}:${boundPort}`,
     port: boundPort,
-    close: () => closed(server, arrivals),
+    close: () => closed(server),
   };
 }
 
@@ -86,8 +105,26 @@ async function bound(
       thrown => warnOnce(server, 'onAcceptError', thrown),
     ),
   );
-  takeHandles(server, onHandle);
+  takeHandles(server, handle => {
+    if (onAcceptError !== undefined) checkDescriptors(error => server.emit('error', error));
+    onHandle(handle);
+  });
   return server;
+}
+
+/**
+ * Reports that the last file descriptor has been taken. From then on libuv closes new connections
+ * without reporting an error.
+ */
+function checkDescriptors(report: (error: Error) => void): void {
+  try {
+    closeSync(openSync(devNull, 'r'));
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code !== 'EMFILE' && code !== 'ENFILE') return;
+    const message = `accept ${code}: no file descriptors are left, so new connections are closed`;
+    report(Object.assign(new Error(message), { code }));
+  }
 }
 
 function closed(server: Server, arrivals?: Arrivals): Promise<void> {

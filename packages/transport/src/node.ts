@@ -2,6 +2,7 @@ export type { AttachOptions } from './attach-web-socket.ts';
 export type { AttemptOptions } from './attempt.ts';
 export type { ListenPortOptions } from './bound-server.ts';
 export { connectTls, connectWebSocket } from './connect-on-demand.ts';
+export { listenOnEveryAddress } from './every-address.ts';
 export { claimedRemoteAddress } from './forwarded-client.ts';
 export { guardOnStream } from './guard-on-stream.ts';
 export { linkedDuplexes } from './linked-duplexes.ts';

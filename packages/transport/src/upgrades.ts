@@ -35,7 +35,8 @@ export interface UpgradeOptions {
   ) => boolean | PromiseLike<boolean>;
   /**
    * Bytes of one message, which is kept until it is whole: `onPart` of the stream's handlers hears how
-   * much that is. A larger one closes the connection with status 1009. 1 MiB by default.
+   * much that is. A larger one closes the connection with status 1009. By default the limit is 1 MiB
+   * until a broker admits the client, and then follows the broker's `limits.packetBytesMax`.
    */
   readonly messageBytesMax?: number;
   /**
@@ -57,6 +58,7 @@ export class Upgrades {
   readonly #path: string;
   readonly #allowsOrigin: UpgradeOptions['allowsOrigin'];
   readonly #proxies: Networks;
+  readonly #messageBytesMax: number | undefined;
   readonly #webSockets: WebSocketServer;
 
   /** @throws RangeError when `forwardedFor` has something that is no network */
@@ -67,6 +69,7 @@ export class Upgrades {
     this.#path = options.path ?? '/mqtt';
     this.#allowsOrigin = options.allowsOrigin;
     this.#proxies = new Networks(options.forwardedFor ?? []);
+    this.#messageBytesMax = options.messageBytesMax;
     this.#webSockets = mqttUpgrader(options.messageBytesMax);
   }
 
@@ -110,7 +113,13 @@ export class Upgrades {
     }
     this.#webSockets.handleUpgrade(request, socket, head, (webSocket: WebSocket) => {
       const client = forwardedClient(request.headers, arrival.peer, this.#proxies);
-      const stream = new WebSocketStream(webSocket, socket, client, httpRequestOf(request));
+      const stream = new WebSocketStream(
+        webSocket,
+        socket,
+        client,
+        httpRequestOf(request),
+        this.#messageBytesMax,
+      );
       if (arrival.complete()) onStream(stream);
       else socket.destroy();
     });

@@ -3,12 +3,18 @@
  * were cut. Each block that is written is a frame, a large one several; those written while corked
  * leave together.
  */
-import type { Socket } from 'node:net';
+import { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { WebSocket } from 'ws';
 import type { ByteStream, HttpRequest, PeerCertificate, StreamHandlers } from './byte-stream.ts';
 import { type Peer, peerOf } from './peer.ts';
 import { peerCertificateOf } from './peer-certificate.ts';
+import { readToEnd } from './read-to-end.ts';
+import { probeIntervalMs } from './socket-stream.ts';
+import { setMessageLimit } from './web-socket-options.ts';
+
+/** Room for other packets that share a message with a packet of the largest size. */
+const sharedMessageBytes = 1024 * 1024;
 
 /** Larger blocks go as several frames, for a reader has to keep a frame until it is whole. */
 const frameBytesMax = 64 * 1024;
@@ -36,6 +42,9 @@ export class WebSocketStream implements ByteStream {
   readonly peerCertificate: PeerCertificate | undefined;
   readonly #webSocket: WebSocket;
   readonly #socket: Socket;
+  readonly #messageBytesMax: number | undefined;
+  /** The owner has called `allowMessageBytes`, so it no longer distrusts the peer. */
+  #isAdmitted: boolean;
   readonly #onTaken: (error?: Error | null) => void;
   #handlers: StreamHandlers | null;
   /** Blocks that have not been taken, oldest first. */
@@ -63,12 +72,14 @@ export class WebSocketStream implements ByteStream {
    * @param webSocket open
    * @param socket that it goes over
    * @param peer whose certificate counts where the socket's own peer has shown none
+   * @param messageBytesMax a configured limit, which `allowMessageBytes` must not change
    */
   constructor(
     webSocket: WebSocket,
     socket: Socket,
     peer: Peer = peerOf(socket),
     httpRequest?: HttpRequest,
+    messageBytesMax?: number,
   ) {
     const isSecure = socket instanceof TLSSocket;
     this.kind = isSecure ? 'wss' : 'ws';
@@ -79,6 +90,8 @@ export class WebSocketStream implements ByteStream {
       (isSecure ? peerCertificateOf(socket) : undefined) ?? peer.peerCertificate;
     this.#webSocket = webSocket;
     this.#socket = socket;
+    this.#messageBytesMax = messageBytesMax;
+    this.#isAdmitted = false;
     this.#onTaken = error => this.#taken(error ?? null);
     this.#handlers = null;
     this.#pending = [];
@@ -97,8 +110,10 @@ export class WebSocketStream implements ByteStream {
     this.#error = null;
     this.#httpRequest = httpRequest;
     webSocket.pause();
+    const onControl = (data: Buffer): void => this.#controlFrameArrived(data.length);
+    webSocket.on('ping', onControl).on('pong', onControl);
     webSocket.on('message', (data, isBinary) => this.#receive(data as Buffer, isBinary));
-    webSocket.on('error', error => this.#failed(error));
+    webSocket.on('error', error => this.#violated(error));
     // The WebSocket has read the chunk by then: its listener is older.
     socket.on('data', (chunk: Buffer) => this.#arrived(chunk.length));
     webSocket.on('close', () => this.#gone());
@@ -119,7 +134,8 @@ export class WebSocketStream implements ByteStream {
   open(handlers: StreamHandlers): void {
     if (this.#handlers !== null) throw new TypeError('stream has been opened before');
     this.#handlers = handlers;
-    if (this.#closed) this.#finish();
+    if (handlers.readsToEnd && this.#socket instanceof Socket) readToEnd(this.#socket);
+    if (this.#closed && this.#held.length === 0) this.#finish();
     else this.resume();
   }
 
@@ -137,6 +153,18 @@ export class WebSocketStream implements ByteStream {
       this.#webSocket.send(bytes.subarray(offset), binary, this.#onTaken);
       this.#releaseTaken();
     }
+  }
+
+  allowMessageBytes(bytes: number): number {
+    this.#isAdmitted = true;
+    if (this.#messageBytesMax !== undefined) return Math.min(bytes, this.#messageBytesMax);
+    setMessageLimit(this.#webSocket, bytes + sharedMessageBytes);
+    return bytes;
+  }
+
+  probeWhenIdle(idleSeconds: number): void {
+    if (this.#socket instanceof Socket)
+      this.#socket.setKeepAlive(true, idleSeconds * 1000, probeIntervalMs);
   }
 
   cork(): void {
@@ -161,7 +189,7 @@ export class WebSocketStream implements ByteStream {
   resume(): void {
     if (this.#handlers === null) return;
     this.#isPaused = false;
-    if (this.#held.length > 0) queueMicrotask(() => this.#deliverHeld());
+    if (this.#held.length > 0 || this.#closed) queueMicrotask(() => this.#deliverHeld());
     else this.#webSocket.resume();
   }
 
@@ -199,6 +227,24 @@ export class WebSocketStream implements ByteStream {
     if (this.#partBytes > 0) this.#handlers?.onPart?.(this.#partBytes + this.#pieces * pieceBytes);
   }
 
+  /** A proxy or browser answers pings by itself, so they must not look like part of a message. */
+  #controlFrameArrived(length: number): void {
+    if (this.#isAdmitted) this.#partBytes -= frameBytes(length);
+  }
+
+  #violated(error: NodeJS.ErrnoException): void {
+    if (!this.#destroyed && !this.#ended && this.#error === null) {
+      const isTooLarge = error.code === 'WS_ERR_UNSUPPORTED_MESSAGE_LENGTH';
+      const limit =
+        this.#messageBytesMax === undefined
+          ? 'the packet limit'
+          : `messageBytesMax (${this.#messageBytesMax} bytes)`;
+      const cause = isTooLarge ? `a message is larger than ${limit}` : error.message;
+      this.#handlers?.onViolation?.(`WebSocket: ${cause}`, isTooLarge);
+    }
+    this.#failed(error);
+  }
+
   #receive(data: Buffer, isBinary: boolean): void {
     this.#partBytes -= frameBytes(data.length);
     this.#pieces = 0;
@@ -212,7 +258,7 @@ export class WebSocketStream implements ByteStream {
   /** [MQTT-6.0.0-1] */
   #refuseText(): void {
     const message = 'a text frame was received, expected binary frames only';
-    this.#failed(Object.assign(new Error(message), { code: 'ERR_TEXT_FRAME' }));
+    this.#violated(Object.assign(new Error(message), { code: 'ERR_TEXT_FRAME' }));
     this.#stopReading();
     this.#webSocket.close(statusUnsupportedData);
     this.#socket.end();
@@ -274,7 +320,9 @@ export class WebSocketStream implements ByteStream {
     this.#pending = [];
     this.#bufferedBytes = 0;
     for (const { done } of pending) done?.();
-    if (this.#held.length === 0 && this.#handlers !== null) this.#finish();
+    // A paused owner may still have packets to handle: it learns of the end when it resumes.
+    const waits = this.#isPaused && this.#handlers?.readsToEnd;
+    if (!waits || this.#ended || this.#destroyed) this.#finish();
   }
 
   #finish(): void {

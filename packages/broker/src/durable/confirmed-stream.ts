@@ -40,12 +40,14 @@ export class ConfirmedStream implements ByteStream {
   open(handlers: StreamHandlers): void {
     this.#handlers = handlers;
     this.#stream.open({
+      readsToEnd: handlers.readsToEnd,
       onData: chunk => {
         const isCurrent = this.#isAdmitted && this.#writer.isCurrent?.() !== false;
         if (isCurrent && this.#held === null) handlers.onData(chunk);
         else this.#hold(chunk);
       },
       onPart: bytes => handlers.onPart?.(bytes),
+      onViolation: (message, isTooLarge) => handlers.onViolation?.(message, isTooLarge),
       onEnd: () => {
         if (this.#held === null) handlers.onEnd();
         else this.#isEndHeld = true;
@@ -60,6 +62,14 @@ export class ConfirmedStream implements ByteStream {
 
   write(bytes: Uint8Array, done?: () => void): void {
     this.#stream.write(bytes, done);
+  }
+
+  allowMessageBytes(bytes: number): number {
+    return this.#stream.allowMessageBytes?.(bytes) ?? bytes;
+  }
+
+  probeWhenIdle(idleSeconds: number): void {
+    this.#stream.probeWhenIdle?.(idleSeconds);
   }
 
   cork(): void {

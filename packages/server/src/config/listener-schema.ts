@@ -159,9 +159,10 @@ export const listener: z.ZodType<ListenerConfig> = z
       .max(messageBytesMax)
       .optional()
       .describe(
-        'For `ws` and `wss`: bytes of one WebSocket message, 1_048_576 if not given. It is kept ' +
-          'until it is whole; a larger one closes the connection with 1009. Before CONNECT there ' +
-          'is no more than twice `limits.connectBytesMax`.',
+        'For `ws` and `wss`: bytes of one WebSocket message; by default `limits.packetBytesMax` ' +
+          'plus 1 MiB. A lower value is announced to clients of 5.0 as Maximum Packet Size. A ' +
+          'larger message is logged and closes the connection with 1009. Before CONNECT the ' +
+          'limit is twice `limits.connectBytesMax`.',
       ),
     cert: file
       .optional()
