@@ -13,7 +13,8 @@ async function* each<T>(...items: readonly T[]): AsyncGenerator<T> {
 async function read(...lines: readonly (string | Uint8Array)[]): Promise<ArchiveRecord[]> {
   const bytes = lines.map(line => (typeof line === 'string' ? Buffer.from(line) : line));
   const records: ArchiveRecord[] = [];
-  for await (const [, record] of archiveRecords(each(...bytes))) records.push(record);
+  for await (const [, record] of archiveRecords(each(...bytes)))
+    records.push(record as ArchiveRecord);
   return records;
 }
 

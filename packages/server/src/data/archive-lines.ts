@@ -3,8 +3,10 @@
  * Bytes are base64; what is not there is left out. Reads strictly: a line is what this program
  * could have written, or an error that says why not.
  */
-import type { ArchiveRecord } from '@godwit/broker';
+import type { ArchivedChunk, ArchiveRecord } from '@godwit/broker';
 import { z } from 'zod';
+
+type LineRecord = ArchiveRecord | ArchivedChunk;
 
 const formatVersion = 1;
 
@@ -47,7 +49,7 @@ const target = z.strictObject({
   share: text.nullable().default(null),
 });
 
-const recordSchema: z.ZodType<ArchiveRecord> = z.discriminatedUnion('kind', [
+const recordSchema: z.ZodType<LineRecord> = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('session'),
     clientId: text,
@@ -72,6 +74,7 @@ const recordSchema: z.ZodType<ArchiveRecord> = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('message'),
     targets: z.array(target),
+    arrivedAtMs: z.int().optional(),
     ...content,
     retain: z.boolean().default(false),
   }),
@@ -93,6 +96,13 @@ const recordSchema: z.ZodType<ArchiveRecord> = z.discriminatedUnion('kind', [
     key: text,
     value: text,
   }),
+  z.strictObject({
+    kind: z.literal('chunk'),
+    stream: text,
+    first: z.int().min(1),
+    count: z.uint32().min(1),
+    bytes,
+  }),
 ]);
 
 /** What is wrong with a line; counted from 1. */
@@ -106,10 +116,12 @@ export class ArchiveError extends Error {
 
 /** The lines of an archive, each with its end. */
 export async function* archiveLines(
-  records: AsyncIterable<ArchiveRecord>,
+  ...parts: AsyncIterable<LineRecord>[]
 ): AsyncGenerator<string, void, undefined> {
   yield `${JSON.stringify(header)}\n`;
-  for await (const record of records) yield `${JSON.stringify(plain(record))}\n`;
+  for (const records of parts) {
+    for await (const record of records) yield `${JSON.stringify(plain(record))}\n`;
+  }
 }
 
 /**
@@ -118,7 +130,7 @@ export async function* archiveLines(
  */
 export async function* archiveRecords(
   lines: AsyncIterable<Uint8Array>,
-): AsyncGenerator<[line: number, record: ArchiveRecord], void, undefined> {
+): AsyncGenerator<[line: number, record: LineRecord], void, undefined> {
   let line = 0;
   let hasHeader = false;
   for await (const bytesOfLine of lines) {
@@ -151,7 +163,7 @@ function checkHeader(line: number, value: unknown): void {
   }
 }
 
-function recordOf(line: number, value: unknown): ArchiveRecord {
+function recordOf(line: number, value: unknown): LineRecord {
   const result = recordSchema.safeParse(value);
   if (result.success) return result.data;
   const [{ path, message }] = result.error.issues;

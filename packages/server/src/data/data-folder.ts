@@ -23,7 +23,7 @@ export const noLimits: Partial<LocalLimits> = {
 const stopMs = 60_000;
 /** Says that a directory has data; the last file to come, the first to go. */
 const superblock = 'godwit.json';
-const dataFile = /^(godwit\.json|(accept|state)-\d+\.log)$/;
+const dataFile = /^(godwit\.json|(accept|state|flows|(flow|dead)-\w+)-\d+\.log)$/;
 const lockFile = /^lock(\.holder|-journal)?$/;
 /** Within the directory, since that may be a file system of its own. */
 const stagingName = 'import.new';
@@ -37,11 +37,14 @@ export async function openDisk(path: string): Promise<NodeDisk> {
 }
 
 /** Has `use` work with an engine on `path`. Rejects with `EngineError`: `locked` if a server runs. */
-export async function withEngine<T>(path: string, use: (engine: Engine) => Promise<T>): Promise<T> {
+export async function withEngine<T>(
+  path: string,
+  use: (engine: Engine, format: number) => Promise<T>,
+): Promise<T> {
   const data = await DataDirectory.open(await NodeDisk.open(path));
   const engine = new LocalEngine({ clock: systemClock, data, limits: noLimits });
   try {
-    return await use(engine);
+    return await use(engine, data.format);
   } finally {
     await engine.stop(stopMs);
     data.close();

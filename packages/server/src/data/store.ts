@@ -1,10 +1,9 @@
 /** What can be done with the data of a server that is stopped: count, check, compact, copy. */
-import { type ArchivedTarget, ArchiveWriter, readArchive } from '@godwit/broker';
+import { type ArchivedTarget, ArchiveWriter, readArchive, readStreamArchive } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
 import {
   type Compacted,
   compactData,
-  DATA_FORMAT,
   type DataProblem,
   type DataReport,
   inspectData,
@@ -65,7 +64,7 @@ export async function inspectStore(path: string, queuesMax: number): Promise<Sto
   if (problems.length > 0) throw new DamageError(path, problems);
   const counts = { session: 0, subscription: 0, message: 0, retained: 0, will: 0, ban: 0, user: 0 };
   const queues = new Map<string, QueueReport & { readonly sentUpTo: number }>();
-  await withEngine(path, async engine => {
+  const format = await withEngine(path, async (engine, found) => {
     await engine.start();
     for await (const record of readArchive(engine)) {
       counts[record.kind] += 1;
@@ -82,13 +81,14 @@ export async function inspectStore(path: string, queuesMax: number): Promise<Sto
         for (const target of record.targets) countIn(queues, target, record.payload.length);
       }
     }
+    return found;
   });
   const longest = [...queues.values()]
     .map(({ sentUpTo: _, ...queue }) => queue)
     .filter(({ waiting, inFlight }) => waiting + inFlight > 0)
     .sort((a, b) => b.waiting + b.inFlight - a.waiting - a.inFlight)
     .slice(0, queuesMax);
-  return { format: DATA_FORMAT, counts, queues: longest, files: { accepts, state } };
+  return { format, counts, queues: longest, files: { accepts, state } };
 }
 
 function countIn(
@@ -122,7 +122,8 @@ export async function exportStore(
   await openDisk(path);
   await withEngine(path, async engine => {
     await engine.start();
-    for await (const line of archiveLines(readArchive(engine))) await write(line);
+    const lines = archiveLines(readArchive(engine), readStreamArchive(engine));
+    for await (const line of lines) await write(line);
   });
 }
 

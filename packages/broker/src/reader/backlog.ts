@@ -1,0 +1,82 @@
+/** The older messages of a reader that has fallen behind. They wait in a stream of their own. */
+import type { AcceptLog, Stream, StreamChunk } from '@godwit/storage';
+import { decodeChunk, encodeChunk } from './batch-format.ts';
+import type { ReadBatch } from './reader.ts';
+
+export class Backlog {
+  readonly #stream: Stream;
+  readonly #log: AcceptLog;
+  /** The chunks that hold waiting messages, oldest first. */
+  readonly #chunks: StreamChunk[] = [];
+  #chunkMessages = 0;
+  #chunkBytes = 0;
+  /** Messages at the front of the oldest chunk that are released already. */
+  #released = 0;
+  #cached: { readonly chunk: StreamChunk; readonly body: Promise<Uint8Array> } | null = null;
+
+  constructor(stream: Stream, log: AcceptLog) {
+    this.#stream = stream;
+    this.#log = log;
+    for (const chunk of stream.chunks) this.add(chunk);
+  }
+
+  get length(): number {
+    return this.#chunkMessages - this.#released;
+  }
+
+  /** The waiting bytes. A partly released chunk counts in proportion. */
+  get bytes(): number {
+    if (this.#released === 0) return this.#chunkBytes;
+    const { byteLength, count } = this.#chunks[0];
+    return this.#chunkBytes - Math.floor((byteLength * this.#released) / count);
+  }
+
+  /** The number of the oldest message. The backlog must not be empty. */
+  get firstNumber(): number {
+    return this.#chunks[0].first + this.#released;
+  }
+
+  /** The number of the newest message; 0 if the backlog is empty. */
+  get lastNumber(): number {
+    return this.#chunks.length === 0 ? 0 : lastNumberOf(this.#chunks.at(-1)!);
+  }
+
+  /** Stores a batch durably. It counts as waiting here only after {@link add}. */
+  write(batch: ReadBatch): Promise<StreamChunk> {
+    return this.#stream.append(batch.numbers[0], batch.numbers.length, encodeChunk(batch));
+  }
+
+  add(chunk: StreamChunk): void {
+    this.#chunks.push(chunk);
+    this.#chunkMessages += chunk.count;
+    this.#chunkBytes += chunk.byteLength;
+  }
+
+  /** Reads messages numbered above `after`, which must be below {@link lastNumber}. */
+  async read(after: number, messagesMax: number, bytesMax: number): Promise<ReadBatch> {
+    const chunk = this.#chunks.find(each => lastNumberOf(each) > after)!;
+    if (this.#cached?.chunk !== chunk) this.#cached = { chunk, body: this.#stream.read(chunk) };
+    return decodeChunk(chunk, await this.#cached.body, after, messagesMax, bytesMax);
+  }
+
+  /** Forgets the messages up to `number`. The reader's mark must have been touched already. */
+  release(number: number): void {
+    const chunks = this.#chunks;
+    const before = chunks.length;
+    while (chunks.length > 0 && lastNumberOf(chunks[0]) <= number) {
+      const chunk = chunks.shift()!;
+      this.#chunkMessages -= chunk.count;
+      this.#chunkBytes -= chunk.byteLength;
+      if (this.#cached?.chunk === chunk) this.#cached = null;
+    }
+    this.#released = chunks.length === 0 ? 0 : Math.max(0, number + 1 - chunks[0].first);
+    if (chunks.length === before) return;
+    // Files go only when the mark is durable; otherwise a crash could make numbers start again
+    // lower. The engine itself reports a failure of the disk.
+    this.#log.settle(() => void this.#stream.trim(number).catch(() => {}));
+  }
+}
+
+function lastNumberOf({ first, count }: StreamChunk): number {
+  return first + count - 1;
+}

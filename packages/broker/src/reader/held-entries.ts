@@ -1,0 +1,103 @@
+/** The newer messages of a reader: the entries that it holds in the accept log, oldest first. */
+import type { AcceptLog } from '@godwit/storage';
+import { EntryView } from '../durable/entry-format.ts';
+import { firstOf, newBatch, rowBytes } from './batch-format.ts';
+import type { ReadBatch } from './reader.ts';
+
+/** Cells in a row: the message's number, its position in the log, the size of its packet. */
+const width = 3;
+const rowsMin = 1024;
+
+const view = new EntryView();
+
+export class HeldEntries {
+  /** The bytes that the messages would take in a backlog. */
+  bytes = 0;
+  readonly #log: AcceptLog;
+  #cells = new Float64Array(rowsMin * width);
+  /** The rows in use are those from `#head` up to, but not including, `#tail`. */
+  #head = 0;
+  #tail = 0;
+
+  constructor(log: AcceptLog) {
+    this.#log = log;
+  }
+
+  get length(): number {
+    return this.#tail - this.#head;
+  }
+
+  /** The number of the oldest message. The list must not be empty. */
+  get firstNumber(): number {
+    return this.#cells[this.#head * width];
+  }
+
+  push(number: number, at: number, size: number): void {
+    if (this.#tail * width === this.#cells.length) this.#resize();
+    const cell = this.#tail * width;
+    this.#cells[cell] = number;
+    this.#cells[cell + 1] = at;
+    this.#cells[cell + 2] = size;
+    this.#tail += 1;
+    this.bytes += size + rowBytes;
+  }
+
+  /** Releases the entries of the messages up to `number`. */
+  release(number: number): void {
+    const cells = this.#cells;
+    for (; this.#head < this.#tail && cells[this.#head * width] <= number; this.#head += 1) {
+      this.#log.release(cells[this.#head * width + 1]);
+      this.bytes -= cells[this.#head * width + 2] + rowBytes;
+    }
+  }
+
+  hasAfter(number: number): boolean {
+    return this.length > 0 && this.#cells[(this.#tail - 1) * width] > number;
+  }
+
+  /** Reads consecutively numbered messages above `after`, for which {@link hasAfter} must hold. */
+  async read(after: number, messagesMax: number, bytesMax: number): Promise<ReadBatch> {
+    // Rows never change in place, so this view stays valid while the disk is read.
+    const rows = this.#cells.subarray(this.#rowAfter(after) * width, this.#tail * width);
+    const first = rows[0];
+    let count = 1;
+    let size = rows[2];
+    for (; count < messagesMax && count * width < rows.length; count += 1) {
+      if (rows[count * width] !== first + count || size + rows[count * width + 2] > bytesMax) break;
+      size += rows[count * width + 2];
+    }
+    const batch = newBatch(first, count, size);
+    let end = 0;
+    for (let i = 0; i < count; i += 1) {
+      const isReleased = this.length === 0 || this.firstNumber > first + i;
+      if (isReleased) return firstOf(batch, i);
+      const found = this.#log.read(rows[i * width + 1]);
+      const entry = found instanceof Uint8Array ? found : await found;
+      view.read(entry);
+      batch.bytes.set(entry.subarray(entry.length - view.size), end);
+      end += view.size;
+      batch.ends[i] = end;
+      batch.timesMs[i] = view.arrivedAtMs;
+    }
+    return batch;
+  }
+
+  #rowAfter(number: number): number {
+    let [low, high] = [this.#head, this.#tail];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.#cells[middle * width] <= number) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  #resize(): void {
+    const { length } = this;
+    const cells = new Float64Array(Math.max(rowsMin, 2 * length) * width);
+    cells.set(this.#cells.subarray(this.#head * width));
+    this.#cells = cells;
+    this.#head = 0;
+    this.#tail = length;
+  }
+}

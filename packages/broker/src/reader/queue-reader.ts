@@ -1,0 +1,265 @@
+/**
+ * One reader: a durable session without a client. New messages wait in the accept log. When too many
+ * do, they move to the reader's backlog, so a reader that is far behind takes little memory and no
+ * room from sessions. Messages in the backlog are always older than those in the accept log.
+ */
+import type { Clock } from '@godwit/runtime';
+import type { Stream } from '@godwit/storage';
+import type { Durability } from '../durable/durability.ts';
+import type { DurableSession } from '../durable/durable-session.ts';
+import type { EntryView } from '../durable/entry-format.ts';
+import type { OutboundProgress } from '../durable/progress-mark.ts';
+import type { SessionReader } from '../durable/session-reader.ts';
+import { encodeMessage, type MessageInit } from '../routing/encode-message.ts';
+import type { Message } from '../routing/message.ts';
+import { Backlog } from './backlog.ts';
+import { rowBytes } from './batch-format.ts';
+import { HeldEntries } from './held-entries.ts';
+import type { ReadBatch, Reader, ReaderBounds, ReaderStats } from './reader.ts';
+
+/** One reader's part of the memory and of the accept log. */
+export interface ReaderShare {
+  /** Messages in the accept log at which the reader moves them to its backlog. */
+  heldMessagesMax: number;
+  /** Bytes in the accept log at which the reader moves them to its backlog. */
+  heldBytesMax: number;
+  /** Bytes that may wait for a sync before the reader misses QoS 0 messages. */
+  unsyncedBytesMax: number;
+}
+
+export interface QueueReaderParts {
+  readonly clock: Clock;
+  readonly durability: Durability;
+  readonly durable: DurableSession;
+  readonly stream: Stream;
+  readonly share: Readonly<ReaderShare>;
+}
+
+const chunkBytesMax = 1024 * 1024;
+/** Memory of a message that waits for a sync, beside its packet. */
+const unsyncedOverheadBytes = 100;
+/** The pause after the disk had no room for the backlog. */
+const spillRetryMs = 1000;
+
+export class QueueReader implements Reader, SessionReader {
+  bounds: ReaderBounds = { bytesMax: Number.POSITIVE_INFINITY, whenFull: 'drop-oldest' };
+  readonly #parts: QueueReaderParts;
+  readonly #held: HeldEntries;
+  readonly #backlog: Backlog;
+  #doneUpTo: number;
+  #readUpTo = 0;
+  #lastNumber: number;
+  #unsyncedMessages = 0;
+  #unsyncedBytes = 0;
+  #dropped = 0;
+  #isClosed = false;
+  #spilling: Promise<void> | null = null;
+  #spillAfterMs = 0;
+  /** Calls of `read` wait for this; null while none does. */
+  #change: PromiseWithResolvers<void> | null = null;
+
+  /** Takes over the messages that recovery has put into the session's queue. */
+  constructor(parts: QueueReaderParts) {
+    const { durable, durability, stream } = parts;
+    const { queue } = durable;
+    this.#parts = parts;
+    this.#held = new HeldEntries(durability.engine.accepts);
+    this.#backlog = new Backlog(stream, durability.engine.accepts);
+    this.#doneUpTo = durable.restoredUpTo;
+    this.#lastNumber = Math.max(queue.nextNumber - 1, this.#backlog.lastNumber);
+    queue.nextNumber = this.#lastNumber + 1;
+    queue.waiting.forEach((number, at, _, size) => {
+      this.#held.push(number, at, size);
+    });
+    queue.waiting.clear();
+    durable.reader = this;
+    // The accept log may still have messages that were moved to the backlog.
+    this.#held.release(this.#backlog.lastNumber);
+    this.#backlog.release(this.#doneUpTo);
+  }
+
+  get stats(): ReaderStats {
+    return {
+      waitingMessages: this.#backlog.length + this.#held.length + this.#unsyncedMessages,
+      waitingBytes: this.#bytes,
+      backlogMessages: this.#backlog.length,
+      dropped: this.#dropped,
+      lastNumber: this.#lastNumber,
+    };
+  }
+
+  get #bytes(): number {
+    return this.#backlog.bytes + this.#held.bytes + this.#unsyncedBytes;
+  }
+
+  async read(
+    messagesMax: number,
+    bytesMax: number,
+    signal?: AbortSignal,
+  ): Promise<ReadBatch | null> {
+    const isOver = (): boolean => this.#isClosed || signal?.aborted === true;
+    while (!isOver()) {
+      const readUpTo = this.#readUpTo;
+      const loading = this.#load(Math.max(readUpTo, this.#doneUpTo), messagesMax, bytesMax);
+      const batch = await (loading ?? this.#changed(signal));
+      if (batch === null || readUpTo !== this.#readUpTo || isOver()) continue;
+      this.#readUpTo = batch.numbers.at(-1)!;
+      return batch;
+    }
+    return null;
+  }
+
+  done(number: number): void {
+    const { durability, durable } = this.#parts;
+    const upTo = Math.min(number, this.#lastNumber);
+    if (!(upTo > this.#doneUpTo)) return;
+    this.#doneUpTo = upTo;
+    durability.engine.accepts.touch(durable.number);
+    this.#backlog.release(upTo);
+    this.#held.release(upTo);
+  }
+
+  again(): void {
+    this.#readUpTo = 0;
+    this.#wake();
+  }
+
+  async oldestTimeMs(): Promise<number | null> {
+    return (await this.#load(this.#doneUpTo, 1, 0))?.timesMs[0] ?? null;
+  }
+
+  async add(messages: readonly MessageInit[]): Promise<number> {
+    const { durability, durable } = this.#parts;
+    let count = 0;
+    for (const message of messages.map(init => encodeMessage(init, ''))) {
+      if (durable.isOver || !this.#hasRoomFor(message.size) || !this.#store(message)) break;
+      count += 1;
+    }
+    if (count > 0) await new Promise<void>(resolve => durability.engine.accepts.settle(resolve));
+    return count;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#wake();
+  }
+
+  /** Releases every waiting message and waits until the backlog's files are gone. */
+  async discard(): Promise<void> {
+    const { durability, stream } = this.#parts;
+    const settled = (): Promise<void> =>
+      new Promise(done => durability.engine.accepts.settle(done));
+    this.close();
+    await settled();
+    this.done(this.#lastNumber);
+    await this.#spilling;
+    await settled();
+    await stream.trim(this.#lastNumber);
+  }
+
+  refuses(size: number): boolean {
+    return this.bounds.whenFull === 'refuse' && !this.#hasRoomFor(size);
+  }
+
+  /** A message with QoS 1 or 2 has passed {@link refuses} already, unless it is a will. */
+  take(message: Message): void {
+    const isMissed = message.qos === 0 && (this.#isDiskBehind() || this.refuses(message.size));
+    if (isMissed || !this.#store(message)) this.#dropped += 1;
+  }
+
+  offered(size: number): void {
+    this.#unsyncedMessages += 1;
+    this.#unsyncedBytes += size + rowBytes;
+  }
+
+  arrived({ number, size }: EntryView, at: number): void {
+    this.#unsyncedMessages -= 1;
+    this.#unsyncedBytes -= size + rowBytes;
+    this.#lastNumber = number;
+    this.#held.push(number, at, size);
+    if (this.bounds.whenFull === 'drop-oldest') this.#dropOverflow();
+    this.spillIfNeeded();
+    this.#wake();
+  }
+
+  progress(): OutboundProgress {
+    const doneUpTo = this.#doneUpTo;
+    return { doneUpTo, sentUpTo: doneUpTo, droppedUpTo: doneUpTo, done: [], received: [] };
+  }
+
+  /** Starts to move messages to the backlog if the reader is over its share or the log is full. */
+  spillIfNeeded(): void {
+    const { clock, share, durability } = this.#parts;
+    const { length, bytes } = this.#held;
+    const isOverShare = length >= share.heldMessagesMax || bytes >= share.heldBytesMax;
+    if (!isOverShare && !(durability.isFull && length > 0)) return;
+    if (this.#spilling !== null || clock.monotonicMs() < this.#spillAfterMs) return;
+    this.#spilling = Promise.resolve()
+      .then(() => this.#spillUpTo(this.#lastNumber))
+      .catch(() => {
+        // The messages stay in the accept log. The engine reports any failure but a full disk.
+        this.#spillAfterMs = clock.monotonicMs() + spillRetryMs;
+      })
+      .finally(() => {
+        this.#spilling = null;
+        this.spillIfNeeded();
+      });
+  }
+
+  async #spillUpTo(number: number): Promise<void> {
+    const held = this.#held;
+    while (held.length > 0 && held.firstNumber <= number) {
+      const batch = await held.read(0, Number.POSITIVE_INFINITY, chunkBytesMax);
+      this.#backlog.add(await this.#backlog.write(batch));
+      held.release(this.#backlog.lastNumber);
+      this.#backlog.release(this.#doneUpTo);
+    }
+  }
+
+  /** Drops the oldest messages while the reader is above its bound. The newest one always stays. */
+  #dropOverflow(): void {
+    const backlog = this.#backlog;
+    const held = this.#held;
+    while (backlog.bytes + held.bytes > this.bounds.bytesMax && backlog.length + held.length > 1) {
+      this.done(backlog.length > 0 ? backlog.firstNumber : held.firstNumber);
+      this.#dropped += 1;
+    }
+  }
+
+  /** An empty reader takes a message of any size; otherwise its publisher could wait for ever. */
+  #hasRoomFor(size: number): boolean {
+    const bytes = this.#bytes;
+    return bytes === 0 || bytes + size + rowBytes <= this.bounds.bytesMax;
+  }
+
+  #isDiskBehind(): boolean {
+    const { durability, share } = this.#parts;
+    const memory = this.#unsyncedBytes + this.#unsyncedMessages * unsyncedOverheadBytes;
+    return memory > share.unsyncedBytesMax || durability.isFull;
+  }
+
+  #store(message: Message): boolean {
+    const { durability, durable } = this.#parts;
+    return durability.acceptor.add(durable, message, 1, message.retain, null, null);
+  }
+
+  /** Null if no message is numbered above `after`. */
+  #load(after: number, messagesMax: number, bytesMax: number): Promise<ReadBatch> | null {
+    if (this.#backlog.lastNumber > after) return this.#backlog.read(after, messagesMax, bytesMax);
+    return this.#held.hasAfter(after) ? this.#held.read(after, messagesMax, bytesMax) : null;
+  }
+
+  async #changed(signal: AbortSignal | undefined): Promise<null> {
+    const wake = (): void => this.#wake();
+    this.#change ??= Promise.withResolvers();
+    signal?.addEventListener('abort', wake);
+    await this.#change.promise;
+    signal?.removeEventListener('abort', wake);
+    return null;
+  }
+
+  #wake(): void {
+    this.#change?.resolve();
+    this.#change = null;
+  }
+}

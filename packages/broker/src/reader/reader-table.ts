@@ -1,0 +1,187 @@
+/**
+ * Creates, restores and removes the readers of a broker. Each is on record as a session named
+ * `$flow/NAME`, but is kept out of the session table, so nothing that deals with clients meets it.
+ * Filters and bounds are not stored: the broker's options name them at each start.
+ */
+import { parseTopicFilter, ReasonCode } from '@godwit/protocol';
+import { EngineError, type Stream } from '@godwit/storage';
+import type { Context } from '../context.ts';
+import { readerOwner, readersFormat } from '../durable/session-reader.ts';
+import { Subscription } from '../routing/subscription.ts';
+import { neverExpires, type Session } from '../session/session.ts';
+import { QueueReader, type ReaderShare } from './queue-reader.ts';
+import type { Reader, ReaderOptions, Readers } from './reader.ts';
+
+const mib = 1024 * 1024;
+const sessionPrefix = '$flow/';
+const backlogFileBytes = 16 * mib;
+const asPublished = { qos: 1, noLocal: false, retainAsPublished: true, identifier: 0 } as const;
+
+interface Row {
+  readonly session: Session;
+  readonly reader: QueueReader;
+  subscriptions: readonly Subscription[];
+}
+
+export class ReaderTable implements Readers {
+  readonly #context: Context;
+  readonly #initial: Readonly<Record<string, ReaderOptions>>;
+  readonly #rows = new Map<string, Row>();
+  readonly #share: ReaderShare = shareAmong(1);
+  /** The latest change; null until the stored readers are restored. */
+  #latest: Promise<unknown> | null = null;
+
+  /** @throws RangeError for a bad name or option */
+  constructor(context: Context, initial: Readonly<Record<string, ReaderOptions>>) {
+    this.#context = context;
+    this.#initial = initial;
+    for (const [name, options] of Object.entries(initial)) this.#check(name, options);
+    context.durability?.engine.onHealth(health => {
+      if (health === 'failed') this.close();
+      if (health === 'full') context.clock.defer(() => this.#giveWay());
+    });
+  }
+
+  get names(): readonly string[] {
+    return [...this.#rows.keys()];
+  }
+
+  get(name: string): Reader {
+    const row = this.#rows.get(name);
+    if (row === undefined) throw new RangeError(`there is no reader ${JSON.stringify(name)}`);
+    return row.reader;
+  }
+
+  /** Runs after recovery and before the first will or client, so that no reader misses a message. */
+  async restore(): Promise<void> {
+    const { sessions } = this.#context;
+    for (const session of sessions.values()) {
+      if (session.owner !== readerOwner) continue;
+      const name = session.clientId.slice(sessionPrefix.length);
+      sessions.reserve(session);
+      this.#add(name, session, await this.#backlogOf(name));
+    }
+    this.#latest = Promise.resolve();
+    for (const [name, options] of Object.entries(this.#initial)) await this.set(name, options);
+  }
+
+  async set(name: string, options: ReaderOptions): Promise<Reader> {
+    this.#check(name, options);
+    const { filters, bytesMax = 1024 * mib, whenFull = 'drop-oldest' } = options;
+    return await this.#inTurn(async () => {
+      const row = this.#rows.get(name) ?? (await this.#create(name));
+      row.reader.bounds = { bytesMax, whenFull };
+      this.#subscribe(row, filters);
+      return row.reader;
+    });
+  }
+
+  remove(name: string): Promise<boolean> {
+    return this.#inTurn(async () => {
+      const row = this.#rows.get(name);
+      if (row === undefined) return false;
+      this.#subscribe(row, []);
+      await row.reader.discard();
+      this.#end(row.session);
+      this.#rows.delete(name);
+      Object.assign(this.#share, shareAmong(this.#rows.size));
+      return true;
+    });
+  }
+
+  close(): void {
+    for (const { reader } of this.#rows.values()) reader.close();
+  }
+
+  /** Leaves a full accept log to the sessions. */
+  #giveWay(): void {
+    for (const { reader } of this.#rows.values()) reader.spillIfNeeded();
+  }
+
+  #inTurn<T>(change: () => Promise<T>): Promise<T> {
+    if (this.#latest === null) {
+      return Promise.reject(new EngineError('closed', 'readers need a broker that has started'));
+    }
+    const changed = this.#latest.then(change);
+    this.#latest = changed.catch(() => {});
+    return changed;
+  }
+
+  async #create(name: string): Promise<Row> {
+    const context = this.#context;
+    const { sessions, clock } = context;
+    const durability = context.durability!;
+    const clientId = sessionPrefix + name;
+    await durability.engine.useFormat?.(readersFormat);
+    const stream = await this.#backlogOf(name);
+    // A client must not be able to block a reader by taking its identifier first.
+    sessions.get(clientId)?.connection?.disconnect(ReasonCode.sessionTakenOver);
+    const taken = sessions.get(clientId);
+    if (taken !== undefined) sessions.end(taken, true);
+    const session = sessions.create(context, clientId, neverExpires);
+    sessions.give(session, readerOwner);
+    sessions.reserve(session);
+    durability.begin(session);
+    await durability.records.putSession(session, clock.wallMs());
+    if (session.durable!.isRecorded) return this.#add(name, session, stream);
+    this.#end(session);
+    throw new EngineError('full', `the reader ${name} could not be stored`);
+  }
+
+  #backlogOf(name: string): Promise<Stream> {
+    return this.#context.durability!.engine.streams!.open(`flow-${name}`, backlogFileBytes);
+  }
+
+  #add(name: string, session: Session, stream: Stream): Row {
+    const { clock, durability } = this.#context;
+    const parts = { clock, durability: durability!, durable: session.durable!, stream };
+    const reader = new QueueReader({ ...parts, share: this.#share });
+    const row = { session, reader, subscriptions: [] };
+    this.#rows.set(name, row);
+    Object.assign(this.#share, shareAmong(this.#rows.size));
+    return row;
+  }
+
+  #end(session: Session): void {
+    this.#context.durability!.end(session, false);
+    this.#context.sessions.reserved.delete(session.clientId);
+  }
+
+  #subscribe(row: Row, filters: readonly string[]): void {
+    const { router, queueGate } = this.#context;
+    for (const subscription of row.subscriptions) router.remove(subscription);
+    row.subscriptions = [...new Set(filters)].map(
+      filter => new Subscription(row.session, filter, asPublished, null),
+    );
+    for (const subscription of row.subscriptions) router.add(subscription);
+    queueGate.hasRefusingReader = this.#rows
+      .values()
+      .some(({ reader }) => reader.bounds.whenFull === 'refuse');
+  }
+
+  #check(name: string, { filters, bytesMax = 1, whenFull = 'refuse' }: ReaderOptions): void {
+    const fail = (text: string): never => {
+      throw new RangeError(`reader ${JSON.stringify(name)}: ${text}`);
+    };
+    if (this.#context.durability?.engine.streams === undefined) {
+      fail('readers need a storage engine that has streams');
+    }
+    if (!/^[a-z][a-z0-9_]{0,31}$/.test(name)) fail('the name must match [a-z][a-z0-9_]{0,31}');
+    const bad = filters.find(filter => parseTopicFilter(filter)?.share !== null);
+    if (bad !== undefined) fail(`${JSON.stringify(bad)} is shared or is not a topic filter`);
+    if (!(bytesMax >= 1)) fail(`bytesMax is ${bytesMax}; expected 1 or more`);
+    if (whenFull !== 'refuse' && whenFull !== 'drop-oldest') {
+      fail(`whenFull is ${JSON.stringify(whenFull)}; expected "drop-oldest" or "refuse"`);
+    }
+  }
+}
+
+/** Up to four readers get a full share each; more readers divide those four shares. */
+function shareAmong(readers: number): ReaderShare {
+  const part = Math.min(1, 4 / readers);
+  return {
+    heldMessagesMax: 100_000 * part,
+    heldBytesMax: 32 * mib * part,
+    unsyncedBytesMax: 64 * mib * part,
+  };
+}

@@ -1,0 +1,88 @@
+/** The public face of readers: durable queues that a program inside the broker consumes in batches. */
+import type { MessageInit } from '../routing/encode-message.ts';
+
+export interface ReaderBounds {
+  /** Upper bound on waiting messages, in bytes; each counts as its packet plus 10. Default: 1 GiB. */
+  readonly bytesMax: number;
+  /**
+   * What happens at `bytesMax`; `drop-oldest` by default. With `refuse`, MQTT 5 publishers get 0x97,
+   * older publishers wait, and the reader misses QoS 0 messages.
+   */
+  readonly whenFull: 'drop-oldest' | 'refuse';
+}
+
+export interface ReaderOptions extends Partial<ReaderBounds> {
+  /** Topic filters, none of them shared. A message that matches several is read once. */
+  readonly filters: readonly string[];
+}
+
+/** Messages in order. The arrays are the caller's and can be transferred to another thread. */
+export interface ReadBatch {
+  /** PUBLISH packets of MQTT 5, back to back; `ends[i]` is the end of packet i. */
+  readonly bytes: Uint8Array<ArrayBuffer>;
+  readonly ends: Uint32Array<ArrayBuffer>;
+  /** The number of each message. Numbers grow, and may have gaps. */
+  readonly numbers: Float64Array<ArrayBuffer>;
+  /** The wall time at which each message arrived. */
+  readonly timesMs: Float64Array<ArrayBuffer>;
+}
+
+export interface ReaderStats {
+  /** Messages that are not done, whether or not they were read. */
+  readonly waitingMessages: number;
+  /** The bytes that count against `bytesMax`. */
+  readonly waitingBytes: number;
+  /** The waiting messages that have moved to the reader's own log, where they take no memory. */
+  readonly backlogMessages: number;
+  /** Messages lost at a bound since the broker started. */
+  readonly dropped: number;
+  /** The number of the newest durable message; 0 if there never was one. */
+  readonly lastNumber: number;
+}
+
+/**
+ * The messages that wait for one consumer, oldest first.
+ *
+ * @example
+ * const reader = broker.reader('archive');
+ * for (let batch; (batch = await reader.read(1000, 1_000_000)); ) {
+ *   await save(batch);
+ *   reader.done(batch.numbers.at(-1)!);
+ * }
+ */
+export interface Reader {
+  readonly stats: ReaderStats;
+  /**
+   * Waits for the next messages. A message above `bytesMax` comes alone.
+   * @returns null after {@link close}, or when `signal` aborts. Rejects with `EngineError`.
+   */
+  read(messagesMax: number, bytesMax: number, signal?: AbortSignal): Promise<ReadBatch | null>;
+  /** Releases all messages up to `number`. A crash may bring back those released just before it. */
+  done(number: number): void;
+  /** Continues with the first message that is not done. */
+  again(): void;
+  /** The arrival time of the oldest waiting message; null if none waits. */
+  oldestTimeMs(): Promise<number | null>;
+  /**
+   * Queues messages for this reader alone. Stops at the first one for which there is no room.
+   * @returns how many were taken, once they are durable
+   */
+  add(messages: readonly MessageInit[]): Promise<number>;
+  /** Ends reading for this run of the broker. Messages still queue up for the next run. */
+  close(): void;
+}
+
+/** The readers of a running broker. Changes take effect in the order of the calls. */
+export interface Readers {
+  /** All readers. A stored reader that no options name keeps its messages and takes no new ones. */
+  readonly names: readonly string[];
+  /**
+   * Creates a reader or changes its filters and bounds. Name it in `BrokerOptions.readers` at the
+   * next start. Rejects with RangeError for a bad name or option, and with `EngineError`.
+   *
+   * @param name a lower-case letter, then up to 31 lower-case letters, digits and `_`
+   */
+  set(name: string, options: ReaderOptions): Promise<Reader>;
+  /** Removes a reader and its messages for good. @returns false if there is no such reader */
+  remove(name: string): Promise<boolean>;
+}

@@ -1,0 +1,80 @@
+/** The streams of a `LocalEngine`. Runs the calls to each stream in order and reports disk failures. */
+import type { Random } from '@godwit/runtime';
+import { EngineError, type Stream, type Streams } from '@godwit/storage';
+import type { Disk } from '../disk/disk.ts';
+import { diskFailure } from '../disk/disk-failure.ts';
+import { LogName, listLogs } from '../log/segment-files.ts';
+import { StreamFiles } from './stream-files.ts';
+
+export interface LocalStreamsOptions {
+  readonly disk: Disk;
+  readonly random: Random;
+  readonly isRunning: () => boolean;
+  /** Records the data format that streams need. Called before each append. */
+  readonly useFormat: () => Promise<void>;
+  readonly onError: (error: unknown) => void;
+}
+
+export class LocalStreams implements Streams {
+  readonly #options: LocalStreamsOptions;
+  readonly #opened = new Map<string, Promise<Stream>>();
+  /** The latest call to each stream. These promises never reject. */
+  readonly #latest = new Map<string, Promise<unknown>>();
+
+  constructor(options: LocalStreamsOptions) {
+    this.#options = options;
+  }
+
+  async names(): Promise<string[]> {
+    const logs = await this.#inTurn('', () => listLogs(this.#options.disk));
+    return [...logs.keys()].filter(isStreamName);
+  }
+
+  async open(name: string, fileBytes: number): Promise<Stream> {
+    if (!isStreamName(name)) throw new RangeError(`${JSON.stringify(name)} is not a stream name`);
+    const opened = this.#opened.get(name) ?? this.#open(name, fileBytes);
+    this.#opened.set(name, opened);
+    return await opened;
+  }
+
+  /** Resolves when the calls made so far have ended. */
+  async quiet(): Promise<void> {
+    await Promise.all(this.#latest.values());
+  }
+
+  async #open(name: string, fileBytes: number): Promise<Stream> {
+    const { disk, random, useFormat } = this.#options;
+    const files = new StreamFiles(disk, random, name, fileBytes);
+    await this.#inTurn(name, () => files.load());
+    return {
+      chunks: files.chunks,
+      append: (first, count, bytes) =>
+        this.#inTurn(name, () => useFormat().then(() => files.append(first, count, bytes))),
+      read: chunk => this.#inTurn(name, () => files.read(chunk)),
+      trim: upTo => this.#inTurn(name, () => files.trim(upTo)),
+    };
+  }
+
+  #inTurn<T>(name: string, call: () => Promise<T>): Promise<T> {
+    const { isRunning, onError } = this.#options;
+    const result = Promise.resolve(this.#latest.get(name)).then(async () => {
+      if (!isRunning()) throw new EngineError('closed', 'the engine is not running');
+      try {
+        return await call();
+      } catch (error) {
+        const failure = diskFailure(error);
+        if (failure.code !== 'full') onError(failure);
+        throw failure;
+      }
+    });
+    this.#latest.set(
+      name,
+      Promise.allSettled([result]).then(() => {}),
+    );
+    return result;
+  }
+}
+
+function isStreamName(name: string): boolean {
+  return /^[a-z0-9_-]{1,64}$/.test(name) && !Object.hasOwn(LogName, name);
+}

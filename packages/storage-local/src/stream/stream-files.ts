@@ -1,0 +1,168 @@
+/**
+ * The files of one stream. They are segments like those of the other logs, with one record for each
+ * chunk. No file stays open between calls, and the caller makes one call at a time.
+ */
+import type { Random } from '@godwit/runtime';
+import type { StreamChunk } from '@godwit/storage';
+import type { Disk, DiskFile } from '../disk/disk.ts';
+import {
+  encodeSegmentHeader,
+  RECORD_HEADER_BYTES,
+  recordBodyAt,
+  recordHeaderAt,
+  SEGMENT_HEADER_BYTES,
+  sealRecord,
+} from '../log/log-format.ts';
+import {
+  type BegunSegment,
+  closeSegments,
+  listLogs,
+  openSegments,
+  readSegments,
+  segmentName,
+} from '../log/segment-files.ts';
+import { damage } from '../log/segment-scan.ts';
+import { SegmentSet } from '../log/segment-set.ts';
+
+/** Bytes read per step while looking for record headers. */
+const SCAN_BYTES = 16_384;
+
+interface StreamFile {
+  readonly name: string;
+  readonly base: number;
+  readonly salt: number;
+  /** Offset after the file's last record. */
+  end: number;
+}
+
+interface StoredChunk extends StreamChunk {
+  readonly file: StreamFile;
+  /** Offset of the chunk's record in its file. */
+  readonly at: number;
+}
+
+export class StreamFiles {
+  readonly chunks: StoredChunk[] = [];
+  readonly #files: StreamFile[] = [];
+  readonly #disk: Disk;
+  readonly #random: Random;
+  readonly #name: string;
+  readonly #fileBytes: number;
+  #nextFileNumber = 1;
+
+  constructor(disk: Disk, random: Random, name: string, fileBytes: number) {
+    this.#disk = disk;
+    this.#random = random;
+    this.#name = name;
+    this.#fileBytes = fileBytes;
+  }
+
+  /** Finds the chunks of earlier runs. Only the last file is read whole, to cut off a torn end. */
+  async load(): Promise<void> {
+    const disk = this.#disk;
+    const numbers = (await listLogs(disk)).get(this.#name);
+    if (numbers === undefined) return;
+    const segments = await openSegments(disk, this.#name, numbers);
+    try {
+      const last = new SegmentSet();
+      await readSegments(disk, segments.slice(-1), last, () => {});
+      for (const [index, segment] of segments.entries()) {
+        await this.#index(segment, segments[index + 1]?.previousEnd ?? last.segments[0].end);
+        this.#nextFileNumber = segment.number + 1;
+      }
+    } finally {
+      await closeSegments(segments);
+    }
+  }
+
+  async append(first: number, count: number, bytes: Uint8Array): Promise<StreamChunk> {
+    const last = this.#files.at(-1);
+    const file = last !== undefined && last.end < this.#fileBytes ? last : await this.#begin(first);
+    const at = file.end;
+    const record = Buffer.concat([Buffer.alloc(RECORD_HEADER_BYTES), bytes]);
+    sealRecord(record, first, count, at, file.salt);
+    await this.#use(file.name, false, async handle => {
+      try {
+        await handle.write(record, at);
+      } catch (error) {
+        await handle.truncate(at);
+        throw error;
+      }
+      await handle.datasync();
+    });
+    file.end += record.length;
+    const chunk = { first, count, byteLength: bytes.length, file, at };
+    this.chunks.push(chunk);
+    return chunk;
+  }
+
+  async read(chunk: StreamChunk): Promise<Uint8Array> {
+    const { file, at, byteLength } = chunk as StoredChunk;
+    const record = Buffer.alloc(RECORD_HEADER_BYTES + byteLength);
+    await this.#use(file.name, false, handle => handle.read(record, at));
+    const header = recordHeaderAt(record, 0, file.salt);
+    const body = header === null ? null : recordBodyAt(record, 0, header);
+    if (body === null) throw damage(this.#disk.name, file.name, at, 'wrong checksum');
+    return body;
+  }
+
+  async trim(upTo: number): Promise<void> {
+    const { chunks } = this;
+    const kept = chunks.findIndex(({ first, count }) => first + count - 1 > upTo);
+    chunks.splice(0, kept === -1 ? chunks.length : kept);
+    while (this.#files.length > 0 && this.#files[0] !== chunks[0]?.file) {
+      await this.#disk.remove(this.#files.shift()!.name);
+      // Syncing each removal keeps a power cut from leaving a gap between files.
+      await this.#disk.syncDirectory();
+    }
+  }
+
+  async #index({ name, base, salt, file: handle }: BegunSegment, end: number): Promise<void> {
+    const file = { name, base, salt, end };
+    const space = Buffer.alloc(SCAN_BYTES);
+    let window = space.subarray(0, 0);
+    let windowAt = 0;
+    for (let at = SEGMENT_HEADER_BYTES; at < end; ) {
+      if (at + RECORD_HEADER_BYTES > windowAt + window.length) {
+        window = space.subarray(0, await handle.read(space, at));
+        windowAt = at;
+      }
+      const header = recordHeaderAt(window, at - windowAt, salt);
+      if (header === null) throw damage(this.#disk.name, name, at, 'a record header is missing');
+      const { sequence: first, count, bodyBytes: byteLength } = header;
+      this.chunks.push({ first, count, byteLength, file, at });
+      at += RECORD_HEADER_BYTES + byteLength;
+    }
+    this.#files.push(file);
+  }
+
+  async #begin(sequence: number): Promise<StreamFile> {
+    const { base: previousBase = 0, end: previousEnd = 0 } = this.#files.at(-1) ?? {};
+    const name = segmentName(this.#name, this.#nextFileNumber);
+    const base = previousBase + previousEnd;
+    const salt = this.#random.uint32();
+    await this.#use(name, true, async handle => {
+      try {
+        await handle.write(encodeSegmentHeader({ previousEnd, base, sequence, salt }), 0);
+        await handle.datasync();
+      } catch (error) {
+        await this.#disk.remove(name);
+        throw error;
+      }
+    });
+    await this.#disk.syncDirectory();
+    const file = { name, base, salt, end: SEGMENT_HEADER_BYTES };
+    this.#files.push(file);
+    this.#nextFileNumber += 1;
+    return file;
+  }
+
+  async #use<T>(name: string, create: boolean, use: (file: DiskFile) => Promise<T>): Promise<T> {
+    const handle = await this.#disk.open(name, create);
+    try {
+      return await use(handle);
+    } finally {
+      await handle.close();
+    }
+  }
+}

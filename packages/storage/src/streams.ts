@@ -1,0 +1,39 @@
+/**
+ * The port for named logs beside the accept log. A stream grows at its end and shrinks at its front.
+ * It needs memory for each chunk, not for each message, so it suits long backlogs.
+ */
+
+/** Items that were appended together. Their owner numbers them from `first` on. */
+export interface StreamChunk {
+  readonly first: number;
+  readonly count: number;
+  readonly byteLength: number;
+}
+
+/** One stream. Calls take effect in the order in which they are made, and reject with `EngineError`. */
+export interface Stream {
+  /** The stored chunks, oldest first. */
+  readonly chunks: readonly StreamChunk[];
+  /** Resolves when the chunk is durable. After the error `full` the stream is unchanged. */
+  append(first: number, count: number, bytes: Uint8Array): Promise<StreamChunk>;
+  /** Reads one of {@link chunks}. */
+  read(chunk: StreamChunk): Promise<Uint8Array>;
+  /**
+   * Removes the oldest chunks, as long as all their items are numbered `upTo` or lower. Space is
+   * freed file by file, so some removed chunks may be back after a restart, unless all were removed.
+   */
+  trim(upTo: number): Promise<void>;
+}
+
+/** The streams of an engine. */
+export interface Streams {
+  /** The names of the streams that have stored data. */
+  names(): Promise<string[]>;
+  /**
+   * Opens a stream, which is empty if it is new. The same name always gives the same object.
+   *
+   * @param name 1 to 64 lower-case letters, digits, `_` and `-`; else it rejects with RangeError
+   * @param fileBytes the size at which the stream begins its next file
+   */
+  open(name: string, fileBytes: number): Promise<Stream>;
+}
