@@ -8,6 +8,7 @@ import type { AckLevel, AckRule } from './durable/ack-level.ts';
 import type { Features } from './features.ts';
 import type { AsyncHooks, ConnectRefusal } from './hooks.ts';
 import type { Limits } from './limits.ts';
+import type { ReaderOptions } from './reader/reader.ts';
 import type { SharedStrategyName } from './routing/shared-strategy.ts';
 import type { QueueFullPolicy } from './session/queue-full-policy.ts';
 import type { SessionTakeover } from './session/session-owner.ts';
@@ -43,6 +44,8 @@ export interface BrokerOptions {
    * call `Broker.start` then. Without it nothing survives the broker.
    */
   readonly engine?: Engine;
+  /** Durable queues for the embedding program, by name; see `Broker.reader`. They need an engine. */
+  readonly readers?: Readonly<Record<string, ReaderOptions>>;
   /** In force from the start, besides those that the engine has; not stored. */
   readonly bans?: readonly BanRequest[];
   /** What acknowledgements promise where there is an engine; 'disk' by default. */

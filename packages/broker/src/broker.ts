@@ -36,6 +36,9 @@ import type { MessageCounts } from './message-counts.ts';
 import type { Metrics } from './metrics.ts';
 import { newContext } from './new-context.ts';
 import { publishArguments } from './publish-arguments.ts';
+import { type PublishedDurably, publishDurably } from './reader/publish-durably.ts';
+import type { Reader, Readers } from './reader/reader.ts';
+import { ReaderTable } from './reader/reader-table.ts';
 import { distribute, unstored } from './routing/distribute.ts';
 import { encodeMessage, type MessageInit } from './routing/encode-message.ts';
 import type { Message } from './routing/message.ts';
@@ -66,6 +69,7 @@ export class Broker {
   /** Shows what goes over connections. */
   readonly tracer: Tracer;
   readonly #context: Context;
+  readonly #readers: ReaderTable;
   readonly #handlers: ConnectionHandlers;
   readonly #connections: Set<Connection>;
   readonly #endings: Map<number, number> = new Map();
@@ -102,6 +106,7 @@ export class Broker {
         if (health === 'failed') this.#fail(error!, options.onFailure);
       });
     }
+    this.#readers = new ReaderTable(context, options.readers ?? {});
     for (const ban of options.bans ?? []) context.admission.bans.add(ban);
     const handlers = packetHandlers(this.#context, will => this.#publishWill(will));
     this.#handlers = { ...handlers, onClosed: connection => this.#onClosed(connection) };
@@ -121,8 +126,32 @@ export class Broker {
    * Rejects with `EngineError`.
    */
   async start(): Promise<void> {
-    await this.#context.durability?.start(will => this.#publishWill(will));
+    await this.#context.durability?.start(
+      will => this.#publishWill(will),
+      () => this.#readers.restore(),
+    );
     this.#isReady = true;
+  }
+
+  /**
+   * One of `BrokerOptions.readers`, once the broker has started.
+   * @throws RangeError if there is no such reader
+   */
+  reader(name: string): Reader {
+    return this.#readers.get(name);
+  }
+
+  /** Adds, changes and removes readers while the broker runs. */
+  get readers(): Readers {
+    return this.#readers;
+  }
+
+  /**
+   * Publishes messages in order, up to the first one that is invalid or finds no room. Resolves when
+   * they are as durable as acknowledged messages of a client.
+   */
+  publishDurably(messages: readonly MessageInit[]): Promise<PublishedDurably> {
+    return publishDurably(this.#context, this.#phase() === 'running' ? messages : []);
   }
 
   /** Serves a client on `stream`, which must be fresh: nothing read, no handlers set. */
@@ -412,6 +441,7 @@ export class Broker {
     }
     this.#context.wheel.stop();
     this.#context.hookRunner.stop();
+    this.#readers.close();
     await this.#context.durability?.stop(this.limits.closeGraceMs);
   }
 

@@ -15,6 +15,7 @@ const optionNames = Object.keys({
   sessionTakeover: true,
   memoryBytes: true,
   engine: true,
+  readers: true,
   bans: true,
   ack: true,
   ackRules: true,

@@ -15,6 +15,7 @@ export type {
   ArchiveRecord,
 } from './archive/archive-record.ts';
 export { ArchiveWriter } from './archive/archive-writer.ts';
+export { type ArchivedChunk, readStreamArchive } from './archive/stream-archive.ts';
 export {
   type Attribute,
   type AttributeChanges,
@@ -87,6 +88,16 @@ export { defaultLimits, fixedLimits, type Limits, limitRanges, optionalLimits } 
 export { type Load, type LoadState, loadStates } from './load/load-monitor.ts';
 export type { MessageCount, MessageCounts } from './message-counts.ts';
 export { Metrics, messagesDropped } from './metrics.ts';
+export type { PublishedDurably } from './reader/publish-durably.ts';
+export type {
+  ReadBatch,
+  Reader,
+  ReaderBounds,
+  ReaderOptions,
+  ReaderStats,
+  Readers,
+} from './reader/reader.ts';
+export type { MessageInit } from './routing/encode-message.ts';
 export { isReserved } from './routing/reserved-topic.ts';
 export { type SharedStrategyName, sharedStrategyNames } from './routing/shared-strategy.ts';
 export type { QueueAlarm } from './session/queue-alarm.ts';

@@ -9,8 +9,10 @@ import type { Disk } from './disk/disk.ts';
 import { diskFailure } from './disk/disk-failure.ts';
 import { damage } from './log/segment-scan.ts';
 
-/** Of the files' content; a program reads this one only. */
+/** The format of a new data directory, and the oldest that this program reads. */
 export const DATA_FORMAT = 2;
+/** The newest format. It adds streams and arrival times; data gets it with its first flow. */
+export const STREAMS_FORMAT = 3;
 
 const SUPERBLOCK = 'godwit.json';
 
@@ -19,8 +21,12 @@ export class DataDirectory {
   readonly disk: Disk;
   readonly #unlock: () => void;
   #taken = false;
+  #format: number;
+  /** The latest change of the format; never rejects. */
+  #upgrade: Promise<void> = Promise.resolve();
 
-  private constructor(disk: Disk, unlock: () => void) {
+  private constructor(disk: Disk, unlock: () => void, format: number) {
+    this.#format = format;
     this.disk = disk;
     this.#unlock = unlock;
   }
@@ -33,12 +39,32 @@ export class DataDirectory {
   static async open(disk: Disk): Promise<DataDirectory> {
     const unlock = await disk.lock();
     try {
-      if (!(await checkSuperblock(disk))) await writeSuperblock(disk);
-      return new DataDirectory(disk, unlock);
+      const format = await checkSuperblock(disk);
+      if (format === null) await writeSuperblock(disk, DATA_FORMAT);
+      return new DataDirectory(disk, unlock, format ?? DATA_FORMAT);
     } catch (error) {
       unlock();
       throw diskFailure(error);
     }
+  }
+
+  /** The format that the data has now. */
+  get format(): number {
+    return this.#format;
+  }
+
+  /** Raises the recorded format to `format`; never lowers it. Rejects with `EngineError`. */
+  useFormat(format: number): Promise<void> {
+    const upgraded = this.#upgrade.then(async () => {
+      if (format <= this.#format) return;
+      if (format > STREAMS_FORMAT) throw new EngineError('version', `format ${format} is unknown`);
+      await writeSuperblock(this.disk, format).catch(error => {
+        throw diskFailure(error);
+      });
+      this.#format = format;
+    });
+    this.#upgrade = upgraded.catch(() => {});
+    return upgraded;
   }
 
   /**
@@ -61,25 +87,25 @@ export class DataDirectory {
   }
 }
 
-/** Whether there is data on the disk; rejects with `EngineError` unless it is of this format. */
-export async function checkSuperblock(disk: Disk): Promise<boolean> {
+/** The format of the data; null if there is none. Rejects with `EngineError` if it is unknown. */
+export async function checkSuperblock(disk: Disk): Promise<number | null> {
   const names = await disk.list();
   if (!names.includes(SUPERBLOCK)) {
     const log = names.find(name => name.endsWith('.log'));
     if (log !== undefined) throw damage(disk.name, SUPERBLOCK, 0, `missing, but ${log} is there`);
-    return false;
+    return null;
   }
   const [json, checksum] = (await readText(disk, SUPERBLOCK)).split('\n');
   if (Number(checksum) !== crc32(json)) throw damage(disk.name, SUPERBLOCK, 0, 'wrong checksum');
   const { format } = JSON.parse(json);
-  if (format === DATA_FORMAT) return true;
+  if (format === DATA_FORMAT || format === STREAMS_FORMAT) return format;
   const advice =
     format < DATA_FORMAT
       ? 'no release has written that: move it away and begin anew'
       : 'use the version of Godwit that wrote it, or a newer one';
   throw new EngineError(
     'version',
-    `${disk.name} has data of format ${format}, this program knows format ${DATA_FORMAT}: ${advice}`,
+    `${disk.name} has data of format ${format}, this program knows formats ${DATA_FORMAT} and ${STREAMS_FORMAT}: ${advice}`,
   );
 }
 
@@ -95,10 +121,10 @@ async function readText(disk: Disk, name: string): Promise<string> {
 }
 
 /** Writes the superblock as a whole: a crash leaves it, or nothing. */
-async function writeSuperblock(disk: Disk): Promise<void> {
+async function writeSuperblock(disk: Disk, format: number): Promise<void> {
   const temporary = `${SUPERBLOCK}.new`;
   if ((await disk.list()).includes(temporary)) await disk.remove(temporary);
-  const json = JSON.stringify({ format: DATA_FORMAT });
+  const json = JSON.stringify({ format });
   const file = await disk.open(temporary, true);
   try {
     await file.write(Buffer.from(`${json}\n${crc32(json)}\n`), 0);

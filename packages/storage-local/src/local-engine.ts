@@ -12,12 +12,13 @@ import {
   EngineError,
   type EngineHealth,
   type HealthListener,
+  type Streams,
   type Table,
 } from '@godwit/storage';
 import { Quota } from '@godwit/storage/adapter';
 import { AcceptStore } from './accept/accept-store.ts';
 import { LocalAcceptLog } from './accept/local-accept-log.ts';
-import type { DataDirectory } from './data-directory.ts';
+import { type DataDirectory, STREAMS_FORMAT } from './data-directory.ts';
 import { diskFailure } from './disk/disk-failure.ts';
 import { Journal } from './journal.ts';
 import { completeLimits, type LocalLimits } from './local-limits.ts';
@@ -29,6 +30,7 @@ import type { HeldValues } from './state/held-values.ts';
 import { LocalTable } from './state/local-table.ts';
 import { StateLane } from './state/state-lane.ts';
 import { StateStore } from './state/state-store.ts';
+import { LocalStreams } from './stream/local-streams.ts';
 
 /** What a `LocalEngine` runs on. */
 export interface LocalEngineOptions {
@@ -73,6 +75,7 @@ export class LocalEngine implements Engine {
   readonly #acceptLog: LocalAcceptLog;
   readonly #stateStore: StateStore;
   readonly #stateLane: StateLane;
+  readonly #streams: LocalStreams;
   readonly #healthListeners: HealthListener[] = [];
   #health: EngineHealth | null = null;
   #stalled = false;
@@ -141,6 +144,21 @@ export class LocalEngine implements Engine {
     this.wills = this.#newTable(this.#stateStore.wills);
     this.bans = this.#newTable(this.#stateStore.bans);
     this.users = this.#newTable(this.#stateStore.users);
+    this.#streams = new LocalStreams({
+      disk,
+      random,
+      isRunning: () => this.#phase === 'running',
+      useFormat: () => this.useFormat(STREAMS_FORMAT),
+      onError,
+    });
+  }
+
+  get streams(): Streams {
+    return this.#streams;
+  }
+
+  useFormat(format: number): Promise<void> {
+    return this.#data.useFormat(format);
   }
 
   start(): Promise<void> {
@@ -287,6 +305,7 @@ export class LocalEngine implements Engine {
   async #close(inOrder: boolean): Promise<void> {
     await this.#starting;
     await this.#journal.quiet();
+    await this.#streams.quiet();
     await Promise.allSettled([
       this.#acceptStore.close(inOrder, this.#acceptLog.lane.accepted + 1),
       this.#stateStore.close(inOrder),

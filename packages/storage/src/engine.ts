@@ -5,6 +5,7 @@
 
 import type { AcceptLog } from './accept-log.ts';
 import type { EngineError } from './engine-error.ts';
+import type { Streams } from './streams.ts';
 import type { Table } from './table.ts';
 
 /** What a durable write survives: `disk` a crash and a power cut, `quorum` the loss of a machine. */
@@ -36,6 +37,14 @@ export interface Engine {
   readonly bans: Table;
   /** Who may come in, where the broker's owner keeps them here. */
   readonly users: Table;
+  /** Named logs. Readers and flows need them. */
+  readonly streams?: Streams;
+
+  /**
+   * Durably records that the data needs a program that knows `format`. The broker calls it before
+   * it first writes something that older versions cannot read.
+   */
+  useFormat?(format: number): Promise<void>;
 
   /** Opens the data. Once; rejects with `EngineError` when that is not possible. */
   start(): Promise<void>;

@@ -141,7 +141,9 @@ class ArchiveReader {
       const targets = this.#targets(bytes);
       if (targets.length === 0) continue;
       const packet = publishOf(bytes);
-      yield { kind: 'message', ...this.#content(packet), retain: packet.retain, targets };
+      const { arrivedAtMs } = this.#view;
+      const time = arrivedAtMs !== 0 && { arrivedAtMs };
+      yield { kind: 'message', ...this.#content(packet), ...time, retain: packet.retain, targets };
     }
   }
 

@@ -69,6 +69,8 @@ export interface ArchivedTarget {
 export interface ArchivedMessage extends ArchivedContent {
   readonly kind: 'message';
   readonly retain: boolean;
+  /** The wall time of its arrival; present if a reader is among the targets. */
+  readonly arrivedAtMs?: number | undefined;
   readonly targets: readonly ArchivedTarget[];
 }
 

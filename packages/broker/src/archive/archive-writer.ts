@@ -9,6 +9,7 @@ import { Attributes } from '../attributes/attributes.ts';
 import { brokerMark } from '../durable/broker-mark.ts';
 import { EntryWriter, type TargetInit } from '../durable/entry-format.ts';
 import { subscriptionKey, writeSession, writeSubscription } from '../durable/records.ts';
+import { readerOwner, readersFormat } from '../durable/session-reader.ts';
 import { spareWillKey, writeWill } from '../durable/will-record.ts';
 import { encodeMessage } from '../routing/encode-message.ts';
 import type { Message } from '../routing/message.ts';
@@ -24,6 +25,7 @@ import type {
   ArchiveRecord,
 } from './archive-record.ts';
 import { ArchivedProgress } from './archived-progress.ts';
+import { type ArchivedChunk, writeChunk } from './stream-archive.ts';
 
 /** Bytes that may wait for the disk; and records, since each costs more than its bytes. */
 const pendingBytesMax = 8 * 1024 * 1024;
@@ -71,9 +73,13 @@ export class ArchiveWriter {
    * Takes a record; may wait for the disk. Rejects with RangeError for what no broker could have
    * written, then nothing of the record is taken; with `EngineError` when it cannot be stored.
    */
-  async add(record: ArchiveRecord): Promise<void> {
+  async add(record: ArchiveRecord | ArchivedChunk): Promise<void> {
     switch (record.kind) {
+      case 'chunk':
+        await writeChunk(this.#engine, record);
+        break;
       case 'session':
+        if (record.owner === readerOwner) await this.#engine.useFormat?.(readersFormat);
         this.#session(record);
         break;
       case 'subscription':
@@ -139,11 +145,13 @@ export class ArchiveWriter {
 
   async #message(record: ArchivedMessage): Promise<void> {
     const message = messageOf(record, record.retain);
-    const { targets } = record;
+    const { targets, arrivedAtMs = 0 } = record;
+    checkInteger(arrivedAtMs, 0, timeMaxMs, 'arrivedAtMs');
+    if (arrivedAtMs !== 0) await this.#engine.useFormat?.(readersFormat);
     if (targets.length === 0) throw new RangeError('targets: there are none');
     const inits = targets.map(target => this.#targetOf(target));
     for (const { clientId, number } of targets) this.#progressOf(clientId).add(number);
-    const size = this.#writer.write(message, inits, inits.length, false, 0, 0);
+    const size = this.#writer.write(message, inits, inits.length, false, 0, 0, 0, arrivedAtMs);
     if (!this.#offer(size, inits.length)) {
       await this.#flush();
       if (!this.#offer(size, inits.length)) {

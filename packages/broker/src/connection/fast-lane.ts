@@ -95,7 +95,9 @@ export class FastLane {
       if (qos > 0 && receiver === from) isEcho = true;
       const isTaken =
         qos === 0
-          ? receiver === null || this.#sendPlain(run, from, receiver, block)
+          ? receiver === null
+            ? !session.durable?.reader
+            : this.#sendPlain(run, from, receiver, block)
           : receiver !== from &&
             subscription.qos >= qos &&
             this.#sendNumbered(run, from, session, receiver);

@@ -61,6 +61,8 @@ export class Acceptor {
   readonly #pending: PendingAnswers;
   #targets: Target[];
   #count: number;
+  /** A reader is among the collected targets. */
+  #hasReader: boolean;
   /** What is being collected for; null between messages. */
   #message: Message | null;
   /** Position of the newest entry, also if an earlier run wrote it. */
@@ -84,6 +86,7 @@ export class Acceptor {
     this.#pending = new PendingAnswers();
     this.#targets = [];
     this.#count = 0;
+    this.#hasReader = false;
     this.#message = null;
     this.lastAt = 0;
     this.#context = context;
@@ -96,6 +99,7 @@ export class Acceptor {
   begin(message: Message): void {
     this.#message = message;
     this.#count = 0;
+    this.#hasReader = false;
   }
 
   /**
@@ -118,6 +122,7 @@ export class Acceptor {
     if (this.#count === this.#targets.length) this.#targets.push(new Target());
     const target = this.#targets[this.#count];
     this.#count += 1;
+    if (durable.reader !== null) this.#hasReader = true;
     target.durable = durable;
     target.session = durable.number;
     // A session may get the message twice: by a shared subscription and by one of its own.
@@ -151,7 +156,8 @@ export class Acceptor {
     const targets = this.#targets;
     const inbound = publisher === null ? 0 : publisher.number;
     const writer = this.#writer;
-    const size = writer.write(message, targets, count, retained, inbound, packetId, willId);
+    const timeMs = this.#hasReader ? this.#context.clock.calendarMs() : 0;
+    const size = writer.write(message, targets, count, retained, inbound, packetId, willId, timeMs);
     const holders = count + (retained ? 1 : 0) + (willId === 0 ? 0 : 1);
     const at = this.#log.offer(writer.bytes, 0, size, holders);
     if (at === 0) {
@@ -162,7 +168,7 @@ export class Acceptor {
       }
     } else {
       this.lastAt = at;
-      for (let i = 0; i < count; i += 1) targets[i].durable!.queue.offered(writer.messageSize);
+      for (let i = 0; i < count; i += 1) targets[i].durable!.consumer.offered(writer.messageSize);
       this.#pending.push(at, null, 0, 0, 0);
       if (willId !== 0) this.#handlers.onWill(willId, at);
       if (this.#timedAt === 0) {
@@ -248,7 +254,7 @@ export class Acceptor {
     }
     while (view.nextTarget()) {
       const durable = this.sessions.get(view.session);
-      if (durable !== undefined) durable.queue.arrived(view, at);
+      if (durable !== undefined) durable.consumer.arrived(view, at);
       else {
         // The session has ended meanwhile.
         if (view.isShared) this.#handlers.onOrphan(view);

@@ -90,11 +90,17 @@ export class Durability {
   /**
    * Opens the engine's data and takes over what it holds. Rejects with `EngineError`.
    * @param publishWill for wills whose connections ended with the broker
+   * @param onRecovered runs when the data is loaded, before anything is published
    */
-  async start(publishWill: (will: PendingWill) => void): Promise<void> {
+  async start(
+    publishWill: (will: PendingWill) => void,
+    onRecovered: () => Promise<void>,
+  ): Promise<void> {
     await this.engine.start();
     const recovery = new Recovery(this.#context, this, this.#retained, publishWill);
     this.#nextNumber = await recovery.run(this.#nextNumber);
+    await onRecovered();
+    await recovery.loadWills();
     // What was offered before now had no log to go to; that tells nothing of its room.
     this.acceptor.isFull = false;
     this.#time.start();

@@ -5,6 +5,7 @@
 import type { AcceptLog } from '@godwit/storage';
 import type { Session } from '../session/session.ts';
 import { type ProgressMark, writeProgress } from './progress-mark.ts';
+import type { SessionReader } from './session-reader.ts';
 import type { StoredDelivery } from './stored-delivery.ts';
 import { StoredQueue } from './stored-queue.ts';
 
@@ -15,6 +16,10 @@ export class DurableSession {
   /** Names the session in the log; never used for another one. */
   readonly number: number;
   readonly queue: StoredQueue;
+  /** Gets the messages in place of the queue; null for the session of a client. */
+  reader: SessionReader | null;
+  /** The number up to which all deliveries were done when the broker started. */
+  restoredUpTo: number;
   /** The engine has a record of it, though perhaps not the latest. */
   isRecorded: boolean;
   /** The session has ended. */
@@ -31,6 +36,8 @@ export class DurableSession {
   constructor(session: Session, number: number, log: AcceptLog) {
     this.number = number;
     this.queue = new StoredQueue(session, log, () => log.touch(number));
+    this.reader = null;
+    this.restoredUpTo = 0;
     this.isRecorded = false;
     this.isOver = false;
     this.#log = log;
@@ -38,6 +45,11 @@ export class DurableSession {
     this.#inbound = new Set();
     this.#inboundAt = 0;
     this.#unsettled = 0;
+  }
+
+  /** Keeps track of the session's messages in the accept log. */
+  get consumer(): SessionReader | StoredQueue {
+    return this.reader ?? this.queue;
   }
 
   /** All that the client said is durable, as far as that matters for what it may be told. */
@@ -90,7 +102,7 @@ export class DurableSession {
   /** Writes the session's mark. @returns its length */
   writeMark(into: Uint8Array): number {
     const inbound = { inboundAt: this.#inboundAt, inbound: [...this.#inbound] };
-    return writeProgress(into, { ...this.queue.progress(), ...inbound });
+    return writeProgress(into, { ...this.consumer.progress(), ...inbound });
   }
 
   /** Takes over the client's own messages as recovery found them. */

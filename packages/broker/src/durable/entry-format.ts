@@ -3,7 +3,7 @@
  * layout of 5.0 whatever the publisher's version. Little-endian.
  *
  *     entry    flags u8, offset of PUBLISH u32, [expiresAtMs u48], [publisher's session u32],
- *              count u32, targets, [will u48], [account u16], PUBLISH
+ *              [arrivedAtMs u48], count u32, targets, [will u48], [account u16], PUBLISH
  *     target   session u32, number u48, flags u8, [length u16, identifiers], [length u16, share]
  *
  * `will` and `account` are found backwards from the PUBLISH, so version 0.1.0 skips them.
@@ -29,10 +29,10 @@ import {
   writeUint48,
 } from './numbers.ts';
 
-const EntryFlag = { expires: 1, retained: 2, inbound: 4, will: 64, account: 128 } as const;
+const EntryFlag = { expires: 1, retained: 2, inbound: 4, time: 8, will: 64, account: 128 } as const;
 const TargetFlag = { qos: 3, retain: 4, identifiers: 8, share: 16 } as const;
 
-const entryHeadBytesMax = 1 + 4 + 6 + 4 + 4 + 6 + 2;
+const entryHeadBytesMax = 1 + 4 + 6 + 4 + 6 + 4 + 6 + 2;
 const targetBytes = 4 + 6 + 1;
 const scratchBytes = 65_536;
 /** Scratch memory that was needed once for a large message is not kept. */
@@ -72,6 +72,7 @@ export class EntryWriter {
    * @param inbound number of the durable session that published with QoS 2; 0 for none
    * @param packetId the publisher's; 0 for none
    * @param willId the stored will that the entry publishes; 0 for none
+   * @param arrivedAtMs the arrival time, which only readers need (data format 3); 0 for none
    * @returns the entry's length
    */
   write(
@@ -82,6 +83,7 @@ export class EntryWriter {
     inbound: number,
     packetId: number,
     willId = 0,
+    arrivedAtMs = 0,
   ): number {
     const id = message.qos === 0 ? 0 : packetId || anyPacketId;
     const frameBytes = publishFrameSize(message, true, id !== 0, 0);
@@ -91,10 +93,12 @@ export class EntryWriter {
     into[0] =
       (expires ? EntryFlag.expires : 0) |
       (retained ? EntryFlag.retained : 0) |
-      (inbound !== 0 ? EntryFlag.inbound : 0);
+      (inbound !== 0 ? EntryFlag.inbound : 0) |
+      (arrivedAtMs !== 0 ? EntryFlag.time : 0);
     let at = 1 + 4;
     if (expires) at = writeUint48(into, at, message.expiresAtMs);
     if (inbound !== 0) at = writeUint32(into, at, inbound);
+    if (arrivedAtMs !== 0) at = writeUint48(into, at, arrivedAtMs);
     at = writeUint32(into, at, count);
     for (let i = 0; i < count; i += 1) at = writeTarget(into, at, targets[i]);
     if (willId !== 0) {
@@ -182,6 +186,8 @@ export class EntryView {
   inbound: number;
   /** The publisher's packet identifier, where `inbound` is not 0; read with the message. */
   packetId: number;
+  /** The wall time of the message's arrival; 0 unless a reader is among the targets. */
+  arrivedAtMs: number;
   targetCount: number;
   /** Of the target that {@link nextTarget} or {@link targetAt} came to. */
   session: number;
@@ -204,6 +210,7 @@ export class EntryView {
     this.retained = false;
     this.inbound = 0;
     this.packetId = 0;
+    this.arrivedAtMs = 0;
     this.targetCount = 0;
     this.session = 0;
     this.number = 0;
@@ -252,6 +259,11 @@ export class EntryView {
     if ((flags & EntryFlag.inbound) !== 0) {
       this.inbound = readUint32(bytes, at);
       at += 4;
+    }
+    this.arrivedAtMs = 0;
+    if ((flags & EntryFlag.time) !== 0) {
+      this.arrivedAtMs = readUint48(bytes, at);
+      at += 6;
     }
     this.retained = (flags & EntryFlag.retained) !== 0;
     this.message.expiresAtMs = expiresAtMs;

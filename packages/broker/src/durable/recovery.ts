@@ -109,7 +109,6 @@ export class Recovery {
     for (const found of this.#found.values()) this.#restore(found);
     await this.#retained.restore(retainedUpTo, this.#toRetain);
     await admission.bans.load(movedMs);
-    await this.#loadWills();
     return this.#lastNumber + 1;
   }
 
@@ -125,7 +124,8 @@ export class Recovery {
     }
   }
 
-  async #loadWills(): Promise<void> {
+  /** Loads the wills and starts their delays. Call it after {@link run}. */
+  async loadWills(): Promise<void> {
     const { sessions, clock } = this.#context;
     const wills = await this.#durability.wills.load(this.#publishedWills);
     const newest = new Map(wills.map(([id, { clientId }]) => [clientId, id]));
@@ -264,6 +264,7 @@ export class Recovery {
     }
     flight.sort((a, b) => a.number - b.number);
     durable.queue.restore(flight, mark, lastNumber);
+    durable.restoredUpTo = mark.doneUpTo;
     durable.restoreInbound(mark, inbound);
   }
 

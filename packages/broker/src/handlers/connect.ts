@@ -295,7 +295,11 @@ export class ConnectHandler {
   /** Whether a session for this client is there and its own, or may be made; refuses it otherwise. */
   #mayHaveSession(connection: Connection, owner: string | null, expirySeconds: number): boolean {
     const { sessions, sessionTakeover, metrics } = this.#context;
-    if (!mayTakeOver(sessions.get(connection.client.clientId), owner, sessionTakeover)) {
+    const { clientId } = connection.client;
+    if (
+      sessions.reserved.has(clientId) ||
+      !mayTakeOver(sessions.get(clientId), owner, sessionTakeover)
+    ) {
       metrics.connectsRefusedOwner += 1;
       connection.refuse(ReasonCode.clientIdentifierNotValid, foreignSession);
       return false;

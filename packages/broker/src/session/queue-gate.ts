@@ -1,6 +1,7 @@
 /**
  * The policy `reject`: checks every receiver's queue before a message is delivered, so that either
- * all receivers get the message or none does.
+ * all receivers get the message or none does. Readers that refuse when they are full are checked
+ * here, too, under every policy.
  */
 import type { Clock } from '@godwit/runtime';
 
@@ -15,6 +16,7 @@ interface Receiver {
     readonly clientId: string;
     readonly isConnected: boolean;
     readonly queue: { hasRoomFor(size: number): boolean };
+    readonly durable: { readonly reader: { refuses(size: number): boolean } | null } | null;
     reportFullQueue(): void;
   };
 }
@@ -31,6 +33,8 @@ interface Candidate {
 }
 
 export class QueueGate {
+  /** Some reader has messages refused when it is full. */
+  hasRefusingReader = false;
   readonly #clock: Clock;
   readonly #isOn: boolean;
   /** Sessions that had room for the message that is being delivered. */
@@ -45,6 +49,7 @@ export class QueueGate {
 
   /** Whether the message must be refused because a receiver's queue is full. */
   rejects(message: Candidate, route: Receivers): boolean {
+    if (this.hasRefusingReader && exceedsReader(message, route)) return true;
     if (!this.#isOn || message.qos === 0) return false;
     const full = this.#firstFull(message, route);
     if (full === undefined) return false;
@@ -98,8 +103,13 @@ export class QueueGate {
   }
 }
 
+function exceedsReader({ qos, size }: Candidate, { subscriptions }: Receivers): boolean {
+  return qos > 0 && subscriptions.some(({ session }) => session.durable?.reader?.refuses(size));
+}
+
 /** Whether a QoS 1 or 2 message of this publisher goes through the receiver's queue. */
 function isQueued({ qos, noLocal, parts, session }: Receiver, publisher: string): boolean {
+  if (session.durable?.reader) return false;
   if (!noLocal || session.clientId !== publisher) return qos > 0;
   return parts?.some(part => isQueued(part, publisher)) ?? false;
 }

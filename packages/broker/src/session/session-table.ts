@@ -7,6 +7,8 @@ import type { Context } from '../context.ts';
 import { neverExpires, Session } from './session.ts';
 
 export class SessionTable {
+  /** The identifiers of readers. No client may connect with them. */
+  readonly reserved: Set<string> = new Set();
   readonly #sessions: Map<string, Session>;
   /** How many sessions each user has; null until somebody asks. */
   #owned: Map<string, number> | null;
@@ -51,6 +53,14 @@ export class SessionTable {
     this.#sessions.set(clientId, session);
     context.metrics.sessions += 1;
     return session;
+  }
+
+  /** Takes a reader's session out of the table and reserves its identifier. */
+  reserve(session: Session): void {
+    this.#sessions.delete(session.clientId);
+    this.#count(session.owner, -1);
+    this.reserved.add(session.clientId);
+    session.context.metrics.sessions -= 1;
   }
 
   /**

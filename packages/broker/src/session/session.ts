@@ -186,6 +186,11 @@ export class Session extends Deadline {
 
   /** Sends `message` now, or keeps it until it can be sent, or drops it at a bound. */
   offer(message: Message, subscription: Subscription): void {
+    const { durable } = this;
+    if (durable !== null && durable.reader !== null) {
+      durable.reader.take(message);
+      return;
+    }
     const qos = message.qos < subscription.qos ? message.qos : subscription.qos;
     const retain = subscription.retainAsPublished && message.retain;
     this.offerAs(message, qos, retain, subscription.identifiers);

@@ -78,7 +78,7 @@ class Content {
 
   add(log: string, record: FoundRecord): void {
     if (log === LogName.state) this.#addState(record.body);
-    else this.#addAccepts(record);
+    else if (log === LogName.accept) this.#addAccepts(record);
   }
 
   #addAccepts(record: FoundRecord): void {
