@@ -1,4 +1,5 @@
 /** One simulation from its seed to its verdict. */
+import { FieldDevice } from './field-device.ts';
 import { Script } from './script.ts';
 import type { Fault } from './world/life.ts';
 import { Trace } from './world/trace.ts';
@@ -37,6 +38,7 @@ export async function simulate({ seed, steps, fault, print }: SimulateOptions): 
       await script.step();
     }
     if (model.faults.length === 0) await script.finish();
+    if (model.faults.length === 0) await new FieldDevice(world).run();
   } catch (error) {
     // What the broker, or its engine, throws at nobody.
     model.ledger.fail(error instanceof Error ? (error.stack ?? error.message) : String(error));
