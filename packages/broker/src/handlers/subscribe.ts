@@ -14,7 +14,7 @@ import {
   type SubscriptionRequest,
   type UnsubscribePacket,
 } from '@godwit/protocol';
-import type { Connection } from '../connection/connection.ts';
+import { type Connection, Phase } from '../connection/connection.ts';
 import { Work } from '../connection/turns.ts';
 import type { Context } from '../context.ts';
 import { hookClient } from '../hook-arguments.ts';
@@ -73,16 +73,22 @@ function handle(
   requests: readonly SubscriptionRequest[],
   identifier: number,
   answers: Answers,
+  isRetry = false,
 ): void | Promise<void> {
+  const { hookRunner } = connection.context;
+  const { rulesVersion } = hookRunner;
   connection.context.turns.add(requests.length * Work.subscribe);
   // All of them before anyone is asked: what is no filter may end the connection.
   const refusals = requests.map(({ filter }) => refusal(connection, filter));
   const verdicts = requests.map((request, i) => refusals[i] ?? ask(connection, request));
   if (verdicts.some(verdict => typeof verdict !== 'number')) {
     const asked = verdicts.map(verdict => Promise.resolve(verdict));
-    return Promise.all(asked).then(codes =>
-      subscribe(connection, requests, identifier, codes, answers),
-    );
+    return Promise.all(asked).then(codes => {
+      // `reauthorize` cannot see a pending subscription. One retry keeps the delay bounded.
+      const isStale = rulesVersion !== hookRunner.rulesVersion && connection.phase === Phase.open;
+      if (isStale && !isRetry) return handle(connection, requests, identifier, answers, true);
+      return subscribe(connection, requests, identifier, codes, answers);
+    });
   }
   return subscribe(connection, requests, identifier, verdicts as number[], answers);
 }
