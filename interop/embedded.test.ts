@@ -190,7 +190,7 @@ suite('callbacks', { timeout: suiteMs }, () => {
 
     test(`a rejected onStream closes its connection at ${address}`, async t => {
       const warn = t.mock.method(process, 'emitWarning', () => {});
-      const listener = await listenUrl(new URL(address), {}, () => rejects());
+      const listener = await listenUrl(new URL(address), {}, (): unknown => rejects());
       t.after(() => listener.close());
       await assert.rejects(visit(listener.url));
       assert.match(String(warn.mock.calls.at(-1)?.arguments[0]), /onStream failed/);

@@ -194,9 +194,18 @@ export interface Hooks {
 /** Decides by topic whether a client gets a message. */
 export type ReceiveFilter = (topic: string) => boolean;
 
-/** The hooks that a broker accepts: {@link Hooks}, where every question may return a promise. */
+/** The event hooks of {@link Hooks}, typed so that linters accept `async` functions. */
+type AsyncEventHooks = {
+  [Name in keyof Hooks & `on${string}`]?: {
+    // Declared as a method, which accepts the same parameter types as the method in `Hooks`.
+    hook(...args: Parameters<NonNullable<Hooks[Name]>>): unknown;
+  }['hook'];
+};
+
+/** The hooks that a broker accepts: {@link Hooks}, where every hook may return a promise. */
 export interface AsyncHooks
-  extends Omit<Hooks, 'authorizeReceive' | 'isStillWelcome' | 'attributesOf'> {
+  extends AsyncEventHooks,
+    Omit<Hooks, keyof AsyncEventHooks | 'authorizeReceive' | 'isStillWelcome' | 'attributesOf'> {
   /** See {@link Hooks.authorizeReceive}. */
   authorizeReceive?(client: ClientInfo): Awaitable<ReceiveFilter | null>;
   /** See {@link Hooks.isStillWelcome}. */

@@ -60,7 +60,7 @@ export interface FrameObserver {
 
 interface Trace {
   readonly filter: TraceFilter;
-  readonly onPacket: (packet: TracedPacket) => void;
+  readonly onPacket: (packet: TracedPacket) => unknown;
 }
 
 export class Tracer {
@@ -105,7 +105,7 @@ export class Tracer {
   }
 
   /** @returns a function that ends it */
-  start(filter: TraceFilter, onPacket: (packet: TracedPacket) => void): () => void {
+  start(filter: TraceFilter, onPacket: (packet: TracedPacket) => unknown): () => void {
     return this.#look(this.#traces, { filter, onPacket });
   }
 
