@@ -1,15 +1,18 @@
 /**
- * The command: `npm run simulate -- [--seed N | --seeds A..B] [--steps M] [--verbose]`. Ends with 1
- * when something was wrong, saying with which seed.
+ * The command: `npm run simulate -- [--seed N | --seeds A..B] [--steps M] [--hooks] [--verbose]`.
+ * Ends with 1 when something was wrong, saying with which seed.
  */
+
 import { parseArgs } from 'node:util';
 import { simulate } from './simulate.ts';
+import { simulateHooks } from './simulate-hooks.ts';
 
 const { values } = parseArgs({
   options: {
     seed: { type: 'string', default: '1' },
     seeds: { type: 'string' },
     steps: { type: 'string', default: '300' },
+    hooks: { type: 'boolean', default: false },
     verbose: { type: 'boolean', default: false },
   },
 });
@@ -17,13 +20,14 @@ const [first, last = first] = (values.seeds ?? values.seed).split('..').map(Numb
 const steps = Number(values.steps);
 if (![first, last, steps].every(Number.isSafeInteger)) {
   throw new TypeError(
-    'usage: npm run simulate -- [--seed N | --seeds A..B] [--steps M] [--verbose]',
+    'usage: npm run simulate -- [--seed N | --seeds A..B] [--steps M] [--hooks] [--verbose]',
   );
 }
+const run = values.hooks ? simulateHooks : simulate;
 let failures = 0;
 for (let seed = first; seed <= last; seed += 1) {
   const print = values.verbose ? (line: string) => console.log(line) : undefined;
-  const { faults, hash, steps: done } = await simulate({ seed, steps, print });
+  const { faults, hash, steps: done } = await run({ seed, steps, print });
   if (faults.length > 0) failures += 1;
   const verdict = faults.length === 0 ? 'ok' : `FAILED at step ${done}\n  ${faults.join('\n  ')}`;
   if (faults.length > 0 || first === last) console.log(`seed ${seed} ${hash} ${verdict}`);
