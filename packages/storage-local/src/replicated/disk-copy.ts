@@ -1,0 +1,91 @@
+/** A node's copy of the cluster's data directory, built from the logs into an empty folder. */
+import type { Clock } from '@godwit/runtime';
+import { checkSuperblock } from '../data-directory.ts';
+import type { Disk } from '../disk/disk.ts';
+import { FileLogReader, StaleCopyError } from './file-log-reader.ts';
+import { FileLogWriter } from './file-log-writer.ts';
+import type { HomeLease } from './home-lease.ts';
+import type { HomeRecord } from './home-record.ts';
+import { ReplicatedDisk } from './replicated-disk.ts';
+import type { Logs } from './replicated-log.ts';
+import { SUPERBLOCK, writeText } from './whole-files.ts';
+
+/** Takes one call at a time, and none after a successful `takeOver`. */
+export class DiskCopy {
+  /** No file is open between calls, so the folder may be renamed and this replaced. */
+  files: Disk;
+  readonly #logs: Logs;
+  readonly #clock: Clock;
+  readonly #readers = new Map<string, FileLogReader>();
+  #superblock = '';
+  #dataId: string | null = null;
+
+  constructor(files: Disk, logs: Logs, clock: Clock) {
+    this.files = files;
+    this.#logs = logs;
+    this.#clock = clock;
+  }
+
+  /** Number of records read from all file logs together, trimmed ones included. */
+  get position(): number {
+    return this.#readers.values().reduce((sum, { number }) => sum + number, 0);
+  }
+
+  /**
+   * Applies what the logs of `home` have now. After `EngineError`, `io`, it may be called again;
+   * after any other error the copy is unusable.
+   */
+  async catchUp(home: HomeRecord, signal?: AbortSignal): Promise<void> {
+    await this.#follow(home);
+    for (const prefix of home.logs) await this.#readerOf(prefix).catchUp(this.files, signal);
+  }
+
+  /**
+   * Reads each log to its end, shuts out the previous home, and waits until that home has stopped
+   * serving. A failure ends the lease.
+   *
+   * @param roomBytes returns the free bytes on the fullest log server
+   */
+  async takeOver(
+    lease: HomeLease,
+    roomBytes: () => number = () => Number.POSITIVE_INFINITY,
+  ): Promise<ReplicatedDisk> {
+    const parts = { files: this.files, logs: this.#logs, clock: this.#clock, lease, roomBytes };
+    const writers = new Map<string, FileLogWriter>();
+    try {
+      await this.#follow(lease.record);
+      for (const prefix of lease.record.logs) writers.set(prefix, await this.#fence(prefix, lease));
+      await lease.outlastPrevious();
+      return new ReplicatedDisk({ ...parts, writers });
+    } catch (error) {
+      lease.end(error);
+      throw error;
+    }
+  }
+
+  #fence(prefix: string, lease: HomeLease): Promise<FileLogWriter> {
+    const reader = this.#readerOf(prefix);
+    return FileLogWriter.fence(this.#logs.of(prefix), lease, this.#clock, async () => {
+      await reader.catchUp(this.files).catch(error => {
+        // A failed read is harmless once a record is known: the fence fails if others follow it.
+        if (error.code !== 'io' || reader.term === 0) throw error;
+      });
+      return reader;
+    });
+  }
+
+  async #follow({ dataId, superblock }: HomeRecord): Promise<void> {
+    this.#dataId ??= dataId;
+    if (dataId !== this.#dataId) throw new StaleCopyError('the data of the cluster was replaced');
+    if (superblock === this.#superblock) return;
+    await writeText(this.files, SUPERBLOCK, superblock);
+    await checkSuperblock(this.files);
+    this.#superblock = superblock;
+  }
+
+  #readerOf(prefix: string): FileLogReader {
+    const reader = this.#readers.get(prefix) ?? new FileLogReader(this.#logs.of(prefix), prefix);
+    this.#readers.set(prefix, reader);
+    return reader;
+  }
+}

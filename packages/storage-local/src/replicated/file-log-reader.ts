@@ -1,0 +1,91 @@
+/** Rebuilds the files of one prefix from their log, and keeps them up to date. */
+import { EngineError } from '@godwit/storage';
+import type { Disk } from '../disk/disk.ts';
+import type { LogEnd } from './file-log-writer.ts';
+import { decodeFileRecord, type Operation, OperationKind } from './file-record.ts';
+import type { LogRecord, ReplicatedLog } from './replicated-log.ts';
+import { withFile } from './whole-files.ts';
+
+/** The copy cannot be continued; a new one has to be built in an empty folder. */
+export class StaleCopyError extends Error {
+  override readonly name: string = 'StaleCopyError';
+}
+
+/** Consecutive writes to one file; they become one system call. */
+interface WriteRun {
+  readonly name: string;
+  readonly at: number;
+  readonly parts: Uint8Array[];
+  end: number;
+}
+
+export class FileLogReader implements LogEnd {
+  /** Number of the last record that was applied. */
+  number = 0;
+  term = 0;
+  readonly createdAt: Map<string, number> = new Map();
+  readonly #log: ReplicatedLog;
+  readonly #prefix: string;
+  #run: WriteRun | null = null;
+
+  constructor(log: ReplicatedLog, prefix: string) {
+    this.#log = log;
+    this.#prefix = prefix;
+  }
+
+  /**
+   * Applies the records that the log has now. After `EngineError`, `io`, it may be called again;
+   * after any other error the copy is unusable.
+   */
+  async catchUp(files: Disk, signal?: AbortSignal): Promise<void> {
+    const last = await this.#log.last();
+    if (last === null) {
+      throw new EngineError('io', `the log servers have no records of the log "${this.#prefix}"`);
+    }
+    if (this.term === 0) this.number = decodeFileRecord(last.bytes).keepFrom - 1;
+    while (this.number < last.number) {
+      signal?.throwIfAborted();
+      const records = await this.#log.read(this.number + 1);
+      if (records.length === 0) throw new EngineError('io', 'a log server is behind the others');
+      for (const record of records) await this.#applyRecord(files, record);
+      await this.#writeRun(files);
+    }
+  }
+
+  async #applyRecord(files: Disk, { number, bytes }: LogRecord): Promise<void> {
+    if (number !== this.number + 1) {
+      throw new StaleCopyError(`record ${this.number + 1} of the log "${this.#prefix}" is gone`);
+    }
+    const { term, keepFrom, operations } = decodeFileRecord(bytes);
+    if (operations.length === 0 && keepFrom === number && this.createdAt.size > 0) {
+      throw new StaleCopyError('the data of the cluster was replaced');
+    }
+    for (const operation of operations) {
+      if (operation.kind === OperationKind.create) this.createdAt.set(operation.name, number);
+      // A trimmed log begins amid the writes to files that were removed later.
+      if (this.createdAt.has(operation.name)) await this.#apply(files, operation);
+    }
+    this.number = number;
+    this.term = term;
+  }
+
+  async #apply(files: Disk, { kind, name, at, bytes }: Operation): Promise<void> {
+    const isWrite = kind === OperationKind.write;
+    if (!isWrite || this.#run?.name !== name || this.#run.end !== at) await this.#writeRun(files);
+    if (isWrite) {
+      this.#run ??= { name, at, parts: [], end: at };
+      this.#run.parts.push(bytes);
+      this.#run.end += bytes.length;
+    } else if (kind === OperationKind.remove) {
+      this.createdAt.delete(name);
+      await files.remove(name);
+    } else await withFile(files, name, kind === OperationKind.create, file => file.truncate(at));
+  }
+
+  async #writeRun(files: Disk): Promise<void> {
+    if (this.#run === null) return;
+    const { name, at, parts } = this.#run;
+    this.#run = null;
+    await withFile(files, name, false, file => file.write(Buffer.concat(parts), at));
+  }
+}

@@ -1,0 +1,60 @@
+/** The record that names a cluster's home (its active node). It is stored as JSON. */
+import type { Clock } from '@godwit/runtime';
+import { EngineError } from '@godwit/storage';
+import { checkLogFormat, LOG_FORMAT } from './file-record.ts';
+import type { ReplicatedLog } from './replicated-log.ts';
+
+export interface HomeRecord {
+  /** Random identity of the cluster; it tells two clusters of one name apart. */
+  readonly clusterId: string;
+  /** Random identity of the data. Adopting data changes it, and all copies start over. */
+  readonly dataId: string;
+  /** `released`: any node may take over at once. `adopting`: none may, the data is incomplete. */
+  readonly phase: 'recovering' | 'serving' | 'released' | 'adopting';
+  readonly node: string;
+  /** Address at which other nodes reach the home. */
+  readonly link: string;
+  /** No other node has been linked to the home for a while. */
+  readonly isIsolated: boolean;
+  /** SHA-256 of each certificate authority that the home trusts. */
+  readonly ca: readonly string[];
+  /** Names of all nodes that have joined. */
+  readonly nodes: readonly string[];
+  /** Text of `godwit.json`, which a trimmed log would lose; empty before the first start. */
+  readonly superblock: string;
+  /** Prefixes of all file logs. */
+  readonly logs: readonly string[];
+}
+
+/** A home record as a node has read it. Number 0 stands for a cluster that has none yet. */
+export interface SeenHome {
+  readonly number: number;
+  readonly record: HomeRecord;
+  /** Monotonic time at which the record was read. */
+  readonly seenMs: number;
+}
+
+/** Returns the state from which the first node of a new cluster takes over. */
+export function emptyHome(id: string): SeenHome {
+  const home = { phase: 'released', node: '', link: '', isIsolated: false } as const;
+  const data = { clusterId: id, dataId: id, superblock: '', logs: [] };
+  return { number: 0, seenMs: 0, record: { ...home, ...data, ca: [], nodes: [] } };
+}
+
+export function encodeHomeRecord(record: HomeRecord): Uint8Array {
+  return Buffer.from(JSON.stringify({ ...record, format: LOG_FORMAT }));
+}
+
+/** Reads the last home record. Rejects with `EngineError`: `io`, `version` or `corrupt`. */
+export async function readHome(log: ReplicatedLog, clock: Clock): Promise<SeenHome | null> {
+  const last = await log.last();
+  if (last === null) return null;
+  let record: HomeRecord & { readonly format: number };
+  try {
+    record = JSON.parse(new TextDecoder().decode(last.bytes));
+  } catch (cause) {
+    throw new EngineError('corrupt', 'the home record of the cluster is not JSON', { cause });
+  }
+  checkLogFormat(record.format);
+  return { number: last.number, record, seenMs: clock.monotonicMs() };
+}

@@ -1,0 +1,16 @@
+export { DiskCopy } from './disk-copy.ts';
+export { StaleCopyError } from './file-log-reader.ts';
+export { LOG_FORMAT } from './file-record.ts';
+export { HomeLease } from './home-lease.ts';
+export { emptyHome, type HomeRecord, readHome, type SeenHome } from './home-record.ts';
+export { pause } from './pause.ts';
+export type { ReplicatedDisk } from './replicated-disk.ts';
+export {
+  isLocked,
+  type LogRecord,
+  type Logs,
+  type ReplicatedLog,
+  replacedError,
+} from './replicated-log.ts';
+export { uploadData } from './upload-data.ts';
+export { SUPERBLOCK, syncFiles, writeText } from './whole-files.ts';

@@ -1,0 +1,46 @@
+/** The port to a cluster's log servers: ordered logs in which each append names its predecessor. */
+import { EngineError } from '@godwit/storage';
+
+/** Records are numbered from 1, without gaps. */
+export interface LogRecord {
+  readonly number: number;
+  readonly bytes: Uint8Array;
+}
+
+/**
+ * Reads may come from a server that is behind; only a successful append proves where a log ends.
+ * Calls reject with `EngineError`, `io`, when the servers do not answer.
+ */
+export interface ReplicatedLog {
+  readonly recordBytesMax: number;
+  /** Creates the log unless it exists. */
+  create(): Promise<void>;
+  /**
+   * Appends record `after + 1` and resolves once a majority has synced it. Rejects with `locked`
+   * when another writer has taken that number. After `io` the record may or may not be there.
+   */
+  append(bytes: Uint8Array, after: number): Promise<void>;
+  /** Returns a batch of the records from `from` on that were not trimmed; none at the end. */
+  read(from: number): Promise<readonly LogRecord[]>;
+  /** Returns the last record, or null for an empty log. */
+  last(): Promise<LogRecord | null>;
+  /** Removes all records before `number`. */
+  trim(number: number): Promise<void>;
+}
+
+/** The logs of one cluster. */
+export interface Logs {
+  /** Names the home, which is the active node. Keeps only its last record. */
+  readonly home: ReplicatedLog;
+  /** Returns the log of the files `PREFIX-*.log`. */
+  of(prefix: string): ReplicatedLog;
+}
+
+/** Whether an append was refused because another writer was first. */
+export function isLocked(error: unknown): boolean {
+  return error instanceof EngineError && error.code === 'locked';
+}
+
+export function replacedError(): EngineError {
+  return new EngineError('locked', 'another node has taken over as the home (the active node)');
+}
