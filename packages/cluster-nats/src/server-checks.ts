@@ -1,0 +1,101 @@
+/** Finds the settings of a nats-server with which acknowledged messages could be lost. */
+import { statfs } from 'node:fs/promises';
+import { get } from 'node:http';
+import { tmpdir } from 'node:os';
+import { json } from 'node:stream/consumers';
+import { recordBytesMax } from './nats-log.ts';
+import type { ServerState } from './server-pool.ts';
+
+/** Earlier versions do not sync every block that they rewrite. */
+export const versionMin = '2.15';
+const apiLevelMin = 5;
+const gib = 1024 ** 3;
+const payloadBytesMin = recordBytesMax + 1024;
+const requestMs = 3_000;
+
+/** What the monitoring port of a log server says about its storage. */
+export interface ServerStorage {
+  readonly id: string;
+  /** Bytes that the server can still store. */
+  readonly roomBytes: number;
+  /** Each continues the sentence "The log server …". */
+  readonly faults: readonly string[];
+}
+
+interface Jsz {
+  readonly server_id?: string;
+  readonly disabled?: boolean;
+  readonly storage?: number;
+  readonly api?: { readonly level?: number };
+  readonly config?: {
+    readonly max_storage?: number;
+    readonly store_dir?: string;
+    readonly sync_always?: boolean;
+  };
+}
+
+/** @param version such as `2.15.1` */
+export function isSupportedVersion(version: string): boolean {
+  return /^\d/.test(version) && version.localeCompare(versionMin, 'en', { numeric: true }) >= 0;
+}
+
+export function connectionFaults(servers: readonly ServerState[]): readonly string[] {
+  const faultOf = (server: ServerState): string | null => {
+    const { version, id } = server;
+    const first = servers.find(other => other.id === id);
+    if (!isSupportedVersion(version))
+      return `has version ${version}; expected ${versionMin} or newer`;
+    if (first !== server) return `is the same server as ${first?.url}`;
+    if (!server.hasJetStream) return 'runs without JetStream';
+    return server.payloadBytesMax < payloadBytesMin ? 'needs a max_payload of at least 1MB' : null;
+  };
+  return servers.flatMap(server => {
+    const fault = server.error === null ? faultOf(server) : null;
+    return fault === null ? [] : [`the log server ${server.url} ${fault}`];
+  });
+}
+
+/**
+ * Asks a server's monitoring port. Rejects when it does not answer.
+ * @param isLocal the server runs on this machine, so its disk can be measured too
+ */
+export async function inspectServer(monitor: string, isLocal: boolean): Promise<ServerStorage> {
+  const jsz = await new Promise<Jsz>((resolve, reject) => {
+    const options = { agent: false, signal: AbortSignal.timeout(requestMs) };
+    get(new URL('/jsz', monitor), options, body => resolve(json(body) as Promise<Jsz>)).on(
+      'error',
+      reject,
+    );
+  });
+  const { server_id: id, storage = 0, config = {} } = jsz;
+  if (id === undefined) throw new Error('this is not the monitoring port of a nats-server');
+  const { max_storage: bytesMax = 0, store_dir: folder = '' } = config;
+  // A server that is starting or stopping looks the same as one whose disk has filled up.
+  if (jsz.disabled || folder === '') throw new Error('JetStream is turned off');
+  const faults = [
+    (jsz.api?.level ?? 0) < apiLevelMin && `is older than version ${versionMin}`,
+    config.sync_always !== true && 'answers before it has synced; set sync_interval: always',
+    isTemporary(folder) && `keeps its data in the temporary folder ${folder}; set store_dir`,
+    bytesMax < gib && 'may store less than 1 GiB; raise max_file_store',
+  ].filter(fault => fault !== false);
+  const freeBytes = isLocal ? await usableBytes(folder) : Number.POSITIVE_INFINITY;
+  return { id, faults, roomBytes: Math.max(0, Math.min(bytesMax - storage, freeBytes)) };
+}
+
+function isTemporary(folder: string): boolean {
+  const roots = [tmpdir(), '/tmp', '/var/tmp', '/private/tmp', '/dev/shm', '/run'];
+  return roots.some(
+    root => folder.startsWith(root) && /^([/\\]|$)/.test(folder.slice(root.length)),
+  );
+}
+
+/** Keeps a margin, because a server whose disk fills up turns JetStream off until its restart. */
+async function usableBytes(folder: string): Promise<number> {
+  try {
+    const { bavail, blocks, bsize } = await statfs(folder);
+    return bavail * bsize - Math.min((blocks * bsize) / 10, 2 * gib);
+  } catch {
+    // The folder is in another container, or belongs to another user.
+    return Number.POSITIVE_INFINITY;
+  }
+}

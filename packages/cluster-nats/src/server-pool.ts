@@ -1,0 +1,157 @@
+/**
+ * One connection to each log server. Requests use one of them and move to the next when it fails,
+ * so a dead or frozen server costs one timeout rather than a reconnect.
+ */
+import type { Clock } from '@godwit/runtime';
+import { pause } from '@godwit/storage-local/replicated';
+import { connect, type NatsConnection } from '@nats-io/transport-node';
+
+const reconnectMs = 500;
+const pingMs = 1_000;
+const pingsKept = 7;
+/** A server is slow when its median round trip exceeds this, and five times the fastest one's. */
+const slowMs = 50;
+
+export interface PoolOptions {
+  /** URLs such as `nats://10.0.0.1:4222`. */
+  readonly servers: readonly string[];
+  /** PEM files; they are read again for each connection. */
+  readonly tls?: { readonly ca: string; readonly cert: string; readonly key: string } | undefined;
+  readonly clock: Clock;
+}
+
+/** A log server as this node sees it. Name, id and version are empty until the first contact. */
+export interface ServerState {
+  readonly url: string;
+  readonly name: string;
+  readonly id: string;
+  readonly version: string;
+  /** Why the server cannot be reached; null while it is connected. */
+  readonly error: string | null;
+  readonly isSlow: boolean;
+  readonly hasJetStream: boolean;
+  readonly payloadBytesMax: number;
+}
+
+interface Member {
+  readonly url: string;
+  connection: NatsConnection | null;
+  info: NatsConnection['info'];
+  error: string;
+  pingsMs: number[];
+}
+
+export class ServerPool {
+  readonly #options: PoolOptions;
+  readonly #members: readonly Member[];
+  readonly #closing = new AbortController();
+  #preferred = 0;
+
+  /** Connects in the background and never gives up. */
+  constructor(options: PoolOptions, onConnect: (connection: NatsConnection) => void) {
+    this.#options = options;
+    const fresh = { connection: null, info: undefined, error: 'not connected yet' };
+    this.#members = options.servers.map(url => ({ ...fresh, url, pingsMs: [] }));
+    for (const member of this.#members) void this.#keepConnected(member, onConnect);
+  }
+
+  get isClosed(): boolean {
+    return this.#closing.signal.aborted;
+  }
+
+  get states(): readonly ServerState[] {
+    const medians = this.#members.map(({ pingsMs }) =>
+      pingsMs.length < pingsKept ? null : pingsMs.toSorted((a, b) => a - b)[pingsKept >> 1],
+    );
+    const fastestMs = Math.min(...medians.filter(median => median !== null));
+    return this.#members.map(({ url, connection, info, error }, at) => ({
+      url,
+      name: info?.server_name ?? '',
+      id: info?.server_id ?? '',
+      version: info?.version ?? '',
+      error: connection === null ? error : null,
+      isSlow: (medians[at] ?? 0) > Math.max(slowMs, 5 * fastestMs),
+      hasJetStream: info?.jetstream === true,
+      payloadBytesMax: info?.max_payload ?? 0,
+    }));
+  }
+
+  /** Sends the next requests to the server of this name, if there is one. */
+  prefer(name: string): void {
+    const at = this.#members.findIndex(({ info }) => info?.server_name === name);
+    if (at >= 0) this.#preferred = at;
+  }
+
+  /** Runs `request` on a connected server. If it rejects, later requests use the next server. */
+  async use<T>(request: (connection: NatsConnection) => Promise<T>): Promise<T> {
+    const { length } = this.#members;
+    for (let step = 0; step < length; step += 1) {
+      const at = (this.#preferred + step) % length;
+      const { connection } = this.#members[at];
+      if (connection === null) continue;
+      this.#preferred = at;
+      try {
+        return await request(connection);
+      } catch (error) {
+        if (this.#preferred === at) this.#preferred = (at + 1) % length;
+        throw error;
+      }
+    }
+    throw new Error('no server is reachable');
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await Promise.allSettled(this.#members.map(async ({ connection }) => connection?.close()));
+  }
+
+  async #keepConnected(member: Member, onConnect: (to: NatsConnection) => void): Promise<void> {
+    while (!this.isClosed) {
+      try {
+        const connection = await this.#connect(new URL(member.url));
+        member.connection = connection;
+        member.info = connection.info;
+        onConnect(connection);
+        if (this.isClosed) await connection.close();
+        // A failed ping means that the connection has closed.
+        this.#ping(member, connection).catch(() => {});
+        member.error =
+          ((await connection.closed()) as Error | undefined)?.message ?? 'connection closed';
+      } catch (error) {
+        member.error = (error as Error).message;
+      }
+      member.connection = null;
+      member.pingsMs = [];
+      await pause(this.#options.clock, reconnectMs, this.#closing.signal);
+    }
+  }
+
+  #connect({ host, hostname }: URL): Promise<NatsConnection> {
+    const { tls } = this.#options;
+    // Without `host`, Node would check the certificate of an IP address against "localhost".
+    const secure = tls && {
+      caFile: tls.ca,
+      certFile: tls.cert,
+      keyFile: tls.key,
+      host: hostname.replace(/^\[|\]$/g, ''),
+    };
+    return connect({
+      servers: host,
+      tls: secure,
+      reconnect: false,
+      ignoreClusterUpdates: true,
+      noAsyncTraces: true,
+      timeout: 3_000,
+      pingInterval: 2_000,
+      maxPingOut: 2,
+    });
+  }
+
+  async #ping(member: Member, connection: NatsConnection): Promise<void> {
+    while (!connection.isClosed()) {
+      const roundTripMs = await connection.rtt();
+      member.pingsMs = [...member.pingsMs, roundTripMs].slice(-pingsKept);
+      await pause(this.#options.clock, pingMs, this.#closing.signal);
+    }
+  }
+}
