@@ -188,13 +188,15 @@ test('a link reports status, and closes with its streams after silence', () => {
 
 test('random frames throw nothing, and an unknown kind closes the link', () => {
   const body = fc.oneof(fc.uint8Array(), fc.object().map(encodeFields));
-  const frames = fc.array(fc.tuple(fc.integer({ min: 1, max: 8 }), fc.nat(4), body));
+  const frames = fc.array(
+    fc.tuple(fc.integer({ min: 1, max: FrameKind.violation }), fc.nat(4), body),
+  );
   const property = fc.property(frames, fc.integer({ min: 1, max: 50 }), (list, chunkBytes) => {
     const { door, home, connect, settle } = linked();
     const seen = watch(connect().served);
     const queue = new ByteQueue();
     for (const frame of list) writeFrame(queue, ...frame);
-    writeFrame(queue, FrameKind.part + 1, 0, new Uint8Array());
+    writeFrame(queue, FrameKind.violation + 1, 0, new Uint8Array());
     while (queue.length > 0) door.wire.write(queue.take(chunkBytes));
     settle();
     deepEqual([home.events.at(-1), home.link.size, seen.isClosed], ['EPROTO', 0, true]);

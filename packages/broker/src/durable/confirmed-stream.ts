@@ -5,7 +5,7 @@
  * unnoticed would repeat QoS 2 messages and acknowledge messages that nobody keeps.
  */
 import type { Engine } from '@godwit/storage';
-import type { ByteStream, PeerCertificate, StreamHandlers } from '@godwit/transport';
+import type { ByteStream, HttpRequest, PeerCertificate, StreamHandlers } from '@godwit/transport';
 
 type Writer = Pick<Engine, 'confirm' | 'isCurrent'>;
 
@@ -14,6 +14,7 @@ export class ConfirmedStream implements ByteStream {
   readonly remoteAddress: string;
   readonly remotePort: number;
   readonly peerCertificate: PeerCertificate | undefined;
+  readonly claimedAddress: string | undefined;
   readonly #stream: ByteStream;
   readonly #writer: Writer;
   /** Null before `open` and once the owner wants no more input. */
@@ -21,6 +22,8 @@ export class ConfirmedStream implements ByteStream {
   /** Input that waits for a confirmation; null when none is pending. */
   #held: Uint8Array[] | null = null;
   #isEndHeld = false;
+  /** Reports a close that came behind held input, which may end with a DISCONNECT. */
+  #heldClose: (() => void) | null = null;
   #isAdmitted = false;
   #isPaused = false;
 
@@ -29,6 +32,7 @@ export class ConfirmedStream implements ByteStream {
     this.remoteAddress = stream.remoteAddress;
     this.remotePort = stream.remotePort;
     this.peerCertificate = stream.peerCertificate;
+    this.claimedAddress = stream.claimedAddress;
     this.#stream = stream;
     this.#writer = writer;
   }
@@ -54,8 +58,12 @@ export class ConfirmedStream implements ByteStream {
       },
       onDrain: () => handlers.onDrain(),
       onClose: error => {
-        this.#handlers = null;
-        handlers.onClose(error);
+        const close = (): void => {
+          this.#handlers = null;
+          handlers.onClose(error);
+        };
+        if (this.#held === null || this.#handlers === null) close();
+        else this.#heldClose = close;
       },
     });
   }
@@ -70,6 +78,10 @@ export class ConfirmedStream implements ByteStream {
 
   probeWhenIdle(idleSeconds: number): void {
     this.#stream.probeWhenIdle?.(idleSeconds);
+  }
+
+  takeHttpRequest(): HttpRequest | undefined {
+    return this.#stream.takeHttpRequest?.();
   }
 
   cork(): void {
@@ -106,10 +118,12 @@ export class ConfirmedStream implements ByteStream {
     this.#held.push(new Uint8Array(chunk));
     if (!isFirst) return;
     this.#stream.pause();
-    Promise.resolve(this.#writer.confirm?.()).then(
-      () => this.#release(),
-      () => this.destroy(),
-    );
+    void Promise.resolve(this.#writer.confirm?.())
+      .then(
+        () => this.#release(),
+        () => this.destroy(),
+      )
+      .then(() => this.#heldClose?.());
   }
 
   #release(): void {

@@ -20,6 +20,12 @@ export const FrameKind = {
   alive: 7,
   /** u32: size of an unfinished WebSocket message that the sender is still receiving. */
   part: 8,
+  /** u32: the client may send WebSocket messages of this size. */
+  allow: 9,
+  /** u32: seconds of silence after which the client's socket sends keep-alive probes. */
+  probe: 10,
+  /** The client broke a rule of its transport. JSON: `message`, `isTooLarge`. */
+  violation: 11,
 } as const;
 
 /** A JSON object in a frame's body. */

@@ -3,6 +3,7 @@ import type { ByteStream } from '../byte-stream.ts';
 import type { LinkStream } from './link-stream.ts';
 
 export function relay(client: ByteStream, linked: LinkStream): void {
+  linked.client = client;
   linked.open({
     onData: chunk => forward(chunk, linked, client),
     onDrain: () => client.resume(),
@@ -10,6 +11,8 @@ export function relay(client: ByteStream, linked: LinkStream): void {
     onClose: () => client.destroy(),
   });
   client.open({
+    readsToEnd: true,
+    onViolation: (message, isTooLarge) => linked.reportViolation(message, isTooLarge),
     onData: chunk => forward(chunk, client, linked),
     onPart: bytes => linked.reportPart(bytes),
     onDrain: () => linked.resume(),
