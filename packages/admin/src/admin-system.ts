@@ -1,6 +1,7 @@
 /** What an admin listener is about, as the program around the broker hands it in. */
 import type { Broker, Hooks } from '@godwit/broker';
 import type { Clock } from '@godwit/runtime';
+import type { ClusterView } from './cluster-view.ts';
 import type { Configuration } from './configuration.ts';
 import type { Explanation, Question } from './explanation.ts';
 
@@ -48,6 +49,8 @@ export interface AdminSystem {
   readonly broker: Broker;
   readonly clock: Clock;
   readonly version: string;
+  /** Absent for a server that runs alone. */
+  readonly cluster?: ClusterView;
   /** Where clients connect. */
   urls(): readonly string[];
   /** Whether TCP is carried by what is compiled for this system. */

@@ -1,6 +1,13 @@
-export { type AdminOptions, AdminServer } from './admin-server.ts';
+export { type AdminAccess, AdminHandler, type AdminOptions, AdminServer } from './admin-server.ts';
 export type { AccessRule, AdminSystem, Observer } from './admin-system.ts';
+export type {
+  ClusterNodeStatus,
+  ClusterStatus,
+  ClusterView,
+  LogServerStatus,
+} from './cluster-view.ts';
 export type { ConfigReport, Configuration, ConfigValue } from './configuration.ts';
+export { DoorAdmin } from './door-admin.ts';
 export {
   type ExplainedStep,
   type Explanation,

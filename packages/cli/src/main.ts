@@ -56,6 +56,10 @@ const commands: Readonly<Record<string, Entry>> = {
     summary: 'inspect, verify, compact, export or import the data of a stopped broker',
     load: async () => (await import('./commands/store.ts')).storeCommand(),
   },
+  cluster: {
+    summary: 'try out, set up or inspect a cluster',
+    load: async () => (await import('./commands/cluster.ts')).clusterCommand(),
+  },
   migrate: {
     summary: 'take over the data and the configuration of another broker',
     load: async () => (await import('./commands/migrate.ts')).migrateCommand(),

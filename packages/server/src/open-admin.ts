@@ -1,5 +1,11 @@
 /** Opens the admin listener that a piece of configuration asks for. */
-import { AdminServer, type AdminUser } from '@godwit/admin';
+import {
+  type AdminAccess,
+  AdminHandler,
+  AdminServer,
+  type AdminUser,
+  type ClusterView,
+} from '@godwit/admin';
 import { Gate, userOf } from '@godwit/auth';
 import { dashboardFolder } from '@godwit/dashboard';
 import { type Administered, adminSystem } from './admin-system.ts';
@@ -12,7 +18,31 @@ const checksWaitingMax = 32;
 
 /** @throws Error of the system, or about a token's file */
 export async function openAdmin(config: AdminConfig, server: Administered): Promise<AdminServer> {
-  const { host, port = 0, loginSeconds, requestsPerSecondMax } = config;
+  const { host, port = 0 } = config;
+  const system = adminSystem(server);
+  return AdminServer.listen({
+    ...adminAccess(config),
+    system,
+    host,
+    port,
+    pages: dashboardFolder(),
+  });
+}
+
+/** The API and the dashboard of a cluster's active node; the nodes bring the connections. */
+export function adminHandler(
+  config: AdminConfig,
+  server: Administered,
+  cluster: ClusterView,
+): AdminHandler {
+  const serverStats = (): Record<string, number> => ({ ...server.metrics, ...cluster.stats() });
+  const system = Object.assign(adminSystem(server), { cluster, serverStats });
+  return new AdminHandler({ ...adminAccess(config), system, pages: dashboardFolder() });
+}
+
+/** @throws Error about a token's file */
+export function adminAccess(config: AdminConfig): AdminAccess {
+  const { loginSeconds, requestsPerSecondMax } = config;
   const tokens = config.tokens.map(token => ({
     name: token.name,
     sha256: tokenHash(token),
@@ -27,14 +57,5 @@ export async function openAdmin(config: AdminConfig, server: Administered): Prom
       user !== null && (await gate.run(() => user.check(Buffer.from(password))));
     return { name, scopes, check };
   });
-  return AdminServer.listen({
-    system: adminSystem(server),
-    host,
-    port,
-    tokens,
-    users,
-    loginSeconds,
-    pages: dashboardFolder(),
-    requestsPerSecondMax,
-  });
+  return { tokens, users, loginSeconds, requestsPerSecondMax };
 }

@@ -4,6 +4,10 @@ import { systemClock } from '@godwit/runtime';
 import type { Engine } from '@godwit/storage';
 import { DataDirectory, type Disk, LocalEngine, NodeDisk } from '@godwit/storage-local';
 import type { StorageConfig } from './config/config.ts';
+import { refuseNodeFolder, removeMarker } from './copy-marker.ts';
+
+/** A replicated log is trimmed file by file, so smaller files free the log servers' space sooner. */
+const replicatedLimits = { segmentBytes: 16 * 1024 ** 2 };
 
 export interface OpenStorage {
   readonly engine: Engine;
@@ -24,8 +28,10 @@ export async function openStorage(
   disk?: Disk,
 ): Promise<OpenStorage> {
   const { bytesMax, cacheBytesMax } = config;
+  if (disk === undefined) refuseNodeFolder(dataDir);
   const data = await DataDirectory.open(disk ?? (await NodeDisk.open(dataDir)));
-  const limits = { acceptBytesMax: bytesMax, cacheBytesMax };
+  if (disk === undefined) await removeMarker(dataDir);
+  const limits = { acceptBytesMax: bytesMax, cacheBytesMax, ...(disk && replicatedLimits) };
   const engine = new LocalEngine({ clock: systemClock, data, limits });
   const stats = engine.stats as unknown as Readonly<Record<string, number>>;
   return { engine, stats, close: () => data.close() };

@@ -97,7 +97,7 @@ export class Server {
   ): Promise<Server> {
     const loaded = 'again' in from ? from : null;
     const config = 'again' in from ? from.config : from;
-    if (host === null && 'cluster' in config && config.cluster !== undefined) {
+    if (host === null && config.cluster !== undefined) {
       throw new Error('a configuration with [cluster] is started by ClusterNode.start');
     }
     const log = host?.front.log ?? new Log(config.log, stream);
@@ -168,7 +168,7 @@ export class Server {
       ...(storage !== null && { engine: storage.engine }),
       ack: config.storage.ack,
       ackRules: config.storage.ackRules,
-      willGraceMs: host?.willGraceMs ?? 0,
+      ...(host !== null && { clock, willGraceMs: host.willGraceMs }),
       onFailure: error => {
         this.log.error('the data directory failed; nothing is acknowledged any more', {
           error: error.message,

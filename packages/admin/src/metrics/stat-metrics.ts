@@ -1,4 +1,5 @@
 /** What the storage engine and the server count, by the names that they have for it. */
+import { clusterMetrics } from './cluster-metrics.ts';
 import { info, type Measurement, type MetricInfo } from './metric.ts';
 
 interface StatMetric extends MetricInfo {
@@ -53,6 +54,7 @@ const statMetrics: Readonly<Record<string, StatMetric>> = {
     'counter',
     'Times that they could not be used, and stayed as they were.',
   ),
+  ...clusterMetrics,
 };
 
 export const statInfos: readonly MetricInfo[] = Object.values(statMetrics);

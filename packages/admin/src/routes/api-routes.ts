@@ -2,6 +2,7 @@
 import type { Route } from '../http/route.ts';
 import { banRoutes } from './ban-routes.ts';
 import { clientRoutes } from './client-routes.ts';
+import { clusterRoutes } from './cluster-routes.ts';
 import { configRoutes } from './config-routes.ts';
 import { explainRoutes } from './explain-routes.ts';
 import { groupRoutes } from './group-routes.ts';
@@ -14,6 +15,7 @@ import { userRoutes } from './user-routes.ts';
 export const apiRoutes: readonly Route[] = [
   ...loginRoutes,
   ...serverRoutes,
+  ...clusterRoutes,
   ...statsRoutes,
   ...clientRoutes,
   ...groupRoutes,

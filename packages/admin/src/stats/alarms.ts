@@ -20,6 +20,11 @@ export function alarmsOf(system: AdminSystem, stats: Stats): readonly Alarm[] {
   const alarms: Alarm[] = system
     .faults()
     .map(message => ({ name: 'file', severity: 'warning', message }));
+  const cluster = system.cluster?.status();
+  if (cluster !== undefined && cluster.problems.length > 0) {
+    const severity = cluster.hasQuorum ? 'warning' : 'critical';
+    alarms.push({ name: 'cluster', severity, message: cluster.problems.join('; ') });
+  }
   if (storage !== 'ready') {
     alarms.push({ name: 'storage', severity: 'critical', message: `the storage is ${storage}` });
   }

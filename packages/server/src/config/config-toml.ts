@@ -21,7 +21,8 @@ export function referenceToml(): string {
     const keys = Object.entries(properties).map(([key, child]) =>
       entry(key, child, child.description ?? texts.get(key) ?? ''),
     );
-    const heading = isList ? `# [[${name}]]` : `[${name}]`;
+    // A table with required keys must not stand there empty.
+    const heading = isList ? `# [[${name}]]` : `${'required' in node ? '# ' : ''}[${name}]`;
     return `${comment(node.description ?? '')}${heading}\n\n${keys.join('\n')}`;
   });
   return tables.join('\n\n');

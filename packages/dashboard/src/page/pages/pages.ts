@@ -5,6 +5,7 @@ import { Activity } from './activity.tsx';
 import { Bans } from './bans.tsx';
 import { ClientPage } from './client.tsx';
 import { Clients } from './clients.tsx';
+import { Cluster } from './cluster.tsx';
 import { Configuration } from './configuration.tsx';
 import { Explain } from './explain.tsx';
 import { GroupPage } from './group.tsx';
@@ -53,6 +54,7 @@ export const pages: readonly PageEntry[] = [
   { path: '/bans', title: 'Bans', icon: 'bans', Component: Bans },
   { path: '/explain', title: 'Permissions', icon: 'access', Component: Explain },
   { path: '/limits', title: 'Limits', icon: 'limits', Component: Limits, isApart: true },
+  { path: '/cluster', title: 'Cluster', icon: 'cluster', Component: Cluster },
   { path: '/activity', title: 'Activity', icon: 'activity', Component: Activity },
   {
     path: '/configuration',

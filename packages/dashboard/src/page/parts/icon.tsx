@@ -13,6 +13,7 @@ const shapes = {
   limits: 'M3 14.5a7 7 0 1 1 14 0M10 14.5l3.5-4.5',
   configuration:
     'M3 6h7M14 6h3M12 4a2 2 0 1 0 0 4 2 2 0 0 0 0-4M3 14h3M10 14h7M8 12a2 2 0 1 0 0 4 2 2 0 0 0 0-4',
+  cluster: 'M8 3h4v4H8zM3 13h4v4H3zM13 13h4v4h-4zM9 7l-4 6M11 7l4 6M7 15h6',
   activity: 'M4 5h12M4 10h12M4 15h7',
   more: 'M4 10h.01M10 10h.01M16 10h.01',
   search: 'M9 3.5a5.5 5.5 0 1 0 0 11 5.5 5.5 0 0 0 0-11M13 13l4 4',

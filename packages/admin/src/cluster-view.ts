@@ -1,0 +1,39 @@
+/** A cluster as one of its nodes sees it; the API reference describes the fields. */
+
+export interface ClusterNodeStatus {
+  readonly name: string;
+  readonly role: 'home' | 'door' | 'starting' | 'down';
+  readonly isServing: boolean;
+  readonly canTakeOver: boolean;
+  readonly link: string | null;
+  readonly version: string | null;
+  readonly lagRecords: number | null;
+  readonly ifItDies: string | null;
+}
+
+export interface LogServerStatus {
+  readonly url: string;
+  readonly name: string;
+  readonly version: string;
+  readonly state: 'up' | 'slow' | 'behind' | 'down';
+  readonly isLeader: boolean;
+  readonly roomBytes: number | null;
+  readonly ifItDies: string | null;
+}
+
+export interface ClusterStatus {
+  readonly name: string;
+  /** The node that answers. */
+  readonly node: string;
+  readonly home: string | null;
+  readonly hasQuorum: boolean;
+  readonly nodes: readonly ClusterNodeStatus[];
+  readonly servers: readonly LogServerStatus[];
+  readonly problems: readonly string[];
+}
+
+export interface ClusterView {
+  status(): ClusterStatus;
+  /** The node's counters and gauges, by name. */
+  stats(): Readonly<Record<string, number>>;
+}

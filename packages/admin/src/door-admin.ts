@@ -1,0 +1,58 @@
+/** What a cluster node answers at its admin port without a broker: health, metrics and status. */
+import type { Server } from 'node:http';
+import type { Clock } from '@godwit/runtime';
+import { createAdaptorServer, type HttpBindings } from '@hono/node-server';
+import { Hono } from 'hono';
+import type { AdminAccess } from './admin-server.ts';
+import type { ClusterView } from './cluster-view.ts';
+import { Access } from './http/access.ts';
+import { boundConnections } from './http/bound-connections.ts';
+import { Logins } from './http/logins.ts';
+import { Problem } from './http/problem.ts';
+import { apiPrefix } from './http/route.ts';
+import { StreamServer } from './http/stream-server.ts';
+import { metricText } from './metrics/metric.ts';
+import { measuredStats } from './metrics/stat-metrics.ts';
+
+const connectionsMax = 256;
+const noHome = 'this node has no way to a home (the active node of the cluster)';
+
+interface DoorAdminOptions extends AdminAccess {
+  readonly clock: Clock;
+  readonly cluster: ClusterView;
+  readonly isReady: () => boolean;
+}
+
+export class DoorAdmin extends StreamServer {
+  constructor(options: DoorAdminOptions) {
+    super(httpServer(options));
+  }
+}
+
+function httpServer(options: DoorAdminOptions): Server {
+  const { tokens, users = [], requestsPerSecondMax, clock, cluster, isReady } = options;
+  const access = new Access(tokens, new Logins(users, 0, clock), requestsPerSecondMax, clock);
+  const app = new Hono<{ Bindings: HttpBindings }>();
+  app.get('/livez', call => call.text('alive\n'));
+  app.get('/readyz', call =>
+    isReady() ? call.text('ready\n') : call.text(`not ready: ${noHome}\n`, 503),
+  );
+  app.get('/metrics', call => {
+    access.admit(call.env.incoming, 'metrics');
+    const text = measuredStats(cluster.stats()).map(metricText).join('');
+    return call.body(text, 200, { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' });
+  });
+  app.get(`${apiPrefix}/cluster`, call => {
+    access.admit(call.env.incoming, 'read');
+    return call.json(cluster.status());
+  });
+  app.notFound(() => new Problem(503, noHome).response());
+  app.onError(error =>
+    (error instanceof Problem ? error : new Problem(500, error.message)).response(),
+  );
+  const server = createAdaptorServer({ fetch: app.fetch, overrideGlobalObjects: false }) as Server;
+  // The next request of this client may be one for the home.
+  server.prependListener('request', (_, response) => response.setHeader('connection', 'close'));
+  boundConnections(server, connectionsMax);
+  return server;
+}

@@ -1,0 +1,26 @@
+/** The metrics of a cluster node, by the names that the node has for them. */
+import { info, type MetricInfo } from './metric.ts';
+
+const gauge = (name: string, help: string): MetricInfo =>
+  info(`godwit_cluster_${name}`, 'gauge', help);
+const counter = (name: string, help: string): MetricInfo =>
+  info(`godwit_cluster_${name}_total`, 'counter', help);
+
+export const clusterMetrics: Readonly<Record<string, MetricInfo>> = {
+  clusterIsHome: gauge('home', '1 on the home (the active node), 0 on other nodes.'),
+  clusterHasQuorum: gauge('quorum', '1 while this node reaches a quorum of the log servers.'),
+  clusterProblems: gauge('problems', 'Problems that the cluster status lists at this node.'),
+  clusterLagRecords: gauge('lag_records', "Log records that this node's copy lacks."),
+  clusterCarried: gauge('carried_connections', 'Connections that this node passes to the home.'),
+  clusterTakeovers: counter('takeovers', 'Times that this node became the home.'),
+  clusterHomeFailures: counter('home_failures', 'Times that this node lost the role of the home.'),
+  clusterCopiesBuilt: counter('copies_built', 'Copies of the data built from the logs.'),
+  clusterWaitsEnded: counter(
+    'waits_ended',
+    'Connections closed while they were silent or waited for a home.',
+  ),
+  clusterStreamsEvicted: counter(
+    'streams_evicted',
+    'Connections closed because a link held too much data for slow readers.',
+  ),
+};

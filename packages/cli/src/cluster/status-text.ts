@@ -1,0 +1,39 @@
+/** The status of a cluster as text for people. */
+import type { ClusterNodeStatus, ClusterStatus } from '@godwit/admin';
+import { table } from '../ctl/table.ts';
+
+const roles: Readonly<Record<ClusterNodeStatus['role'], string>> = {
+  home: 'home (active node)',
+  door: 'door (gateway node)',
+  starting: 'starting',
+  down: 'down',
+};
+
+export function statusText({ name, node, nodes, servers, problems }: ClusterStatus): string {
+  const nodeRows = nodes.map(one => ({
+    ...one,
+    node: one.name,
+    role: roles[one.role],
+    lag: one.lagRecords === null || one.role === 'home' ? null : `${one.lagRecords} records`,
+    'if it dies': one.ifItDies,
+  }));
+  const serverRows = servers.map(one => ({
+    'log server': one.url,
+    name: one.name || null,
+    state: one.isLeader ? `${one.state}, leader` : one.state,
+    version: one.version || null,
+    free: one.roomBytes === null ? null : `${(one.roomBytes / 1024 ** 3).toFixed(1)} GiB`,
+    'if it dies': one.ifItDies,
+  }));
+  return [
+    `Cluster ${name}, as node ${node} sees it\n`,
+    table(nodeRows, ['node', 'role', 'link', 'version', 'lag', 'if it dies']),
+    table(serverRows, ['log server', 'name', 'state', 'version', 'free', 'if it dies']),
+    problems.length === 0
+      ? 'No problems: the cluster survives the loss of any one node and any one log server.\n'
+      : table(
+          problems.map(problem => ({ problems: problem })),
+          ['problems'],
+        ),
+  ].join('\n');
+}

@@ -1,0 +1,99 @@
+/** `godwit cluster`: tries out, sets up and inspects a cluster. */
+import type { ClusterStatus } from '@godwit/admin';
+import type { ClusterConfig } from '@godwit/server/cluster';
+import { Command } from 'commander';
+import { integer } from '../arguments/numbers.ts';
+import type { CliCommand } from '../cli-command.ts';
+import { statusText } from '../cluster/status-text.ts';
+import { type AdminAccess, AdminClient } from '../ctl/admin-client.ts';
+import { ExitCode } from '../exit-code.ts';
+import { whenStopped } from '../store/when-stopped.ts';
+import { UsageError } from '../usage-error.ts';
+
+interface Values extends AdminAccess {
+  readonly config: string;
+  readonly json?: boolean;
+  readonly replace?: boolean;
+  readonly storeDir: string;
+  readonly server?: string;
+}
+
+export function clusterCommand(): CliCommand {
+  const parser = new Command('godwit cluster')
+    .usage('<action> [options]')
+    .description(
+      'Tries out, sets up and inspects a cluster. One node is the home (the active node); the ' +
+        'others are doors (gateway nodes), ready to take over.',
+    )
+    .helpOption('--help', 'show this')
+    .helpCommand(false);
+  let run = async (): Promise<number> => ExitCode.failure;
+  const action = (name: string, description: string): Command =>
+    parser.command(name).description(description).helpOption('--help', 'show this');
+  const config = ['-c, --config <file>', "a node's configuration"] as const;
+  const port = integer(0, 65_535);
+  action('try', 'Runs three nodes, three log servers and a balancer on this machine.')
+    .option('-p, --port <port>', 'MQTT port of the balancer; 0: any', port, 1883)
+    .option('--admin <port>', 'port of the dashboard and the API; 0: any', port, 9090)
+    .action(values => {
+      run = async () => (await import('../cluster/try-cluster.ts')).tryCluster(values);
+    });
+  action('status', 'Shows nodes and log servers; exits with 1 if there is a problem.')
+    .option('--url <url>', 'admin listener of any node', 'http://127.0.0.1:9090')
+    .option('--token-file <file>', 'file with a token for it')
+    .option('--user <name>', 'sign in instead; asks for the password')
+    .option('--json', 'print JSON')
+    .action(values => {
+      run = () => status(values);
+    });
+  action('nats', "Prints a configuration for this machine's nats-server.")
+    .requiredOption(...config)
+    .option('--store-dir <folder>', 'where the log server keeps its data', '/var/lib/nats')
+    .option('--server <url>', 'which of cluster.servers it is (default: by cluster.link)')
+    .action(values => {
+      run = () => nats(values);
+    });
+  action('adopt', 'Brings the data of a stopped broker into the cluster.')
+    .argument('<folder>', 'the data directory; it is only read')
+    .requiredOption(...config)
+    .option('--replace', 'discard the data that the cluster has')
+    .action((folder, values) => {
+      run = () => whenStopped(adopt(folder, values));
+    });
+  return { parser, run: () => run() };
+}
+
+async function status(values: Values): Promise<number> {
+  const api = await AdminClient.open(values);
+  try {
+    const answer = (await api.call('GET', '/cluster')) as ClusterStatus | null;
+    if (answer === null) throw new Error(`the server at ${values.url} is not part of a cluster`);
+    process.stdout.write(values.json ? `${JSON.stringify(answer)}\n` : statusText(answer));
+    return answer.problems.length === 0 ? ExitCode.success : ExitCode.failure;
+  } finally {
+    await api.close();
+  }
+}
+
+async function nats({ config, storeDir, server }: Values): Promise<number> {
+  const { logServerConfig } = await import('@godwit/server/cluster');
+  process.stdout.write(logServerConfig(await clusterOf(config), storeDir, server));
+  return ExitCode.success;
+}
+
+async function adopt(folder: string, { config, replace = false }: Values): Promise<number> {
+  const { adoptData } = await import('@godwit/server/cluster');
+  const cluster = await clusterOf(config);
+  const bytes = (await adoptData(cluster, folder, replace)).toLocaleString('en');
+  process.stdout.write(
+    `the cluster "${cluster.name}" has the data of ${folder} (${bytes} bytes)\n`,
+  );
+  return ExitCode.success;
+}
+
+async function clusterOf(file: string): Promise<ClusterConfig> {
+  const { loadConfig } = await import('@godwit/server');
+  const { cluster } = await loadConfig({ file, environment: process.env });
+  if (cluster === undefined) throw new UsageError(`${file} has no table [cluster]`);
+  return cluster;
+}

@@ -1,0 +1,55 @@
+/**
+ * The admin port of a cluster node. A door answers for its own health, metrics and view of the
+ * cluster; all other connections go to the home, so the dashboard and the API work at every node.
+ */
+import { DoorAdmin } from '@godwit/admin';
+import type { ByteStream } from '@godwit/transport';
+import { listenTcp } from '@godwit/transport/node';
+import type { AdminConfig } from '../config/config.ts';
+import { ListenError } from '../listen-error.ts';
+import { adminAccess } from '../open-admin.ts';
+import type { NodeParts } from './node-parts.ts';
+import { WaitingRoom } from './waiting-room.ts';
+
+const waitingMax = 256;
+const healthRequest = /^(GET|HEAD) \/(livez|readyz)[ ?]/;
+const nodeRequest = /^(GET|HEAD) \/(metrics|api\/v1\/cluster)[ ?]/;
+
+export interface AdminPort {
+  readonly url: string;
+  close(): Promise<void>;
+}
+
+/** @throws ListenError */
+export async function openAdminPort(config: AdminConfig, parts: NodeParts): Promise<AdminPort> {
+  const { door, clock, view } = parts;
+  const own = new DoorAdmin({
+    ...adminAccess(config),
+    clock,
+    isReady: () => door.route !== null,
+    cluster: { ...view, stats: () => ({ ...door.front.metrics, ...view.stats() }) },
+  });
+  const waiting = new WaitingRoom(clock, waitingMax, () => {});
+  const pass = (stream: ByteStream, first: Buffer): boolean => {
+    const { route } = door;
+    const head = first.toString('latin1');
+    // Only the home knows the logins that cookies stand for.
+    const isOwn = healthRequest.test(head) || (nodeRequest.test(head) && !/^cookie:/im.test(head));
+    if (route === null || (isOwn && !route.isLocal)) own.accept(stream, listener.port);
+    else route.administer(stream, listener.port);
+    return true;
+  };
+  const address = { host: config.host, port: config.port ?? 0 };
+  const listener = await listenTcp(address, stream => waiting.add(stream, pass)).catch(cause => {
+    own.close();
+    throw new ListenError(config, cause);
+  });
+  return {
+    url: `http://${listener.address}`,
+    async close() {
+      await listener.close();
+      waiting.close();
+      own.close();
+    },
+  };
+}

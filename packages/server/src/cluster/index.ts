@@ -1,0 +1,6 @@
+export { isSupportedVersion, serverConfig, versionMin } from '@godwit/cluster-nats';
+export type { ClusterConfig } from '../config/cluster-config.ts';
+export { adoptData } from './adopt.ts';
+export { ClusterNode } from './cluster-node.ts';
+export { logServerConfig } from './log-server-config.ts';
+export { ClusterRefusal } from './node-context.ts';

@@ -1,0 +1,134 @@
+/** The reports that all nodes send each second, and what they say about the clocks. */
+import { randomUUID } from 'node:crypto';
+import type { Clock } from '@godwit/runtime';
+import { z } from 'zod';
+
+/** A node that has not reported for this long counts as down. */
+const silentMs = 4_000;
+export const nodesMax = 64;
+export const clocksApartMs = 5_000;
+const samplesKept = 5;
+
+export interface NodeReport {
+  readonly node: string;
+  /** Random for each process; it reveals two nodes with one name. */
+  readonly instance: string;
+  readonly version: string;
+  readonly link: string;
+  readonly wallMs: number;
+  readonly role: 'starting' | 'door' | 'home';
+  readonly isServing: boolean;
+  readonly canTakeOver: boolean;
+  /** Records in the node's copy, over all logs. */
+  readonly position: number;
+  readonly copyUpdatedAtMs: number | null;
+  /** Free bytes of each log server that the node checks, by the server's id. */
+  readonly rooms: Readonly<Record<string, number>>;
+  /** From the home: the log servers that lead a log, and those that are behind. */
+  readonly leaders: readonly string[];
+  readonly behind: readonly string[];
+  readonly alarms: readonly string[];
+  /** A digest for each setting that should be the same on all nodes. */
+  readonly settings: Readonly<Record<string, string>>;
+}
+
+const reportSchema: z.ZodType<NodeReport> = z.object({
+  node: z.string(),
+  instance: z.string(),
+  version: z.string(),
+  link: z.string(),
+  wallMs: z.number(),
+  role: z.enum(['starting', 'door', 'home']),
+  isServing: z.boolean(),
+  canTakeOver: z.boolean(),
+  position: z.number(),
+  copyUpdatedAtMs: z.number().nullable(),
+  rooms: z.record(z.string(), z.number()),
+  leaders: z.array(z.string()),
+  behind: z.array(z.string()),
+  alarms: z.array(z.string()),
+  settings: z.record(z.string(), z.string()),
+});
+
+interface Peer {
+  readonly text: string;
+  readonly report: NodeReport;
+  readonly heardMs: number;
+  /** The peer's wall time minus our monotonic time, for its last reports. */
+  readonly offsetsMs: readonly number[];
+}
+
+export class Peers {
+  readonly instance: string = randomUUID();
+  readonly #clock: Clock;
+  readonly #byInstance = new Map<string, Peer>();
+  /** The majority's wall time minus our monotonic time; null while our own clock agrees with it. */
+  #majorityOffsetMs: number | null = null;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** The last reports of the other processes that are up, oldest process first. */
+  get reports(): readonly NodeReport[] {
+    return this.#alive().map(({ report }) => report);
+  }
+
+  /** Whether most nodes disagree with this node's clock. */
+  get isOutvoted(): boolean {
+    return this.#majorityOffsetMs !== null;
+  }
+
+  /** This node's wall time, or the majority's if they differ, so that nothing expires early. */
+  wallMs(): number {
+    if (this.#majorityOffsetMs === null) return this.#clock.wallMs();
+    return Math.round(this.#clock.monotonicMs() + this.#majorityOffsetMs);
+  }
+
+  /** For each other node, how far its clock is ahead of this node's. */
+  clockLeads(): ReadonlyMap<string, number> {
+    // A delayed report makes a clock look late, never early.
+    return new Map(
+      this.#alive().map(peer => [peer.report.node, Math.max(...peer.offsetsMs) - this.#offsetMs]),
+    );
+  }
+
+  /** Takes the median of three or more clocks. Two clocks that differ leave the verdict as it is. */
+  compareClocks(): void {
+    const leads = [0, ...this.clockLeads().values()].sort((a, b) => a - b);
+    const agreeing = leads.filter(lead => Math.abs(lead) < clocksApartMs);
+    if (leads.length > 1 && agreeing.length > leads.length / 2) this.#majorityOffsetMs = null;
+    else if (leads.length > 2) this.#majorityOffsetMs = this.#offsetMs + leads[leads.length >> 1];
+  }
+
+  /** Takes an announcement; anything but a report of another process is ignored. */
+  receive(text: string): void {
+    if (text.includes(this.instance) || this.#alive().some(peer => peer.text === text)) return;
+    const report = parse(text);
+    if (report === undefined) return;
+    const before = this.#byInstance.get(report.instance);
+    if (before === undefined && this.#byInstance.size >= nodesMax) return;
+    const heardMs = this.#clock.monotonicMs();
+    const offsetsMs = [...(before?.offsetsMs ?? []), report.wallMs - heardMs].slice(-samplesKept);
+    this.#byInstance.set(report.instance, { text, report, heardMs, offsetsMs });
+  }
+
+  get #offsetMs(): number {
+    return this.#clock.wallMs() - this.#clock.monotonicMs();
+  }
+
+  #alive(): readonly Peer[] {
+    for (const [instance, { heardMs }] of this.#byInstance) {
+      if (this.#clock.monotonicMs() - heardMs > silentMs) this.#byInstance.delete(instance);
+    }
+    return [...this.#byInstance.values()];
+  }
+}
+
+function parse(text: string): NodeReport | undefined {
+  try {
+    return reportSchema.parse(JSON.parse(text));
+  } catch {
+    return undefined;
+  }
+}

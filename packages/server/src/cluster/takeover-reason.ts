@@ -1,0 +1,32 @@
+/** Decides when a door tries to replace the home. Only availability depends on it, safety does not. */
+import type { HomeRecord } from '@godwit/storage-local/replicated';
+
+/** Silence after which a home whose port refuses links counts as dead. */
+const refusedMs = 1_500;
+/** After an outage of the log servers, a home that is still linked has this long to be heard. */
+const hearingMs = 3_000;
+/** A home without links says so after this long; a door then replaces it if it cannot link. */
+export const isolatedMs = 10_000;
+
+export type TakeoverReason = 'no home' | 'home is gone' | 'home is silent' | 'home is isolated';
+
+export interface HomeSigns extends Pick<HomeRecord, 'phase' | 'isIsolated'> {
+  /** Time since the last new home record. */
+  readonly silentMs: number;
+  /** How long the log has been known to take appends; null when it is not known to. */
+  readonly writableMs: number | null;
+  /** How long this node has had no link to the home; 0 while it has one. */
+  readonly unlinkedMs: number;
+  readonly isRefused: boolean;
+}
+
+export function takeoverReason(signs: HomeSigns, takeoverMs: number): TakeoverReason | null {
+  const { phase, silentMs, writableMs, unlinkedMs } = signs;
+  // While the log takes no appends, a home's silence says nothing about the home.
+  if (phase === 'adopting' || writableMs === null) return null;
+  if (phase === 'released') return 'no home';
+  if (signs.isRefused && silentMs >= refusedMs) return 'home is gone';
+  if (silentMs >= takeoverMs && (unlinkedMs > 0 || writableMs >= hearingMs))
+    return 'home is silent';
+  return signs.isIsolated && unlinkedMs >= isolatedMs ? 'home is isolated' : null;
+}

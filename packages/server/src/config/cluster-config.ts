@@ -1,0 +1,45 @@
+/** The table `[cluster]` of the configuration, and the addresses in it. */
+
+export interface ClusterConfig {
+  readonly name: string;
+  readonly node: string;
+  readonly servers: readonly string[];
+  readonly monitors: readonly string[];
+  readonly trustServers: boolean;
+  readonly link: string;
+  readonly ca?: string | undefined;
+  readonly cert?: string | undefined;
+  readonly key?: string | undefined;
+  readonly takeoverSeconds: number;
+  readonly willGraceSeconds: number;
+}
+
+export interface Address {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Parses `host:port` or `[::1]:port`; null for anything else. */
+export function parseAddress(text: string): Address | null {
+  const [, inBrackets, plain, digits] = /^(?:\[([\da-f:.]+)\]|([\w.-]+)):(\d+)$/i.exec(text) ?? [];
+  const port = Number(digits);
+  return port >= 1 && port <= 65_535 ? { host: inBrackets ?? plain, port } : null;
+}
+
+/** Parses `scheme://host:port`; null for anything else. */
+export function parseUrl(scheme: string, text: string): Address | null {
+  const start = `${scheme}://`;
+  if (!text.startsWith(start) || !URL.canParse(text)) return null;
+  return parseAddress(text.slice(start.length).replace(/\/$/, ''));
+}
+
+/** The node's three PEM files; undefined when it runs without TLS. */
+export function pemFiles({
+  ca,
+  cert,
+  key,
+}: ClusterConfig): Record<'ca' | 'cert' | 'key', string> | undefined {
+  return ca === undefined || cert === undefined || key === undefined
+    ? undefined
+    : { ca, cert, key };
+}

@@ -1,0 +1,56 @@
+/** The schema of the table `[cluster]`. */
+import { z } from 'zod';
+import type { ClusterConfig } from './cluster-config.ts';
+import { pathLengthMax } from './config.ts';
+
+const name = z.string().min(1).max(63);
+const address = z.string().min(1).max(300);
+const file = z.string().min(1).max(pathLengthMax).optional();
+
+export const cluster: z.ZodOptional<z.ZodType<ClusterConfig>> = z
+  .strictObject({
+    name: name.describe('Name of the cluster: lower-case letters, digits and hyphens.'),
+    node: name.describe('Name of this node, unique in the cluster and the same after a restart.'),
+    servers: z
+      .array(address)
+      .min(3)
+      .max(5)
+      .describe('The 3 or 5 log servers (NATS with JetStream), each as `nats://host:port`.'),
+    monitors: z
+      .array(address)
+      .min(1)
+      .max(5)
+      .default(['http://127.0.0.1:8222'])
+      .describe(
+        'Monitoring ports of the log servers whose settings and free space this node checks. ' +
+          'Every log server needs a node that checks it.',
+      ),
+    trustServers: z
+      .boolean()
+      .default(false)
+      .describe(
+        'Skips the checks at `monitors`. You then vouch that the log servers sync before they ' +
+          'answer, keep their data, and never run out of space.',
+      ),
+    link: address.describe('`host:port` at which this node listens for the other nodes.'),
+    ca: file.describe(
+      'PEM file of the authorities that sign nodes and log servers, and nothing else. ' +
+        'Required unless `link` and `servers` are all loopback addresses.',
+    ),
+    cert: file.describe("PEM file of this node's certificate, with `node` as a DNS name."),
+    key: file.describe('PEM file of the key of `cert`.'),
+    takeoverSeconds: z
+      .int()
+      .min(4)
+      .max(60)
+      .default(5)
+      .describe('How long the home (the active node) may be silent before another takes over.'),
+    willGraceSeconds: z
+      .int()
+      .min(0)
+      .max(3600)
+      .default(0)
+      .describe('After a takeover, how long wills wait for their clients to reconnect.'),
+  })
+  .optional()
+  .describe('Makes this server a node of a cluster. Without this table it runs alone.');
