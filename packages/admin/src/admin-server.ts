@@ -11,6 +11,7 @@ import { EventStreams } from './http/events.ts';
 import { listenHttp } from './http/listen-http.ts';
 import { type AdminUser, Logins } from './http/logins.ts';
 import { MqttDoor } from './http/mqtt-door.ts';
+import { StreamServer } from './http/stream-server.ts';
 import { ProcessWatch } from './metrics/process-watch.ts';
 import { Stats } from './stats/stats.ts';
 
@@ -38,6 +39,11 @@ export interface AdminOptions {
   readonly requestsPerSecondMax: number;
 }
 
+type HandlerOptions = Omit<AdminOptions, 'host' | 'port'>;
+
+/** Who may use an admin listener, and how often. */
+export type AdminAccess = Omit<HandlerOptions, 'system' | 'pages'>;
+
 /** What goes on until the listener is closed. */
 interface Running {
   close(): void;
@@ -52,24 +58,8 @@ export class AdminServer {
 
   /** Rejects with the system's error when it cannot listen. */
   static async listen(options: AdminOptions): Promise<AdminServer> {
-    const { system, host, port, tokens, requestsPerSecondMax, pages } = options;
-    const { users = [], loginSeconds = loginSecondsDefault } = options;
-    const logins = new Logins(users, loginSeconds, system.clock);
-    const access = new Access(tokens, logins, requestsPerSecondMax, system.clock);
-    const events = new EventStreams(system);
-    const watch = new ProcessWatch(system.clock);
-    const stats = new Stats(system, watch);
-    const mqtt = new MqttDoor(system, access);
-    const running = [events, mqtt, stats, watch];
-    const auditLog = new AuditLog(system);
-    const app = adminApp({ system, access, auditLog, events, process: watch, stats, pages });
-    const server = createAdaptorServer({
-      fetch: app.fetch,
-      overrideGlobalObjects: false,
-    }) as Server;
-    server.on('upgrade', (request, socket, head) => void mqtt.accept(request, socket, head));
-    boundConnections(server, connectionsMax);
-    server.requestTimeout = requestTimeoutMs;
+    const { system, host, port } = options;
+    const { server, running } = httpServer(options);
     const onAcceptError = (error: Error): void =>
       system.audit('cannot accept a connection', { error: error.message });
     try {
@@ -94,4 +84,42 @@ export class AdminServer {
     this.#server.closeAllConnections();
     await closed;
   }
+}
+
+/** An admin listener without a port of its own: it serves the connections that it is given. */
+export class AdminHandler extends StreamServer {
+  readonly #running: readonly Running[];
+
+  constructor(options: HandlerOptions) {
+    const { server, running } = httpServer(options);
+    super(server);
+    this.#running = running;
+  }
+
+  override close(): void {
+    for (const one of this.#running) one.close();
+    super.close();
+  }
+}
+
+function httpServer(options: HandlerOptions): { server: Server; running: readonly Running[] } {
+  const { system, tokens, requestsPerSecondMax, pages } = options;
+  const { users = [], loginSeconds = loginSecondsDefault } = options;
+  const logins = new Logins(users, loginSeconds, system.clock);
+  const access = new Access(tokens, logins, requestsPerSecondMax, system.clock);
+  const events = new EventStreams(system);
+  const watch = new ProcessWatch(system.clock);
+  const stats = new Stats(system, watch);
+  const mqtt = new MqttDoor(system, access);
+  const running = [events, mqtt, stats, watch];
+  const auditLog = new AuditLog(system);
+  const app = adminApp({ system, access, auditLog, events, process: watch, stats, pages });
+  const server = createAdaptorServer({
+    fetch: app.fetch,
+    overrideGlobalObjects: false,
+  }) as Server;
+  server.on('upgrade', (request, socket, head) => void mqtt.accept(request, socket, head));
+  boundConnections(server, connectionsMax);
+  server.requestTimeout = requestTimeoutMs;
+  return { server, running };
 }

@@ -100,6 +100,7 @@ export class LocalEngine implements Engine {
     this.stats = stats;
     const { acceptBytesMax, entryBytesMax, segmentBytes, cacheBytesMax } = this.#limits;
     const onError = (error: unknown): void => this.#fail(error);
+    disk.onFailure?.(onError);
     const onRoom = (): void => this.#report();
     const journal = new Journal(clock, stats, {
       onStall: stalled => {

@@ -61,7 +61,11 @@ async function serve(values: Values): Promise<number> {
   };
   const stopped = Promise.withResolvers<void>();
   let exitCode: number = ExitCode.success;
-  const server = await Server.start(await readConfig(sources), process.stderr);
+  const loaded = await readConfig(sources);
+  const kind = loaded.config.cluster
+    ? (await import('@godwit/server/cluster')).ClusterNode
+    : Server;
+  const server = await kind.start(loaded, process.stderr);
   const manager = new ServiceManager(process.env, systemClock, error =>
     server.log.warn('cannot tell the service manager', { error: error.message }),
   );
@@ -101,6 +105,6 @@ async function serve(values: Values): Promise<number> {
 }
 
 /** What is wrong with the configuration is logged. */
-async function reload(server: Server): Promise<void> {
+async function reload(server: Pick<Server, 'reread'>): Promise<void> {
   await server.reread().catch(() => {});
 }

@@ -3,6 +3,7 @@
 import { nearest } from '@godwit/runtime';
 import type { z } from 'zod';
 import { adminFaults } from './admin-rules.ts';
+import { clusterIssues } from './cluster-rules.ts';
 import type { Config } from './config.ts';
 import { ConfigError, type ConfigIssue } from './config-error.ts';
 import { isNetwork } from './is-network.ts';
@@ -15,7 +16,7 @@ import { hidden } from './shown-config.ts';
 
 const shownLengthMax = 60;
 /** More names than this are not listed. */
-const listedMax = 16;
+const listedMax = 24;
 
 /** @throws ConfigError with everything that is wrong */
 export function checkConfig(layers: Layers): Config {
@@ -23,6 +24,7 @@ export function checkConfig(layers: Layers): Config {
   const faults = error?.issues.flatMap(issue => faultsOf(issue, layers)) ?? [];
   if (success) {
     faults.push(...listenerIssues(data, layers), ...securityIssues(data, layers));
+    faults.push(...clusterIssues(data, layers));
     faults.push(...banIssues(data, layers));
     faults.push(...adminIssues(data, layers));
   }

@@ -17,6 +17,7 @@ import {
   type SessionTakeover,
   type SharedStrategyName,
 } from '@godwit/broker';
+import type { ClusterConfig } from './cluster-config.ts';
 
 /** MQTT over TCP, over TLS, over WebSocket, over WebSocket with TLS, over a Unix socket. */
 export const listenerTypes = ['mqtt', 'mqtts', 'ws', 'wss', 'unix'] as const;
@@ -206,6 +207,7 @@ export interface Config {
   readonly log: LogConfig;
   readonly delivery: DeliveryConfig;
   readonly storage: StorageConfig;
+  readonly cluster?: ClusterConfig | undefined;
   readonly admin: AdminConfig;
   readonly sys: SysConfig;
   readonly telemetry: TelemetryConfig;

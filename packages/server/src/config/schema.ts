@@ -16,6 +16,7 @@ import {
 import { z } from 'zod';
 import { admin } from './admin-schema.ts';
 import { authenticator, file } from './authenticator-schema.ts';
+import { cluster } from './cluster-schema.ts';
 import {
   type AttributeConfig,
   attributeOrigins,
@@ -195,7 +196,8 @@ const storage = z
         'What the acknowledgement of a message promises that a durable session is to get or that ' +
           'is retained: with `disk` it is on the disk and survives a crash and a power cut; with ' +
           '`memory` it is written as well, but the acknowledgement does not wait. Messages that ' +
-          'nothing durable is to get never wait.',
+          'nothing durable is to get never wait. `quorum` needs a cluster, where `disk` means ' +
+          'the same: the message is on the disks of a majority of the log servers.',
       ),
     ackRules: z
       .array(
@@ -364,6 +366,7 @@ export const configSchema: z.ZodType<Config> = z.strictObject({
   log,
   delivery,
   storage,
+  cluster,
   admin,
   sys,
   telemetry,

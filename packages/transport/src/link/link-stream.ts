@@ -2,7 +2,7 @@
  * One end of a stream inside a link. Each stream has its own window of credit, so a reader that
  * pauses slows down its own writer and no other stream.
  */
-import type { ByteStream, PeerCertificate, StreamHandlers } from '../byte-stream.ts';
+import type { ByteStream, HttpRequest, PeerCertificate, StreamHandlers } from '../byte-stream.ts';
 import { ByteQueue } from './byte-queue.ts';
 import {
   bodyBytesMax,
@@ -21,7 +21,10 @@ const windowBytes = 256 * 1024;
 export type Origin = Pick<
   ByteStream,
   'kind' | 'remoteAddress' | 'remotePort' | 'peerCertificate' | 'claimedAddress'
->;
+> & {
+  readonly httpRequest?: HttpRequest;
+  readonly details?: { readonly messageBytesMax?: number };
+};
 
 /** The link, as its streams see it. */
 export interface Trunk {
@@ -44,6 +47,10 @@ export class LinkStream implements ByteStream {
   bufferedBytes = 0;
   /** The argument that the other end passed to `end`. */
   isPeerDone = false;
+  /** The client's connection; null at the serving end. */
+  client: ByteStream | null = null;
+  #httpRequest: HttpRequest | undefined;
+  readonly #messageBytesMax: number | undefined;
   readonly #trunk: Trunk;
   readonly #unread = new ByteQueue();
   readonly #unsent: { bytes: Uint8Array; readonly done: (() => void) | undefined }[] = [];
@@ -72,6 +79,8 @@ export class LinkStream implements ByteStream {
     this.remotePort = origin.remotePort;
     this.claimedAddress = origin.claimedAddress;
     this.peerCertificate = origin.peerCertificate;
+    this.#httpRequest = origin.httpRequest;
+    this.#messageBytesMax = origin.details?.messageBytesMax;
   }
 
   get unreadBytes(): number {
@@ -92,6 +101,25 @@ export class LinkStream implements ByteStream {
     this.#unsent.push({ bytes, done });
     this.bufferedBytes += bytes.length;
     if (this.#unsent.length === 1) this.#sendData();
+  }
+
+  takeHttpRequest(): HttpRequest | undefined {
+    const request = this.#httpRequest;
+    this.#httpRequest = undefined;
+    return request;
+  }
+
+  allowMessageBytes(bytes: number): number {
+    this.#trunk.send(FrameKind.allow, this.id, encodeNumber(bytes));
+    return Math.min(bytes, this.#messageBytesMax ?? bytes);
+  }
+
+  probeWhenIdle(idleSeconds: number): void {
+    this.#trunk.send(FrameKind.probe, this.id, encodeNumber(idleSeconds));
+  }
+
+  reportViolation(message: string, isTooLarge: boolean): void {
+    this.#trunk.send(FrameKind.violation, this.id, encodeFields({ message, isTooLarge }));
   }
 
   cork(): void {
@@ -183,6 +211,17 @@ export class LinkStream implements ByteStream {
       case FrameKind.close:
         this.#receiveClose(decodeFields(body).code);
         break;
+      case FrameKind.allow:
+        this.client?.allowMessageBytes?.(decodeNumber(body));
+        break;
+      case FrameKind.probe:
+        this.client?.probeWhenIdle?.(decodeNumber(body));
+        break;
+      case FrameKind.violation: {
+        const { message, isTooLarge } = decodeFields(body);
+        this.#handlers?.onViolation?.(String(message), isTooLarge === true);
+        break;
+      }
       case FrameKind.part:
         if (!this.#dropsInput) this.#handlers?.onPart?.(decodeNumber(body));
     }

@@ -111,12 +111,14 @@ export class Link {
 
   /**
    * Has the other end serve `client`, which must not be open yet, as a connection of the listener
-   * `entrance`. Closes the client if the link is closed, or its certificate's names exceed 64 KiB.
+   * `entrance`. Closes the client if the link is closed, or its names and headers exceed 64 KiB.
+   * `details.messageBytesMax` tells the other end the listener's limit on WebSocket messages.
    */
   carry(client: ByteStream, entrance: string, details: object = {}): void {
     const { kind, remoteAddress, remotePort, peerCertificate, claimedAddress } = client;
     const origin: Origin = { kind, remoteAddress, remotePort, peerCertificate, claimedAddress };
-    const body = encodeFields({ ...origin, entrance, details });
+    const httpRequest = client.takeHttpRequest?.();
+    const body = encodeFields({ ...origin, httpRequest, entrance, details });
     if (this.#isClosed || body.length > bodyBytesMax) {
       client.destroy();
       return;
@@ -154,7 +156,7 @@ export class Link {
     if (!this.#hasHello) this.#receiveHello(kind, body);
     else if (kind === FrameKind.open) this.#accept(id, decodeFields(body));
     else if (kind === FrameKind.alive) this.#handlers.onAlive?.(decodeFields(body));
-    else if (kind >= FrameKind.data && kind <= FrameKind.part) {
+    else if (kind >= FrameKind.data && kind <= FrameKind.violation) {
       // Frames may still arrive for a stream that this end has closed.
       this.#streams.get(id)?.receive(kind, body);
     } else throw new LinkFormatError(`unexpected link frame of kind ${kind}`);
