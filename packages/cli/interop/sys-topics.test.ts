@@ -19,7 +19,7 @@ test('mosquitto_sub reads $SYS, and finds what it knows', { skip }, async t => {
   const [server, port] = await startServer({ sys: { intervalSeconds: 1 } });
   t.after(() => server.close());
   await using mosquitto = await startMosquitto({ settings: ['sys_interval 1'] });
-  const [ours, theirs] = await Promise.all([read(port, 47), read(`${mosquitto.port}`, 52)]);
+  const [ours, theirs] = await Promise.all([read(port, 54), read(`${mosquitto.port}`, 52)]);
   match(ours, /^\$SYS\/broker\/version godwit version \d/m);
   match(ours, /^\$SYS\/broker\/clients\/total \d+$/m);
   const known = Array.from(server.broker.inspector.retained('$SYS/#'), ({ topic }) =>
