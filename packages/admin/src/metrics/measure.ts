@@ -3,6 +3,7 @@ import type { Broker, Metrics, Totals } from '@godwit/broker';
 import { reasonCodeName } from '@godwit/protocol';
 import type { AdminSystem } from '../admin-system.ts';
 import { brokerMetrics } from './broker-metrics.ts';
+import { flowMetrics, measuredFlows } from './flow-metrics.ts';
 import { measuredMessages, messageMetrics, versionNames } from './message-metrics.ts';
 import {
   info,
@@ -114,6 +115,7 @@ export function metricInfos(): readonly MetricInfo[] {
     endingMetric,
     ...totalMetrics.map(([one]) => one),
     ...statInfos,
+    ...flowMetrics,
     ...processMetrics.map(([one]) => one),
   ];
   return [...new Map(all.map(one => [one.name, one])).values()];
@@ -121,7 +123,7 @@ export function metricInfos(): readonly MetricInfo[] {
 
 /** All metrics as they are now. */
 export async function measure(
-  { broker, engineStats, serverStats, version }: AdminSystem,
+  { broker, engineStats, flows, serverStats, version }: AdminSystem,
   process: ProcessWatch,
 ): Promise<readonly Measurement[]> {
   const totals = await broker.inspector.totals();
@@ -131,6 +133,7 @@ export async function measure(
     { info: endingMetric, values: endedBy(broker) },
     ...totalMetrics.map(([info, of]) => measurement(info, of(totals))),
     ...measuredStats({ ...engineStats(), ...serverStats() }),
+    ...measuredFlows(flows?.()?.list() ?? []),
     ...processMetrics.map(([info, of]) => measurement(info, of({ broker, process, version }))),
   ];
 }

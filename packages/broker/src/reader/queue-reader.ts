@@ -84,6 +84,7 @@ export class QueueReader implements Reader, SessionReader {
       waitingBytes: this.#bytes,
       backlogMessages: this.#backlog.length,
       dropped: this.#dropped,
+      doneUpTo: this.#doneUpTo,
       lastNumber: this.#lastNumber,
     };
   }

@@ -36,6 +36,8 @@ export interface ReaderStats {
   readonly backlogMessages: number;
   /** Messages lost at a bound since the broker started. */
   readonly dropped: number;
+  /** All messages up to this number are done or dropped. */
+  readonly doneUpTo: number;
   /** The number of the newest durable message; 0 if there never was one. */
   readonly lastNumber: number;
 }

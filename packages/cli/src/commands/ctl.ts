@@ -5,6 +5,7 @@ import { accessCommands } from '../ctl/access-commands.ts';
 import { AdminClient } from '../ctl/admin-client.ts';
 import { clientCommands } from '../ctl/client-commands.ts';
 import type { CtlCommand, CtlValues } from '../ctl/ctl-command.ts';
+import { flowCommands } from '../ctl/flow-commands.ts';
 import { messageCommands } from '../ctl/message-commands.ts';
 import { serverCommands } from '../ctl/server-commands.ts';
 import { ExitCode } from '../exit-code.ts';
@@ -15,6 +16,7 @@ const groups: Readonly<Record<string, readonly CtlCommand[]>> = {
   'The server:': serverCommands,
   'Clients:': clientCommands,
   'Messages:': messageCommands,
+  'Flows:': flowCommands,
   'Access:': accessCommands,
 };
 

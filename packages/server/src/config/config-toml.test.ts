@@ -7,8 +7,8 @@ import { readSources } from './read-sources.ts';
 
 const sources = { file: 'a.toml', environment: {}, set: [], firstListener: {}, storage: {} };
 
-test('configToml writes what can be read again', () => {
-  deepEqual(readSources(sources, configToml(defaultConfig)).config, defaultConfig);
+test('configToml writes what can be read again', async () => {
+  deepEqual((await readSources(sources, configToml(defaultConfig))).config, defaultConfig);
 });
 
 test('configToml leaves out what a URL has for a service only', () => {
@@ -17,9 +17,9 @@ test('configToml leaves out what a URL has for a service only', () => {
   match(text, /^url = "https:\/\/a\.example\/b\?\(hidden\)"$/m);
 });
 
-test('referenceToml is a file that changes nothing, and names every key with its meaning', () => {
+test('referenceToml is a file that changes nothing, and names every key with its meaning', async () => {
   const text = referenceToml();
-  deepEqual(readSources(sources, text).config, defaultConfig);
+  deepEqual((await readSources(sources, text)).config, defaultConfig);
   match(text, /# Where clients connect\.\n# \[\[listeners]]/);
   match(text, /# Messages waiting in one session; .*\n(#.*\n)?# queueMessagesMax = 100000/);
   equal(

@@ -15,7 +15,9 @@ export function environmentPath(variable: string): Path | undefined {
   for (const step of variable.slice(environmentPrefix.length).split('__')) {
     let key: string | undefined;
     if (node?.items !== undefined && /^\d{1,4}$/.test(step)) [key, node] = [step, node.items];
-    else {
+    else if (node?.additionalProperties && /^[A-Z]/.test(step)) {
+      [key, node] = [step.toLowerCase(), node.additionalProperties];
+    } else {
       key = Object.keys(node?.properties ?? {}).find(name => environmentStep(name) === step);
       node = key === undefined ? undefined : node?.properties?.[key];
     }
@@ -27,11 +29,17 @@ export function environmentPath(variable: string): Path | undefined {
 
 /** The variable that somebody may have meant; lists are suggested by their first item. */
 export function nearestVariable(variable: string): string | undefined {
-  return nearest(variable, variablesOf(rootNode, environmentPrefix.slice(0, -2)));
+  const name = variable.split('__')[2] ?? 'NAME';
+  const known = variablesOf(rootNode, environmentPrefix.slice(0, -2));
+  return nearest(
+    variable,
+    known.map(each => each.replace('*', name)),
+  );
 }
 
 function variablesOf(node: SchemaNode, prefix: string): string[] {
   if (node.items !== undefined) return variablesOf(node.items, `${prefix}__0`);
+  if (node.additionalProperties) return variablesOf(node.additionalProperties, `${prefix}__*`);
   if (node.properties === undefined) return [prefix];
   return Object.entries(node.properties).flatMap(([name, child]) =>
     variablesOf(child, `${prefix}__${environmentStep(name)}`),

@@ -5,6 +5,7 @@
 import { parse, TomlError } from 'smol-toml';
 import { ConfigError, type ConfigIssue } from './config-error.ts';
 import { nodeAt, type Path } from './schema-node.ts';
+import { textPosition } from './text-position.ts';
 import { pathKey, tomlLines } from './toml-lines.ts';
 
 type Table = Record<string, unknown>;
@@ -14,6 +15,7 @@ export class Layers {
   /** What could not be laid over. */
   readonly issues: ConfigIssue[];
   readonly #places: Map<string, string>;
+  #file = { name: '', text: '' };
 
   constructor() {
     this.value = {};
@@ -35,6 +37,7 @@ export class Layers {
         { place: `${name}:${error.line}:${error.column}`, message: `not TOML: ${reason}` },
       ]);
     }
+    this.#file = { name, text };
     for (const [key, line] of tomlLines(text)) this.#places.set(key, `${name}:${line}`);
   }
 
@@ -51,7 +54,9 @@ export class Layers {
       }
       const table = parent as Table;
       if (index === path.length - 1) table[step] = value;
-      else table[step] ??= nodeAt(path.slice(0, index + 1))?.type === 'array' ? [] : {};
+      else if (!Object.hasOwn(table, step)) {
+        table[step] = nodeAt(path.slice(0, index + 1))?.type === 'array' ? [] : {};
+      }
       parent = table[step];
     }
     this.#places.set(pathKey(path), place);
@@ -60,6 +65,16 @@ export class Layers {
   /** Where each value came from, by its key, as `limits.inflightMax`. */
   places(): ReadonlyMap<string, string> {
     return new Map(Array.from(this.#places, ([key, place]) => [key.replaceAll('\0', '.'), place]));
+  }
+
+  /** Like {@link placeOf}, with the line and column of the character at `offset` in the value. */
+  placeIn(path: Path, offset?: number): string {
+    const place = this.placeOf(path);
+    if (offset === undefined) return place;
+    const { name, text } = this.#file;
+    const line = place.startsWith(`${name}:`) ? Number(place.slice(name.length + 1)) : 0;
+    const position = line > 0 ? textPosition(text, line, path.at(-1)!, offset) : null;
+    return position === null ? `${place}, character ${offset + 1}` : `${name}:${position}`;
   }
 
   /** Where the value at `path`, or the nearest table around it, came from. */

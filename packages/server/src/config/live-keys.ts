@@ -2,7 +2,7 @@
 import { fixedLimits } from '@godwit/broker';
 import type { Config } from './config.ts';
 
-const liveTables = new Set(['listeners', 'bans', 'sys', 'shutdown']);
+const liveTables = new Set(['listeners', 'bans', 'sys', 'shutdown', 'remotes', 'flows']);
 
 /** What says whether somebody decides about clients. */
 type Access = Pick<Config, 'acl' | 'authenticators'>;

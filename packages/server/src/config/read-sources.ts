@@ -5,19 +5,19 @@ import { environmentPath, nearestVariable } from './environment.ts';
 import { Layers } from './layers.ts';
 import type { ConfigSources, LoadedConfig } from './load-config.ts';
 import { nodeAt, type Path, valueOfText } from './schema-node.ts';
-import { hidden } from './shown-config.ts';
+import { shownValue } from './shown-config.ts';
 
 /**
  * @param text what is in `sources.file`
  * @throws ConfigError with everything that is wrong
  */
-export function readSources(
+export async function readSources(
   sources: Required<Omit<ConfigSources, 'file' | 'dataDir'>> & {
     file?: string;
     storage: { dataDir?: string };
   },
   text?: string,
-): Omit<LoadedConfig, 'again'> {
+): Promise<Omit<LoadedConfig, 'again'>> {
   const layers = new Layers();
   if (sources.file !== undefined && text !== undefined) layers.addFile(sources.file, text);
   for (const [name, value] of Object.entries(sources.environment)) {
@@ -31,7 +31,7 @@ export function readSources(
   }
   const { dataDir } = sources.storage;
   if (dataDir !== undefined) layers.set(['storage', 'dataDir'], dataDir, '--data-dir');
-  return { config: checkConfig(layers), places: layers.places() };
+  return { config: await checkConfig(layers), places: layers.places() };
 }
 
 function addVariable(layers: Layers, name: string, text: string): void {
@@ -56,8 +56,7 @@ function addAssignment(layers: Layers, assignment: string): void {
   if (nodeAt(path) === undefined) {
     layers.issues.push({ place, message: unknownKey(path) });
   } else {
-    const isSecret = nodeAt(path)?.secret === true;
-    addText(layers, path, text, isSecret ? `--set ${name}=${hidden}` : place);
+    addText(layers, path, text, `--set ${name}=${shownValue(text, path.join('.'))}`);
   }
 }
 

@@ -5,7 +5,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { brokerFieldTexts } from './field-texts.ts';
-import { expectation, rootNode, type SchemaNode } from './schema-node.ts';
+import { expectation, rootNode, type SchemaNode, sectionOf } from './schema-node.ts';
 
 export const referenceFile: URL = new URL(
   '../../../../docs/reference/configuration.md',
@@ -58,8 +58,7 @@ unit. A program also finds the counter that a text names in the broker's \`metri
 export function configurationReference(): string {
   const texts = brokerFieldTexts();
   const sections = Object.entries(rootNode.properties ?? {}).map(([name, node]) => {
-    const heading = node.items === undefined ? `[${name}]` : `[[${name}]]`;
-    const keys = Object.entries((node.items ?? node).properties ?? {});
+    const { heading, keys } = sectionOf(name, node);
     const rows = keys.map(([key, child]) => row(key, child, texts.get(key)));
     return `## ${heading}\n\n${about(node)}\n\n| Key | Default | Value |\n|---|---|---|\n${rows.join('')}`;
   });

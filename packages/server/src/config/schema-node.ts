@@ -14,6 +14,8 @@ export interface SchemaNode {
   readonly description?: string;
   readonly default?: unknown;
   readonly properties?: Readonly<Record<string, SchemaNode>>;
+  /** Describes each entry of a table whose names the user chooses. */
+  readonly additionalProperties?: SchemaNode | false;
   readonly items?: SchemaNode;
   readonly enum?: readonly string[];
   readonly minimum?: number;
@@ -35,9 +37,20 @@ export function nodeAt(path: Path): SchemaNode | undefined {
     if (node?.type === 'array') node = /^\d{1,4}$/.test(step) ? node.items : undefined;
     else if (node?.properties !== undefined && Object.hasOwn(node.properties, step)) {
       node = node.properties[step];
-    } else return undefined;
+    } else if (node?.additionalProperties && step !== '__proto__') node = node.additionalProperties;
+    else return undefined;
   }
   return node;
+}
+
+/** The TOML heading of a top-level table, and the keys below it. */
+export function sectionOf(
+  name: string,
+  node: SchemaNode,
+): { heading: string; keys: [string, SchemaNode][] } {
+  const keys = Object.entries((node.items ?? (node.additionalProperties || node)).properties ?? {});
+  if (node.items !== undefined) return { heading: `[[${name}]]`, keys };
+  return { heading: node.additionalProperties ? `[${name}.NAME]` : `[${name}]`, keys };
 }
 
 /** `an integer from 1 to 65,535`, `"pretty" or "json"`, … */

@@ -7,6 +7,8 @@ export const hidden = '(hidden)';
 
 /** Of a URL: services take keys there. */
 const query = /^(https?:\/\/[^?#]*)\?.*$/s;
+/** The password in a URL. It runs to the last `@`, in case special characters are not encoded. */
+const password = /^(\s*[a-z][a-z\d+]*:\/\/[^:/]*):.*@/is;
 
 /** A copy of `config` with a placeholder for each value that the schema calls secret, and each query. */
 export function shownConfig(config: Config): Config {
@@ -21,11 +23,15 @@ export function shownValue(value: unknown, key: string): unknown {
 function withoutSecrets(value: unknown, node: SchemaNode | undefined): unknown {
   if (node?.secret === true) return hidden;
   if (Array.isArray(value)) return value.map(item => withoutSecrets(item, node?.items));
-  if (typeof value === 'string') return value.replace(query, `$1?${hidden}`);
+  if (typeof value === 'string')
+    return value.replace(password, `$1:${hidden}@`).replace(query, `$1?${hidden}`);
   if (typeof value !== 'object' || value === null) return value;
   return Object.fromEntries(
     Object.entries(value)
       .filter(([, child]) => child !== undefined)
-      .map(([key, child]) => [key, withoutSecrets(child, node?.properties?.[key])]),
+      .map(([key, child]) => [
+        key,
+        withoutSecrets(child, node?.additionalProperties || node?.properties?.[key]),
+      ]),
   );
 }

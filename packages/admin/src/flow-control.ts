@@ -1,0 +1,53 @@
+/** The flows of a server, as its admin listener sees them. `flow-routes.ts` explains each field. */
+import type { PublishProperties, QoS } from '@godwit/protocol';
+
+export const flowStates = ['starting', 'flowing', 'waiting', 'failed', 'paused', 'gone'] as const;
+
+export interface FlowInfo {
+  readonly name: string;
+  readonly state: (typeof flowStates)[number];
+  readonly waitingMessages: number;
+  readonly waitingBytes: number;
+  readonly room: number;
+  readonly behindSeconds: number;
+  readonly perSecond: number;
+  readonly deadLetters: number;
+  readonly counts: Readonly<Record<string, number>>;
+  readonly error: string | null;
+  readonly retryInSeconds: number | null;
+}
+
+interface FlowMessage {
+  readonly topic: string;
+  readonly payload: Uint8Array;
+  readonly qos: QoS;
+  readonly retain: boolean;
+  readonly properties: PublishProperties;
+  readonly timeMs: number;
+}
+
+export interface FlowControl {
+  /** The data is a copy, and all flows are paused until `decide`. */
+  readonly isCopy: boolean;
+  list(): readonly FlowInfo[];
+  alarms(): readonly { readonly severity: 'warning' | 'critical'; readonly message: string }[];
+  samples(name: string): readonly object[];
+  setPaused(name: string, isPaused: boolean): Promise<void>;
+  skip(name: string): Promise<number>;
+  retry(name: string): Promise<number>;
+  deadLetters(
+    name: string,
+    limit: number,
+  ): Promise<readonly { reason: string; message: FlowMessage }[]>;
+  clearDeadLetters(name: string): Promise<number>;
+  latestMessage(name: string): FlowMessage | null;
+  /** @throws RangeError for a rule that is not valid */
+  test(
+    name: string,
+    changes: Readonly<Record<string, string | undefined>>,
+    message: FlowMessage,
+  ): object;
+  decide(decision: 'continue' | 'new'): Promise<void>;
+  /** Resolves with a warning, or null. */
+  remove(name: string): Promise<string | null>;
+}

@@ -1,0 +1,52 @@
+/** The metrics of flows. Each has the label `flow`. */
+import type { FlowInfo } from '../flow-control.ts';
+import { info, type Measurement, type MetricInfo } from './metric.ts';
+
+const messages = info(
+  'godwit_flow_messages_total',
+  'counter',
+  'Messages of a flow, by result: done, filtered, dead, dropped or loop.',
+);
+
+const gauges: readonly (readonly [MetricInfo, (flow: FlowInfo) => number])[] = [
+  [
+    info('godwit_flow_up', 'gauge', '1 while a flow is flowing, else 0.'),
+    flow => Number(flow.state === 'flowing'),
+  ],
+  [
+    info('godwit_flow_waiting_messages', 'gauge', 'Messages that wait for the target of a flow.'),
+    flow => flow.waitingMessages,
+  ],
+  [
+    info('godwit_flow_waiting_bytes', 'gauge', 'Bytes that wait for the target of a flow.'),
+    flow => flow.waitingBytes,
+  ],
+  [
+    info('godwit_flow_room_ratio', 'gauge', "The free part of a flow's bytesMax, from 0 to 1."),
+    flow => flow.room,
+  ],
+  [
+    info('godwit_flow_behind_seconds', 'gauge', 'The age of the oldest waiting message of a flow.'),
+    flow => flow.behindSeconds,
+  ],
+  [
+    info('godwit_flow_dead_letters', 'gauge', 'Dead letters that a flow holds.'),
+    flow => flow.deadLetters,
+  ],
+];
+
+export const flowMetrics: readonly MetricInfo[] = [messages, ...gauges.map(([metric]) => metric)];
+
+export function measuredFlows(flows: readonly FlowInfo[]): Measurement[] {
+  if (flows.length === 0) return [];
+  const counted = flows.flatMap(({ name, counts }) =>
+    Object.entries(counts).map(([result, value]) => ({ labels: { flow: name, result }, value })),
+  );
+  return [
+    { info: messages, values: counted },
+    ...gauges.map(([metric, read]) => ({
+      info: metric,
+      values: flows.map(flow => ({ labels: { flow: flow.name }, value: read(flow) })),
+    })),
+  ];
+}

@@ -1,0 +1,239 @@
+/** Watching and steering flows. Only the configuration creates or changes one. */
+import { z } from 'zod';
+import type { AdminSystem } from '../admin-system.ts';
+import { type FlowControl, type FlowInfo, flowStates } from '../flow-control.ts';
+import { Problem } from '../http/problem.ts';
+import { type Route, route } from '../http/route.ts';
+import { done } from './done.ts';
+
+const shownPayloadBytesMax = 1024;
+const text = z.string().nullable();
+const expression = z.string().max(8192).optional();
+const message = z.strictObject({ topic: z.string(), payload: z.string() });
+const counted = z.object({ count: z.int().describe('The messages that were affected.') });
+
+const flow = z.object({
+  name: z.string(),
+  from: text,
+  to: text,
+  when: text,
+  payload: text,
+  key: text,
+  changed: text,
+  state: z.enum(flowStates),
+  waitingMessages: z.int(),
+  waitingBytes: z.int(),
+  bytesMax: z.int(),
+  room: z.number().describe('The free part of `bytesMax`, from 0 to 1.'),
+  behindSeconds: z.int().describe('The age of the oldest waiting message.'),
+  perSecond: z.int().describe('Messages that reached the target in the last second.'),
+  deadLetters: z.int(),
+  counts: z.record(z.string(), z.int()).describe('Messages since the start, by result.'),
+  error: text.describe('Why the flow stands still now.'),
+  lastError: z.object({ message: z.string(), atMs: z.int() }).nullable(),
+  retryInSeconds: z.int().nullable(),
+});
+
+function find(system: AdminSystem, name: string): [FlowControl, FlowInfo] {
+  const flows = system.flows?.();
+  const found = flows?.list().find(each => each.name === name);
+  if (!flows || found === undefined)
+    throw new Problem(404, `there is no flow ${JSON.stringify(name)}`);
+  return [flows, found];
+}
+
+function action(
+  name: string,
+  summary: string,
+  act: (flows: FlowControl, flow: FlowInfo) => Promise<number>,
+): Route {
+  return route({
+    method: 'post',
+    path: `/flows/{name}/${name}`,
+    summary,
+    scope: 'write',
+    answer: counted,
+    run: async ({ params }, system) => ({ count: await done(act(...find(system, params.name))) }),
+  });
+}
+
+export const flowRoutes: readonly Route[] = [
+  route({
+    method: 'get',
+    path: '/flows',
+    summary: 'Lists the flows.',
+    scope: 'read',
+    answer: z.object({
+      isCopy: z.boolean().describe('The data is a copy, so all flows are paused.'),
+      items: z.array(flow),
+    }),
+    run(_, system) {
+      const flows = system.flows?.();
+      return { isCopy: flows?.isCopy ?? false, items: flows?.list() ?? [] };
+    },
+  }),
+  route({
+    method: 'post',
+    path: '/flows/copy',
+    summary: 'Starts the flows of data that was copied, restored or moved.',
+    scope: 'write',
+    body: z.strictObject({
+      decision: z
+        .enum(['continue', 'new'])
+        .describe(
+          '`continue`: this broker replaces the original. `new`: it gets its own identity.',
+        ),
+    }),
+    async run({ body, note }, system) {
+      const flows = system.flows?.();
+      if (!flows?.isCopy)
+        throw new Problem(409, 'the data is not a copy; there is nothing to decide');
+      note(body);
+      await done(flows.decide(body.decision));
+    },
+  }),
+  route({
+    method: 'get',
+    path: '/flows/{name}',
+    summary: 'Shows one flow, with a sample for each second of the last ten minutes.',
+    scope: 'read',
+    answer: flow.extend({
+      samples: z.array(z.object({ atMs: z.int(), perSecond: z.int(), waitingMessages: z.int() })),
+    }),
+    run({ params }, system) {
+      const [flows, found] = find(system, params.name);
+      return { ...found, samples: flows.samples(found.name) };
+    },
+  }),
+  route({
+    method: 'delete',
+    path: '/flows/{name}',
+    summary:
+      'Deletes a flow that has left the configuration, with its messages and its remote session.',
+    scope: 'write',
+    answer: z.object({
+      warning: text.describe('Why the session at the remote could not be ended.'),
+    }),
+    async run({ params }, system) {
+      const [flows, { name, state }] = find(system, params.name);
+      if (state !== 'gone')
+        throw new Problem(409, `take the flow ${name} out of the configuration and reload first`);
+      return { warning: await done(flows.remove(name)) };
+    },
+  }),
+  action('pause', 'Pauses a flow, also across restarts. Its messages wait.', (flows, found) =>
+    flows.setPaused(found.name, true).then(() => found.waitingMessages),
+  ),
+  action('resume', 'Resumes a paused flow, or makes a waiting one try at once.', (flows, found) => {
+    if (flows.isCopy)
+      throw new Problem(409, 'the data is a copy; run "godwit ctl flows continue" or "new" first');
+    return flows.setPaused(found.name, false).then(() => found.waitingMessages);
+  }),
+  action('skip', 'Discards all messages that wait for a flow.', (flows, { name }) =>
+    flows.skip(name),
+  ),
+  action('retry', 'Queues the dead letters of a flow again.', (flows, { name }) =>
+    flows.retry(name),
+  ),
+  route({
+    method: 'post',
+    path: '/flows/{name}/test',
+    summary: 'Shows what a flow makes of a message. Nothing is sent or changed.',
+    scope: 'write',
+    body: z.strictObject({
+      rule: z
+        .strictObject({
+          to: expression,
+          when: expression,
+          payload: expression,
+          key: expression,
+          changed: expression,
+        })
+        .optional()
+        .describe('Keys to try in place of the configured ones; an empty text removes a key.'),
+      message: message.optional().describe('By default, the last message that the flow has read.'),
+    }),
+    answer: z.object({
+      message,
+      result: z.enum(['sent', 'filtered', 'dead']),
+      to: text,
+      key: text,
+      payload: text,
+      reason: text,
+    }),
+    async run({ params, body }, system) {
+      const [flows, { name }] = find(system, params.name);
+      const plain = {
+        qos: 1,
+        retain: false,
+        properties: {},
+        timeMs: system.clock.wallMs(),
+      } as const;
+      const given = body.message;
+      const sample = given
+        ? { ...plain, topic: given.topic, payload: Buffer.from(given.payload) }
+        : flows.latestMessage(name);
+      if (sample === null) throw new Problem(409, 'the flow has not read a message yet; give one');
+      const trial = await done(
+        Promise.resolve().then(() => flows.test(name, body.rule ?? {}, sample)),
+      );
+      return {
+        message: { topic: sample.topic, payload: new TextDecoder().decode(sample.payload) },
+        ...trial,
+      };
+    },
+  }),
+  route({
+    method: 'delete',
+    path: '/flows/{name}/dead-letters',
+    summary: 'Deletes the dead letters of a flow.',
+    scope: 'write',
+    answer: counted,
+    async run({ params }, system) {
+      const [flows, { name }] = find(system, params.name);
+      return { count: await done(flows.clearDeadLetters(name)) };
+    },
+  }),
+  route({
+    method: 'get',
+    path: '/dead-letters',
+    summary: 'Lists the messages that flows could not deliver, the newest first.',
+    scope: 'read',
+    query: z.strictObject({
+      flow: z.string().optional().describe('All flows by default.'),
+      limit: z.coerce.number().int().min(1).max(1000).default(100),
+    }),
+    answer: z.object({
+      items: z.array(
+        z.object({
+          flow: z.string(),
+          atMs: z.int().describe('When the message arrived.'),
+          topic: z.string(),
+          reason: z.string(),
+          payload: z.string().describe('The first 1,024 bytes, as text.'),
+          payloadBytes: z.int(),
+        }),
+      ),
+    }),
+    async run({ query }, system) {
+      const flows = system.flows?.();
+      const wanted = query.flow ? [find(system, query.flow)[1]] : (flows?.list() ?? []);
+      const items = [];
+      for (const { name } of wanted) {
+        for (const letter of await done(flows!.deadLetters(name, query.limit))) {
+          const { topic, payload: bytes, timeMs: atMs } = letter.message;
+          const payload = new TextDecoder().decode(bytes.subarray(0, shownPayloadBytesMax));
+          items.push({
+            flow: name,
+            atMs,
+            topic,
+            reason: letter.reason,
+            payload,
+            payloadBytes: bytes.length,
+          });
+        }
+      }
+      return { items: items.sort((a, b) => b.atMs - a.atMs).slice(0, query.limit) };
+    },
+  }),
+];

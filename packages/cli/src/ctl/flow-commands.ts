@@ -1,0 +1,105 @@
+/** The commands of `godwit ctl` for flows and their dead letters. */
+import type { FlowInfo } from '@godwit/admin';
+import { UsageError } from '../usage-error.ts';
+import { type CtlCommand, option, print, say } from './ctl-command.ts';
+import { type Row, table } from './table.ts';
+
+/** For each action: its method, its path below the flow, and the words before its count. */
+const actions: ReadonlyMap<string, readonly [string, string, string]> = new Map([
+  ['pause', ['POST', '/pause', 'paused; messages waiting']],
+  ['resume', ['POST', '/resume', 'resumed; messages waiting']],
+  ['skip', ['POST', '/skip', 'messages discarded']],
+  ['retry', ['POST', '/retry', 'dead letters queued again']],
+  ['clear-dead', ['DELETE', '/dead-letters', 'dead letters deleted']],
+  ['remove', ['DELETE', '', 'removed']],
+]);
+
+const columns = ['name', 'state', 'waiting', 'behind', 'per second', 'dead', 'room', 'remote'];
+
+const act: CtlCommand['run'] = async (api, [name, action], { json }): Promise<void> => {
+  const flowPath = `/flows/${encodeURIComponent(name)}`;
+  if (action === undefined) {
+    const answer = (await api.call('GET', flowPath)) as Row;
+    return print(json === undefined ? { ...answer, samples: undefined } : answer);
+  }
+  const found = actions.get(action);
+  if (found === undefined) {
+    throw new UsageError(
+      `there is no action '${action}'; expected ${[...actions.keys()].join(', ')}`,
+    );
+  }
+  const [method, path, words] = found;
+  const answer = (await api.call(method, flowPath + path)) as { count?: number; warning?: string };
+  if (json !== undefined) return print(answer);
+  if (answer.warning) process.stderr.write(`${answer.warning}\n`);
+  return say(answer.count === undefined ? words : `${words}: ${grouped(answer.count)}`);
+};
+
+export const flowCommands: readonly CtlCommand[] = [
+  {
+    usage: 'flows [decision]',
+    summary: 'lists the flows; "continue" or "new" starts the flows of copied data',
+    async run(api, [decision], { json }) {
+      if (decision !== undefined) await api.call('POST', '/flows/copy', {}, { decision });
+      const answer = (await api.call('GET', '/flows')) as { isCopy: boolean; items: FlowInfo[] };
+      if (json !== undefined) print(answer);
+      else process.stdout.write(table(answer.items.map(rowOf), columns));
+      if (!answer.isCopy) return;
+      process.stderr.write(
+        'The data was copied, restored or moved. Check where the remotes point, then run\n' +
+          '  godwit ctl flows continue   if this broker replaces the original\n' +
+          '  godwit ctl flows new        if the original still exists\n',
+      );
+    },
+  },
+  {
+    usage: 'flow <name> [action]',
+    summary:
+      'shows a flow, or acts on it: pause, resume, skip (discards all that waits), clear-dead, remove',
+    run: act,
+  },
+  {
+    usage: 'dead [flow]',
+    summary: 'lists the messages that flows could not deliver, the newest first',
+    options: [option('--limit <count>', 'items at most; 100 by default')],
+    async run(api, [flow], { json, limit = '100' }) {
+      const query = { limit: String(limit), ...(flow !== undefined && { flow }) };
+      const answer = (await api.call('GET', '/dead-letters', query)) as { items: Row[] };
+      const rows = answer.items.map(item => ({
+        ...item,
+        time: new Date(Number(item.atMs)).toISOString(),
+        payload: String(item.payload).replace(/^(.{59}).{2,}$/su, '$1…'),
+      }));
+      if (json !== undefined) print(answer);
+      else process.stdout.write(table(rows, ['time', 'flow', 'topic', 'reason', 'payload']));
+    },
+  },
+  {
+    usage: 'retry <flow>',
+    summary: 'queues the dead letters of a flow again',
+    run: (api, [name], values) => act(api, [name, 'retry'], values),
+  },
+];
+
+function rowOf(flow: FlowInfo): Row {
+  const retry = flow.retryInSeconds === null ? '' : `; next try in ${flow.retryInSeconds} s`;
+  return {
+    name: flow.name,
+    state: flow.state,
+    waiting: grouped(flow.waitingMessages),
+    behind: duration(flow.behindSeconds),
+    'per second': grouped(flow.perSecond),
+    dead: grouped(flow.deadLetters),
+    room: `${Math.round(flow.room * 100)}%`,
+    remote: flow.error === null ? '' : flow.error + retry,
+  };
+}
+
+function grouped(count: number): string {
+  return count.toLocaleString('en');
+}
+
+function duration(seconds: number): string {
+  if (seconds < 120) return `${seconds}s`;
+  return seconds < 7200 ? `${Math.floor(seconds / 60)}min` : `${Math.floor(seconds / 3600)}h`;
+}

@@ -1,0 +1,121 @@
+/** Checks remotes and flows without I/O. */
+import { isValidTopicName, parseTopicFilter } from '@godwit/protocol';
+import { nearest } from '@godwit/runtime';
+import type { RemoteKind, Role } from '../remotes/remote.ts';
+import { parseEndpoint } from '../rules/endpoint.ts';
+import { RuleSyntaxError } from '../rules/expression.ts';
+import { Rule } from '../rules/rule.ts';
+import { findLoop } from './find-loop.ts';
+import { parseRemoteUrl } from './remote-address.ts';
+import {
+  type FlowSettings,
+  type FlowsSettings,
+  type RemoteSettings,
+  remoteOf,
+} from './settings.ts';
+
+export interface FlowFault {
+  /** The key in the configuration, as `['flows', '0', 'when']`. */
+  readonly path: readonly string[];
+  readonly message: string;
+  /** The place of the fault in the key's text, counted from 0. */
+  readonly offset?: number;
+}
+
+/** Each flow to files may hold a batch of 32 MiB. */
+const fileFlowsMax = 8;
+const validName = /^(?!.*__)[a-z][a-z0-9_]{0,31}$/;
+const nameRule =
+  'a name is a lower-case letter, then up to 31 lower-case letters, digits and single "_"';
+
+export function checkFlows(settings: FlowsSettings): FlowFault[] {
+  const { remotes = {}, flows = [] } = settings;
+  const below = (path: string[], found: Iterable<FlowFault>): FlowFault[] =>
+    Array.from(found, fault => ({ ...fault, path: [...path, ...fault.path] }));
+  const faults = [
+    ...Object.entries(remotes).flatMap(([name, remote]) =>
+      below(['remotes', name], remoteFaults(name, remote)),
+    ),
+    ...flows.flatMap((flow, index) => below(['flows', `${index}`], flowFaults(flow, settings))),
+  ];
+  if (faults.length > 0) return faults;
+  const toFiles = flows.filter(({ to }) =>
+    /^\s*(file|s3):/i.test(remoteOf(settings, to)?.url ?? ''),
+  );
+  if (toFiles.length > fileFlowsMax) {
+    return [{ path: ['flows'], message: `at most ${fileFlowsMax} flows may write to files or S3` }];
+  }
+  const loop = findLoop(settings);
+  if (loop === null) return [];
+  const message =
+    `messages could circle for ever through the flows ${loop.join(', ')}, because MQTT 3 and ` +
+    'Redis channels cannot mark them; use MQTT 5, or topics that do not overlap';
+  return [{ path: ['flows', `${flows.findIndex(({ name }) => name === loop[0])}`], message }];
+}
+
+function* remoteFaults(name: string, remote: RemoteSettings): Generator<FlowFault> {
+  if (!validName.test(name)) yield { path: [], message: nameRule };
+  if (name === 'local') yield { path: [], message: 'the name "local" stands for this broker' };
+  try {
+    parseRemoteUrl(remote.url);
+  } catch (error) {
+    yield { path: ['url'], message: (error as Error).message };
+  }
+  const secrets = (['password', 'passwordFile', 'bearerFile'] as const).filter(key => remote[key]);
+  if (secrets.length > 1)
+    yield { path: [secrets[1]], message: `cannot be used with ${secrets[0]}` };
+  if ((remote.cert === undefined) !== (remote.key === undefined)) {
+    yield { path: [], message: 'cert and key must be given together' };
+  }
+  if (remote.stateTopic !== undefined && !isValidTopicName(remote.stateTopic)) {
+    yield { path: ['stateTopic'], message: 'expected a topic without wildcards' };
+  }
+}
+
+function* flowFaults(flow: FlowSettings, settings: FlowsSettings): Generator<FlowFault> {
+  if (!validName.test(flow.name)) yield { path: ['name'], message: nameRule };
+  if (settings.flows?.find(({ name }) => name === flow.name) !== flow) {
+    yield { path: ['name'], message: `there is another flow named ${flow.name}` };
+  }
+  const message = endFault(flow.from, parseEndpoint(flow.from).place, 'source', settings);
+  if (message !== null) yield { path: ['from'], message };
+  for (const key of ['to', 'when', 'payload', 'key', 'changed'] as const) {
+    try {
+      const { shape } = new Rule({ to: '', [key]: flow[key] }, null);
+      const fault = key === 'to' ? endFault(flow.to, shape, 'target', settings) : null;
+      if (fault !== null) yield { path: [key], message: fault };
+    } catch (error) {
+      if (!(error instanceof RuleSyntaxError)) throw error;
+      yield { path: [key], message: error.reason, offset: error.offset };
+    }
+  }
+}
+
+function endFault(end: string, place: string, role: Role, settings: FlowsSettings): string | null {
+  const remote = remoteOf(settings, end);
+  if (remote === undefined) {
+    const name = parseEndpoint(end).remote!;
+    const meant = nearest(name, Object.keys(settings.remotes ?? {}));
+    const hint =
+      meant === undefined ? `write a topic with a colon as local:${end}` : `did you mean ${meant}?`;
+    return `there is no [remotes.${name}]; ${hint}`;
+  }
+  if (remote !== null) return kindIfValid(remote)?.fault(place, role) ?? null;
+  if (role === 'source') {
+    return parseTopicFilter(place)?.share === null
+      ? null
+      : 'expected a topic filter that is not shared';
+  }
+  return isValidTopicName(place)
+    ? null
+    : 'expected a topic without wildcards; {topic} is the topic of the message';
+}
+
+/** Undefined for a bad URL, which is reported at the remote. */
+function kindIfValid({ url }: RemoteSettings): RemoteKind | undefined {
+  try {
+    return parseRemoteUrl(url).kind;
+  } catch {
+    return undefined;
+  }
+}

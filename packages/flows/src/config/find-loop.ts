@@ -1,0 +1,91 @@
+/**
+ * Finds flows that would pass a message around for ever, because the circle leads through a place
+ * that cannot carry the loop mark. Places are compared as patterns, in which `+` stands for any text
+ * within a level and `#` for any text.
+ */
+import { parseEndpoint } from '../rules/endpoint.ts';
+import { parseTemplate, shapeOf } from '../rules/template.ts';
+import { parseRemoteUrl } from './remote-address.ts';
+import { type FlowSettings, type FlowsSettings, remoteOf } from './settings.ts';
+
+interface End {
+  /** The first server of the remote; empty for this broker. */
+  readonly server: string;
+  readonly patterns: readonly string[];
+}
+
+interface Link {
+  readonly name: string;
+  readonly from: End;
+  readonly to: End;
+  readonly losesMark: boolean;
+}
+
+/** The names of the flows on such a circle; null if there is none. All flows must be valid. */
+export function findLoop(settings: FlowsSettings): readonly string[] | null {
+  const links = (settings.flows ?? []).map(flow => linkOf(flow, settings));
+  for (const start of links.filter(link => link.losesMark)) {
+    const paths = new Map([[start, [start.name]]]);
+    for (const [link, path] of paths) {
+      for (const next of links.filter(other => feeds(link.to, other.from))) {
+        if (next === start) return path;
+        if (!paths.has(next)) paths.set(next, [...path, next.name]);
+      }
+    }
+  }
+  return null;
+}
+
+function linkOf(flow: FlowSettings, settings: FlowsSettings): Link {
+  const [source, target] = [flow.from, flow.to].map(end => {
+    const remote = remoteOf(settings, end);
+    return remote ? parseRemoteUrl(remote.url) : null;
+  });
+  const { place } = parseEndpoint(flow.from);
+  const template = parseTemplate(parseEndpoint(flow.to).place, 0);
+  const isFilter = source === null || source.kind.schemes.includes('mqtt');
+  const filter = place.replace(/^\$share\/[^/]+\//, '');
+  const patterns = isFilter
+    ? [filter, filter.replace(/\/#$/, '')]
+    : [place.replace(/[*?>]|\[.*?\]/g, '#')];
+  const topics = isFilter ? patterns : [/^channel\/(.*)/s.exec(patterns[0])?.[1] ?? '#'];
+  const written = topics.map(topic =>
+    template.map(part => (typeof part === 'string' ? part : patternOf(part.text, topic))).join(''),
+  );
+  const carries = (address: typeof source, at: string): boolean =>
+    address === null || address.kind.carriesProperties?.(address.urls[0], at) === true;
+  return {
+    name: flow.name,
+    from: { server: source === null ? '' : `//${source.urls[0].host}`, patterns },
+    to: { server: target === null ? '' : `//${target.urls[0].host}`, patterns: written },
+    losesMark: !carries(source, place) || !carries(target, shapeOf(template)),
+  };
+}
+
+/** The values that an expression can have for topics that match `topic`. */
+function patternOf(expression: string, topic: string): string {
+  const match = /^\s*topic(?:\.substring\((\d+)\))?\s*$/.exec(expression);
+  const cut = Number(match?.[1] ?? 0);
+  return match === null || /[+#]/.test(topic.slice(0, cut)) ? '#' : topic.slice(cut);
+}
+
+function feeds(to: End, from: End): boolean {
+  return to.server === from.server && to.patterns.some(a => from.patterns.some(b => overlap(a, b)));
+}
+
+/** Whether some text matches both patterns. */
+function overlap(a: string, b: string): boolean {
+  const isWild = (char?: string): boolean => char === '+' || char === '#';
+  const absorbs = (wild?: string, char?: string): boolean =>
+    char !== undefined && (wild === '#' || (wild === '+' && char !== '/'));
+  const row = b.length + 1;
+  const reached = new Set([0]);
+  for (const state of reached) {
+    const [x, y] = [a.at(Math.floor(state / row)), b.at(state % row)];
+    if (x === undefined && y === undefined) return true;
+    if (isWild(x) || absorbs(y, x)) reached.add(state + row);
+    if (isWild(y) || absorbs(x, y)) reached.add(state + 1);
+    if (x === y) reached.add(state + row + 1);
+  }
+  return false;
+}

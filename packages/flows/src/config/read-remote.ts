@@ -1,0 +1,39 @@
+/** Reads the secrets and certificates of a remote. It runs for each connection, so files may change. */
+import { readFile } from 'node:fs/promises';
+import type { RemoteConfig } from '../remotes/remote.ts';
+import { RemoteError } from '../remotes/remote-error.ts';
+import { parseRemoteUrl } from './remote-address.ts';
+import type { RemoteSettings } from './settings.ts';
+
+const fileKeys = ['passwordFile', 'bearerFile', 'ca', 'cert', 'key'] as const;
+
+/** @throws RemoteError, `failed`, which names the file that cannot be read */
+export async function readRemote(settings: RemoteSettings): Promise<RemoteConfig> {
+  const address = parseRemoteUrl(settings.url);
+  const [password, token, ca, cert, key] = await Promise.all(
+    fileKeys.map(name => readText(name, settings[name])),
+  );
+  return {
+    urls: address.urls,
+    username: settings.username ?? address.username,
+    password:
+      password?.replace(/[\r\n]+$/, '') ?? token?.trim() ?? settings.password ?? address.password,
+    tls: (ca ?? cert ?? key) === undefined ? undefined : { ca, cert, key },
+    clientId: settings.clientId,
+  };
+}
+
+/** Hides the remote's password in an error message, since libraries and servers may repeat it. */
+export function hideSecret(text: string, remote: RemoteConfig | null): string {
+  return remote?.password ? text.replaceAll(remote.password, '(hidden)') : text;
+}
+
+async function readText(name: string, path: string | undefined): Promise<string | undefined> {
+  if (path === undefined) return undefined;
+  try {
+    return new TextDecoder().decode(await readFile(path));
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    throw new RemoteError('failed', `cannot read ${name} ${path} (${code})`);
+  }
+}

@@ -1,0 +1,44 @@
+/** Reads the `url` of a remote. Errors never repeat it, because it may hold a password. */
+import { kindOf, remoteSchemes } from '../remotes/kinds.ts';
+import type { RemoteKind } from '../remotes/remote.ts';
+
+export interface RemoteAddress {
+  readonly kind: RemoteKind;
+  /** One URL for each server, without user name and password. */
+  readonly urls: readonly URL[];
+  readonly username: string | undefined;
+  readonly password: string | undefined;
+}
+
+const parts = /^([a-z][a-z\d+]*):\/\/(?:([^:/?#]*)(?::([^/?#]*))?@)?([^/?#]*)(.*)$/is;
+
+/** @throws RangeError */
+export function parseRemoteUrl(text: string): RemoteAddress {
+  const [, scheme = '', username, password, hosts, rest] = parts.exec(text.trim()) ?? [];
+  const kind = kindOf(scheme);
+  if (kind === undefined) {
+    throw new RangeError(
+      `expected SCHEME://HOST with one of the schemes ${remoteSchemes.join(', ')}`,
+    );
+  }
+  const urls = hosts.split(',').map(host => {
+    const url = URL.parse(`${scheme}://${host.trim()}${rest}`);
+    if (url === null || host.endsWith(':') || (host.trim() === '' && url.protocol !== 'file:')) {
+      throw new RangeError(
+        `expected ${scheme}://HOST[:PORT][,HOST[:PORT]…], with special characters percent-encoded`,
+      );
+    }
+    const fault = kind.urlFault?.(url);
+    if (fault) throw new RangeError(fault);
+    return url;
+  });
+  return { kind, urls, username: decode(username), password: decode(password) };
+}
+
+function decode(text: string | undefined): string | undefined {
+  try {
+    return text ? decodeURIComponent(text) : undefined;
+  } catch {
+    throw new RangeError('write "%" in a user name or password as %25');
+  }
+}

@@ -1,0 +1,56 @@
+/** Remotes and flows as the configuration states them. The configuration reference explains each key. */
+import type { ReaderBounds, ReaderOptions } from '@godwit/broker';
+import { parseEndpoint } from '../rules/endpoint.ts';
+import type { RuleTexts } from '../rules/rule.ts';
+
+export interface RemoteSettings {
+  readonly url: string;
+  readonly username?: string | undefined;
+  readonly password?: string | undefined;
+  readonly passwordFile?: string | undefined;
+  readonly bearerFile?: string | undefined;
+  readonly clientId?: string | undefined;
+  readonly ca?: string | undefined;
+  readonly cert?: string | undefined;
+  readonly key?: string | undefined;
+  readonly stateTopic?: string | undefined;
+}
+
+export interface FlowSettings extends RuleTexts, Partial<ReaderBounds> {
+  readonly name: string;
+  readonly from: string;
+  readonly everySeconds?: number | undefined;
+}
+
+export interface FlowsSettings {
+  readonly remotes?: Readonly<Record<string, RemoteSettings>> | undefined;
+  readonly flows?: readonly FlowSettings[] | undefined;
+}
+
+export const defaultBytesMax: number = 1024 ** 3;
+
+/** The remote that `from` or `to` names; null for this broker, undefined if there is no such remote. */
+export function remoteOf(
+  { remotes = {} }: FlowsSettings,
+  end: string,
+): RemoteSettings | null | undefined {
+  const { remote } = parseEndpoint(end);
+  if (remote === null) return null;
+  return Object.hasOwn(remotes, remote) ? remotes[remote] : undefined;
+}
+
+/** The value of `BrokerOptions.readers` for these flows. */
+export function readersOf({ flows = [] }: FlowsSettings): Record<string, ReaderOptions> {
+  return Object.fromEntries(flows.map(flow => [flow.name, readerOf(flow)]));
+}
+
+/** A flow from a remote has no filter, and stops reading there when it is full. */
+export function readerOf({
+  from,
+  bytesMax = defaultBytesMax,
+  whenFull,
+}: FlowSettings): ReaderOptions {
+  const { remote, place } = parseEndpoint(from);
+  if (remote !== null) return { filters: [], bytesMax, whenFull: 'refuse' };
+  return { filters: [place], bytesMax, whenFull };
+}

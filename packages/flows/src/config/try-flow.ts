@@ -1,0 +1,43 @@
+/** Shows what a flow would make of a message. It sends nothing and connects to nothing. */
+import { topicMatchesFilter } from '@godwit/protocol';
+import { parseEndpoint } from '../rules/endpoint.ts';
+import { Rule } from '../rules/rule.ts';
+import type { FlowMessage } from '../rules/variables.ts';
+import { parseRemoteUrl } from './remote-address.ts';
+import { type FlowSettings, type FlowsSettings, remoteOf } from './settings.ts';
+
+/** `reason` is null for a message that is sent; the other texts are null for one that is not. */
+export interface Trial {
+  readonly result: 'sent' | 'filtered' | 'dead';
+  readonly to: string | null;
+  readonly key: string | null;
+  readonly payload: string | null;
+  readonly reason: string | null;
+}
+
+const unsent = { to: null, key: null, payload: null };
+
+/** @throws RangeError for a flow that is not valid */
+export function tryFlow(settings: FlowsSettings, flow: FlowSettings, message: FlowMessage): Trial {
+  const [from, to] = [parseEndpoint(flow.from), parseEndpoint(flow.to)];
+  const target = remoteOf(settings, flow.to);
+  if (target === undefined) throw new RangeError(`to: there is no [remotes.${to.remote}]`);
+  const rule = new Rule(flow, target && parseRemoteUrl(target.url).kind);
+  if (from.remote === null && !topicMatchesFilter(message.topic, from.place)) {
+    return {
+      result: 'filtered',
+      ...unsent,
+      reason: `from: the topic does not match ${from.place}`,
+    };
+  }
+  const verdict = rule.apply(message);
+  if (verdict.result !== 'sent')
+    return { result: verdict.result, ...unsent, reason: verdict.reason };
+  return {
+    result: 'sent',
+    to: to.remote === null ? verdict.place : `${to.remote}:${verdict.place}`,
+    key: verdict.key,
+    payload: new TextDecoder().decode(verdict.payload),
+    reason: null,
+  };
+}

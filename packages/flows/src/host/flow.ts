@@ -1,0 +1,176 @@
+/** One flow in the broker's thread: starts and stops its runs, and says how it is. */
+import { isDeepStrictEqual } from 'node:util';
+import type { Reader } from '@godwit/broker';
+import { defaultBytesMax, type FlowSettings } from '../config/settings.ts';
+import { pause, Serializer } from '../remotes/waiting.ts';
+import type { FlowCounts, FlowJob, FlowRunner } from '../run/flow-port.ts';
+import type { DeadLetters } from './dead-letters.ts';
+import { type FlowLog, FlowMonitor } from './flow-monitor.ts';
+import { type FlowHost, type FlowParts, ReaderPort } from './reader-port.ts';
+import type { SavedFlow } from './saved-state.ts';
+
+/** The HTTP API's reference explains each field. */
+export interface FlowStatus
+  extends Readonly<Record<'from' | 'to' | 'when' | 'payload' | 'key' | 'changed', string | null>> {
+  readonly name: string;
+  readonly state: 'starting' | 'flowing' | 'waiting' | 'failed' | 'paused' | 'gone';
+  readonly waitingMessages: number;
+  readonly waitingBytes: number;
+  readonly bytesMax: number;
+  readonly room: number;
+  readonly behindSeconds: number;
+  readonly perSecond: number;
+  readonly deadLetters: number;
+  readonly counts: FlowCounts;
+  readonly error: string | null;
+  readonly lastError: FlowMonitor['lastError'];
+  readonly retryInSeconds: number | null;
+}
+
+/** The pause before a run that broke down is started again. */
+const restartMs = 1000;
+
+export class Flow {
+  readonly name: string;
+  readonly parts: FlowParts;
+  /** Null once the flow has left the configuration. */
+  settings: FlowSettings | null = null;
+  readonly #saved: SavedFlow;
+  readonly #runner: FlowRunner;
+  readonly #turns = new Serializer();
+  /** The job to run unless the flow is paused. */
+  #job: FlowJob | null = null;
+  #run: { readonly stop: AbortController; readonly ended: Promise<void> } | null = null;
+
+  constructor(name: string, host: FlowHost, runner: FlowRunner, reader: Reader, dead: DeadLetters) {
+    const log: FlowLog = (level, message, fields) =>
+      host.log(level, message, { flow: name, ...fields });
+    this.name = name;
+    this.#saved = host.state.of(name);
+    this.#runner = runner;
+    this.parts = {
+      ...host,
+      log,
+      reader,
+      dead,
+      monitor: new FlowMonitor(reader, host.clock, log),
+      sentUpTo: reader.stats.lastNumber,
+      latest: null,
+      onBlamed: reason => {
+        log('error', 'flow paused itself', { reason });
+        // If the pause cannot be stored, it still holds until the next start.
+        this.setPaused(true, reason).catch(() => {});
+      },
+    };
+  }
+
+  /** Runs `job` from now on, or nothing. An unchanged job keeps its connections, unless they are down. */
+  async assign(job: FlowJob | null): Promise<void> {
+    const isDown = this.parts.monitor.ends.values().some(outage => outage !== null);
+    if (job !== null && isDeepStrictEqual(job, this.#job) && !isDown) return;
+    this.#job = job;
+    await this.#restart(() => {});
+  }
+
+  async setPaused(isPaused: boolean, reason: string | null = null): Promise<void> {
+    this.#saved.isPaused = isPaused;
+    this.#saved.pauseReason = reason;
+    await Promise.all([this.parts.state.save(), this.#restart(() => {})]);
+  }
+
+  /** Discards the messages that wait now. Resolves with their count. */
+  skip(): Promise<number> {
+    const { reader, log } = this.parts;
+    const { lastNumber } = reader.stats;
+    return this.#restart(() => {
+      const before = reader.stats.waitingMessages;
+      reader.done(lastNumber);
+      const count = before - reader.stats.waitingMessages;
+      log('warn', 'waiting messages were skipped', { count });
+      return count;
+    });
+  }
+
+  status(): FlowStatus {
+    const { reader, monitor, dead, clock } = this.parts;
+    const {
+      from = null,
+      to = null,
+      when = null,
+      payload = null,
+      key = null,
+      changed = null,
+      bytesMax = defaultBytesMax,
+    } = this.settings ?? {};
+    const { waitingMessages, waitingBytes } = reader.stats;
+    const outage = monitor.ends.get('target') ?? monitor.ends.get('source');
+    return {
+      name: this.name,
+      from,
+      to,
+      when,
+      payload,
+      key,
+      changed,
+      state: this.#state(outage?.isFailure),
+      waitingMessages,
+      waitingBytes,
+      bytesMax,
+      room: Math.max(0, 1 - waitingBytes / bytesMax),
+      behindSeconds: monitor.behindSeconds,
+      perSecond: monitor.samples.at(-1)?.perSecond ?? 0,
+      deadLetters: dead.count,
+      counts: monitor.counts,
+      error: this.#saved.pauseReason ?? outage?.message ?? null,
+      lastError: monitor.lastError,
+      retryInSeconds: outage
+        ? Math.max(0, Math.ceil((outage.retryAtMs - clock.monotonicMs()) / 1000))
+        : null,
+    };
+  }
+
+  /** @param isFailure undefined while no end is down */
+  #state(isFailure: boolean | undefined): FlowStatus['state'] {
+    if (this.settings === null) return 'gone';
+    if (this.#saved.isPaused) return 'paused';
+    if (isFailure !== undefined) return isFailure ? 'failed' : 'waiting';
+    return this.parts.monitor.ends.size === (this.#job?.source ? 2 : 1) ? 'flowing' : 'starting';
+  }
+
+  /** Stops the run, calls `between`, and starts a new run if one is due. */
+  #restart<T>(between: () => T): Promise<T> {
+    return this.#turns.run(async () => {
+      this.#run?.stop.abort();
+      await this.#run?.ended;
+      this.#run = null;
+      this.parts.monitor.ends.clear();
+      this.parts.onConnection();
+      const result = between();
+      if (this.#job !== null && !this.#saved.isPaused) {
+        const stop = new AbortController();
+        this.#run = { stop, ended: this.#keepRunning(this.#job, stop.signal) };
+      }
+      return result;
+    });
+  }
+
+  async #keepRunning(job: FlowJob, stop: AbortSignal): Promise<void> {
+    const { state, monitor, clock, onConnection } = this.parts;
+    while (!stop.aborted) {
+      const signal = AbortSignal.any([stop]);
+      const port = new ReaderPort(this.parts, job.flow, signal);
+      try {
+        // No remote may see an identity that a crash would forget.
+        await state.save();
+        if (!stop.aborted) await this.#runner(job, port, signal);
+      } catch (error) {
+        const { message } = error as Error;
+        monitor.ends.delete('source');
+        monitor.report('target', null, { isFailure: true, message, retryInMs: restartMs });
+        onConnection();
+      }
+      port.close();
+      await pause(clock, restartMs, stop);
+    }
+  }
+}

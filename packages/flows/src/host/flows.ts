@@ -1,0 +1,272 @@
+/** All flows of one broker: follows the configuration, and does what operators ask for. */
+import type { Broker } from '@godwit/broker';
+import { type Clock, type Random, systemClock, systemRandom, type Timer } from '@godwit/runtime';
+import type { Engine } from '@godwit/storage';
+import { hideSecret, readRemote } from '../config/read-remote.ts';
+import { parseRemoteUrl } from '../config/remote-address.ts';
+import {
+  type FlowSettings,
+  type FlowsSettings,
+  type RemoteSettings,
+  readerOf,
+  remoteOf,
+} from '../config/settings.ts';
+import { type Trial, tryFlow } from '../config/try-flow.ts';
+import type { RemoteConfig } from '../remotes/remote.ts';
+import { Serializer } from '../remotes/waiting.ts';
+import type { Endpoint } from '../rules/endpoint.ts';
+import type { RuleTexts } from '../rules/rule.ts';
+import type { FlowMessage } from '../rules/variables.ts';
+import type { FlowJob, FlowRunner } from '../run/flow-port.ts';
+import { decodeMessage } from '../run/queued-message.ts';
+import { FlowThread } from '../thread/flow-thread.ts';
+import { DeadLetters, type StoredLetter } from './dead-letters.ts';
+import { Flow, type FlowStatus } from './flow.ts';
+import { alarmsOf, type FlowAlarm } from './flow-alarms.ts';
+import type { FlowLog, FlowSample } from './flow-monitor.ts';
+import type { FlowHost } from './reader-port.ts';
+import { SavedState } from './saved-state.ts';
+import { StateTopics } from './state-topics.ts';
+
+export interface FlowsOptions {
+  /** A started broker that was given `readers: readersOf(settings)`. All its readers are flows. */
+  readonly broker: Broker;
+  /** The broker's engine. */
+  readonly engine: Engine;
+  /** A text that stays the same for the broker's files, and differs for a copy of them. */
+  readonly dataId: string;
+  readonly log: FlowLog;
+  readonly clock?: Clock;
+  readonly random?: Random;
+  /** Replaces the worker thread. */
+  readonly runner?: FlowRunner;
+}
+
+const copyAdvice =
+  'the data was copied, restored or moved; run "godwit ctl flows continue" if this broker ' +
+  'replaces the original, or "godwit ctl flows new" if it is a copy';
+
+/** Methods that take the name of a flow throw RangeError if there is no such flow. */
+export class Flows {
+  readonly #options: FlowsOptions;
+  readonly #host: FlowHost;
+  readonly #thread: FlowThread;
+  readonly #flows = new Map<string, Flow>();
+  readonly #turns = new Serializer();
+  /** Includes remotes that have left the configuration, so that `remove` can still reach them. */
+  readonly #knownRemotes = new Map<string, RemoteSettings>();
+  #settings: FlowsSettings = {};
+  #timer: Timer | undefined;
+  #isClosed = false;
+
+  /** Loads the state of earlier runs. Nothing flows before {@link apply}. */
+  static async open(options: FlowsOptions): Promise<Flows> {
+    const { engine, random = systemRandom, dataId, log } = options;
+    const state = await SavedState.open(engine.streams!, random);
+    if (state.flows.size === 0 && state.dataId !== dataId) {
+      Object.assign(state, { dataId, brokerId: state.newId() });
+    }
+    const flows = new Flows(options, state);
+    if (flows.isCopy) log('error', 'all flows are paused', { reason: copyAdvice });
+    flows.#sample();
+    return flows;
+  }
+
+  private constructor(options: FlowsOptions, state: SavedState) {
+    const { broker, engine, log, clock = systemClock } = options;
+    const stateTopics = new StateTopics(broker);
+    this.#options = options;
+    this.#thread = new FlowThread(clock);
+    this.#host = {
+      broker,
+      clock,
+      state,
+      log,
+      isCurrent: () => engine.isCurrent?.() ?? true,
+      onConnection: () => stateTopics.update(this.#settings, this.#flows.values()),
+    };
+  }
+
+  /** The data is not in the files that it was written to. Nothing flows until {@link decide}. */
+  get isCopy(): boolean {
+    return this.#host.state.dataId !== this.#options.dataId;
+  }
+
+  /** Starts, changes and stops flows. `settings` must have passed `checkFlows`. */
+  apply(settings: FlowsSettings): Promise<void> {
+    return this.#turns.run(async () => {
+      const { broker, engine, runner = this.#thread.run } = this.#options;
+      const wanted = new Map(settings.flows?.map(flow => [flow.name, flow]));
+      const flows: Flow[] = [];
+      for (const name of new Set([...wanted.keys(), ...broker.readers.names])) {
+        const flow = wanted.get(name);
+        const reader = await broker.readers.set(
+          name,
+          flow ? readerOf(flow) : { filters: [], bytesMax: Infinity },
+        );
+        flows.push(
+          this.#flows.get(name) ??
+            new Flow(
+              name,
+              this.#host,
+              runner,
+              reader,
+              await DeadLetters.open(engine.streams!, name),
+            ),
+        );
+      }
+      this.#settings = settings;
+      for (const entry of Object.entries(settings.remotes ?? {})) this.#knownRemotes.set(...entry);
+      this.#flows.clear();
+      for (const flow of flows) {
+        flow.settings = wanted.get(flow.name) ?? null;
+        this.#flows.set(flow.name, flow);
+      }
+      // On a full disk each flow reports the error and tries again.
+      await this.#host.state.save().catch(() => {});
+      await this.#assignJobs();
+    });
+  }
+
+  /** Stops all flows; writes in flight get 5 s. Call it before the broker closes. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    await this.#assignJobs();
+    await this.#thread.close();
+  }
+
+  list(): FlowStatus[] {
+    return Array.from(this.#flows.values(), flow => {
+      const isHeld = this.isCopy && flow.settings !== null;
+      return isHeld
+        ? { ...flow.status(), state: 'paused', error: 'the data is a copy' }
+        : flow.status();
+    });
+  }
+
+  alarms(): FlowAlarm[] {
+    const alarms = this.#flows.values().flatMap(alarmsOf).toArray();
+    if (!this.isCopy) return alarms;
+    return [{ severity: 'critical', message: `all flows are paused: ${copyAdvice}` }, ...alarms];
+  }
+
+  samples(name: string): readonly FlowSample[] {
+    return this.#get(name).parts.monitor.samples;
+  }
+
+  /** A pause lasts across restarts. Resuming also ends the wait for the next attempt. */
+  setPaused(name: string, isPaused: boolean): Promise<void> {
+    return this.#get(name).setPaused(isPaused);
+  }
+
+  /** Discards the waiting messages. Resolves with their count. */
+  skip(name: string): Promise<number> {
+    return this.#get(name).skip();
+  }
+
+  /** The newest dead letters first. */
+  deadLetters(name: string, limit: number): Promise<readonly StoredLetter[]> {
+    return this.#get(name).parts.dead.newest(limit);
+  }
+
+  /** Queues the dead letters again, for this flow alone. Resolves with their count. */
+  retry(name: string): Promise<number> {
+    const { dead, reader } = this.#get(name).parts;
+    return dead.retry(reader);
+  }
+
+  clearDeadLetters(name: string): Promise<number> {
+    return this.#get(name).parts.dead.clear();
+  }
+
+  /** The last message that the flow has read, if it had at most 64 KiB. */
+  latestMessage(name: string): FlowMessage | null {
+    const { latest } = this.#get(name).parts;
+    return latest && decodeMessage(latest.packet, 0, latest.timeMs);
+  }
+
+  /** Shows what the flow would make of `message` with `changes` to its rule. Changes nothing. */
+  test(name: string, changes: Partial<RuleTexts>, message: FlowMessage): Trial {
+    const { settings } = this.#get(name);
+    if (settings === null) throw new RangeError(`the flow ${name} has left the configuration`);
+    return tryFlow(this.#settings, { ...settings, ...changes }, message);
+  }
+
+  /** Lets copied data flow: as the same broker (`continue`), or with an identity of its own (`new`). */
+  decide(decision: 'continue' | 'new'): Promise<void> {
+    return this.#turns.run(async () => {
+      if (!this.isCopy) throw new RangeError('the data is not a copy; there is nothing to decide');
+      const { state } = this.#host;
+      state.dataId = this.#options.dataId;
+      if (decision === 'new') state.brokerId = state.newId();
+      for (const saved of state.flows.values()) {
+        saved.epoch = state.newId();
+        if (decision === 'new') saved.source = null;
+      }
+      await Promise.all([state.save(), this.#assignJobs()]);
+    });
+  }
+
+  /**
+   * Deletes a flow that has left the configuration, with its messages and its session at the remote.
+   * @returns a warning if that session could not be ended, else null
+   */
+  async remove(name: string): Promise<string | null> {
+    const { broker, state } = this.#host;
+    const source = await this.#turns.run(async () => {
+      const flow = this.#get(name);
+      if (flow.settings !== null)
+        throw new RangeError(`take the flow ${name} out of the configuration and reload first`);
+      const saved = state.of(name);
+      // The epoch goes first: a new flow of this name counts its messages from 1 again.
+      state.flows.delete(name);
+      await state.save();
+      await flow.parts.dead.clear();
+      await broker.readers.remove(name);
+      this.#flows.delete(name);
+      return saved.source;
+    });
+    return source === null || this.isCopy ? null : this.#endSession(name, source);
+  }
+
+  async #endSession(name: string, { remote, place }: Endpoint): Promise<string | null> {
+    const { state, clock } = this.#host;
+    const settings = this.#knownRemotes.get(remote!);
+    let config: RemoteConfig | null = null;
+    try {
+      if (settings === undefined) throw new Error('the remote is no longer configured');
+      config = await readRemote(settings);
+      const { kind } = parseRemoteUrl(settings.url);
+      await kind.removeSource?.(config, place, { name, brokerId: state.brokerId, clock });
+      return null;
+    } catch (error) {
+      return `the flow's session at ${remote} remains: ${hideSecret((error as Error).message, config)}`;
+    }
+  }
+
+  #get(name: string): Flow {
+    const flow = this.#flows.get(name);
+    if (flow === undefined) throw new RangeError(`there is no flow ${JSON.stringify(name)}`);
+    return flow;
+  }
+
+  async #assignJobs(): Promise<void> {
+    await Promise.all(this.#flows.values().map(flow => flow.assign(this.#jobOf(flow.settings))));
+  }
+
+  #jobOf(flow: FlowSettings | null): FlowJob | null {
+    if (flow === null || this.#isClosed || this.isCopy) return null;
+    const settings = this.#settings;
+    const source = remoteOf(settings, flow.from) ?? null;
+    const target = remoteOf(settings, flow.to) ?? null;
+    const hasWayBack =
+      source !== null && settings.flows!.some(({ to }) => remoteOf(settings, to) === source);
+    return { flow, source, target, hasWayBack, brokerId: this.#host.state.brokerId };
+  }
+
+  #sample(): void {
+    for (const flow of this.#flows.values()) flow.parts.monitor.sample();
+    this.#timer = this.#host.clock.after(1000, () => this.#sample());
+  }
+}

@@ -1,0 +1,195 @@
+/** The broker's side of one run of a flow: it serves the run from the flow's reader and dead letters. */
+import type { Broker, MessageInit, PublishedDurably, ReadBatch, Reader } from '@godwit/broker';
+import type { Clock } from '@godwit/runtime';
+import { defaultBytesMax, type FlowSettings } from '../config/settings.ts';
+import type { BatchBounds, Position, Role } from '../remotes/remote.ts';
+import { pause } from '../remotes/waiting.ts';
+import { parseEndpoint } from '../rules/endpoint.ts';
+import type { DeadLetter, FlowCounts, FlowPort, Outage, Start } from '../run/flow-port.ts';
+import { decodeMessage } from '../run/queued-message.ts';
+import type { DeadLetters } from './dead-letters.ts';
+import type { FlowLog, FlowMonitor } from './flow-monitor.ts';
+import type { SavedState } from './saved-state.ts';
+
+/** The parts that all flows share. */
+export interface FlowHost {
+  readonly broker: Broker;
+  readonly clock: Clock;
+  readonly state: SavedState;
+  readonly log: FlowLog;
+  /** False while another node of a cluster may have taken over. */
+  isCurrent(): boolean;
+  /** A connection to a remote has opened or closed. */
+  onConnection(): void;
+}
+
+/** The parts of one flow that outlive its runs. */
+export interface FlowParts extends FlowHost {
+  readonly reader: Reader;
+  readonly dead: DeadLetters;
+  readonly monitor: FlowMonitor;
+  /** The highest number that the target can have got from this data. */
+  sentUpTo: number;
+  /** The last message that was read, unless it was large. */
+  latest: { readonly packet: Uint8Array; readonly timeMs: number } | null;
+  onBlamed(reason: string): void;
+}
+
+const pollMs = 100;
+const latestBytesMax = 65_536;
+/** Upper bounds on one read for a large batch, so that clients get their turn in between. */
+const stepMessagesMax = 5000;
+const stepBytesMax = 1024 * 1024;
+
+export class ReaderPort implements FlowPort {
+  readonly #parts: FlowParts;
+  readonly #flow: FlowSettings;
+  readonly #stop: AbortSignal;
+  /** Ends the reads of the current connection. */
+  #reads = new AbortController();
+  #warnedAt = -1;
+
+  constructor(parts: FlowParts, flow: FlowSettings, stop: AbortSignal) {
+    this.#parts = parts;
+    this.#flow = flow;
+    this.#stop = stop;
+  }
+
+  /** Call it when the run has ended. */
+  close(): void {
+    this.#reads.abort();
+  }
+
+  async rewind(stored: Position | null | undefined): Promise<Start> {
+    const { reader, state, dead } = this.#parts;
+    this.#stop.throwIfAborted();
+    this.#reads.abort();
+    this.#reads = new AbortController();
+    reader.again();
+    if (stored !== undefined) this.#compare(stored);
+    await state.save();
+    const { waitingMessages, doneUpTo } = reader.stats;
+    const { epoch } = state.of(this.#flow.name);
+    return { epoch, isIdle: waitingMessages === 0, ...(await dead.index(doneUpTo)) };
+  }
+
+  async read(messagesMax: number, bytesMax: number): Promise<ReadBatch | null> {
+    const parts = this.#parts;
+    const { signal } = this.#reads;
+    const batch = await parts.reader.read(messagesMax, bytesMax, signal);
+    while (!parts.isCurrent() && !signal.aborted) await pause(parts.clock, pollMs, signal);
+    if (batch === null || signal.aborted) return null;
+    const packet = batch.bytes.subarray(batch.ends.at(-2));
+    if (packet.length <= latestBytesMax) {
+      parts.latest = { packet: packet.slice(), timeMs: batch.timesMs.at(-1)! };
+    }
+    parts.sentUpTo = Math.max(parts.sentUpTo, batch.numbers.at(-1)!);
+    return batch;
+  }
+
+  async collect(bounds: BatchBounds): Promise<ReadBatch[]> {
+    const { reader, clock } = this.#parts;
+    const { signal } = this.#reads;
+    while (!(await this.#isDue(bounds)) && !signal.aborted) await pause(clock, pollMs, signal);
+    const { lastNumber } = reader.stats;
+    const batches: ReadBatch[] = [];
+    let { messagesMax, bytesMax } = bounds;
+    while (!signal.aborted) {
+      const batch = await this.read(
+        Math.min(messagesMax, stepMessagesMax),
+        Math.min(bytesMax, stepBytesMax),
+      );
+      if (batch === null) break;
+      batches.push(batch);
+      messagesMax -= batch.ends.length;
+      bytesMax -= batch.bytes.length;
+      if (messagesMax <= 0 || bytesMax <= 0 || batch.numbers.at(-1)! >= lastNumber) return batches;
+      await new Promise<void>(resolve => clock.defer(resolve));
+    }
+    return [];
+  }
+
+  async bury(letters: readonly DeadLetter[]): Promise<void> {
+    const { dead, monitor, log } = this.#parts;
+    await dead.add(letters);
+    monitor.count({ dead: letters.length });
+    const [{ packet, reason }] = letters;
+    log('warn', 'dead letter', {
+      topic: decodeMessage(packet, 0, 0).topic,
+      reason,
+      count: letters.length,
+    });
+  }
+
+  async done(
+    upTo: number,
+    counts: Partial<FlowCounts>,
+    written: [string, number][],
+  ): Promise<void> {
+    const { dead, reader, monitor } = this.#parts;
+    if (written.length > 0) await dead.noteWritten(written);
+    reader.done(upTo);
+    monitor.count(counts);
+  }
+
+  add(messages: readonly MessageInit[]): Promise<number> {
+    return this.#parts.reader.add(this.#parts.isCurrent() ? messages : []);
+  }
+
+  publish(messages: readonly MessageInit[]): Promise<PublishedDurably> {
+    return this.#parts.broker.publishDurably(this.#parts.isCurrent() ? messages : []);
+  }
+
+  async previousPlace(): Promise<string | undefined> {
+    const { source } = this.#parts.state.of(this.#flow.name);
+    const { remote, place } = parseEndpoint(this.#flow.from);
+    return source?.remote === remote && source.place !== place ? source.place : undefined;
+  }
+
+  async report(role: Role, outage: Outage | null): Promise<void> {
+    if (this.#stop.aborted) return;
+    const { monitor, state, onConnection } = this.#parts;
+    const end = parseEndpoint(role === 'source' ? this.#flow.from : this.#flow.to);
+    monitor.report(role, end.remote, outage);
+    onConnection();
+    if (role !== 'source' || outage !== null) return;
+    state.of(this.#flow.name).source = end;
+    // On a full disk the next save includes this change.
+    await state.save().catch(() => {});
+  }
+
+  async countDropped(dropped: number): Promise<void> {
+    this.#parts.monitor.count({ dropped });
+  }
+
+  async pause(reason: string): Promise<void> {
+    if (!this.#stop.aborted) this.#parts.onBlamed(reason);
+  }
+
+  /** Starts a new epoch if the target is ahead of the data, and warns if it is behind. */
+  #compare(stored: Position | null): void {
+    const { state, reader, sentUpTo, log } = this.#parts;
+    const saved = state.of(this.#flow.name);
+    if (stored !== null && stored.epoch !== saved.epoch) return;
+    const number = stored?.number ?? 0;
+    const count = reader.stats.doneUpTo - number;
+    if (number > sentUpTo) {
+      saved.epoch = state.newId();
+      log('warn', 'the target is ahead of this data; waiting messages may arrive twice', {});
+    } else if (count > 0 && number !== this.#warnedAt) {
+      this.#warnedAt = number;
+      log('warn', 'the target lacks messages: it lost data, or they were dropped or skipped', {
+        count,
+      });
+    }
+  }
+
+  async #isDue({ messagesMax, bytesMax, seconds }: BatchBounds): Promise<boolean> {
+    const { reader, clock } = this.#parts;
+    const { waitingMessages, waitingBytes } = reader.stats;
+    const halfFull = (this.#flow.bytesMax ?? defaultBytesMax) / 2;
+    if (waitingMessages >= messagesMax || waitingBytes >= Math.min(bytesMax, halfFull)) return true;
+    const oldestMs = await reader.oldestTimeMs();
+    return oldestMs !== null && Math.abs(clock.wallMs() - oldestMs) >= seconds * 1000;
+  }
+}

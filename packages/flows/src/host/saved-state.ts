@@ -1,0 +1,89 @@
+/** What flows remember across restarts. The newest chunk of the stream `flows` holds all of it as JSON. */
+import type { Random } from '@godwit/runtime';
+import type { Stream, Streams } from '@godwit/storage';
+import type { Endpoint } from '../rules/endpoint.ts';
+
+export interface SavedFlow {
+  epoch: string;
+  isPaused: boolean;
+  /** Why the flow paused itself; null if it did not. */
+  pauseReason: string | null;
+  /** The place at a remote where the flow has a session or a consumer. */
+  source: Endpoint | null;
+}
+
+interface Content {
+  brokerId: string;
+  /** Identifies the files that the state was written to. A copy of them has another id. */
+  dataId: string;
+  flows: [name: string, flow: SavedFlow][];
+}
+
+const fileBytes = 256 * 1024;
+
+export class SavedState {
+  brokerId: string;
+  dataId: string;
+  readonly flows: Map<string, SavedFlow>;
+  readonly #stream: Stream;
+  readonly #random: Random;
+  #number: number;
+  #text: string;
+  #saved: Promise<void> = Promise.resolve();
+
+  static async open(streams: Streams, random: Random): Promise<SavedState> {
+    const stream = await streams.open('flows', fileBytes);
+    const last = stream.chunks.at(-1);
+    const text = last === undefined ? '{}' : new TextDecoder().decode(await stream.read(last));
+    return new SavedState(stream, random, text);
+  }
+
+  private constructor(stream: Stream, random: Random, text: string) {
+    const content: Partial<Content> = JSON.parse(text);
+    this.#stream = stream;
+    this.#random = random;
+    this.#number = stream.chunks.at(-1)?.first ?? 0;
+    this.#text = text;
+    this.brokerId = content.brokerId ?? this.newId();
+    this.dataId = content.dataId ?? '';
+    this.flows = new Map(content.flows);
+  }
+
+  newId(): string {
+    return Buffer.from(this.#random.bytes(6)).toString('hex');
+  }
+
+  /** The state of a flow, created if it is new. */
+  of(name: string): SavedFlow {
+    const flow = this.flows.get(name) ?? {
+      epoch: this.newId(),
+      isPaused: false,
+      pauseReason: null,
+      source: null,
+    };
+    this.flows.set(name, flow);
+    return flow;
+  }
+
+  /** Resolves when the current state is durable. Writes nothing if nothing has changed. */
+  save(): Promise<void> {
+    const { brokerId, dataId } = this;
+    const text = JSON.stringify({ brokerId, dataId, flows: [...this.flows] } satisfies Content);
+    if (text !== this.#text) {
+      this.#text = text;
+      this.#number += 1;
+      this.#saved = this.#write(this.#number, text);
+    }
+    return this.#saved;
+  }
+
+  async #write(number: number, text: string): Promise<void> {
+    try {
+      await this.#stream.append(number, 1, Buffer.from(text));
+      await this.#stream.trim(number - 1);
+    } catch (error) {
+      this.#text = '';
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,137 @@
+/** One compiled expression of a flow. Compiling refuses expressions whose cost a payload could blow up. */
+import type { ASTNode, Environment, EvaluationError, ParseResult } from '@marcbachmann/cel-js';
+import { newEnvironment } from './cel-environment.ts';
+import type { Variables } from './variables.ts';
+
+/** The text of a rule is wrong. */
+export class RuleSyntaxError extends RangeError {
+  /** The key of the flow that holds the text. */
+  readonly key: string;
+  /** The place of the fault in the text, counted from 0. */
+  readonly offset: number;
+  readonly reason: string;
+
+  constructor(key: string, offset: number, reason: string) {
+    super(`${key}, character ${offset + 1}: ${reason}`);
+    this.key = key;
+    this.offset = offset;
+    this.reason = reason;
+  }
+}
+
+/** A JSON object lacks a field, or a message lacks a user property. */
+export class MissingFieldError extends Error {}
+
+const loopMacros = ['all', 'exists', 'exists_one', 'map', 'filter'];
+const accessors = ['.', '.?', '[]', '[?]'];
+
+let environment: Environment | undefined;
+
+export class Expression {
+  readonly text: string;
+  /** The CEL type of the result; `dyn` if it depends on the payload. */
+  readonly type: string;
+  readonly #key: string;
+  readonly #run: ParseResult;
+  /** The expression names fields of the payload and does not test `type(payload)` itself. */
+  readonly #needsObject: boolean;
+
+  /**
+   * @param offset where `text` starts in the value of `key`
+   * @throws RuleSyntaxError
+   */
+  constructor(key: string, text: string, offset = 0) {
+    environment ??= newEnvironment();
+    this.text = text;
+    this.#key = key;
+    const { error, type = 'dyn' } = environment.check(text);
+    if (error !== undefined) {
+      const start = error.range?.start ?? 0;
+      throw new RuleSyntaxError(key, offset + start, error.summary ?? error.message);
+    }
+    this.type = type;
+    this.#run = environment.parse(text);
+    const costly = findCostly(this.#run.ast, null);
+    if (costly !== null) throw new RuleSyntaxError(key, offset + costly.start, costly.reason);
+    const nodes = nodesOf(this.#run.ast);
+    this.#needsObject = nodes.some(namesPayloadField) && !nodes.some(testsPayloadType);
+  }
+
+  /**
+   * Evaluates the expression and passes its value through `convert`.
+   * @throws Error whose message starts with the key; MissingFieldError for a missing field
+   */
+  evaluate<T>(variables: Variables, convert: (value: unknown) => T): T {
+    try {
+      const result = convert(this.#run(variables));
+      if (!this.#lacksObject(variables)) return result;
+    } catch (error) {
+      if (!this.#lacksObject(variables)) throw this.#explain(error as EvaluationError, variables);
+    }
+    throw new Error(`${this.#key}: the payload is not a JSON object`);
+  }
+
+  #lacksObject(variables: Variables): boolean {
+    return this.#needsObject && variables.hasReadNonObject;
+  }
+
+  #explain({ code, range, summary, message }: EvaluationError, variables: Variables): Error {
+    const part = range === undefined ? this.text : this.text.slice(range.start, range.end);
+    if (code !== 'no_such_key') {
+      const reason = summary
+        ?.replace('no such overload', 'wrong types')
+        .replace(/dyn<(\w+)>/g, '$1');
+      return new Error(`${this.#key}: ${reason === undefined ? message : `${reason} in ${part}`}`);
+    }
+    const isBadPayload = variables.hasReadNonObject && !part.startsWith('user');
+    return new (isBadPayload ? Error : MissingFieldError)(`${this.#key}: ${part} is missing`);
+  }
+}
+
+function childrenOf(node: ASTNode): ASTNode[] {
+  if (node.op === 'value' || node.op === 'id') return [];
+  return [node.args].flat(2).filter(child => typeof child === 'object') as ASTNode[];
+}
+
+function nodesOf(node: ASTNode): ASTNode[] {
+  return [node, ...childrenOf(node).flatMap(nodesOf)];
+}
+
+function isPayload(node: ASTNode | undefined): boolean {
+  return node?.op === 'id' && node.args === 'payload';
+}
+
+function namesPayloadField(node: ASTNode): boolean {
+  const [object, index] = childrenOf(node);
+  const isName = index === undefined || (index.op === 'value' && typeof index.args === 'string');
+  return accessors.includes(node.op) && isPayload(object) && isName;
+}
+
+function testsPayloadType(node: ASTNode): boolean {
+  return node.op === 'call' && node.args[0] === 'type' && isPayload(node.args[1][0]);
+}
+
+/** @param element the variable of the macro around `node`; null outside of macros */
+function findCostly(node: ASTNode, element: unknown): { start: number; reason: string } | null {
+  const { start } = node;
+  const children = childrenOf(node);
+  const name = node.op === 'rcall' ? node.args[0] : '';
+  if (name === 'matches') {
+    return { start, reason: 'matches() is not allowed; use contains, startsWith or endsWith' };
+  }
+  const isLoop = loopMacros.includes(name);
+  if (isLoop && element !== null && !isPartOf(children[0], element)) {
+    return { start, reason: `a macro inside a macro may only run over a part of ${element}` };
+  }
+  for (const [index, child] of children.entries()) {
+    const found = findCostly(child, isLoop && index > 0 ? children[1].args : element);
+    if (found !== null) return found;
+  }
+  return null;
+}
+
+function isPartOf(node: ASTNode, element: unknown): boolean {
+  if (node.op === 'id') return node.args === element;
+  const isDerived = accessors.includes(node.op) || node.op === 'rcall';
+  return isDerived && isPartOf(childrenOf(node)[0], element);
+}

@@ -1,0 +1,64 @@
+/** A message as expressions see it. The payload is parsed only if an expression reads it. */
+import type { PublishProperties, QoS } from '@godwit/protocol';
+import { isJsonObject, parseJsonOrText } from './exact-json.ts';
+
+/** A message on its way through a flow. */
+export interface FlowMessage {
+  readonly topic: string;
+  readonly payload: Uint8Array;
+  readonly qos: QoS;
+  readonly retain: boolean;
+  readonly properties: PublishProperties;
+  /** The wall time of its arrival. */
+  readonly timeMs: number;
+}
+
+const payloadBytesMax = 1024 * 1024;
+const strictUtf8 = new TextDecoder('utf-8', { fatal: true });
+
+export class Variables {
+  readonly topic: string;
+  readonly retain: boolean;
+  readonly #message: FlowMessage;
+  #payload: unknown;
+
+  constructor(message: FlowMessage) {
+    this.topic = message.topic;
+    this.retain = message.retain;
+    this.#message = message;
+  }
+
+  get qos(): bigint {
+    return BigInt(this.#message.qos);
+  }
+
+  get time(): string {
+    return new Date(this.#message.timeMs).toISOString();
+  }
+
+  get user(): ReadonlyMap<string, string> {
+    return new Map(this.#message.properties.userProperties);
+  }
+
+  /** Parsed JSON, else text, else bytes. */
+  get payload(): unknown {
+    if (this.#payload === undefined) this.#payload = decode(this.#message.payload);
+    return this.#payload;
+  }
+
+  /** An expression has read the payload, and it is not a JSON object. */
+  get hasReadNonObject(): boolean {
+    return this.#payload !== undefined && !isJsonObject(this.#payload);
+  }
+}
+
+function decode(payload: Uint8Array): unknown {
+  if (payload.length > payloadBytesMax) {
+    throw new RangeError(`the payload has ${payload.length} bytes; expressions read at most 1 MiB`);
+  }
+  try {
+    return parseJsonOrText(strictUtf8.decode(payload));
+  } catch {
+    return payload;
+  }
+}

@@ -1,0 +1,85 @@
+/**
+ * The contract between a running flow and the broker's thread. All arguments and results can be
+ * cloned, so the calls work across threads and, in tests, directly.
+ */
+import type { MessageInit, PublishedDurably, ReadBatch } from '@godwit/broker';
+import type { FlowSettings, RemoteSettings } from '../config/settings.ts';
+import type { BatchBounds, Position, Role } from '../remotes/remote.ts';
+
+/** Everything that one run of a flow needs to know. A change of it starts a new run. */
+export interface FlowJob {
+  readonly flow: FlowSettings;
+  /** Null for this broker. */
+  readonly source: RemoteSettings | null;
+  /** Null for this broker. */
+  readonly target: RemoteSettings | null;
+  readonly brokerId: string;
+  /** Another flow writes to the remote that this one reads from. */
+  readonly hasWayBack: boolean;
+}
+
+/** Messages by what became of them. */
+export type FlowCounts = Record<'done' | 'filtered' | 'dead' | 'dropped' | 'loop', number>;
+
+export interface DeadLetter {
+  /** The message's number in the flow's queue. */
+  readonly number: number;
+  /** The number that the message had when it was first queued. */
+  readonly origin: number;
+  /** The wall time at which the message first arrived. */
+  readonly timeMs: number;
+  /** The digest of the message's key. */
+  readonly key: string;
+  readonly reason: string;
+  readonly packet: Uint8Array;
+}
+
+/** For a key with dead letters: the origin of its newest letter, and of a message written since. */
+export interface KeyHistory {
+  dead: number;
+  written: number;
+}
+
+/** Where a new connection to the target starts. */
+export interface Start {
+  readonly epoch: string;
+  readonly isIdle: boolean;
+  /** The numbers of waiting messages that are dead letters already. */
+  readonly buried: ReadonlySet<number>;
+  readonly histories: Map<string, KeyHistory>;
+}
+
+export interface Outage {
+  /** A person has to act. */
+  readonly isFailure: boolean;
+  readonly message: string;
+  readonly retryInMs: number;
+}
+
+export interface FlowPort {
+  /** Goes back to the first message that is not done. @param stored absent if the target keeps none */
+  rewind(stored: Position | null | undefined): Promise<Start>;
+  /** Waits for messages. Null after a later `rewind` or the end of the run. */
+  read(messagesMax: number, bytesMax: number): Promise<ReadBatch | null>;
+  /** Waits until a bound is reached, then reads up to the bounds. Empty where `read` gives null. */
+  collect(bounds: BatchBounds): Promise<ReadBatch[]>;
+  /** Stores dead letters durably. */
+  bury(letters: readonly DeadLetter[]): Promise<void>;
+  /** Releases the messages up to `upTo`. @param written new values of `KeyHistory.written` */
+  done(upTo: number, counts: Partial<FlowCounts>, written: [string, number][]): Promise<void>;
+  /** Queues messages from the source durably. Resolves with how many there was room for. */
+  add(messages: readonly MessageInit[]): Promise<number>;
+  publish(messages: readonly MessageInit[]): Promise<PublishedDurably>;
+  /** The place that the flow read from before, if it was another one at the same remote. */
+  previousPlace(): Promise<string | undefined>;
+  /** Tells how one end of the flow is; null: it works. */
+  report(role: Role, outage: Outage | null): Promise<void>;
+  countDropped(count: number): Promise<void>;
+  pause(reason: string): Promise<void>;
+}
+
+/**
+ * Runs a flow until `stop` aborts. Resolves when its connections are closed; a write in flight gets
+ * 5 s. Rejects if the run broke down.
+ */
+export type FlowRunner = (job: FlowJob, port: FlowPort, stop: AbortSignal) => Promise<void>;

@@ -1,0 +1,132 @@
+/** Keeps one end of a flow connected: opens it, serves it, and after an error pauses and starts again. */
+import type { Clock } from '@godwit/runtime';
+import { hideSecret, readRemote } from '../config/read-remote.ts';
+import type { FlowContext, RemoteConfig, Role } from '../remotes/remote.ts';
+import { toRemoteError } from '../remotes/remote-error.ts';
+import { pause } from '../remotes/waiting.ts';
+import type { FlowJob, FlowPort } from './flow-port.ts';
+
+const retryMsMin = 1000;
+const retryMsMax = 30_000;
+/** The pause after an error that a person has to fix. */
+const failedRetryMs = 60_000;
+const retryAfterMsMax = 3_600_000;
+/** A write in flight gets this long when the flow stops. */
+const stopGraceMs = 5000;
+
+export interface Run {
+  readonly job: FlowJob;
+  readonly port: FlowPort;
+  readonly clock: Clock;
+  readonly stop: AbortSignal;
+}
+
+interface Closable {
+  close(): Promise<void>;
+}
+
+/** One connection, as the code that serves it sees it. */
+export interface Attempt {
+  /** Null for this broker. */
+  readonly remote: RemoteConfig | null;
+  /** Aborts when no new work may start. */
+  readonly signal: AbortSignal;
+  /** Reports that the end works. @param isProven messages have passed, so retries start at 1 s again */
+  up(isProven: boolean): void;
+  /** Marks work that gets time to finish when the flow stops. */
+  finish(work: Promise<void>): Promise<void>;
+}
+
+export interface End<T extends Closable> {
+  readonly role: Role;
+  open(remote: RemoteConfig | null, context: FlowContext): Promise<T>;
+  serve(connection: T, attempt: Attempt): Promise<void>;
+}
+
+/** Resolves when the run has stopped and the connection is closed. */
+export function keepConnected<T extends Closable>(run: Run, end: End<T>): Promise<void> {
+  return new Connector(run, end).run();
+}
+
+class Connector<T extends Closable> {
+  readonly #run: Run;
+  readonly #end: End<T>;
+  #remote: RemoteConfig | null = null;
+  #connection: T | null = null;
+  #work: Promise<void> = Promise.resolve();
+  #retryMs = retryMsMin;
+  #isUp = false;
+  /** The last error came after the connection was open, so opening another proves nothing. */
+  #failedWhileOpen = false;
+
+  constructor(run: Run, end: End<T>) {
+    this.#run = run;
+    this.#end = end;
+  }
+
+  async run(): Promise<void> {
+    const { port, clock, stop } = this.#run;
+    while (!stop.aborted) {
+      const startedMs = clock.monotonicMs();
+      const { kind, message, retryAfterMs } = toRemoteError(await this.#attempt());
+      if (stop.aborted) return;
+      if (this.#isUp && clock.monotonicMs() - startedMs > retryMsMax) this.#retryMs = retryMsMin;
+      const isFailure = kind === 'failed';
+      const askedMs = Math.min(retryAfterMs, retryAfterMsMax);
+      const retryInMs = Math.max(isFailure ? failedRetryMs : this.#retryMs, askedMs);
+      this.#isUp = false;
+      this.#retryMs = Math.min(2 * this.#retryMs, retryMsMax);
+      await port.report(this.#end.role, {
+        isFailure,
+        message: hideSecret(message, this.#remote),
+        retryInMs,
+      });
+      await pause(clock, retryInMs, stop);
+    }
+  }
+
+  /** Resolves with the error that ended the connection. */
+  async #attempt(): Promise<unknown> {
+    const { clock, stop } = this.#run;
+    const over = new AbortController();
+    const { promise: ended, resolve: end } = Promise.withResolvers<unknown>();
+    stop.addEventListener('abort', end);
+    this.#serve(over.signal, end).then(() => end(new Error('the connection was closed')), end);
+    const error = await ended;
+    stop.removeEventListener('abort', end);
+    over.abort();
+    const finished = new AbortController();
+    void Promise.allSettled([this.#work]).then(() => finished.abort());
+    await pause(clock, stopGraceMs, finished.signal);
+    this.#failedWhileOpen = this.#connection !== null;
+    await this.#connection?.close();
+    this.#connection = null;
+    this.#work = Promise.resolve();
+    return error;
+  }
+
+  async #serve(signal: AbortSignal, onLost: (error: Error) => void): Promise<void> {
+    const { job, port, clock } = this.#run;
+    const { role } = this.#end;
+    const remote = job[role] && (await readRemote(job[role]));
+    this.#remote = remote;
+    signal.throwIfAborted();
+    const onDropped = (count: number): void => void port.countDropped(count);
+    const context = { name: job.flow.name, brokerId: job.brokerId, clock, onLost, onDropped };
+    const connection = await this.#end.open(remote, context);
+    if (signal.aborted) return connection.close();
+    this.#connection = connection;
+    const up = (isProven: boolean): void => {
+      if (signal.aborted) return;
+      if (isProven) this.#retryMs = retryMsMin;
+      if (!this.#isUp) void port.report(role, null);
+      this.#isUp = true;
+    };
+    const finish = (work: Promise<void>): Promise<void> => {
+      this.#work = work;
+      return work;
+    };
+    if (!this.#failedWhileOpen) up(false);
+    await this.#end.serve(connection, { remote, signal, up, finish });
+  }
+}

@@ -1,0 +1,44 @@
+/** This broker as the target of a flow. It publishes with QoS 1 and waits while there is no room. */
+import type { Clock } from '@godwit/runtime';
+import type { Refusal, Target } from '../remotes/remote.ts';
+import { pause } from '../remotes/waiting.ts';
+import type { FlowPort } from './flow-port.ts';
+
+/** The pause before a message that found no room in the broker is offered again. */
+export const roomRetryMs = 100;
+/** After this many pauses in a row the flow is shown as waiting. */
+const quietRetriesMax = 50;
+
+export function localTarget(port: FlowPort, clock: Clock): Target {
+  const closed = new AbortController();
+  const full = { isFailure: false, message: 'the broker has no room', retryInMs: roomRetryMs };
+  return {
+    async write(records) {
+      const refusals: Refusal[] = [];
+      const messages = records.map(({ place, payload, retain, properties }) => ({
+        topic: place,
+        payload,
+        qos: 1 as const,
+        retain,
+        properties,
+      }));
+      // Failing instead of waiting would publish the first part of the batch twice.
+      for (let next = 0, retries = 0; next < messages.length; ) {
+        closed.signal.throwIfAborted();
+        const { count, fault } = await port.publish(messages.slice(next));
+        next += count;
+        if (fault !== null) refusals.push({ record: records[next++], reason: fault });
+        if (count > 0 || fault !== null) {
+          if (retries >= quietRetriesMax) await port.report('target', null);
+          retries = 0;
+          continue;
+        }
+        retries += 1;
+        if (retries === quietRetriesMax) await port.report('target', full);
+        await pause(clock, roomRetryMs, closed.signal);
+      }
+      return refusals;
+    },
+    close: async () => closed.abort(),
+  };
+}

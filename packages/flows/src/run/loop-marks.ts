@@ -1,0 +1,56 @@
+/**
+ * The user property `godwit-via`, which keeps messages from circling. Its values:
+ *
+ *     BROKER               the message has left this broker for a remote
+ *     BROKER/FLOW          it has passed this flow from topic to topic
+ *     BROKER:REMOTE:HASH   it came from this topic of this remote, and must not go back there
+ */
+import { crc32 } from 'node:zlib';
+import type { PublishProperties, UserProperty } from '@godwit/protocol';
+import { parseEndpoint } from '../rules/endpoint.ts';
+import type { FlowJob } from './flow-port.ts';
+
+const via = 'godwit-via';
+
+export class LoopMarks {
+  readonly #job: FlowJob;
+  readonly #source: string | null;
+  readonly #target: string | null;
+  readonly #own: UserProperty;
+
+  constructor(job: FlowJob) {
+    const { flow, brokerId } = job;
+    this.#job = job;
+    this.#source = parseEndpoint(flow.from).remote;
+    this.#target = parseEndpoint(flow.to).remote;
+    this.#own = [via, this.#target === null ? `${brokerId}/${flow.name}` : brokerId];
+  }
+
+  /** Whether the message has been through this broker's flows and has come back. */
+  hasReturned(properties: PublishProperties): boolean {
+    return hasMark(properties, this.#job.brokerId) || hasMark(properties, this.#own[1]);
+  }
+
+  /** Whether writing to `place` would put the message back where it came from. */
+  isEcho(properties: PublishProperties, place: string): boolean {
+    if (this.#target === null || properties.userProperties === undefined) return false;
+    return hasMark(properties, this.#originMark(this.#target, place));
+  }
+
+  mark(properties: PublishProperties, topic: string): PublishProperties {
+    let mark = this.#own;
+    if (this.#source !== null && this.#target === null) {
+      if (!this.#job.hasWayBack) return properties;
+      mark = [via, this.#originMark(this.#source, topic)];
+    }
+    return { ...properties, userProperties: [...(properties.userProperties ?? []), mark] };
+  }
+
+  #originMark(remote: string, topic: string): string {
+    return `${this.#job.brokerId}:${remote}:${crc32(topic).toString(36)}`;
+  }
+}
+
+function hasMark({ userProperties }: PublishProperties, mark: string): boolean {
+  return userProperties?.some(([name, value]) => name === via && value === mark) ?? false;
+}

@@ -1,0 +1,68 @@
+/**
+ * Messages as a flow's queue holds them: PUBLISH packets. A retried dead letter, and a message from
+ * a remote whose topic MQTT does not allow, are queued under `$flow/ORIGIN/TIME/ESCAPED-TOPIC`.
+ */
+import type { MessageInit, ReadBatch } from '@godwit/broker';
+import { decodePacket, isValidTopicName, type PublishPacket } from '@godwit/protocol';
+import type { FlowMessage } from '../rules/variables.ts';
+
+export interface QueuedMessage extends FlowMessage {
+  readonly number: number;
+  /** The number that the message had when it was first queued; below `number` for a retry. */
+  readonly origin: number;
+  readonly packet: Uint8Array;
+}
+
+const wrapped = /^\$flow\/(\d+)\/(\d+)\/(.*)$/s;
+/** A wrapped topic of this many characters fits a packet. */
+const topicLengthMax = 21_000;
+const noProperties = Object.freeze({});
+
+export function messageAt(
+  { bytes, ends, numbers, timesMs }: ReadBatch,
+  index: number,
+): QueuedMessage {
+  const packet = bytes.subarray(index === 0 ? 0 : ends[index - 1], ends[index]);
+  return decodeMessage(packet, numbers[index], timesMs[index]);
+}
+
+export function decodeMessage(packet: Uint8Array, number: number, timeMs: number): QueuedMessage {
+  let body = 2;
+  while (packet[body - 1] >= 0x80) body += 1;
+  const decoded = decodePacket(packet, packet[0], body, packet.length, 5) as PublishPacket;
+  const { topic, payload, qos, retain, properties = noProperties } = decoded;
+  const message = {
+    topic,
+    payload,
+    qos,
+    retain,
+    properties,
+    timeMs,
+    number,
+    origin: number,
+    packet,
+  };
+  const match = topic.startsWith('$') ? wrapped.exec(topic) : null;
+  if (match !== null) {
+    message.origin = Number(match[1]) || number;
+    message.timeMs = Number(match[2]) || timeMs;
+    message.topic = match[3].replace(/%(25|2B|23|00)/g, code => decodeURIComponent(code));
+  }
+  return message;
+}
+
+/** Prepares a message for `Reader.add`. `origin` and `timeMs` are given for a retry. */
+export function toQueued(
+  message: Omit<FlowMessage, 'timeMs'>,
+  origin = 0,
+  timeMs = 0,
+): MessageInit {
+  const { payload, qos, retain } = message;
+  const { topicAlias: _alias, subscriptionIdentifiers: _ids, ...properties } = message.properties;
+  let { topic } = message;
+  if (origin !== 0 || !isValidTopicName(topic) || wrapped.test(topic)) {
+    const text = topic.slice(0, topicLengthMax).toWellFormed();
+    topic = `$flow/${origin}/${timeMs}/${text.replace(/[%+#\0]/g, char => encodeURIComponent(char))}`;
+  }
+  return { topic, payload, qos, retain, properties };
+}

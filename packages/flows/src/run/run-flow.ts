@@ -1,0 +1,138 @@
+/**
+ * Runs one flow. Its source, if it is a remote, fills the flow's queue in the broker. Its target
+ * drains that queue through the rule. The two ends connect, fail and recover on their own.
+ */
+import type { ReadBatch } from '@godwit/broker';
+import type { Clock } from '@godwit/runtime';
+import { hideSecret } from '../config/read-remote.ts';
+import { parseRemoteUrl } from '../config/remote-address.ts';
+import type { RemoteSettings } from '../config/settings.ts';
+import type { RemoteKind, Source, SourceRecord, Target } from '../remotes/remote.ts';
+import { pause } from '../remotes/waiting.ts';
+import { parseEndpoint } from '../rules/endpoint.ts';
+import { Rule } from '../rules/rule.ts';
+import { Throttle } from '../rules/throttle.ts';
+import { type Batch, BatchBuilder, type RuleParts } from './batch-builder.ts';
+import { BatchWriter } from './batch-writer.ts';
+import type { FlowPort, FlowRunner } from './flow-port.ts';
+import { type Attempt, keepConnected, type Run } from './keep-connected.ts';
+import { localTarget, roomRetryMs } from './local-target.ts';
+import { LoopMarks } from './loop-marks.ts';
+import { toQueued } from './queued-message.ts';
+
+const batchMessagesMax = 1000;
+const batchBytesMax = 1024 * 1024;
+
+/** Returns a runner for the current thread. @param kindOf replaces the kinds of remote in tests */
+export function localRunner(
+  clock: Clock,
+  kindOf: (remote: RemoteSettings) => RemoteKind = ({ url }) => parseRemoteUrl(url).kind,
+): FlowRunner {
+  return async (job, port, stop) => {
+    const run = { job, port, clock, stop };
+    await Promise.all([
+      runTarget(run, job.target && kindOf(job.target)),
+      job.source && runSource(run, kindOf(job.source)),
+    ]);
+  };
+}
+
+function runTarget(run: Run, kind: RemoteKind | null): Promise<void> {
+  const { job, port, clock } = run;
+  const rule = new Rule(job.flow, kind);
+  const throttle = new Throttle(job.flow.everySeconds);
+  const parts = { rule, throttle, marks: new LoopMarks(job), clock };
+  return keepConnected<Target>(run, {
+    role: 'target',
+    open: async (remote, context) =>
+      kind === null
+        ? localTarget(port, clock)
+        : await kind.openTarget!(remote!, rule.shape, context),
+    serve: (target, attempt) => drain(target, attempt, port, parts),
+  });
+}
+
+async function drain(
+  target: Target,
+  attempt: Attempt,
+  port: FlowPort,
+  parts: RuleParts,
+): Promise<void> {
+  const { signal, remote } = attempt;
+  const stored = await target.position?.();
+  signal.throwIfAborted();
+  const start = await port.rewind(stored);
+  signal.throwIfAborted();
+  if (start.isIdle) attempt.up(false);
+  parts.throttle.rollBack();
+  const builder = new BatchBuilder(parts, start, stored);
+  const writer = new BatchWriter(
+    {
+      ...parts,
+      target,
+      port,
+      histories: start.histories,
+      hideSecret: text => hideSecret(text, remote),
+    },
+    stored ?? null,
+  );
+  let isBehind = false;
+  const next = async (): Promise<Batch | null> => {
+    const read = await readFor(target, port);
+    if (read.length === 0 || signal.aborted) return null;
+    isBehind = read[0].ends.length === batchMessagesMax || read[0].bytes.length > batchBytesMax / 2;
+    return builder.build(read);
+  };
+  for (let batch = await next(); batch !== null && !signal.aborted; ) {
+    const writing = writer.write(batch, builder.isStored(batch.upTo));
+    const written = attempt.finish(writing).then(() => attempt.up(true));
+    // A flow that is behind prepares its next batch during the write. Any other flow lets the next
+    // batch grow until the write has ended.
+    const readsAhead = isBehind && target.batch === undefined;
+    if (!readsAhead) await written;
+    signal.throwIfAborted();
+    [batch] = await Promise.all([next(), written]);
+  }
+}
+
+async function readFor({ batch }: Target, port: FlowPort): Promise<ReadBatch[]> {
+  if (batch !== undefined) return port.collect(batch);
+  const read = await port.read(batchMessagesMax, batchBytesMax);
+  return read === null ? [] : [read];
+}
+
+function runSource(run: Run, kind: RemoteKind): Promise<void> {
+  const { place } = parseEndpoint(run.job.flow.from);
+  return keepConnected<Source>(run, {
+    role: 'source',
+    open: async (remote, context) =>
+      kind.openSource!(remote!, place, {
+        ...context,
+        previousPlace: await run.port.previousPlace(),
+      }),
+    async serve(source, { signal, up, finish }) {
+      up(false);
+      while (!signal.aborted) {
+        const records = await source.read();
+        if (records === null) return;
+        await finish(enqueue(records, run, signal).then(() => source.done(records)));
+        up(true);
+      }
+    },
+  });
+}
+
+/** Resolves when all records are durable in the flow's queue. */
+async function enqueue(
+  records: readonly SourceRecord[],
+  { port, clock }: Run,
+  signal: AbortSignal,
+): Promise<void> {
+  const messages = records.map(record => toQueued({ ...record, qos: 1 }));
+  for (let next = 0; next < messages.length; ) {
+    signal.throwIfAborted();
+    const count = await port.add(messages.slice(next, next + batchMessagesMax));
+    if (count === 0) await pause(clock, roomRetryMs, signal);
+    next += count;
+  }
+}

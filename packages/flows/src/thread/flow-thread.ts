@@ -1,0 +1,66 @@
+/**
+ * The thread that runs all flows, so that rules and the libraries of remotes never hold up clients.
+ * It starts with the first run. If it dies, all its runs fail, and the next run starts a new thread.
+ */
+import { once } from 'node:events';
+import { extname } from 'node:path';
+import { MessageChannel, Worker } from 'node:worker_threads';
+import type { Clock } from '@godwit/runtime';
+import { pause } from '../remotes/waiting.ts';
+import type { FlowRunner } from '../run/flow-port.ts';
+import { answerCalls } from './port-calls.ts';
+
+/** A run that has not ended this long after its stop takes the thread down. */
+const stopMsMax = 8000;
+/** `worker.ts` among the sources, `worker.js` in the built package. */
+const workerUrl = new URL(`worker${extname(import.meta.filename)}`, import.meta.url);
+
+interface Running {
+  readonly worker: Worker;
+  /** Resolves with the cause when the thread has ended. */
+  readonly ended: Promise<string>;
+}
+
+export class FlowThread {
+  readonly #clock: Clock;
+  #running: Running | null = null;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  readonly run: FlowRunner = async (job, port, stop) => {
+    this.#running ??= this.#start();
+    const { worker, ended } = this.#running;
+    const { port1: channel, port2: far } = new MessageChannel();
+    const closed = new AbortController();
+    answerCalls(channel, port, stop);
+    stop.addEventListener('abort', async () => {
+      await pause(this.#clock, stopMsMax, closed.signal);
+      if (!closed.signal.aborted) await worker.terminate();
+    });
+    worker.postMessage({ job, channel: far }, [far]);
+    await once(channel, 'close');
+    closed.abort();
+    if (!stop.aborted) throw new Error(`the thread of the flows ended: ${await ended}`);
+  };
+
+  async close(): Promise<void> {
+    await this.#running?.worker.terminate();
+  }
+
+  #start(): Running {
+    // Loaded through an import, because a worker from a file fails under `node --input-type`.
+    const worker = new Worker(`import(${JSON.stringify(workerUrl)})`, {
+      eval: true,
+      name: 'flows',
+    });
+    const ended = new Promise<string>(resolve => {
+      worker.on('error', error => resolve(String(error)));
+      worker.on('exit', code => resolve(`exit code ${code}`));
+    }).finally(() => {
+      this.#running = null;
+    });
+    return { worker, ended };
+  }
+}
