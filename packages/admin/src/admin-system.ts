@@ -4,6 +4,7 @@ import type { Clock } from '@godwit/runtime';
 import type { ClusterView } from './cluster-view.ts';
 import type { Configuration } from './configuration.ts';
 import type { Explanation, Question } from './explanation.ts';
+import type { FlowControl } from './flow-control.ts';
 
 /** What can be heard; see the broker's hooks of the same names. */
 export type Observer = Pick<Hooks, 'onConnect' | 'onDisconnect' | 'onSubscribe' | 'onUnsubscribe'>;
@@ -64,6 +65,8 @@ export interface AdminSystem {
   explain(question: Question): Promise<Explanation>;
   /** What is wrong now that somebody has to mend, as a certificate that cannot be read: for people. */
   faults(): readonly string[];
+  /** Null while the server has no flows. */
+  flows?(): FlowControl | null;
   /** What the storage engine counts, by name; null without one. */
   engineStats(): Readonly<Record<string, number>> | null;
   /** What the server counts beside its broker, by name. */

@@ -15,6 +15,7 @@ export {
   type QuestionKind,
   questionKinds,
 } from './explanation.ts';
+export type { FlowControl, FlowInfo } from './flow-control.ts';
 export type { AdminToken, Scope } from './http/access.ts';
 export type { AdminUser } from './http/logins.ts';
 export type { Sample } from './stats/stats.ts';

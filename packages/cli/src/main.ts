@@ -52,6 +52,10 @@ const commands: Readonly<Record<string, Entry>> = {
     summary: 'say what a client may do, and which rule says so',
     load: async () => (await import('./commands/explain.ts')).explainCommand(),
   },
+  flow: {
+    summary: 'show what a flow makes of a message',
+    load: async () => (await import('./commands/flow.ts')).flowCommand(),
+  },
   store: {
     summary: 'inspect, verify, compact, export or import the data of a stopped broker',
     load: async () => (await import('./commands/store.ts')).storeCommand(),

@@ -1,3 +1,13 @@
+export { checkFlows, type FlowFault } from './config/check-flows.ts';
+export {
+  type FlowSettings,
+  type FlowsSettings,
+  type RemoteSettings,
+  readersOf,
+} from './config/settings.ts';
+export { type Trial, tryFlow } from './config/try-flow.ts';
+export type { FlowStatus } from './host/flow.ts';
+export { Flows, type FlowsOptions } from './host/flows.ts';
 export { kindOf, remoteSchemes } from './remotes/kinds.ts';
 export type {
   BatchBounds,
@@ -13,3 +23,4 @@ export type {
   Target,
 } from './remotes/remote.ts';
 export { RemoteError, type RemoteErrorKind } from './remotes/remote-error.ts';
+export { localRunner } from './run/run-flow.ts';

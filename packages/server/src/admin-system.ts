@@ -1,5 +1,5 @@
 /** A server as its admin listener sees it. */
-import type { AccessRule, AdminSystem, Configuration } from '@godwit/admin';
+import type { AccessRule, AdminSystem, Configuration, FlowControl } from '@godwit/admin';
 import type { AclRule } from '@godwit/auth';
 import type { Limits } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
@@ -16,6 +16,7 @@ import { version } from './version.ts';
 /** The members of `Server` that the admin listener uses. */
 export interface Administered extends Pick<AdminSystem, 'broker' | 'users' | 'explain'> {
   readonly log: Log;
+  readonly flows: FlowControl | null;
   readonly observers: Observers;
   readonly metrics: ServerMetrics;
   readonly urls: readonly string[];
@@ -37,6 +38,7 @@ export function adminSystem(server: Administered): AdminSystem {
     version: version(),
     urls: () => server.urls,
     isNative: () => server.isNative,
+    flows: () => server.flows,
     faults: () => server.faults,
     engineStats: () => server.engineStats,
     serverStats: () => ({ ...server.metrics }),

@@ -4,7 +4,8 @@
  */
 import type { AdminServer, Explanation, Question } from '@godwit/admin';
 import type { AclRule, UserStore } from '@godwit/auth';
-import { Broker, fixedLimits, type Limits } from '@godwit/broker';
+import { Broker, type BrokerOptions, fixedLimits, type Limits } from '@godwit/broker';
+import type { Flows } from '@godwit/flows';
 import { type Clock, systemClock } from '@godwit/runtime';
 import type { ByteStream } from '@godwit/transport';
 import { changeBans } from './change-bans.ts';
@@ -26,6 +27,7 @@ import type { Listeners } from './listeners.ts';
 import { Log, type LogStream } from './log/log.ts';
 import { isLoopback } from './loopback.ts';
 import { Observers } from './observers.ts';
+import { checkedReaders, openFlows } from './open-flows.ts';
 import type { OpenStorage } from './open-storage.ts';
 import { withoutQueueDefaults } from './queue-limits.ts';
 import type { Rereads } from './rereads.ts';
@@ -64,6 +66,7 @@ export class Server {
   readonly #listeners: Listeners;
   readonly #storage: OpenStorage | null;
   readonly #sys: SysTopics;
+  #flows: Flows | null = null;
   /** Null where none is configured. */
   #admin: AdminServer | null;
   #stopTelemetry: () => Promise<void>;
@@ -101,11 +104,12 @@ export class Server {
       throw new Error('a configuration with [cluster] is started by ClusterNode.start');
     }
     const log = host?.front.log ?? new Log(config.log, stream);
+    const readers = await checkedReaders(config);
     const security = await securityOf(config);
     const storage = await storageOf(config.storage, host);
     let server: Server;
     try {
-      server = new Server(config, log, clock, security, storage, host);
+      server = new Server(config, log, clock, security, storage, host, readers);
     } catch (error) {
       storage?.close();
       throw error;
@@ -123,6 +127,7 @@ export class Server {
       if (host === null) {
         for (const listener of config.listeners) await server.#listeners.open(listener);
       }
+      await server.#applyFlows();
     } catch (error) {
       await server.close();
       throw error;
@@ -143,6 +148,7 @@ export class Server {
     security: Security | null,
     storage: OpenStorage | null,
     host: ServerHost | null,
+    readers: BrokerOptions['readers'],
   ) {
     const { promise, resolve } = Promise.withResolvers<Error>();
     this.failed = promise;
@@ -165,7 +171,7 @@ export class Server {
       features: config.features,
       ...config.delivery,
       sessionTakeover: config.auth.sessionTakeover,
-      ...(storage !== null && { engine: storage.engine }),
+      ...(storage !== null && { engine: storage.engine, readers }),
       ack: config.storage.ack,
       ackRules: config.storage.ackRules,
       ...(host !== null && { clock, willGraceMs: host.willGraceMs }),
@@ -193,6 +199,11 @@ export class Server {
   /** Who may connect, where an authenticator of type `store` asks; null where none does. */
   get users(): UserStore | null {
     return this.#security?.users ?? null;
+  }
+
+  /** The running flows; null until there is one. */
+  get flows(): Flows | null {
+    return this.#flows;
   }
 
   /** Where clients connect: `mqtt://127.0.0.1:1883`, `wss://…/mqtt`, `unix:///run/a.sock`. */
@@ -326,6 +337,8 @@ export class Server {
   async #apply(config: Config): Promise<readonly string[]> {
     if (this.#isClosing) return [];
     const inUse = this.#config;
+    const { remotes, flows } = config;
+    await checkedReaders({ ...inUse, remotes, flows });
     const changes = configDiff(inUse, config).map(({ path }) => path);
     const ignored = changes.filter(path => !isLiveKey(path, inUse));
     const kept = Object.fromEntries(fixedLimits.map(name => [name, this.#config.limits[name]]));
@@ -344,6 +357,10 @@ export class Server {
     );
     await (this.#host?.changeListeners(listeners) ?? this.#listeners.change(listeners));
     await this.reload();
+    if (inUse.flows || inUse.remotes || flows || remotes) {
+      this.#config = { ...this.#config, remotes, flows };
+      await this.#applyFlows();
+    }
     const changed = changes.filter(path => isLiveKey(path, inUse));
     this.log.info('configuration was read again', { changed });
     if (ignored.length > 0) this.log.warn('these changes need a restart', { keys: ignored });
@@ -374,6 +391,7 @@ export class Server {
     this.#securityWatch?.close();
     this.#sys.stop();
     const listening = this.#host === null ? this.#listeners.close() : undefined;
+    await this.#flows?.close();
     await this.broker.close(this.#config.shutdown);
     await listening;
     await this.#stopTelemetry();
@@ -389,6 +407,13 @@ export class Server {
       throw new ListenError(config, cause);
     });
     this.log.info('admin listener', { url: this.#admin.url });
+  }
+
+  /** Runs after the listeners have opened, so that clients can connect before sources deliver. */
+  async #applyFlows(): Promise<void> {
+    if (this.#storage === null) return;
+    this.#flows ??= await openFlows(this.#config, this.broker, this.#storage.engine, this.log);
+    await this.#flows?.apply(this.#config);
   }
 
   async #trace(config: TelemetryConfig): Promise<void> {

@@ -5,6 +5,7 @@ import { clientRoutes } from './client-routes.ts';
 import { clusterRoutes } from './cluster-routes.ts';
 import { configRoutes } from './config-routes.ts';
 import { explainRoutes } from './explain-routes.ts';
+import { flowRoutes } from './flow-routes.ts';
 import { groupRoutes } from './group-routes.ts';
 import { loginRoutes } from './login-routes.ts';
 import { messageRoutes } from './message-routes.ts';
@@ -20,6 +21,7 @@ export const apiRoutes: readonly Route[] = [
   ...clientRoutes,
   ...groupRoutes,
   ...messageRoutes,
+  ...flowRoutes,
   ...userRoutes,
   ...banRoutes,
   ...explainRoutes,

@@ -4,7 +4,7 @@ import { brokerMetrics } from '../metrics/broker-metrics.ts';
 import type { Stats } from './stats.ts';
 
 export interface Alarm {
-  /** `storage`, `load`, `file`, or the name of the metric that counts a bound. */
+  /** `storage`, `load`, `file`, `flow`, or the name of the metric that counts a bound. */
   readonly name: string;
   /** `critical`: clients are not served as they should be. */
   readonly severity: 'warning' | 'critical';
@@ -32,6 +32,7 @@ export function alarmsOf(system: AdminSystem, stats: Stats): readonly Alarm[] {
     const message = `the broker is ${load.state}: ${load.reasons.join(', ')}`;
     alarms.push({ name: 'load', severity: 'critical', message });
   }
+  for (const alarm of system.flows?.()?.alarms() ?? []) alarms.push({ name: 'flow', ...alarm });
   for (const [name, count] of hits(stats)) {
     const { help, labels } = brokerMetrics[name as keyof typeof brokerMetrics];
     const what = labels === undefined ? help : `${help.slice(0, -1)}: ${labels.reason}.`;

@@ -12,6 +12,7 @@ export const postgresKind: RemoteKind = {
     if (place.includes('{}')) return 'the name of a table cannot contain an expression';
     return parseTablePlace(place) ? null : 'expected TABLE, SCHEMA.TABLE or TABLE/COLUMN';
   },
+  replaces: place => place.includes('/'),
   openTarget: async (...args) =>
     (await needing('pg', import('./postgres-target.ts'))).PostgresTarget.open(...args),
 };

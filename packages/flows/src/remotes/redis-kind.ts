@@ -22,6 +22,7 @@ export const redisKind: RemoteKind = {
       ? null
       : 'expected stream/NAME, hash/NAME or channel/NAME';
   },
+  replaces: place => place.startsWith('hash/'),
   carriesProperties: (_url, place) => place.startsWith('stream/'),
   openTarget: async (...args) =>
     (await needing(library, import('./redis-target.ts'))).openRedisTarget(...args),

@@ -46,6 +46,8 @@ export interface RemoteKind {
   escape?(value: string): string;
   /** Whether user properties, and so the mark that stops loops, survive a trip through `place`. */
   carriesProperties?(url: URL, place: string): boolean;
+  /** Whether a record takes the place of the last one with its key. Absent: records are added. */
+  replaces?(place: string): boolean;
   /** Connects. Each expression in `place` is written `{}`; records have the complete place. */
   openTarget?(remote: RemoteConfig, place: string, flow: FlowContext): Promise<Target>;
   openSource?(remote: RemoteConfig, place: string, flow: FlowContext): Promise<Source>;

@@ -12,14 +12,14 @@ import { listenerFaults } from './listener-rules.ts';
 import { configSchema } from './schema.ts';
 import { expectation, nodeAt, type Path } from './schema-node.ts';
 import { securityIssues } from './security-rules.ts';
-import { hidden } from './shown-config.ts';
+import { hidden, shownValue } from './shown-config.ts';
 
 const shownLengthMax = 60;
 /** More names than this are not listed. */
 const listedMax = 24;
 
 /** @throws ConfigError with everything that is wrong */
-export function checkConfig(layers: Layers): Config {
+export async function checkConfig(layers: Layers): Promise<Config> {
   const { success, data, error } = configSchema.safeParse(layers.value);
   const faults = error?.issues.flatMap(issue => faultsOf(issue, layers)) ?? [];
   if (success) {
@@ -27,6 +27,10 @@ export function checkConfig(layers: Layers): Config {
     faults.push(...clusterIssues(data, layers));
     faults.push(...banIssues(data, layers));
     faults.push(...adminIssues(data, layers));
+    if (data.flows !== undefined || data.remotes !== undefined) {
+      const { flowIssues } = await import('./flow-issues.ts');
+      faults.push(...flowIssues(data, (path, offset) => layers.placeIn(path, offset)));
+    }
   }
   const issues = [...layers.issues, ...faults];
   if (!success || issues.length > 0) throw new ConfigError(issues);
@@ -98,6 +102,7 @@ function valueAt(value: unknown, path: Path): unknown {
 function shown(value: unknown): string {
   if (Array.isArray(value)) return `a list of ${value.length}`;
   if (typeof value === 'object' && !(value instanceof Date)) return 'a table';
-  const text = JSON.stringify(value) ?? String(value);
+  const text =
+    JSON.stringify(typeof value === 'string' ? shownValue(value, '') : value) ?? String(value);
   return text.length > shownLengthMax ? `${text.slice(0, shownLengthMax)}…` : text;
 }

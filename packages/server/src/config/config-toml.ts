@@ -2,7 +2,7 @@
 import { stringify } from 'smol-toml';
 import type { Config } from './config.ts';
 import { brokerFieldTexts } from './field-texts.ts';
-import { expectation, rootNode, type SchemaNode } from './schema-node.ts';
+import { expectation, rootNode, type SchemaNode, sectionOf } from './schema-node.ts';
 import { shownConfig } from './shown-config.ts';
 
 const columns = 96;
@@ -16,13 +16,15 @@ export function configToml(config: Config): string {
 export function referenceToml(): string {
   const texts = brokerFieldTexts();
   const tables = Object.entries(rootNode.properties ?? {}).map(([name, node]) => {
-    const isList = node.items !== undefined;
-    const { properties = {} } = node.items ?? node;
-    const keys = Object.entries(properties).map(([key, child]) =>
+    const section = sectionOf(name, node);
+    const keys = section.keys.map(([key, child]) =>
       entry(key, child, child.description ?? texts.get(key) ?? ''),
     );
     // A table with required keys must not stand there empty.
-    const heading = isList ? `# [[${name}]]` : `${'required' in node ? '# ' : ''}[${name}]`;
+    const heading =
+      node.properties === undefined || 'required' in node
+        ? `# ${section.heading}`
+        : section.heading;
     return `${comment(node.description ?? '')}${heading}\n\n${keys.join('\n')}`;
   });
   return tables.join('\n\n');

@@ -17,6 +17,7 @@ import {
   type SessionTakeover,
   type SharedStrategyName,
 } from '@godwit/broker';
+import type { FlowsSettings } from '@godwit/flows';
 import type { ClusterConfig } from './cluster-config.ts';
 
 /** MQTT over TCP, over TLS, over WebSocket, over WebSocket with TLS, over a Unix socket. */
@@ -197,7 +198,7 @@ export interface ShutdownConfig {
 }
 
 /** Every key and its meaning: see the configuration reference. */
-export interface Config {
+export interface Config extends FlowsSettings {
   readonly listeners: readonly ListenerConfig[];
   readonly bans: readonly BanRequest[];
   readonly auth: AuthConfig;

@@ -24,6 +24,7 @@ import {
   defaultConfig,
   pathLengthMax,
 } from './config.ts';
+import { flows, remotes } from './flow-schema.ts';
 import { listener } from './listener-schema.ts';
 
 const listenersMax = 64;
@@ -367,6 +368,8 @@ export const configSchema: z.ZodType<Config> = z.strictObject({
   delivery,
   storage,
   cluster,
+  remotes,
+  flows,
   admin,
   sys,
   telemetry,
