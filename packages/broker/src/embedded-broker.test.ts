@@ -9,6 +9,7 @@ import { RawClient } from '@godwit/testkit';
 import type { ByteStream } from '@godwit/transport';
 import { connectTcp, connectUrl, duplexStream, linkedDuplexes } from '@godwit/transport/node';
 import { createBroker, type EmbeddedBroker } from './embedded-broker.ts';
+import { HandEngine } from './testing/hand-engine.ts';
 
 const host = '127.0.0.1';
 
@@ -108,4 +109,21 @@ test('handles the connections of a net.Server, and any duplex', async t => {
   broker.handle(far);
   await greet(duplexStream(near));
   assert.deepEqual(addresses, [host, '']);
+});
+
+test('after a storage failure, an error of onFailure is reported and close stops the engine', async t => {
+  const engine = new HandEngine(true);
+  const stop = t.mock.method(engine, 'stop');
+  const errors: string[] = [];
+  const broker = await createBroker({
+    engine,
+    onFailure() {
+      throw new Error('no pager');
+    },
+    hooks: { onProtocolError: (_, _code, text) => errors.push(text) },
+  });
+  engine.fail();
+  await broker.close();
+  assert.deepEqual(errors, ['Error: no pager']);
+  assert.equal(stop.mock.callCount(), 1);
 });

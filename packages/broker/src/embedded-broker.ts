@@ -69,6 +69,7 @@ export class EmbeddedBroker extends Broker implements AsyncDisposable {
   /** Calls of {@link listen} and {@link attach} that have not finished. */
   readonly #opening: Set<Promise<unknown>> = new Set();
   readonly #defer: Clock['defer'];
+  readonly #engine: BrokerOptions['engine'];
   /** Set by the first {@link close}. */
   #closing: Promise<void> | null = null;
 
@@ -76,6 +77,7 @@ export class EmbeddedBroker extends Broker implements AsyncDisposable {
   constructor(options: BrokerOptions = {}) {
     super(options);
     if (options.engine !== undefined) enginesInUse.add(options.engine);
+    this.#engine = options.engine;
     this.#entries = new Set();
     this.#defer = (options.clock ?? systemClock).defer;
   }
@@ -156,7 +158,10 @@ export class EmbeddedBroker extends Broker implements AsyncDisposable {
   async #close(options: CloseOptions): Promise<void> {
     if (this.#opening.size > 0) await Promise.allSettled(this.#opening);
     for (const end of this.#entries) await end();
+    // A storage failure ends the broker without stopping the engine, which still holds its lock.
+    const hasFailed = this.inspector.phase === 'closing';
     await super.close(options);
+    if (hasFailed) await this.#engine?.stop(this.limits.closeGraceMs);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
