@@ -5,6 +5,7 @@ import { connectNats, natsError, noStream } from './nats-connection.ts';
 import { encodeProperties, propertiesHeader, recordId } from './record-encoding.ts';
 import type { FlowContext, FlowRecord, Refusal, RemoteConfig, Target } from './remote.ts';
 import { rootCauses } from './remote-error.ts';
+import { withTimeout } from './waiting.ts';
 
 /** The server closes the connection when a protocol line is longer than 4,096 bytes. */
 const subjectBytesMax = 3900;
@@ -46,7 +47,7 @@ export async function openNatsTarget(
 
   return {
     async write(records) {
-      const results = await Promise.allSettled(records.map(publish));
+      const results = await withTimeout(flow.clock, () => Promise.allSettled(records.map(publish)));
       const refusals: Refusal[] = [];
       for (const [index, result] of results.entries()) {
         if (result.status === 'fulfilled') continue;

@@ -1,0 +1,39 @@
+/** A self-signed certificate for 127.0.0.1, and the test that a remote verifies it. */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type Address, openTarget, recordOf } from './test-remote.ts';
+
+export interface Certificate {
+  readonly certFile: string;
+  readonly keyFile: string;
+  readonly cert: string;
+  readonly key: string;
+}
+
+export function makeCertificate(folder: string): Certificate {
+  const [certFile, keyFile] = [join(folder, 'cert.pem'), join(folder, 'key.pem')];
+  const request = 'req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=test';
+  const more = ['-addext', 'subjectAltName=IP:127.0.0.1', '-out', certFile, '-keyout', keyFile];
+  execFileSync('openssl', [...request.split(' '), ...more], { stdio: 'ignore' });
+  return {
+    certFile,
+    keyFile,
+    cert: readFileSync(certFile, 'utf8'),
+    key: readFileSync(keyFile, 'utf8'),
+  };
+}
+
+export async function assertVerifiesTls(
+  address: Address,
+  ca: string,
+  place: string,
+): Promise<void> {
+  const write = async (tls: Address['tls']): Promise<unknown> => {
+    await using target = await openTarget({ ...address, tls }, place);
+    return await target.append(recordOf(place, 1));
+  };
+  await assert.rejects(write(undefined), { kind: 'failed', message: /self-signed certificate/ });
+  assert.deepEqual(await write({ ca }), []);
+}

@@ -1,0 +1,32 @@
+/** A folder of NDJSON files as a remote. */
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { scratchFolder } from './server-process.ts';
+import type { RemoteUnderTest } from './test-remote.ts';
+
+export const folderUnderTest: RemoteUnderTest = {
+  name: 'file',
+  keepsPositions: true,
+  hasServer: false,
+  hasSource: false,
+  start: async () => makeFolder(),
+};
+
+export function makeFolder() {
+  const path = scratchFolder();
+  const files = (place: string): string[] => globSync(join(path, place, '*.ndjson')).sort();
+  const lines = (place: string): string[] =>
+    files(place).flatMap(file => readFileSync(file, 'utf8').split('\n').slice(0, -1));
+  return {
+    url: `${pathToFileURL(path)}?seconds=1`,
+    path,
+    files,
+    lines,
+    target: async (place: string) => ({
+      place,
+      stored: async () => lines(place).map(line => JSON.stringify(JSON.parse(line).payload)),
+    }),
+    close: async () => {},
+  };
+}

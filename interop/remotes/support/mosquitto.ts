@@ -1,0 +1,125 @@
+/** A real Mosquitto with persistent sessions, inspected with MQTT.js. */
+import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { userInfo } from 'node:os';
+import { join } from 'node:path';
+import mqtt, { type IClientOptions, type IPublishPacket, type MqttClient } from 'mqtt';
+import { makeCertificate } from './certificate.ts';
+import { accepts, ServerProcess, scratchFolder, stablePort } from './server-process.ts';
+import { password, type RemoteUnderTest } from './test-remote.ts';
+
+export type Mosquitto = Awaited<ReturnType<typeof startMosquitto>>;
+
+export const oversizedPayload = 'x'.repeat(20_000);
+
+export function mosquittoUnderTest(version: '5' | '3.1.1'): RemoteUnderTest {
+  return {
+    name: `mqtt${version[0]}`,
+    keepsPositions: false,
+    hasServer: true,
+    hasSource: true,
+    // MQTT 3 refuses by disconnecting, which may repeat other records; it has a test of its own.
+    refusedPayload: version === '5' ? oversizedPayload : undefined,
+    start: () => startMosquitto(version),
+  };
+}
+
+export async function startMosquitto(version = '5') {
+  const [folder, port, tlsPort] = [scratchFolder(), await stablePort(), await stablePort()];
+  const certificate = makeCertificate(folder);
+  const username = 'site7';
+  execFileSync('mosquitto_passwd', ['-c', '-b', join(folder, 'passwords'), username, password]);
+  writeFileSync(
+    join(folder, 'mosquitto.conf'),
+    `user ${userInfo().username}
+password_file passwords
+persistence true
+max_queued_messages 10000000
+max_packet_size 10000
+set_tcp_nodelay true
+listener ${port} 127.0.0.1
+listener ${tlsPort} 127.0.0.1
+certfile cert.pem
+keyfile key.pem
+`,
+  );
+  const server = await new ServerProcess(
+    ['mosquitto', '-c', 'mosquitto.conf'],
+    () => accepts(tlsPort),
+    { cwd: folder },
+  ).start();
+  const connect = (options: IClientOptions = {}): MqttClient =>
+    mqtt.connect({
+      host: '127.0.0.1',
+      port,
+      username,
+      password,
+      protocolVersion: 5,
+      reconnectPeriod: 0,
+      ...options,
+    });
+  const withClient = async <T>(
+    options: IClientOptions,
+    use: (client: MqttClient) => Promise<T>,
+  ): Promise<T> => {
+    const client = connect(options);
+    const lost = new Promise<never>((_, reject) =>
+      client.on('error', reject).on('close', () => reject(new Error('disconnected'))),
+    );
+    const result = await Promise.race([use(client), lost]);
+    await client.endAsync();
+    return result;
+  };
+  /** Subscribes in a persistent session. The result fetches all messages so far. */
+  const watch = async (filter: string): Promise<() => Promise<IPublishPacket[]>> => {
+    const end = `end/${Buffer.from(filter).toString('hex')}`;
+    const session = {
+      clientId: end.replace('/', ''),
+      clean: false,
+      properties: { sessionExpiryInterval: 86_400 },
+    };
+    const packets: IPublishPacket[] = [];
+    await withClient(session, client =>
+      client.subscribeAsync([filter, end], { qos: 1, rap: true }),
+    );
+    return () =>
+      withClient(
+        session,
+        client =>
+          new Promise(resolve => {
+            client.on('message', (topic, _, packet) =>
+              topic === end ? resolve(packets) : packets.push(packet),
+            );
+            client.publish(end, '', { qos: 1 });
+          }),
+      );
+  };
+  const publish = (topic: string, payloads: string[]): Promise<unknown> =>
+    withClient({}, client =>
+      Promise.all(payloads.map(payload => client.publishAsync(topic, payload, { qos: 1 }))),
+    );
+  return {
+    url: `mqtt://127.0.0.1:${port}?version=${version}`,
+    tlsUrl: `mqtts://127.0.0.1:${tlsPort}`,
+    username,
+    password,
+    certificate,
+    watch,
+    publish,
+    server: {
+      start: () => server.start(),
+      // After SIGKILL, Mosquitto itself loses messages that it has acknowledged.
+      kill: () => server.kill('SIGTERM'),
+      signal: (signal: NodeJS.Signals) => server.signal(signal),
+    },
+    async target(place: string) {
+      const packets = await watch(place);
+      return { place, stored: async () => (await packets()).map(({ payload }) => String(payload)) };
+    },
+    source: async (place: string) => ({
+      place,
+      send: (payloads: string[]) => publish(place, payloads),
+    }),
+    close: () => server.kill(),
+  };
+}

@@ -1,0 +1,79 @@
+/** A real NATS server with JetStream. */
+import { type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
+import { connect } from '@nats-io/transport-node';
+import type { Certificate } from './certificate.ts';
+import { ServerProcess, scratchFolder, stablePort } from './server-process.ts';
+import { password, type RemoteUnderTest } from './test-remote.ts';
+
+export type Nats = Awaited<ReturnType<typeof startNats>>;
+
+export const natsUnderTest: RemoteUnderTest = {
+  name: 'nats',
+  keepsPositions: false,
+  hasServer: true,
+  hasSource: true,
+  refusedPayload: 'x'.repeat(20_000),
+  start: startNats,
+};
+
+export async function startNats(certificate?: Certificate) {
+  const port = await stablePort();
+  const manage = async <T>(use: (manager: JetStreamManager) => Promise<T>): Promise<T> => {
+    const tls = certificate && { ca: certificate.cert, host: '127.0.0.1' };
+    const client = await connect({
+      servers: `127.0.0.1:${port}`,
+      user: 'godwit',
+      pass: password,
+      reconnect: false,
+      tls,
+    });
+    return jetstreamManager(client, { timeout: 30_000 })
+      .then(use)
+      .finally(() => client.close());
+  };
+  const args = [
+    ...`-a 127.0.0.1 -p ${port} --user godwit --pass ${password} -js -sd`.split(' '),
+    scratchFolder(),
+  ];
+  if (certificate)
+    args.push('--tls', '--tlscert', certificate.certFile, '--tlskey', certificate.keyFile);
+  const server = await new ServerProcess(['nats-server', ...args], () =>
+    manage(async () => {}),
+  ).start();
+  const addStream = (name: string, subject = name) =>
+    manage(({ streams }) => streams.add({ name, subjects: [subject], max_msg_size: 10_000 }));
+  const messages = (stream: string) =>
+    manage(async manager => {
+      const count = (await manager.streams.info(stream)).state.messages;
+      const found: { subject: string; text: string }[] = [];
+      if (count === 0) return found;
+      const consumer = await manager.jetstream().consumers.get(stream);
+      for await (const message of await consumer.fetch({ max_messages: count })) {
+        found.push({ subject: message.subject, text: message.string() });
+      }
+      return found;
+    });
+  const publish = (subject: string, payloads: string[]) =>
+    manage(manager =>
+      Promise.all(payloads.map(text => manager.jetstream().publish(subject, text))),
+    );
+  return {
+    url: `nats://127.0.0.1:${port}`,
+    username: 'godwit',
+    password,
+    server,
+    manage,
+    addStream,
+    messages,
+    publish,
+    async target(place: string) {
+      await addStream(place);
+      return { place, stored: async () => (await messages(place)).map(({ text }) => text) };
+    },
+    async source(place: string) {
+      await addStream(place);
+      return { place, send: (payloads: string[]) => publish(place, payloads) };
+    },
+    close: () => server.kill(),
+  };
+}

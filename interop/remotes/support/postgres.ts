@@ -1,0 +1,78 @@
+/** A real PostgreSQL server, inspected with psql. Its time zone is not UTC. */
+import { execFile, execFileSync } from 'node:child_process';
+import { chownSync, globSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { makeCertificate } from './certificate.ts';
+import { ServerProcess, scratchFolder, stablePort } from './server-process.ts';
+import { password, type RemoteUnderTest } from './test-remote.ts';
+
+export type Postgres = Awaited<ReturnType<typeof startPostgres>>;
+
+const initdb = globSync('/usr/lib/postgresql/*/bin/initdb').sort().at(-1);
+export const postgresMissing = initdb === undefined && 'postgresql is not installed';
+
+export const postgresUnderTest: RemoteUnderTest = {
+  name: 'postgres',
+  keepsPositions: true,
+  hasServer: true,
+  hasSource: false,
+  refusedPayload: '{"n":"warm"}',
+  start: startPostgres,
+};
+
+export async function startPostgres() {
+  const [folder, port] = [scratchFolder(), await stablePort()];
+  const certificate = makeCertificate(folder);
+  const program = (name: string): string => join(initdb!, '..', name);
+  // PostgreSQL does not run as root.
+  const uid = process.getuid!() || Number(execFileSync('id', ['-u', 'postgres']));
+  const options = { uid, cwd: folder };
+  writeFileSync(join(folder, 'password'), password);
+  for (const name of ['.', 'password', 'cert.pem', 'key.pem'])
+    chownSync(join(folder, name), uid, -1);
+  const initArgs =
+    '-D data -U godwit --pwfile password --auth-host scram-sha-256 -E UTF8 --no-locale -N';
+  await promisify(execFile)(program('initdb'), initArgs.split(' '), options);
+  /** Returns one line for each row, with "|" between the columns. */
+  const sql = async (text: string, database = 'plant'): Promise<string[]> => {
+    const args = ['-XAtq', '-h', folder, '-p', `${port}`, '-U', 'godwit', '-c', text, database];
+    const { stdout } = await promisify(execFile)(program('psql'), args, { maxBuffer: 2 ** 28 });
+    return stdout.split('\n').slice(0, -1);
+  };
+  const settings = {
+    port,
+    listen_addresses: '127.0.0.1',
+    unix_socket_directories: folder,
+    timezone: 'Asia/Kolkata',
+    fsync: 'off',
+    dynamic_shared_memory_type: 'mmap',
+    ssl: 'on',
+    ssl_cert_file: certificate.certFile,
+    ssl_key_file: certificate.keyFile,
+  };
+  const args = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
+  const server = await new ServerProcess(
+    [program('postgres'), '-D', 'data', ...args],
+    () => sql('select', 'postgres'),
+    options,
+  ).start();
+  await sql('create database plant', 'postgres');
+  return {
+    url: `postgres://127.0.0.1:${port}/plant`,
+    username: 'godwit',
+    port,
+    password,
+    certificate,
+    server,
+    sql,
+    async target(name: string) {
+      await sql(`create table ${name} (id bigserial, n integer)`);
+      return {
+        place: name,
+        stored: () => sql(`select json_build_object('n', n) from ${name} order by id`),
+      };
+    },
+    close: () => server.kill('SIGQUIT'),
+  };
+}

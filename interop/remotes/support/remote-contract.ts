@@ -1,0 +1,154 @@
+/** The tests that every kind of remote passes against its real server. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { eventually } from './server-process.ts';
+import { SkippingClock } from './skipping-clock.ts';
+import {
+  assertOrderByKey,
+  numberOf,
+  openSource,
+  openTarget,
+  payloadOf,
+  positionOf,
+  type RemoteUnderTest,
+  range,
+  recordOf,
+  type TestRemote,
+} from './test-remote.ts';
+
+const ascending = (numbers: Iterable<number>): number[] => [...numbers].sort((a, b) => a - b);
+
+export function remoteContract(kind: RemoteUnderTest, remote: () => TestRemote): void {
+  const prepare = async (name: string) => {
+    const { place, stored } = await remote().target(name);
+    return {
+      place,
+      records: (from: number, to: number) => range(from, to).map(n => recordOf(place, n)),
+      numbers: async () => (await stored()).map(numberOf),
+    };
+  };
+
+  test('10,000 records arrive once, in order for each key', async () => {
+    const { place, records, numbers } = await prepare('many');
+    await using target = await openTarget(remote(), place);
+    assert.deepEqual(await target.write([], null, positionOf(0)), []);
+    for (let n = 0; n < 10_000; n += 1000)
+      assert.deepEqual(await target.append(...records(n + 1, n + 1000)), []);
+    const arrived = await numbers();
+    assert.deepEqual(kind.keepsPositions ? arrived : ascending(arrived), range(1, 10_000));
+    assertOrderByKey(arrived);
+  });
+
+  if (kind.keepsPositions) {
+    test('the position is stored with the records, and a late write changes nothing', async () => {
+      const { place, records, numbers } = await prepare('positions');
+      await using old = await openTarget(remote(), place);
+      assert.equal(await old.position!(), null);
+      await Promise.all([
+        old.write(records(1, 2), null, positionOf(2)),
+        old.write(records(3, 4), positionOf(2), positionOf(4)),
+      ]);
+      await using current = await openTarget(remote(), place);
+      await current.write(records(5, 5), positionOf(4), positionOf(7));
+      await assert.rejects(old.write(records(5, 6), positionOf(4), positionOf(6)), {
+        kind: 'down',
+      });
+      const newEpoch = { ...positionOf(1), epoch: 'a-0' };
+      await current.write([], positionOf(7), newEpoch);
+      assert.deepEqual(await old.position!(), newEpoch);
+      assert.deepEqual(await numbers(), range(1, 5));
+      await using otherBroker = await openTarget(remote(), place, { brokerId: 'b2' });
+      assert.equal(await otherBroker.position!(), null);
+    });
+  }
+
+  if (kind.refusedPayload !== undefined) {
+    test('a refused record costs no other record and repeats none', async () => {
+      const { place, records, numbers } = await prepare('refused');
+      await using target = await openTarget(remote(), place);
+      const bad = recordOf(place, 50, kind.refusedPayload);
+      const writing = target.append(...records(1, 49), bad, ...records(51, 99));
+      if (kind.keepsPositions) {
+        await assert.rejects(writing, { kind: 'refused' });
+        await target.append(...records(1, 49), ...records(51, 99));
+      } else
+        assert.deepEqual(
+          (await writing).map(({ record }) => record.position.number),
+          [50],
+        );
+      await target.append(...records(100, 100));
+      const arrived = await numbers();
+      assert.deepEqual(ascending(arrived), [...range(1, 49), ...range(51, 100)]);
+      assertOrderByKey(arrived);
+    });
+  }
+
+  if (!kind.hasServer) return;
+
+  test('a wrong password is `failed`, and the error does not show it', async () => {
+    const { place, records } = await prepare('login');
+    const write = async (): Promise<void> => {
+      await using target = await openTarget({ ...remote(), password: 'guessed' }, place);
+      await target.append(...records(1, 1));
+    };
+    await assert.rejects(write, { kind: 'failed', message: /^(?!.*guessed)./ });
+  });
+
+  test('a server that stops answering is `down` after 30 s', async t => {
+    const { place, records } = await prepare('silent');
+    const clock = new SkippingClock();
+    const target = await openTarget(remote(), place, { clock });
+    await target.append(...records(1, 1));
+    remote().server!.signal('SIGSTOP');
+    t.after(() => remote().server!.signal('SIGCONT'));
+    const writing = target.write(records(2, 2), positionOf(1), positionOf(2));
+    await assert.rejects(clock.hurry(writing.finally(() => target.close())), {
+      kind: 'down',
+      message: 'no answer for 30 s',
+    });
+  });
+
+  if (kind.hasSource) {
+    test('a source delivers in order, and again whatever was not acknowledged', async () => {
+      const { place, send } = await remote().source!('inbound');
+      await using first = await openSource(remote(), place);
+      await send(range(1, 2000).map(payloadOf));
+      assert.deepEqual(
+        (await first.take(2000)).map(({ payload }) => numberOf(payload)),
+        range(1, 2000),
+      );
+      await send(range(2001, 2010).map(payloadOf));
+      await first.read();
+      await first.close();
+      await send(range(2011, 2020).map(payloadOf));
+      await using second = await openSource(remote(), place);
+      assert.deepEqual(
+        (await second.take(20)).map(({ payload }) => numberOf(payload)),
+        range(2001, 2020),
+      );
+      const waiting = second.read();
+      await second.close();
+      assert.equal(await waiting, null);
+    });
+  }
+
+  test('a killed server is `down`, and has all records after its restart', async () => {
+    const { place, records, numbers } = await prepare('killed');
+    const inbound = await remote().source?.('killed_inbound');
+    await using source = inbound && (await openSource(remote(), inbound.place));
+    await using target = await openTarget(remote(), place);
+    await target.append(...records(1, 100));
+    await remote().server!.kill();
+    try {
+      await assert.rejects(target.append(...records(101, 200)), { kind: 'down' });
+      if (source) await assert.rejects(source.read(), { kind: 'down' });
+    } finally {
+      await remote().server!.start();
+    }
+    await eventually(async () => {
+      await using next = await openTarget(remote(), place);
+      await next.append(...records(101, 200));
+    });
+    assert.deepEqual(ascending(await numbers()), range(1, 200));
+  });
+}

@@ -1,0 +1,72 @@
+/** An HTTP service in the test's process. Killing it cuts all connections and closes the port. */
+import { once } from 'node:events';
+import * as http from 'node:http';
+import * as https from 'node:https';
+import type { Certificate } from './certificate.ts';
+import { stablePort } from './server-process.ts';
+import { password, type RemoteUnderTest } from './test-remote.ts';
+
+export type Webhook = Awaited<ReturnType<typeof startWebhook>>;
+
+export interface Request {
+  readonly path: string;
+  readonly headers: http.IncomingHttpHeaders;
+  readonly body: string;
+  readonly status: number;
+}
+
+export const webhookUnderTest: RemoteUnderTest = {
+  name: 'http',
+  keepsPositions: false,
+  hasServer: true,
+  hasSource: false,
+  refusedPayload: 'invalid',
+  start: startWebhook,
+};
+
+export async function startWebhook(certificate?: Certificate) {
+  const port = await stablePort();
+  const requests: Request[] = [];
+  let isFrozen = false;
+  const server = certificate ? https.createServer(certificate) : http.createServer();
+  server.on('request', (request: http.IncomingMessage, response: http.ServerResponse) => {
+    const chunks: Buffer[] = [];
+    request
+      .on('data', chunk => chunks.push(chunk))
+      .on('end', () => {
+        if (isFrozen) return;
+        const { url = '', headers } = request;
+        const body = Buffer.concat(chunks).toString();
+        const status =
+          headers.authorization === `Bearer ${webhook.password}`
+            ? webhook.statusOf(body, response)
+            : 401;
+        requests.push({ path: url, headers, body, status });
+        response.writeHead(status).end();
+      });
+  });
+  const start = () => once(server.listen(port, '127.0.0.1'), 'listening');
+  const kill = () => new Promise(resolve => server.close(resolve).closeAllConnections());
+  const signal = (name: string): void => {
+    isFrozen = name === 'SIGSTOP';
+  };
+  const webhook = {
+    url: `${certificate ? 'https' : 'http'}://127.0.0.1:${port}/v1`,
+    password,
+    requests,
+    server: { start, kill, signal },
+    statusOf: (body: string, _response: http.ServerResponse): number =>
+      body === 'invalid' ? 422 : 204,
+    target: async (name: string) => ({
+      place: `/${name}`,
+      stored: async () =>
+        requests
+          .filter(({ path, status }) => path === `/v1/${name}` && status < 300)
+          .map(({ body }) => body),
+    }),
+    close: kill,
+    [Symbol.asyncDispose]: async () => void (await kill()),
+  };
+  await start();
+  return webhook;
+}
