@@ -34,6 +34,8 @@ export async function startMosquitto(version = '5') {
     `user ${userInfo().username}
 password_file passwords
 persistence true
+log_type error
+log_type unsubscribe
 max_queued_messages 10000000
 max_packet_size 10000
 set_tcp_nodelay true
@@ -106,6 +108,7 @@ keyfile key.pem
     certificate,
     watch,
     publish,
+    log: () => server.output,
     server: {
       start: () => server.start(),
       // After SIGKILL, Mosquitto itself loses messages that it has acknowledged.

@@ -1,11 +1,6 @@
 /** One connection to NATS with JetStream, and the classification of its errors. */
 import { type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
-import {
-  type ConnectionOptions,
-  connect,
-  credsAuthenticator,
-  type NatsConnection,
-} from '@nats-io/transport-node';
+import { type ConnectionOptions, connect, type NatsConnection } from '@nats-io/transport-node';
 import { addressOf, connectInTurn, flowId } from './connecting.ts';
 import type { FlowContext, RemoteConfig } from './remote.ts';
 import { RemoteError, toRemoteError } from './remote-error.ts';
@@ -57,9 +52,7 @@ export function connectNats(remote: RemoteConfig, flow: FlowContext): Promise<Je
 }
 
 function credentialsOf({ username, password }: RemoteConfig): ConnectionOptions {
-  if (username !== undefined) return { user: username, pass: password };
-  if (!password?.includes('BEGIN NATS USER JWT')) return { token: password };
-  return { authenticator: credsAuthenticator(Buffer.from(`${password}\n`)) };
+  return username === undefined ? { token: password } : { user: username, pass: password };
 }
 
 export function natsError(cause: unknown): RemoteError {
