@@ -23,11 +23,18 @@ import { runStudy, type Study } from './study.ts';
 
 const studies: readonly Study[] = [subscriptions, crowd, large, topics, slowReaders, durable];
 /** Micro-benchmarks: programs of their own beside this one. */
-const parts: readonly string[] = ['client', 'codec', 'filter-tree', 'history', 'storage-local'];
+const parts: readonly string[] = [
+  'client',
+  'codec',
+  'filter-tree',
+  'history',
+  'remotes',
+  'storage-local',
+];
 
 const usage = `Usage: npm run bench -- [scenario or study…] [options]
        npm run bench -- client [rounds] | codec | filter-tree [filters] | storage-local [directory]
-       npm run bench -- history [--add]
+       npm run bench -- remotes | history [--add]
 
 Scenarios, all of them by default:
 ${scenarios.map(({ name, title }) => `  ${name.padEnd(17)}${title}`).join('\n')}
