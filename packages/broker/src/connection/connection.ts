@@ -35,7 +35,7 @@ import { InboundRate } from './inbound-rate.ts';
 import { giveReader, takeReader } from './lent-readers.ts';
 import { Outbox, type OutboxOwner } from './outbox.ts';
 import { PermissionEnd } from './permission-end.ts';
-import { appendAcknowledgement, protocolLevel } from './raw-packets.ts';
+import { appendAcknowledgement, protocolLevel, skipToDisconnect } from './raw-packets.ts';
 import { SilenceDeadline } from './silence-deadline.ts';
 import { SlowClient } from './slow-client.ts';
 
@@ -414,14 +414,10 @@ export class Connection extends SilenceDeadline implements StreamHandlers, Outbo
    * will be. [MQTT-3.14.4-3]
    */
   #hearGoodbye(): void {
-    const { reader } = this;
     try {
-      while (reader.next()) {
-        if (reader.header >> 4 !== PacketType.disconnect) continue;
-        this.tap?.received(reader);
-        void this.#handlers.onPacket(this);
-        return;
-      }
+      if (!skipToDisconnect(this.reader)) return;
+      this.tap?.received(this.reader);
+      void this.#handlers.onPacket(this);
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
     }
@@ -437,12 +433,10 @@ export class Connection extends SilenceDeadline implements StreamHandlers, Outbo
     const { reader, rate, tap } = this;
     const handlers = this.#handlers;
     const { metrics, load, turns, unfinished } = this.context;
-    if (rate !== null) {
-      const debtMs = rate.fill();
-      if (debtMs > 0) {
-        this.#wait(debtMs);
-        return;
-      }
+    const debtMs = rate === null ? 0 : rate.fill();
+    if (debtMs > 0) {
+      this.#wait(debtMs);
+      return;
     }
     let packets = 0;
     let publishes = 0;

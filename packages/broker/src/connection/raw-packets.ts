@@ -27,3 +27,9 @@ export function protocolLevel({ bytes, bodyStart, end }: FrameReader): number {
   // The highest bit marks a bridge.
   return levelAt < end ? bytes[levelAt] & 0x7f : 0;
 }
+
+/** Moves the reader to the next DISCONNECT. @returns false if none has arrived */
+export function skipToDisconnect(reader: FrameReader): boolean {
+  while (reader.next()) if (reader.header >> 4 === PacketType.disconnect) return true;
+  return false;
+}
