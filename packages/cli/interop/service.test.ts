@@ -218,8 +218,8 @@ suite('the end of godwit serve', { timeout }, () => {
     const serving = godwit('serve', '--config', file);
     t.after(() => serving.kill('SIGKILL'));
     const url = await urlOf(serving);
-    const five = godwit('sub', '-L', `${url}/a`, '-d');
-    const four = godwit('sub', '-L', `${url}/a`, '-d', '-V', '311');
+    const five = godwit('sub', '-L', `${url}/a`, '-d', '--no-reconnect');
+    const four = godwit('sub', '-L', `${url}/a`, '-d', '--no-reconnect', '-V', '311');
     await five.says(/subscribed/);
     await four.says(/subscribed/);
     await writeFile(
