@@ -1,6 +1,7 @@
 /**
  * Kills a broker again and again, at random moments of its life and also while it starts, under
  * the load of all strands, and has everything that is owed checked every few cycles.
+ * In between, it sets the broker's calendar and restarts it in order.
  */
 import type { Clock } from '@godwit/runtime';
 import { SeededRandom } from '@godwit/testkit';
@@ -40,6 +41,9 @@ export interface CrashResult {
 }
 
 const settleEvery = 10;
+/** The cycle, out of every `settleEvery`, that begins with orderly restarts. */
+const restartCycle = 5;
+const dayMs = 86_400_000;
 const earlyChance = 0.2;
 const earlyMs = [50, 700] as const;
 const lifeMs = [30, 1_200] as const;
@@ -50,12 +54,8 @@ export async function crashRun(options: CrashOptions): Promise<CrashResult> {
   const random = new SeededRandom(seed);
   const context: StrandContext = { clock, random, faults };
   const traffic = new Traffic(context);
-  const strands: Strand[] = [
-    traffic,
-    new RetainedStrand(context),
-    new WillStrand(context),
-    new ExpiryStrand(context),
-  ];
+  const others = [RetainedStrand, WillStrand, ExpiryStrand].map(Kind => new Kind(context));
+  const strands: Strand[] = [traffic, ...others];
   let early = 0;
   let isWanted = false;
   const begin = (): Life => {
@@ -73,8 +73,18 @@ export async function crashRun(options: CrashOptions): Promise<CrashResult> {
       `cycle ${faults.cycle}: ${traffic.ledger.acknowledged} acknowledged, ${faults.total} faults`,
     );
   };
+  const restart = async (calendarErrorMs: number): Promise<void> => {
+    const life = begin();
+    if (await listen(life, strands, faults)) await victim.setCalendar?.(calendarErrorMs);
+    await pause(clock, random.int(...lifeMs));
+    isWanted = true;
+    await stop(life, strands);
+  };
   try {
     for (faults.cycle = 1; faults.cycle <= cycles; faults.cycle += 1) {
+      if (faults.cycle % settleEvery === restartCycle) {
+        for (const sign of [1, -1]) await restart(sign * random.int(1, 400) * dayMs);
+      }
       const life = begin();
       if (random.chance(earlyChance)) {
         early += 1;
@@ -107,6 +117,12 @@ export async function crashRun(options: CrashOptions): Promise<CrashResult> {
     lost: faults.count(lost),
     isSound: faults.total === 0,
   };
+}
+
+async function stop(life: Life, strands: readonly Strand[]): Promise<void> {
+  for (const strand of strands) strand.stopping?.();
+  await life.stop();
+  for (const strand of strands) strand.down();
 }
 
 async function listen(life: Life, strands: readonly Strand[], faults: Faults): Promise<boolean> {

@@ -139,7 +139,7 @@ export class Peer {
         will: {
           topic: will.topic,
           payload: will.payload,
-          qos: 1,
+          qos: 2,
           retain: false,
           properties: { willDelayInterval: will.delaySeconds },
         },

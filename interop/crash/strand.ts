@@ -12,6 +12,8 @@ export interface StrandContext {
 export interface Strand {
   /** The broker listens: makes load until {@link down}. */
   up(port: number): void;
+  /** The broker is about to stop in order, and will end all connections. {@link down} follows. */
+  stopping?(): void;
   /** The broker is killed, or will be at any moment. */
   down(): void;
   /**

@@ -1,5 +1,5 @@
 /** The broker that is killed: its process, its data folder, and how it is started again. */
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -27,15 +27,21 @@ export interface Victim {
   /** Where it keeps what it has, and its configuration. */
   readonly folder: string;
   start(): Life;
+  /** Sets the broker's calendar this far ahead of the true time. Absent where that is not possible. */
+  setCalendar?(errorMs: number): Promise<void>;
   remove(): Promise<void>;
 }
+
+/** Preloaded into the broker: adds the number in the file `calendar` to the system's date. */
+const calendarModule = `
+const { readFileSync } = require('node:fs');
+const { now } = Date;
+Object.assign(Date, { now: () => now() + Number(readFileSync(__dirname + '/calendar', 'utf8')) });
+`;
 
 const godwitConfig = `
 [log]
 level = "warn"
-
-[limits]
-queueMessagesMax = 1_000_000
 
 [[storage.ackRules]]
 filter = "c/+/from-volatile/#"
@@ -53,8 +59,17 @@ export async function godwitVictim(
   const config = join(folder, 'godwit.toml');
   await writeFile(config, godwitConfig);
   const serve = [launcher, 'serve', '-p', '0', '-c', config, '--data-dir', join(folder, 'data')];
-  const [command, ...args] = [...under(folder), process.execPath, ...serve];
+  const calendar = join(folder, 'calendar');
+  const setCalendar = async (errorMs: number): Promise<void> => {
+    await writeFile(`${calendar}.new`, `${errorMs}`);
+    await rename(`${calendar}.new`, calendar);
+  };
+  await setCalendar(0);
+  await writeFile(`${calendar}.cjs`, calendarModule);
+  const node = [process.execPath, '--require', `${calendar}.cjs`];
+  const [command, ...args] = [...under(folder), ...node, ...serve];
   return {
+    setCalendar,
     folder,
     start() {
       const program = new Program(command, args, undefined, lifeMs);

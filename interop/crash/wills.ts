@@ -1,6 +1,6 @@
 /**
  * Clients with wills, with and without delay, that are there when the broker dies, or go before
- * with and without a goodbye: whose will is owed must be published, and no other.
+ * with and without a goodbye: whose will is owed must be published once, and no other.
  */
 import { endless, Peer } from './peer.ts';
 import { type Strand, type StrandContext, waitFor } from './strand.ts';
@@ -11,7 +11,7 @@ interface Mourned {
   readonly delaySeconds: number;
   /** The broker has said something that it may say only when the will is on record. */
   isArmed: boolean;
-  end: 'open' | 'left' | 'cut' | 'killed';
+  end: 'open' | 'left' | 'cut' | 'killed' | 'stopped';
   endMs: number;
   came: number;
 }
@@ -39,7 +39,7 @@ export class WillStrand implements Strand {
       ...{ clock: context.clock, faults: context.faults },
       onMessage: ({ payload }) => this.#came(payload.toString()),
     });
-    this.#watcher.subscribe('w/#', 1, () => {});
+    this.#watcher.subscribe('w/#', 2, () => {});
   }
 
   up(port: number): void {
@@ -53,15 +53,25 @@ export class WillStrand implements Strand {
     }
   }
 
+  stopping(): void {
+    this.#run += 1;
+    for (const one of this.#current) {
+      if (one === null) continue;
+      one.end = 'stopped';
+      one.endMs = this.#context.clock.monotonicMs();
+    }
+  }
+
   down(): void {
     this.#run += 1;
     const { clock } = this.#context;
     for (const [i, one] of this.#current.entries()) {
       this.#current[i] = null;
       if (one === null) continue;
+      one.peer.cut();
+      if (one.end === 'stopped') continue;
       one.end = 'killed';
       one.endMs = clock.monotonicMs();
-      one.peer.cut();
     }
     // A goodbye just before may not have been heard; it proves nothing then.
     for (const one of this.#all) {
@@ -137,6 +147,7 @@ export class WillStrand implements Strand {
     one.came += 1;
     const { faults, clock } = this.#context;
     const afterMs = clock.monotonicMs() - one.endMs;
+    if (one.came > 1) faults.add('will twice', describe(one));
     if (one.end === 'open') faults.add('will of a client that is there', describe(one));
     if (one.end === 'left') faults.add('will in spite of a goodbye', describe(one));
     else if (afterMs < one.delaySeconds * 1000 - 50) {

@@ -1,5 +1,6 @@
 /** One simulation from its seed to its verdict. */
 import { FieldDevice } from './field-device.ts';
+import { Operator } from './operator.ts';
 import { Script } from './script.ts';
 import type { Fault } from './world/life.ts';
 import { Trace } from './world/trace.ts';
@@ -30,12 +31,14 @@ export async function simulate({ seed, steps, fault, print }: SimulateOptions): 
   const trace = new Trace(print ?? null);
   const world = new World(seed, trace, fault ?? {});
   const script = new Script(world);
+  const operator = new Operator(world);
   const { model } = world;
   let step = 0;
   try {
     while (step < steps && model.faults.length === 0) {
       step += 1;
       await script.step();
+      await operator.step();
     }
     if (model.faults.length === 0) await script.finish();
     if (model.faults.length === 0) await new FieldDevice(world).run();

@@ -33,11 +33,14 @@ export interface ModelOptions {
   readonly note: (line: string) => void;
   /** Full queues may drop messages. */
   readonly mayDrop: boolean;
+  /** The policy is `reject`: a full queue drops no acknowledged message. */
+  readonly rejects: boolean;
 }
 
 export class Model implements ConnectionEvents {
   readonly ledger: Ledger;
   readonly #mayDrop: boolean;
+  readonly #rejects: boolean;
   readonly #clients: Map<string, ClientModel>;
   #connections: number;
   #isUp: boolean;
@@ -45,9 +48,10 @@ export class Model implements ConnectionEvents {
   #isTroubled: boolean;
   #troubleEndedMs: number;
 
-  constructor({ wallMs, note, mayDrop }: ModelOptions) {
+  constructor({ wallMs, note, mayDrop, rejects }: ModelOptions) {
     this.ledger = new Ledger(wallMs, note);
     this.#mayDrop = mayDrop;
+    this.#rejects = rejects;
     this.#clients = new Map();
     this.#connections = 0;
     this.#isUp = false;
@@ -124,7 +128,7 @@ export class Model implements ConnectionEvents {
   }
 
   acknowledged(message: Published, isAgain: boolean): void {
-    if (this.#mayDrop) return;
+    if (this.#mayDrop && !this.#rejects) return;
     for (const client of this.#clients.values()) this.#owe(client, message, isAgain);
   }
 
@@ -204,6 +208,7 @@ export class Model implements ConnectionEvents {
         this.ledger.fail(`${clientId} was not answered ${connection.unanswered}`);
       }
       if (session === null || connection === null || session.isVague) continue;
+      if (!this.#mayDrop) this.#checkRetainedCame(session);
       const unreleased = session.unreleased(this.ledger.crashes, this.#mayDrop);
       if (unreleased.length > 0) this.ledger.fail(`${clientId} got no PUBREL for ${unreleased}`);
       for (const { name, topic, expiresAtMs } of session.due) {
@@ -227,6 +232,24 @@ export class Model implements ConnectionEvents {
       if (isThere && !candidates.some(one => session.hasBegun(one!))) {
         const names = candidates.map(one => one!.name).join(' or ');
         this.ledger.fail(`${topic} should have had ${names} retained`);
+      }
+    }
+  }
+
+  /** A subscription gets each message that has been retained ever since its SUBSCRIBE. */
+  #checkRetainedCame(session: SessionModel): void {
+    const { retained } = this.ledger;
+    for (const subscription of session.subscriptions) {
+      if (subscription.isShared || subscription.leavingAt !== never) continue;
+      const { qos, retainHandling, from, grantedAt } = subscription.requests.at(-1)!;
+      if (qos === 0 || retainHandling !== 0 || grantedAt === never) continue;
+      for (const topic of retained.topics) {
+        const [message, ...others] = retained.candidates(topic, from);
+        if (!message || others.length > 0 || !subscription.matches(topic)) continue;
+        const mayBeSkipped =
+          message.qos === 0 || message.expiresAtMs !== 0 || message.sizeMax > session.sizeLeast;
+        if (mayBeSkipped || session.hasBegun(message)) continue;
+        this.ledger.fail(`${session.clientId} never got ${message.name}, retained on ${topic}`);
       }
     }
   }

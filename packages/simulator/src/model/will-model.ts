@@ -45,9 +45,7 @@ export class WillModel {
    */
   crash(isSettled: boolean): void {
     if (this.isOver && isSettled) return;
-    // It may be published once more, or after all.
-    this.message.copies += 1;
-    this.message.origins.add({});
+    // A will that was taken back may be published after all, but no will is published twice.
     this.message.isOff = false;
     // Without its record nobody has to know of it.
     this.isOver = !isSettled;

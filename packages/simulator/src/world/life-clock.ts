@@ -4,15 +4,23 @@
  */
 import type { Clock, Timer } from '@godwit/runtime';
 
+/** The machine's calendar. The model goes by the true time. */
+export interface Calendar {
+  /** How far the calendar is ahead of the true time. */
+  errorMs: number;
+}
+
 export class LifeClock implements Clock {
   readonly #clock: Clock;
+  readonly #calendar: Calendar;
   #isOver = false;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, calendar: Calendar) {
+    this.#calendar = calendar;
     this.#clock = clock;
   }
 
-  readonly wallMs = (): number => this.#clock.wallMs();
+  readonly wallMs = (): number => this.#clock.wallMs() + this.#calendar.errorMs;
 
   readonly monotonicMs = (): number => this.#clock.monotonicMs();
 

@@ -9,7 +9,7 @@ import { DataDirectory, type Disk, LocalEngine, type LocalLimits } from '@godwit
 import type { SeededRandom } from '@godwit/testkit';
 import type { ByteStream } from '@godwit/transport';
 import type { EdgeStream } from './edge-stream.ts';
-import { LifeClock } from './life-clock.ts';
+import { type Calendar, LifeClock } from './life-clock.ts';
 
 /** Deliberate faults: what stands between the broker and its world. */
 export interface Fault {
@@ -21,6 +21,7 @@ export interface Fault {
 
 export interface LifeOptions {
   readonly clock: Clock;
+  readonly calendar: Calendar;
   readonly random: SeededRandom;
   readonly disk: Disk;
   readonly broker: Pick<BrokerOptions, 'limits' | 'queueFullPolicy' | 'sharedStrategy'>;
@@ -43,7 +44,7 @@ export class Life {
 
   constructor(options: LifeOptions) {
     this.isReady = false;
-    this.#clock = new LifeClock(options.clock);
+    this.#clock = new LifeClock(options.clock, options.calendar);
     this.#options = options;
     this.#streams = new Set();
     this.#broker = null;
@@ -63,6 +64,12 @@ export class Life {
     const { fault } = this.#options;
     this.#streams.add(stream);
     this.#broker!.accept(fault.stream?.(stream) ?? stream);
+  }
+
+  /** Stops the broker in order. */
+  stop(): Promise<void> {
+    this.isReady = false;
+    return this.#broker!.close();
   }
 
   /** The process is gone. */
@@ -86,6 +93,8 @@ export class Life {
       engine,
       // A run follows from its seed, not from the machine.
       memoryBytes: () => 0,
+      // Without this hook, each packet that a failing disk interrupts prints a process warning.
+      hooks: { onProtocolError: () => {} },
       onFailure: () => {
         if (!this.#isOver) onFailure();
       },

@@ -10,6 +10,7 @@ import { Model } from '../model/model.ts';
 import { Client } from './client.ts';
 import { EdgeStream } from './edge-stream.ts';
 import { type Fault, Life } from './life.ts';
+import type { Calendar } from './life-clock.ts';
 import type { Trace } from './trace.ts';
 
 const clientCount = 7;
@@ -23,6 +24,7 @@ const engineLimits = {
 
 export class World {
   readonly clock: VirtualClock;
+  readonly calendar: Calendar = { errorMs: 0 };
   readonly random: SeededRandom;
   readonly disk: SimulatedDisk;
   readonly network: FaultNetwork;
@@ -36,6 +38,8 @@ export class World {
   /** Lives have randomness of their own, each another. */
   #lives: number;
   #life: Life | null;
+  /** A broker has started on the disk before. */
+  #hasData = false;
 
   constructor(seed: number, trace: Trace, fault: Fault) {
     const random = new SeededRandom(seed);
@@ -57,7 +61,7 @@ export class World {
         receiveMaximum,
         inflightMax: random.pick([2, 20, 1024]),
         outboundBytesMax: 65_536,
-        queueMessagesMax: isSmall ? 3 : 100_000,
+        queueMessagesMax: isSmall ? 3 : undefined,
       },
       queueFullPolicy: random.pick(['drop-newest', 'drop-oldest', 'reject']),
       sharedStrategy: random.pick(['round-robin', 'least-inflight', 'sticky-client']),
@@ -66,6 +70,7 @@ export class World {
       wallMs: clock.wallMs,
       note: line => trace.add(line),
       mayDrop: isSmall,
+      rejects: this.#broker.queueFullPolicy === 'reject',
     });
     this.network = new FaultNetwork({
       clock,
@@ -94,12 +99,32 @@ export class World {
     return this.#life !== null;
   }
 
+  /** The disk has room, and no failure or crash is planned. */
+  get isDiskHealthy(): boolean {
+    const { bytesMax, calls, failingCall, crashingCall } = this.disk;
+    const isPlanned = (call: number): boolean => Number.isFinite(call) && call >= calls;
+    return !Number.isFinite(bytesMax) && !isPlanned(failingCall) && !isPlanned(crashingCall);
+  }
+
+  /** Stops the ready broker in order; its process ends some time later. */
+  stop(): void {
+    const life = this.#life!;
+    this.trace.add('stop');
+    void life.stop().then(() => {
+      if (this.#life !== life) return;
+      // Releases the lock, as the end of a process does.
+      this.disk.crash();
+      this.#died('stopped');
+    });
+  }
+
   /** Starts the broker; it is ready some time later. */
   boot(): void {
     this.trace.add('boot');
     this.#lives += 1;
     const life = new Life({
       clock: this.clock,
+      calendar: this.calendar,
       random: new SeededRandom(this.random.seed + this.#lives),
       disk: this.disk,
       broker: this.#broker,
@@ -107,13 +132,15 @@ export class World {
       fault: this.#fault,
       onReady: () => {
         this.trace.add('ready');
+        this.#hasData = true;
         this.model.ready();
       },
       onFailure: () => this.#failed(life),
       onRefused: error => {
-        // A disk that is full, or that failed, may keep it from starting; damage may not be there.
+        // A failing disk may keep the broker from starting; a full disk only the first time.
         const { code } = error as { code?: unknown };
-        if (code !== 'io' && code !== 'full') this.model.ledger.fail(`did not start: ${error}`);
+        if (code !== 'io' && (code !== 'full' || this.#hasData))
+          this.model.ledger.fail(`did not start: ${error}`);
         this.disk.crash();
         if (this.#life === life) this.#died(`start refused: ${code}`);
       },

@@ -1,0 +1,56 @@
+/**
+ * Restarts the broker in order and sets the machine's calendar, between the steps of the script. It
+ * has its own random numbers, so it does not use up those of the script.
+ */
+import { SeededRandom } from '@godwit/testkit';
+import type { World } from './world/world.ts';
+
+const jumpsMs = [2000, 60_000, 86_400_000];
+/** Time in which the broker notices a jump of the calendar and stores it. */
+const noticeMs = 3000;
+/** Upper bound on an orderly stop: the grace for the clients, then the grace for the disk. */
+const stopMsMax = 12_000;
+const pollMs = 100;
+
+export class Operator {
+  readonly #world: World;
+  readonly #random: SeededRandom;
+
+  constructor(world: World) {
+    this.#world = world;
+    this.#random = new SeededRandom(~world.random.seed >>> 0);
+  }
+
+  async step(): Promise<void> {
+    if (this.#random.chance(0.01)) await this.#setCalendar();
+    if (!this.#random.chance(0.007)) return;
+    for (let left = this.#random.int(1, 3); left > 0 && this.#world.isReady; left -= 1) {
+      await this.#restart();
+    }
+  }
+
+  async #setCalendar(): Promise<void> {
+    const { clock, calendar, trace, model, isReady, isDiskHealthy } = this.#world;
+    // After a crash, no broker can tell a jump that it could not store from downtime.
+    if (!isReady || !isDiskHealthy) return;
+    calendar.errorMs += this.#random.pick(jumpsMs) * this.#random.pick([1, -1]);
+    trace.add(`calendar is off by ${calendar.errorMs} ms`);
+    await clock.advance(noticeMs);
+    model.tick();
+  }
+
+  async #restart(): Promise<void> {
+    const world = this.#world;
+    world.stop();
+    for (let ms = 0; ms < stopMsMax && world.isRunning; ms += pollMs) {
+      await world.clock.advance(pollMs);
+    }
+    if (world.isRunning) {
+      world.model.ledger.fail('the broker did not stop');
+      return;
+    }
+    world.boot();
+    await world.clock.advance(this.#random.pick([0, 1000, 5000]));
+    world.model.tick();
+  }
+}
