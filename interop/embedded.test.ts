@@ -66,7 +66,11 @@ suite('on an HTTP server', { timeout: suiteMs }, () => {
 
   test("the application's own upgrade listener can still refuse a client", async t => {
     const { server, base } = await httpServer(t);
-    server.on('upgrade', (request, socket) => request.headers.origin ?? socket.destroy());
+    const chat = new WebSocketServer({ noServer: true });
+    server.on('upgrade', (request, socket, head) => {
+      if (request.headers.origin === undefined) socket.destroy();
+      else if (request.url === '/chat') chat.handleUpgrade(request, socket, head, () => {});
+    });
     await using broker = await createBroker();
     await broker.attach(server);
     await assert.rejects(visit(`${base}/mqtt`));

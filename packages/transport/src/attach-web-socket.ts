@@ -68,10 +68,17 @@ function hideFromWebSocketServers(server: EventEmitter, upgrades: Upgrades): () 
   };
 }
 
+/** The listener of `ws`: nothing but a call of `this.handleUpgrade`. */
+const wsListener = /^[\w$\s(),]+(=>)?[\s{]*this\.handleUpgrade\([\w$\s,]+\)[\s;}]*$/;
+/** The listener of `@fastify/websocket`: it hands the socket to Fastify's router. */
+const fastifyListener = /\.assignSocket\([\w$]+\)[\s;,]*[\w$]+\.routing\(/;
+
 /**
- * Recognizes `ws` and `@fastify/websocket` by the method that their listeners call; method names
- * survive minification. Other listeners must see MQTT requests, because they may check access.
+ * Recognizes the libraries' own listeners by their source, since they carry no other mark; the
+ * patterns survive minification. An application's listeners must see MQTT requests, even if they
+ * call `handleUpgrade`, because they may check access.
  */
 function isWebSocketServer(listener: object): boolean {
-  return /\.(handleUpgrade|routing)\(/.test(Function.prototype.toString.call(listener));
+  const source = Function.prototype.toString.call(listener);
+  return wsListener.test(source) || fastifyListener.test(source);
 }
