@@ -2,22 +2,47 @@
  * Rules at the broker's hooks: what each client may publish, subscribe to and receive. Works out
  * once what the rules mean for a client, and starts over when the rules are replaced.
  */
-import type { ClientInfo, Hooks, PublishRequest, SubscribeRequest } from '@godwit/broker';
-import type { QoS } from '@godwit/protocol';
+import type {
+  ClientInfo,
+  Hooks,
+  PublishAnswer,
+  PublishRequest,
+  Refusal,
+  SubscribeRequest,
+} from '@godwit/broker';
+import { type QoS, ReasonCode } from '@godwit/protocol';
 import { identityOf } from '../identity.ts';
 import { Acl } from './acl.ts';
-import type { AclRule } from './acl-rule.ts';
+import type { AclAction, AclRule } from './acl-rule.ts';
 import type { ClientAcl } from './client-acl.ts';
 
 /** Where only some clients bring rules: these go by them, the others may do everything. */
 const ownRulesOnly = new Acl({ stages: [[]] });
 
+/** Mosquitto serves a client whose will is not allowed, and never publishes that will. */
+const mosquittoRefusal: Refusal = { reasonCode: ReasonCode.notAuthorized, dropsWill: true };
+
+/** Withheld topics reported per connection: a subscriber to `#` can miss thousands by design. */
+const reportedTopicsMax = 16;
+
+/** Something that the rules did not allow. */
+export interface AclRefusal {
+  readonly client: ClientInfo;
+  readonly action: AclAction;
+  /** The topic, or the filter of a subscription. */
+  readonly topic: string;
+  /** The rule that denies; null if no rule allows. */
+  readonly rule: AclRule | null;
+}
+
 export class Authorizer {
   /** Null where there are no rules but those that clients bring. */
   #acl: Acl | null;
   #clients: WeakMap<ClientInfo, ClientAcl | null>;
+  readonly #onRefusal: ((refusal: AclRefusal) => void) | undefined;
 
-  constructor(acl: Acl | null) {
+  constructor(acl: Acl | null, onRefusal?: (refusal: AclRefusal) => void) {
+    this.#onRefusal = onRefusal;
     this.#acl = acl;
     this.#clients = new WeakMap();
   }
@@ -52,7 +77,7 @@ export class Authorizer {
       authorizeSubscribe: (client, request) => this.#maySubscribe(client, request),
       authorizeReceive: client => {
         const acl = this.of(client);
-        return acl?.filtersReceived ? topic => acl.receive(topic) : null;
+        return acl?.filtersReceived ? this.#receiveFilter(client, acl) : null;
       },
       isStillWelcome: client => {
         // Asked anew: its groups may be others by now.
@@ -62,12 +87,31 @@ export class Authorizer {
     };
   }
 
-  #mayPublish(client: ClientInfo, { topic, qos, retain }: PublishRequest): boolean {
-    return this.of(client)?.publish(topic, qos, retain).isAllowed ?? true;
+  #mayPublish(client: ClientInfo, { topic, qos, retain }: PublishRequest): PublishAnswer {
+    const decision = this.of(client)?.publish(topic, qos, retain);
+    if (decision === undefined || decision.isAllowed) return true;
+    this.#onRefusal?.({ client, action: 'publish', topic, rule: decision.rule });
+    return this.#acl?.isMosquitto ? mosquittoRefusal : false;
   }
 
   #maySubscribe(client: ClientInfo, { filter }: SubscribeRequest): boolean | QoS {
     const decision = this.of(client)?.subscribe(filter);
-    return decision === undefined || (decision.isAllowed && decision.qosMax);
+    if (decision === undefined) return true;
+    if (decision.isAllowed) return decision.qosMax;
+    this.#onRefusal?.({ client, action: 'subscribe', topic: filter, rule: decision.rule });
+    return false;
+  }
+
+  #receiveFilter(client: ClientInfo, acl: ClientAcl): (topic: string) => boolean {
+    const reported: string[] = [];
+    return topic => {
+      if (acl.receive(topic)) return true;
+      if (reported.length < reportedTopicsMax && !reported.includes(topic)) {
+        reported.push(topic);
+        const { rule } = acl.receiveDecision(topic);
+        this.#onRefusal?.({ client, action: 'receive', topic, rule });
+      }
+      return false;
+    };
   }
 }

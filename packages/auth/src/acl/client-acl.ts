@@ -1,11 +1,13 @@
 /**
- * What one client may do: the rules about it, with its name and attributes filled in, each decision
- * with the rule that made it. Remembers answers, since clients ask about the same topics over and
- * over.
+ * What one client may do: searches the shared rules with the client's name and attributes, and
+ * returns each decision with the rule that made it. Caches answers, since clients repeat topics.
  */
+
 import { parseTopicFilter, type QoS } from '@godwit/protocol';
 import { type AclAction, type AclRule, placeholders } from './acl-rule.ts';
 import { covers, isTopicFilter, type Levels, overlaps } from './filter-relations.ts';
+import type { RuleGroup } from './rule-index.ts';
+import type { RuleFilter, Values } from './rule-tree.ts';
 
 export interface AclDecision {
   readonly isAllowed: boolean;
@@ -15,24 +17,10 @@ export interface AclDecision {
   readonly qosMax: QoS;
 }
 
-/** A rule on one of its topic filters. */
-interface Grant {
-  readonly levels: Levels;
-  readonly rule: AclRule;
-}
+/** The rules of one list that are about the client. */
+type Stage = readonly RuleGroup[];
 
-interface Grants {
-  readonly deny: readonly Grant[];
-  readonly allow: readonly Grant[];
-  /** A rule that allows is about this client, though perhaps on no topic. */
-  readonly hasAllow: boolean;
-}
-
-type Stage = Readonly<Record<AclAction, Grants>>;
-
-/** Stands for a variable's value; undefined where the client has none. */
-type Values = (name: string) => string | undefined;
-
+const unrestricted: AclDecision = { isAllowed: true, rule: null, qosMax: 2 };
 const nobody: AclDecision = { isAllowed: false, rule: null, qosMax: 0 };
 /** Answers that are remembered for each client; all are forgotten at the bound. */
 const answersMax = 256;
@@ -41,16 +29,16 @@ const rememberedLengthMax = 512;
 
 export class ClientAcl {
   readonly #stages: readonly Stage[];
+  readonly #values: Values;
+  readonly #isMosquitto: boolean;
   readonly #published: Map<string, AclDecision>;
   readonly #received: Map<string, boolean>;
 
   /** @param stages lists of rules, all of them about this client */
-  constructor(stages: readonly (readonly AclRule[])[], values: Values) {
-    this.#stages = stages.map(rules => ({
-      publish: grantsOf(rules, 'publish', values),
-      subscribe: grantsOf(rules, 'subscribe', values),
-      receive: grantsOf(rules, 'receive', values),
-    }));
+  constructor(stages: readonly Stage[], values: Values, isMosquitto = false) {
+    this.#stages = stages;
+    this.#values = values;
+    this.#isMosquitto = isMosquitto;
     this.#published = new Map();
     this.#received = new Map();
   }
@@ -75,24 +63,22 @@ export class ClientAcl {
     if (parsed === null) return nobody;
     const levels = parsed.filter.split('/');
     const isShared = parsed.share !== null;
-    const fits = ({ rule }: Grant): boolean => (rule.shared ?? isShared) === isShared;
-    for (const { subscribe } of this.#stages) {
-      const denied = subscribe.deny.find(grant => fits(grant) && overlaps(grant.levels, levels));
-      if (denied !== undefined) return { isAllowed: false, rule: denied.rule, qosMax: 0 };
-      const best = subscribe.allow
-        .filter(grant => fits(grant) && covers(grant.levels, levels))
-        .reduce<AclRule | null>(
-          (most, { rule }) => (most === null || rule.qosMax > most.qosMax ? rule : most),
-          null,
-        );
-      if (best !== null) return { isAllowed: true, rule: best, qosMax: best.qosMax };
+    for (const stage of this.#stages) {
+      const rules = this.#matching(stage, 'subscribe', levels).filter(
+        rule => (rule.shared ?? isShared) === isShared,
+      );
+      const rule =
+        rules.find(({ isDeny }) => isDeny) ?? rules.sort((a, b) => b.qosMax - a.qosMax)[0];
+      if (rule !== undefined) return decisionOf(rule);
     }
-    return nobody;
+    return this.#isMosquitto ? unrestricted : nobody;
   }
 
   /** Whether there is anything to ask {@link receive} about. */
   get filtersReceived(): boolean {
-    return this.#stages.some(({ receive }) => receive.deny.length > 0 || receive.hasAllow);
+    return (
+      this.#isMosquitto || this.#stages.flat().some(({ trees }) => trees.receive !== undefined)
+    );
   }
 
   /** Of a topic that the client has subscribed to: whether it gets the message. */
@@ -107,58 +93,64 @@ export class ClientAcl {
   /** As {@link receive}, with the rule. Where no rule allows, all is received that none denies. */
   receiveDecision(topic: string): AclDecision {
     const levels = topic.split('/');
-    let mustBeAllowed = false;
-    for (const { receive } of this.#stages) {
-      const denied = receive.deny.find(grant => covers(grant.levels, levels));
-      if (denied !== undefined) return { isAllowed: false, rule: denied.rule, qosMax: 0 };
-      const allowed = receive.allow.find(grant => covers(grant.levels, levels));
-      if (allowed !== undefined) return { isAllowed: true, rule: allowed.rule, qosMax: 2 };
-      mustBeAllowed ||= receive.hasAllow;
+    let mustBeAllowed = this.#isMosquitto;
+    for (const stage of this.#stages) {
+      const rules = this.#matching(stage, 'receive', levels);
+      const denying = rules.find(({ isDeny }) => isDeny);
+      if (denying !== undefined) return decisionOf(denying);
+      if (rules.length > 0) return { isAllowed: true, rule: rules[0], qosMax: 2 };
+      mustBeAllowed ||= stage.some(({ isDeny, trees }) => !isDeny && trees.receive !== undefined);
     }
-    return mustBeAllowed ? nobody : { isAllowed: true, rule: null, qosMax: 2 };
+    return mustBeAllowed ? nobody : unrestricted;
   }
 
   #publish(levels: Levels, qos: QoS, retain: boolean): AclDecision {
-    const fits = ({ rule, levels: granted }: Grant): boolean =>
-      (rule.retain === undefined || rule.retain === retain) && covers(granted, levels);
-    for (const { publish } of this.#stages) {
-      const denied = publish.deny.find(fits);
-      if (denied !== undefined) return { isAllowed: false, rule: denied.rule, qosMax: 0 };
-      const allowed = publish.allow.find(grant => grant.rule.qosMax >= qos && fits(grant));
-      if (allowed !== undefined) {
-        return { isAllowed: true, rule: allowed.rule, qosMax: allowed.rule.qosMax };
-      }
+    for (const stage of this.#stages) {
+      const rules = this.#matching(stage, 'publish', levels).filter(
+        rule => (rule.retain ?? retain) === retain,
+      );
+      const rule = rules.find(({ isDeny }) => isDeny) ?? rules.find(({ qosMax }) => qosMax >= qos);
+      if (rule !== undefined) return decisionOf(rule);
     }
     return nobody;
   }
+
+  /** The rules that allow all of `levels` or deny any part of it, by rank. */
+  #matching(stage: Stage, action: AclAction, levels: Levels): AclRule[] {
+    const found: RuleFilter[] = [];
+    for (const { trees, isDeny } of stage) {
+      trees[action]?.search({ levels, values: this.#values, findsOverlaps: isDeny, found });
+    }
+    const matches = (filter: RuleFilter): boolean => {
+      const filled = filter.levels ?? this.#filled(filter);
+      return filled !== null && (filter.rule.isDeny ? overlaps : covers)(filled, levels);
+    };
+    return found
+      .filter(matches)
+      .sort((a, b) => a.rank - b.rank)
+      .map(({ rule }) => rule);
+  }
+
+  /**
+   * The filter with the client's values. Null if a value is missing, or would widen a rule that
+   * allows. A rule that denies takes any value as it is.
+   */
+  #filled({ topic, rule }: RuleFilter): Levels | null {
+    const widening = this.#isMosquitto ? /[+#]/ : /[/+#]/;
+    let isUsable = true;
+    const filled = placeholders(topic, name => {
+      const value = this.#values(name) ?? '';
+      if (value === '' || (!rule.isDeny && widening.test(value))) isUsable = false;
+      return value;
+    });
+    // A client that calls itself `$SYS` does not get the broker's own topics.
+    if (!rule.isDeny && filled.startsWith('$') && /^(%|\$\{)/.test(topic)) return null;
+    return isUsable && isTopicFilter(filled) ? filled.split('/') : null;
+  }
 }
 
-function grantsOf(rules: readonly AclRule[], action: AclAction, values: Values): Grants {
-  const relevant = rules.filter(({ actions }) => actions.includes(action));
-  const grants = relevant.flatMap(rule => rule.topics.flatMap(topic => grant(topic, rule, values)));
-  return {
-    deny: grants.filter(({ rule }) => rule.isDeny),
-    allow: grants.filter(({ rule }) => !rule.isDeny),
-    hasAllow: relevant.some(({ isDeny }) => !isDeny),
-  };
-}
-
-/**
- * Nothing where a variable has no value; nor, in a rule that allows, where its value would mean
- * more than one level of a topic. A rule that denies loses nothing by taking such a value literally.
- */
-function grant(topic: string, rule: AclRule, values: Values): Grant[] {
-  let isFilled = true;
-  const filled = placeholders(topic, name => {
-    const value = values(name);
-    if (value === undefined || value === '') isFilled = false;
-    else if (!rule.isDeny && /[/+#]/.test(value)) isFilled = false;
-    return value ?? '';
-  });
-  // Who calls itself `$SYS` is not let in where the broker speaks of itself.
-  const isHidden = /^(%|\$\{)/.test(topic) && filled.startsWith('$');
-  if (!rule.isDeny && isHidden) return [];
-  return isFilled && isTopicFilter(filled) ? [{ levels: filled.split('/'), rule }] : [];
+function decisionOf(rule: AclRule): AclDecision {
+  return { isAllowed: !rule.isDeny, rule, qosMax: rule.isDeny ? 0 : rule.qosMax };
 }
 
 function remember<T>(answers: Map<string, T>, key: string, answer: T): void {

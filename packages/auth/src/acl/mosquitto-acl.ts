@@ -23,11 +23,16 @@ export function parseMosquittoAcl(file: string, text: string): Acl {
   const patterns: AclRule[] = [];
   const faults: LineFault[] = [];
   let user: string | null = null;
-  for (const [index, raw] of text.split(/\r?\n/).entries()) {
+  for (const [index, raw] of text.split(/\r\n?|\n/).entries()) {
     const line = index + 1;
-    const [keyword, rest] = halves(raw.trimEnd());
+    const [keyword, rest] = halves(raw.trim());
     if (keyword === '' || keyword.startsWith('#')) continue;
-    if (keyword === 'user' && rest !== '') user = rest;
+    if (/\s#\s/.test(rest) || (keyword === 'user' && /\s#/.test(rest))) {
+      faults.push({
+        line,
+        message: 'has a comment behind its value; move it to a line of its own',
+      });
+    } else if (keyword === 'user' && rest !== '') user = rest;
     else if (keyword === 'topic' || keyword === 'pattern') {
       const rule = ruleOf(rest, `${file}:${line}`);
       if (rule === null) {
@@ -52,15 +57,13 @@ export function parseMosquittoAcl(file: string, text: string): Acl {
   };
   // On no topic: only that there is a rule, so that what is not allowed is not received.
   const onlyAllowed: AclRule = { ...everybody, actions: ['receive'], topics: [] };
-  return new Acl({ stages: [topics, [...patterns, everybody, onlyAllowed]] });
+  return new Acl({ stages: [topics, [...patterns, everybody, onlyAllowed]], isMosquitto: true });
 }
 
 function ruleOf(rest: string, place: string): AclRule | null {
   const [first, others] = halves(rest);
-  const isAccess = Object.hasOwn(access, first) && others !== '';
-  const word = isAccess ? first : 'readwrite';
-  const topic = isAccess ? others : rest;
-  if (!isTopicFilter(topic)) return null;
+  const [word, topic] = others === '' ? ['readwrite', first] : [first, others];
+  if (!Object.hasOwn(access, word) || !isTopicFilter(topic)) return null;
   return {
     isDeny: word === 'deny',
     actions: access[word],
@@ -73,6 +76,6 @@ function ruleOf(rest: string, place: string): AclRule | null {
 
 /** The first word, and what follows it. */
 function halves(text: string): [string, string] {
-  const [, first, rest = ''] = /^(\S*)(?:[ \t]+(.*))?$/.exec(text) ?? ['', '', ''];
+  const [, first, rest] = /^(\S*)\s*(.*)$/s.exec(text)!;
   return [first, rest];
 }

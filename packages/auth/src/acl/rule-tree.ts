@@ -1,0 +1,123 @@
+/**
+ * The topic filters of many rules in one tree that all clients share; variables stay unfilled in it.
+ * A search returns every filter that can match and few others. The caller checks each of them.
+ */
+import { type AclRule, placeholders } from './acl-rule.ts';
+import type { Levels } from './filter-relations.ts';
+
+/** One topic filter of a rule. */
+export interface RuleFilter {
+  readonly topic: string;
+  /** The levels of `topic`; null if it has variables. */
+  readonly levels: Levels | null;
+  readonly rule: AclRule;
+  /** When several rules decide alike, the one with the lowest rank is reported. */
+  readonly rank: number;
+}
+
+/** Returns a client's value of a variable, or undefined if it has none. */
+export type Values = (name: string) => string | undefined;
+
+export interface RuleSearch {
+  /** A topic or topic filter. */
+  readonly levels: Levels;
+  readonly values: Values;
+  /** Also find filters that share only some topics with `levels`. */
+  readonly findsOverlaps: boolean;
+  /** Receives the results. */
+  readonly found: RuleFilter[];
+}
+
+/** Sibling levels that differ only in the fixed text around their variables, as `a-%c` and `b-%c`. */
+interface Template {
+  readonly prefixLength: number;
+  /** From the first variable to the last. */
+  readonly core: string;
+  readonly suffixLength: number;
+  /** By prefix and suffix, joined. */
+  readonly children: Map<string, RuleTree>;
+}
+
+const variable = String.raw`(?:%[uc]|\$\{[^}/+#]+\})`;
+const templateParts = new RegExp(`^(.*?)(${variable}(?:.*${variable})?)(.*)$`, 's');
+
+export class RuleTree {
+  #filters: RuleFilter[] | undefined;
+  #children: Map<string, RuleTree> | undefined;
+  #templates: Map<string, Template> | undefined;
+
+  add(filter: RuleFilter): void {
+    const leaf = filter.topic
+      .split('/')
+      .reduce<RuleTree>((node, level) => node.#child(level), this);
+    leaf.#filters ??= [];
+    leaf.#filters.push(filter);
+  }
+
+  /** @param at index of the level that this node's children stand for */
+  search(search: RuleSearch, at = 0): void {
+    const { levels, findsOverlaps, found } = search;
+    const level = levels.at(at);
+    if (findsOverlaps && (level === '+' || level === '#')) {
+      this.#collect(found);
+      return;
+    }
+    const rest = this.#children?.get('#');
+    if (rest !== undefined) rest.#collect(found);
+    if (level === undefined) for (const filter of this.#filters ?? []) found.push(filter);
+    else {
+      this.#children?.get(level)?.search(search, at + 1);
+      if (level !== '+') this.#children?.get('+')?.search(search, at + 1);
+    }
+    for (const template of this.#templates?.values() ?? []) RuleTree.#follow(template, search, at);
+  }
+
+  static #follow(template: Template, search: RuleSearch, at: number): void {
+    const { prefixLength, core, suffixLength, children } = template;
+    const filled = placeholders(core, name => search.values(name) ?? '');
+    // A value with a slash spans several levels.
+    const end = at + filled.split('/').length;
+    const text = search.levels.slice(at, end).join('/');
+    if (/[+#]/.test(filled) || (search.findsOverlaps && /[+#]/.test(text))) {
+      for (const child of children.values()) child.#collect(search.found);
+    } else if (text.slice(prefixLength, text.length - suffixLength) === filled) {
+      const key = text.slice(0, prefixLength) + text.slice(text.length - suffixLength);
+      children.get(key)?.search(search, end);
+    }
+  }
+
+  /** Adds every filter at and below this node. */
+  #collect(found: RuleFilter[]): void {
+    for (const filter of this.#filters ?? []) found.push(filter);
+    for (const child of this.#children?.values() ?? []) child.#collect(found);
+    for (const { children } of this.#templates?.values() ?? []) {
+      for (const child of children.values()) child.#collect(found);
+    }
+  }
+
+  #child(level: string): RuleTree {
+    const [, prefix, core, suffix] = templateParts.exec(level) ?? [];
+    if (core === undefined) {
+      this.#children ??= new Map();
+      return entryOf(this.#children, level, () => new RuleTree());
+    }
+    this.#templates ??= new Map();
+    const template = entryOf(this.#templates, `${prefix.length}/${core}/${suffix.length}`, () => ({
+      prefixLength: prefix.length,
+      core,
+      suffixLength: suffix.length,
+      children: new Map<string, RuleTree>(),
+    }));
+    return entryOf(template.children, prefix + suffix, () => new RuleTree());
+  }
+}
+
+/** Returns the value of `key`, creating it first if it is missing. */
+export function entryOf<T>(map: Map<string, T>, key: string, create: () => T): T {
+  let value = map.get(key);
+  if (value === undefined) {
+    value = create();
+    map.set(key, value);
+  }
+  return value;
+}
