@@ -6,7 +6,7 @@ export {
   type AclSubject,
   aclRule,
 } from './acl/acl-rule.ts';
-export { Authorizer } from './acl/authorizer.ts';
+export { type AclRefusal, Authorizer } from './acl/authorizer.ts';
 export type { AclDecision, ClientAcl } from './acl/client-acl.ts';
 export { parseMosquittoAcl } from './acl/mosquitto-acl.ts';
 export {
@@ -14,6 +14,7 @@ export {
   type CertificateName,
   certificateNames,
 } from './certificate/certificate-authenticator.ts';
+export { type SubjectFormat, subjectFormats } from './certificate/spell-subject.ts';
 export type { Allowed, Authenticator, Denied, Ignored, Verdict } from './chain/authenticator.ts';
 export {
   AuthenticatorChain,
@@ -22,7 +23,7 @@ export {
   type ChainLink,
   type ChainStep,
 } from './chain/authenticator-chain.ts';
-export { Gate, GateFullError } from './chain/gate.ts';
+export { Gate, type GateAttempt, GateFullError } from './chain/gate.ts';
 export { joinedMethod } from './chain/joined-method.ts';
 export { FileFaultError, type LineFault } from './file-fault-error.ts';
 export { HttpAuthenticator, type HttpOptions } from './http/http-authenticator.ts';

@@ -2,8 +2,10 @@
  * Knows clients by the certificate that they have shown over TLS, which the listener has verified:
  * takes the user name from it. Asks nobody.
  */
+
 import type { ConnectRequest } from '@godwit/broker';
 import type { Authenticator, Verdict } from '../chain/authenticator.ts';
+import { type SubjectFormat, spellSubject } from './spell-subject.ts';
 
 /** CN, the whole subject (RFC 4514), or the one alternative name of a kind. */
 export const certificateNames = ['commonName', 'subject', 'dns', 'email', 'uri'] as const;
@@ -16,8 +18,10 @@ const prefixes = { dns: 'DNS:', email: 'email:', uri: 'URI:' } as const;
 export class CertificateAuthenticator implements Authenticator {
   readonly name = 'certificate';
   readonly #from: CertificateName;
+  readonly #format: SubjectFormat;
 
-  constructor(from: CertificateName = 'commonName') {
+  constructor(from: CertificateName = 'commonName', format: SubjectFormat = 'rfc4514') {
+    this.#format = format;
     this.#from = from;
   }
 
@@ -40,7 +44,7 @@ export class CertificateAuthenticator implements Authenticator {
       case 'commonName':
         return commonName === undefined ? [] : [commonName];
       case 'subject':
-        return subject === '' ? [] : [subject];
+        return subject === '' ? [] : [spellSubject(subject, this.#format)];
       default: {
         const prefix = prefixes[this.#from];
         return subjectAltNames

@@ -2,9 +2,16 @@
  * Asks authenticators one after the other who a client is. The first that allows or denies decides;
  * whom nobody knows is denied. One that fails or takes too long lets nobody in.
  */
-import type { ConnectRefusal, ConnectRequest, RefusalCode, Welcome } from '@godwit/broker';
+import type {
+  Awaitable,
+  ConnectAttempt,
+  ConnectRefusal,
+  ConnectRequest,
+  RefusalCode,
+  Welcome,
+} from '@godwit/broker';
 import { ReasonCode } from '@godwit/protocol';
-import { type Clock, systemClock } from '@godwit/runtime';
+import { type Clock, isThenable, systemClock, type Timer, timeoutAfter } from '@godwit/runtime';
 import { Identity } from '../identity.ts';
 import type { Allowed, Authenticator, Verdict } from './authenticator.ts';
 import { GateFullError } from './gate.ts';
@@ -24,8 +31,8 @@ export interface AuthenticatorChainOptions {
    * Whether a client that nobody knows, and that claims nothing, may connect without a name. Where
    * there are no authenticators, it may claim what it likes.
    */
-  readonly allowsAnonymous: (request: ConnectRequest) => boolean;
-  /** Milliseconds that one authenticator may take; 5,000 by default. */
+  readonly allowsAnonymous: (request: ConnectRequest) => Awaitable<boolean>;
+  /** Milliseconds that one authenticator may take, and may wait for its turn before; 5,000 by default. */
   readonly timeoutMs?: number;
   readonly clock?: Clock;
 }
@@ -47,7 +54,7 @@ const timeoutMsDefault = 5_000;
 
 export class AuthenticatorChain {
   readonly #links: readonly ChainLink[];
-  readonly #allowsAnonymous: (request: ConnectRequest) => boolean;
+  readonly #allowsAnonymous: (request: ConnectRequest) => Awaitable<boolean>;
   readonly #timeoutMs: number;
   readonly #clock: Clock;
 
@@ -58,12 +65,12 @@ export class AuthenticatorChain {
     this.#clock = options.clock ?? systemClock;
   }
 
-  async decide(request: ConnectRequest): Promise<ChainDecision> {
+  async decide(request: ConnectRequest, attempt?: ConnectAttempt): Promise<ChainDecision> {
     const steps: ChainStep[] = [];
     for (const { authenticator, onError = 'refuse' } of this.#links) {
       const { name } = authenticator;
       try {
-        const verdict = await this.#inTime(authenticator, request);
+        const verdict = await this.#inTime(authenticator, request, attempt);
         if (verdict.verdict === 'allow') {
           steps.push({ authenticator: name, verdict: 'allow', why: 'knows the client' });
           return { answer: welcome(name, verdict), steps };
@@ -75,6 +82,10 @@ export class AuthenticatorChain {
           return { answer: { reasonCode }, steps };
         }
       } catch (error) {
+        if (attempt?.isAbandoned()) {
+          steps.push({ authenticator: name, verdict: 'ignore', why: 'the client has given up' });
+          return refused(ReasonCode.serverUnavailable, steps);
+        }
         const why = error instanceof Error ? error.message : String(error);
         steps.push({ authenticator: name, verdict: 'error', why });
         if (error instanceof GateFullError) return refused(ReasonCode.serverBusy, steps);
@@ -84,11 +95,11 @@ export class AuthenticatorChain {
     return this.#unknown(request, steps);
   }
 
-  #unknown(request: ConnectRequest, steps: ChainStep[]): ChainDecision {
+  async #unknown(request: ConnectRequest, steps: ChainStep[]): Promise<ChainDecision> {
     const { username, password } = request;
     const claims = username !== undefined || password !== undefined;
     const isAsked = this.#links.length === 0 || !claims;
-    const isAllowed = isAsked && this.#allowsAnonymous(request);
+    const isAllowed = isAsked && (await this.#allowsAnonymous(request));
     const authenticator = 'anonymous';
     if (isAllowed) {
       steps.push({ authenticator, verdict: 'allow', why: 'may connect without a name' });
@@ -102,17 +113,33 @@ export class AuthenticatorChain {
   }
 
   /** @throws Error when it fails, or does not answer in time */
-  async #inTime(authenticator: Authenticator, request: ConnectRequest): Promise<Verdict> {
-    const answer = authenticator.authenticate(request);
-    if (!(answer instanceof Promise)) return answer;
+  async #inTime(
+    authenticator: Authenticator,
+    request: ConnectRequest,
+    attempt: ConnectAttempt | undefined,
+  ): Promise<Verdict> {
     const late = Promise.withResolvers<never>();
-    const timer = this.#clock.after(this.#timeoutMs, () => {
-      late.reject(new Error(`no answer within ${this.#timeoutMs} ms`));
-    });
+    let isOver = false;
+    let timer: Timer | undefined;
+    // A check that has waited in a queue gets the full time, or its work would be wasted.
+    const restartTimer = (): void => {
+      timer?.cancel();
+      if (isOver) return;
+      timer = timeoutAfter(this.#clock, this.#timeoutMs, () => {
+        late.reject(new Error(`no answer within ${this.#timeoutMs} ms`));
+      });
+    };
     try {
+      const answer = authenticator.authenticate(request, {
+        isAbandoned: () => isOver || attempt?.isAbandoned() === true,
+        onStart: restartTimer,
+      });
+      if (!isThenable(answer)) return answer;
+      restartTimer();
       return await Promise.race([answer, late.promise]);
     } finally {
-      timer.cancel();
+      isOver = true;
+      timer?.cancel();
     }
   }
 }

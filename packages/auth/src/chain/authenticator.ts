@@ -1,6 +1,8 @@
 /** One way to find out who a client is, as a chain asks it; and what it may answer. */
+
 import type { AuthMethod, Awaitable, ConnectRequest, RefusalCode } from '@godwit/broker';
 import type { IdentityOptions } from '../identity.ts';
+import type { GateAttempt } from './gate.ts';
 
 /** The client is who it says, or who its proof says. */
 export interface Allowed extends Omit<IdentityOptions, 'source' | 'isAnonymous'> {
@@ -35,7 +37,7 @@ export interface Authenticator {
   /** Methods of enhanced authentication that go by the same knowledge. */
   readonly authMethods?: readonly AuthMethod[];
   /** A rejection means that it cannot tell. */
-  authenticate(request: ConnectRequest): Awaitable<Verdict>;
+  authenticate(request: ConnectRequest, attempt?: GateAttempt): Awaitable<Verdict>;
   /**
    * Reads again what it knows from files.
    * @throws Error when that cannot be used; what it knew before stays

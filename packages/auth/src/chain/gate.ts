@@ -31,8 +31,23 @@ export interface GateOptions {
   readonly clock?: Clock | undefined;
 }
 
+/** Connects a piece of work with the client that waits for its result. */
+export interface GateAttempt {
+  /** True once nobody waits for the result. Abandoned work is never started. */
+  isAbandoned(): boolean;
+  /** Called when the work leaves the queue and starts. */
+  onStart?(): void;
+}
+
+/**
+ * When clients give up sooner than the queue moves, the oldest waiter is always about to leave. So
+ * after each wasted piece of work, this many turns go to recent arrivals.
+ */
+const freshTurnsAfterWaste = 4;
+
 interface Waiter {
   readonly sinceMs: number;
+  readonly attempt: GateAttempt | undefined;
   begin(): void;
   refuse(error: Error): void;
 }
@@ -46,6 +61,8 @@ export class Gate {
   readonly #queues: Map<string, Waiter[]>;
   #waiting: number;
   #running: number;
+  /** Turns that still go to recent arrivals instead of the oldest. */
+  #freshTurns = 0;
 
   constructor(options: GateOptions) {
     this.#runningMax = options.runningMax;
@@ -62,20 +79,37 @@ export class Gate {
    * @param from who asks: all of one name have one turn
    * @throws GateFullError, at once or when somebody else gets the place
    */
-  async run<T>(work: () => Promise<T>, from = ''): Promise<T> {
+  async run<T>(work: () => Promise<T>, from = '', attempt?: GateAttempt): Promise<T> {
     if (this.#running < this.#runningMax) this.#running += 1;
     else {
       if (this.#waiting >= this.#waitingMax) this.#makeRoom(from);
       // Whoever ends hands its place on, so `running` stays as it is.
       await new Promise<void>((begin, refuse) => {
-        this.#add(from, { sinceMs: this.#clock.monotonicMs(), begin, refuse });
+        this.#add(from, { sinceMs: this.#clock.monotonicMs(), attempt, begin, refuse });
       });
+      attempt?.onStart?.();
     }
     try {
       return await work();
     } finally {
-      this.#next();
+      if (attempt?.isAbandoned()) this.#freshTurns = freshTurnsAfterWaste;
+      if (!this.#startFresh()) this.#next();
     }
+  }
+
+  /** Starts the newest waiter of the shortest queues, so that a flood gains no turns by it. */
+  #startFresh(): boolean {
+    if (this.#freshTurns === 0) return false;
+    this.#freshTurns -= 1;
+    let best: Waiter[] | undefined;
+    for (const queue of this.#queues.values()) {
+      if (queue.length === 0 || this.#isLate(queue.at(-1)!)) continue;
+      if (best === undefined || queue.length <= best.length) best = queue;
+    }
+    if (best === undefined) return false;
+    this.#waiting -= 1;
+    best.pop()!.begin();
+    return true;
   }
 
   #next(): void {
@@ -116,9 +150,12 @@ export class Gate {
     this.#waiting -= 1;
   }
 
+  #isLate({ sinceMs, attempt }: Waiter): boolean {
+    return this.#clock.monotonicMs() - sinceMs >= this.#waitMs || attempt?.isAbandoned() === true;
+  }
+
   #dropLate(queue: Waiter[]): void {
-    const nowMs = this.#clock.monotonicMs();
-    while (queue.length > 0 && nowMs - queue[0].sinceMs >= this.#waitMs) {
+    while (queue.length > 0 && this.#isLate(queue[0])) {
       queue.shift()?.refuse(new GateLateError());
       this.#waiting -= 1;
     }

@@ -1,5 +1,18 @@
-/** Asks over HTTP with bounds: so long, so many bytes, no redirects. Nothing is tried again. */
-import type { Clock } from '@godwit/runtime';
+/**
+ * Sends an HTTP request with limits on time and size, and follows no redirects. Only for requests
+ * that change nothing: one that fails on a reused connection is repeated once on a new connection.
+ */
+import { type IncomingMessage, request as plainRequest } from 'node:http';
+import type { RequestOptions } from 'node:https';
+import { type Clock, timeoutAfter } from '@godwit/runtime';
+
+export interface FetchRequest {
+  readonly method?: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body?: string;
+  /** Trusted CA certificates in PEM. Default: those of Node. */
+  readonly ca?: string | undefined;
+}
 
 export interface FetchBounds {
   /** Milliseconds until the whole answer is there. */
@@ -17,34 +30,48 @@ export interface Answer {
 /** @throws Error when there is no answer within the bounds */
 export async function boundedFetch(
   url: string,
-  init: RequestInit,
+  { method, headers, body, ca }: FetchRequest,
   { timeoutMs, bytesMax, clock }: FetchBounds,
 ): Promise<Answer> {
   const controller = new AbortController();
-  const timer = clock.after(timeoutMs, () => {
-    controller.abort(new Error(`no answer within ${timeoutMs} ms`));
-  });
+  const { signal } = controller;
+  const timer = timeoutAfter(clock, timeoutMs, () => controller.abort());
   try {
-    const response = await fetch(url, { ...init, redirect: 'error', signal: controller.signal });
+    const allHeaders = { 'user-agent': 'godwit', 'accept-encoding': 'identity', ...headers };
+    const response = await send(new URL(url), { method, headers: allHeaders, ca, signal }, body);
     const chunks: Uint8Array[] = [];
     let length = 0;
-    for await (const chunk of response.body ?? []) {
+    for await (const chunk of response) {
       length += chunk.length;
       if (length > bytesMax) throw new Error(`the answer has more than ${bytesMax} bytes`);
       chunks.push(chunk);
     }
-    return { status: response.status, text: Buffer.concat(chunks).toString() };
+    signal.throwIfAborted();
+    const text = new TextDecoder().decode(Buffer.concat(chunks));
+    const { statusCode: status = 0 } = response;
+    if (status >= 300 && status < 400) throw new Error(`answered with a redirect (HTTP ${status})`);
+    return { status, text };
   } catch (error) {
-    controller.abort();
-    throw explained(error);
+    throw signal.aborted ? new Error(`no answer within ${timeoutMs} ms`) : error;
   } finally {
     timer.cancel();
   }
 }
 
-/** Fetch tells the reason only in the cause. */
-function explained(error: unknown): Error {
-  const cause = error instanceof TypeError ? error.cause : undefined;
-  if (cause instanceof Error) return new Error(`cannot be asked: ${cause.message}`, { cause });
-  return error instanceof Error ? error : new Error(String(error));
+async function send(url: URL, options: RequestOptions, body?: string): Promise<IncomingMessage> {
+  const open = url.protocol === 'https:' ? (await import('node:https')).request : plainRequest;
+  return new Promise((resolve, reject) => {
+    let isAnswered = false;
+    const request = open(url, options, response => {
+      isAnswered = true;
+      resolve(response);
+    });
+    request.on('error', (cause: NodeJS.ErrnoException) => {
+      // The service closed an idle connection just as we used it (RFC 9110, section 9.2.2).
+      const isStale = request.reusedSocket && !isAnswered && !options.signal?.aborted;
+      if (isStale) resolve(send(url, { ...options, agent: false }, body));
+      else reject(new Error(`cannot be asked: ${cause.message || cause.code}`, { cause }));
+    });
+    request.end(body);
+  });
 }

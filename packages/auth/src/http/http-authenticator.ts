@@ -2,16 +2,20 @@
  * Asks a service over HTTP who a client is: POST with what the client says, as JSON. Remembers
  * answers for a while where it may, under a hash, so that no password stays in memory.
  */
+
 import { createHmac } from 'node:crypto';
 import { type ConnectRequest, customerOf } from '@godwit/broker';
 import { type Clock, type Random, systemClock, systemRandom } from '@godwit/runtime';
 import { clientRules } from '../acl/acl-rule.ts';
 import type { Authenticator, Verdict } from '../chain/authenticator.ts';
-import { Gate } from '../chain/gate.ts';
+import { Gate, type GateAttempt } from '../chain/gate.ts';
+import { passwordText } from '../password/password-text.ts';
 import { boundedFetch } from './bounded-fetch.ts';
 
 export interface HttpOptions {
   readonly url: string;
+  /** Trusted CA certificates for HTTPS, in PEM. Default: those of Node. */
+  readonly ca?: string | undefined;
   /** Goes along as `Authorization: Bearer …`. */
   readonly bearerToken?: string | undefined;
   /** Seconds that `allow` is remembered; 0, not at all, by default. */
@@ -62,18 +66,21 @@ export class HttpAuthenticator implements Authenticator {
     this.#answers = new Map();
   }
 
-  async authenticate(request: ConnectRequest): Promise<Verdict> {
+  async authenticate(request: ConnectRequest, attempt?: GateAttempt): Promise<Verdict> {
+    if (request.password !== undefined && passwordText(request.password) === undefined) {
+      return { verdict: 'ignore', why: 'the password is not UTF-8' };
+    }
     const { cacheSeconds = 0, cacheDeniedSeconds = 0 } = this.#options;
     const body = bodyOf(request);
     const from = customerOf(request.remoteAddress);
     if (cacheSeconds === 0 && cacheDeniedSeconds === 0) {
-      return this.#gate.run(() => this.#ask(body), from);
+      return this.#gate.run(() => this.#ask(body), from, attempt);
     }
     const key = createHmac('sha256', this.#secret).update(body).digest('base64');
     const answers = this.#answers;
     const known = answers.get(key);
     if (known !== undefined && known.untilMs > this.#clock.monotonicMs()) return known.verdict;
-    const verdict = await this.#gate.run(() => this.#ask(body), from);
+    const verdict = await this.#gate.run(() => this.#ask(body), from, attempt);
     const seconds = verdict.verdict === 'allow' ? cacheSeconds : cacheDeniedSeconds;
     if (seconds > 0) this.#remember(answers, key, verdict, seconds);
     return verdict;
@@ -100,14 +107,14 @@ export class HttpAuthenticator implements Authenticator {
 
   /** @throws Error for an answer that is none */
   async #ask(body: string): Promise<Verdict> {
-    const { url, bearerToken, timeoutMs = 5_000 } = this.#options;
+    const { url, ca, bearerToken, timeoutMs = 5_000 } = this.#options;
     const headers: Record<string, string> = {
       'content-type': 'application/json',
       accept: 'application/json',
     };
     if (bearerToken !== undefined) headers.authorization = `Bearer ${bearerToken}`;
     const bounds = { timeoutMs, bytesMax: answerBytesMax, clock: this.#clock };
-    const init = { method: 'POST', headers, body };
+    const init = { method: 'POST', headers, body, ca };
     const { status, text } = await boundedFetch(url, init, bounds);
     if (status === 401 || status === 403) return { verdict: 'deny', why: `HTTP ${status}` };
     if (status !== 200) throw new Error(`answered HTTP ${status}; expected 200, 401 or 403`);
@@ -120,9 +127,11 @@ function bodyOf(request: ConnectRequest): string {
   return JSON.stringify({
     clientId,
     username,
-    password: password && new TextDecoder().decode(password),
+    password: passwordText(password),
     protocolVersion,
     remoteAddress,
+    claimedAddress: request.claimedAddress,
+    listener: request.listener,
     certificate: peerCertificate,
   });
 }

@@ -1,5 +1,7 @@
 /** Keys that are kept in files: what they are, and which algorithms go with them. */
+
 import { createPublicKey, type KeyObject } from 'node:crypto';
+import { trimPem } from '@godwit/runtime/text-file';
 
 export interface FileKey {
   readonly key: KeyObject | Uint8Array;
@@ -35,7 +37,7 @@ export function secretKey(file: string, text: string): FileKey {
 export function publicKey(file: string, text: string): FileKey {
   let key: KeyObject;
   try {
-    key = createPublicKey(text);
+    key = createPublicKey(trimPem(text));
   } catch {
     throw new Error(`${file} is no public key or certificate in PEM`);
   }

@@ -2,19 +2,30 @@
  * Knows clients by a token (JWT) in CONNECT, or in AUTH, where a client may renew it: user name,
  * groups, attributes, rules and an end are what its claims say. Issues none.
  */
+
 import type { AuthExchange, AuthMethod, AuthStep, ConnectRequest } from '@godwit/broker';
 import { ReasonCode } from '@godwit/protocol';
 import { type Clock, systemClock } from '@godwit/runtime';
-import { decodeJwt, errors, type JWTPayload, type JWTVerifyGetKey, jwtVerify } from 'jose';
+import {
+  decodeJwt,
+  errors,
+  type JWTPayload,
+  type JWTVerifyGetKey,
+  type JWTVerifyOptions,
+  jwtVerify,
+} from 'jose';
 import { AclRuleError, clientRules } from '../acl/acl-rule.ts';
 import type { Allowed, Authenticator, Denied, Verdict } from '../chain/authenticator.ts';
 import { Identity } from '../identity.ts';
+import { passwordText } from '../password/password-text.ts';
 import { publicAlgorithms } from './file-key.ts';
 import { fileKey, type JwtKey, type JwtKeySource } from './jwt-key.ts';
 import { ServedKeys } from './served-keys.ts';
 
 export interface JwtOptions {
   readonly source: JwtKeySource;
+  /** Trusted CA certificates for HTTPS, in PEM. Default: those of Node. */
+  readonly ca?: string | undefined;
   /** A token of another issuer is left to the next authenticator. */
   readonly issuer?: string | undefined;
   readonly audience?: string | undefined;
@@ -24,7 +35,7 @@ export interface JwtOptions {
   readonly tokenIn?: 'password' | 'username' | undefined;
   /** 'sub' by default. */
   readonly usernameClaim?: string | undefined;
-  /** A list of texts; 'groups' by default. */
+  /** A list of texts; 'groups' by default. Dots reach into objects: `realm_access.roles`. */
   readonly groupsClaim?: string | undefined;
   /** A list of rules; 'acl' by default. */
   readonly aclClaim?: string | undefined;
@@ -76,7 +87,8 @@ export class JwtAuthenticator implements Authenticator {
     this.#options = options;
     this.#clock = clock;
     this.#leewaySeconds = leewaySeconds;
-    this.#served = 'jwksUrl' in source ? new ServedKeys(source.jwksUrl, timeoutMs, clock) : null;
+    this.#served =
+      'jwksUrl' in source ? new ServedKeys(source.jwksUrl, timeoutMs, clock, options.ca) : null;
     this.#key = null;
     this.authMethods = [{ name: 'JWT', begin: () => this.#exchange() }];
   }
@@ -92,7 +104,7 @@ export class JwtAuthenticator implements Authenticator {
 
   async authenticate({ username, password }: ConnectRequest): Promise<Verdict> {
     const isName = this.#options.tokenIn === 'username';
-    const token = isName ? username : password && new TextDecoder().decode(password);
+    const token = isName ? username : passwordText(password);
     if (token === undefined || token.length > tokenLengthMax || !form.test(token)) {
       return { verdict: 'ignore', why: 'no token' };
     }
@@ -108,7 +120,7 @@ export class JwtAuthenticator implements Authenticator {
     return {
       next: async (data): Promise<AuthStep> => {
         if (data === undefined) return { reasonCode: ReasonCode.continueAuthentication };
-        const token = new TextDecoder().decode(data);
+        const token = passwordText(data) ?? '';
         const isToken = token.length <= tokenLengthMax && form.test(token);
         if (!isToken) return { reasonCode: ReasonCode.notAuthorized };
         const verdict = await this.#verified(token).catch(() => null);
@@ -126,7 +138,7 @@ export class JwtAuthenticator implements Authenticator {
     const { issuer, audience, aclClaim = 'acl' } = this.#options;
     const { key, algorithms } = this.#key!;
     try {
-      const { payload } = await jwtVerify(token, key as JWTVerifyGetKey, {
+      const payload = await verifiedClaims(token, key as JWTVerifyGetKey, {
         algorithms,
         clockTolerance: this.#leewaySeconds,
         currentDate: new Date(this.#clock.wallMs()),
@@ -134,11 +146,11 @@ export class JwtAuthenticator implements Authenticator {
         ...(issuer !== undefined && { issuer }),
         ...(audience !== undefined && { audience }),
       });
-      const username = payload[this.#options.usernameClaim ?? 'sub'];
+      const username = claimOf(payload, this.#options.usernameClaim ?? 'sub');
       if (typeof username !== 'string' || username === '') {
         return { verdict: 'deny', why: 'the token names no user' };
       }
-      const acl = payload[aclClaim];
+      const acl = claimOf(payload, aclClaim);
       return {
         verdict: 'allow',
         username,
@@ -155,10 +167,44 @@ export class JwtAuthenticator implements Authenticator {
   }
 
   #groups(payload: JWTPayload): readonly string[] {
-    const groups = payload[this.#options.groupsClaim ?? 'groups'];
+    const groups = claimOf(payload, this.#options.groupsClaim ?? 'groups');
+    // Some issuers write a list of one group as a plain string.
+    if (typeof groups === 'string') return [groups];
     if (!Array.isArray(groups)) return [];
     return groups.filter(group => typeof group === 'string').slice(0, groupsMax);
   }
+}
+
+/** Verifies a token. If it names no key (`kid`) and several fit, each of them is tried. */
+async function verifiedClaims(
+  token: string,
+  key: JWTVerifyGetKey,
+  options: JWTVerifyOptions,
+): Promise<JWTPayload> {
+  try {
+    return (await jwtVerify(token, key, options)).payload;
+  } catch (error) {
+    if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error;
+    for await (const candidate of error) {
+      const verified = await jwtVerify(token, candidate, options).catch(cause => {
+        if (!(cause instanceof errors.JWSSignatureVerificationFailed)) throw cause;
+      });
+      if (verified) return verified.payload;
+    }
+    throw new errors.JWSSignatureVerificationFailed();
+  }
+}
+
+/** The claim at a dotted path. Names may contain dots, as URLs do: the longest name wins. */
+function claimOf(claims: unknown, path: string): unknown {
+  if (typeof claims !== 'object' || claims === null) return undefined;
+  for (let end = path.length; end > 0; end = path.lastIndexOf('.', end - 1)) {
+    const name = path.slice(0, end);
+    if (!Object.hasOwn(claims, name)) continue;
+    const value = (claims as JWTPayload)[name];
+    return end === path.length ? value : claimOf(value, path.slice(end + 1));
+  }
+  return undefined;
 }
 
 /** The claims that are texts, numbers or booleans, as texts. */

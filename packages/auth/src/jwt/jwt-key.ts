@@ -1,6 +1,6 @@
 /** What tokens are checked with: a shared secret, a public key, or the keys that an issuer serves. */
 import type { KeyObject } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
+import { readTextFile } from '@godwit/runtime/text-file';
 import type { JWTVerifyGetKey } from 'jose';
 import { publicKey, secretKey } from './file-key.ts';
 
@@ -20,6 +20,6 @@ export interface JwtKey {
 export async function fileKey(
   source: Exclude<JwtKeySource, { readonly jwksUrl: string }>,
 ): Promise<JwtKey> {
-  if ('keyFile' in source) return publicKey(source.keyFile, await readFile(source.keyFile, 'utf8'));
-  return secretKey(source.secretFile, await readFile(source.secretFile, 'utf8'));
+  if ('keyFile' in source) return publicKey(source.keyFile, readTextFile(source.keyFile));
+  return secretKey(source.secretFile, readTextFile(source.secretFile));
 }

@@ -25,6 +25,7 @@ export class ServedKeys {
   /** What tokens are checked with. */
   readonly get: JWTVerifyGetKey;
   readonly #url: URL;
+  readonly #ca: string | undefined;
   readonly #timeoutMs: number;
   readonly #clock: Clock;
   /** The last good answer; null before there was one. */
@@ -33,7 +34,8 @@ export class ServedKeys {
   #fault: Error | null;
   #keys: JWTVerifyGetKey;
 
-  constructor(url: string, timeoutMs: number, clock: Clock) {
+  constructor(url: string, timeoutMs: number, clock: Clock, ca?: string) {
+    this.#ca = ca;
     this.#url = new URL(url);
     this.#timeoutMs = timeoutMs;
     this.#clock = clock;
@@ -71,7 +73,8 @@ export class ServedKeys {
     const nowMs = this.#clock.monotonicMs();
     try {
       const bounds = { timeoutMs: this.#timeoutMs, bytesMax, clock: this.#clock };
-      const { status, text } = await boundedFetch(url, { headers }, bounds);
+      const request = { headers: Object.fromEntries(headers), ca: this.#ca };
+      const { status, text } = await boundedFetch(url, request, bounds);
       if (status !== 200) throw new Error(`the keys are answered with HTTP ${status}`);
       createLocalJWKSet(JSON.parse(text));
       this.#last = { text, atMs: nowMs };

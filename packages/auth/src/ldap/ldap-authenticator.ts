@@ -2,17 +2,14 @@
  * Knows users from a directory (LDAP): binds as the user, whose entry is named by a pattern or
  * searched for first. A connection for each check, so that none is shared by two users.
  */
+
 import { type ConnectRequest, customerOf } from '@godwit/broker';
-import {
-  Client,
-  type Entry,
-  InvalidCredentialsError,
-  NoSuchObjectError,
-  ResultCodeError,
-} from 'ldapts';
+import { type Client, type Entry, InvalidCredentialsError, NoSuchObjectError } from 'ldapts';
 import type { Authenticator, Verdict } from '../chain/authenticator.ts';
-import { Gate } from '../chain/gate.ts';
+import { Gate, type GateAttempt } from '../chain/gate.ts';
+import { passwordText } from '../password/password-text.ts';
 import { nameAttribute } from './name-attribute.ts';
+import { type DirectoryOptions, withDirectory } from './with-directory.ts';
 
 export interface LdapSearch {
   /** Entry below which users are. */
@@ -24,9 +21,7 @@ export interface LdapSearch {
   readonly bindPassword?: string | undefined;
 }
 
-export interface LdapOptions {
-  /** `ldap://…` or `ldaps://…` */
-  readonly url: string;
+export interface LdapOptions extends DirectoryOptions {
   /** How the user's entry is named, `uid=%u,ou=people,dc=example`, or how it is found. */
   readonly user: string | LdapSearch;
   /**
@@ -37,10 +32,6 @@ export interface LdapOptions {
   readonly usernameAttribute?: string | undefined;
   /** Attribute of the user's entry that names its groups, as `memberOf`; none by default. */
   readonly groupAttribute?: string | undefined;
-  /** Certificates, in PEM, that may have signed the server's; those of Node by default. */
-  readonly ca?: string | undefined;
-  /** Milliseconds; 5,000 by default. */
-  readonly timeoutMs?: number | undefined;
   /** Checks at the same time; 8 by default. */
   readonly checksMax?: number | undefined;
   /** Clients that wait for that; 1,000 by default. */
@@ -70,13 +61,20 @@ export class LdapAuthenticator implements Authenticator {
     this.#gate = new Gate({ runningMax: checksMax, waitingMax, waitMs: timeoutMs });
   }
 
-  async authenticate({ username, password, remoteAddress }: ConnectRequest): Promise<Verdict> {
+  async authenticate(
+    { username, password, remoteAddress }: ConnectRequest,
+    attempt?: GateAttempt,
+  ): Promise<Verdict> {
     // RFC 4513, section 5.1.2: a bind without password succeeds, and proves nothing
     if (!username || password === undefined || password.length === 0) {
       return { verdict: 'ignore', why: 'no user name and password' };
     }
-    const text = new TextDecoder().decode(password);
-    return this.#gate.run(() => this.#check(username, text), customerOf(remoteAddress));
+    const text = passwordText(password);
+    // A directory written in C may cut the password at a NUL, down to an empty one.
+    if (text === undefined || text.includes('\0')) {
+      return { verdict: 'ignore', why: 'the password is not UTF-8 text' };
+    }
+    return this.#gate.run(() => this.#check(username, text), customerOf(remoteAddress), attempt);
   }
 
   /** @throws Error when the directory cannot be asked */
@@ -84,7 +82,7 @@ export class LdapAuthenticator implements Authenticator {
     const { user } = this.#options;
     if (typeof user === 'string') {
       const dn = user.replaceAll('%u', () => escapedName(username));
-      return this.#connected(async client => {
+      return withDirectory(this.#options, async client => {
         if (!(await isPassword(client, dn, password))) return wrong;
         const { searchEntries } = await client.search(dn, {
           scope: 'base',
@@ -93,9 +91,11 @@ export class LdapAuthenticator implements Authenticator {
         return this.#known(searchEntries[0]);
       });
     }
-    const entry = await this.#connected(client => this.#find(client, user, username));
+    const entry = await withDirectory(this.#options, client => this.#find(client, user, username));
     if (entry === undefined) return unknown;
-    const isRight = await this.#connected(client => isPassword(client, entry.dn, password));
+    const isRight = await withDirectory(this.#options, client =>
+      isPassword(client, entry.dn, password),
+    );
     return isRight ? this.#known(entry) : wrong;
   }
 
@@ -130,25 +130,6 @@ export class LdapAuthenticator implements Authenticator {
     }
     const groups = groupAttribute === undefined ? [] : valuesOf(entry, groupAttribute);
     return { verdict: 'allow', username, groups: groups.slice(0, groupsMax) };
-  }
-
-  async #connected<T>(work: (client: Client) => Promise<T>): Promise<T> {
-    const { url, ca, timeoutMs = 5_000 } = this.#options;
-    const client = new Client({
-      url,
-      timeout: timeoutMs,
-      connectTimeout: timeoutMs,
-      ...(ca !== undefined && { tlsOptions: { ca } }),
-    });
-    try {
-      return await work(client);
-    } catch (error) {
-      // Its message is what the directory says, which may be nothing.
-      if (!(error instanceof ResultCodeError)) throw error;
-      throw new Error(`the directory answers ${error.name}: ${error.message.trim()}`);
-    } finally {
-      await client.unbind().catch(() => {});
-    }
   }
 }
 

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { type AuthMethod, type ConnectRequest, customerOf } from '@godwit/broker';
 import { type Random, systemRandom } from '@godwit/runtime';
 import type { Allowed, Authenticator, Verdict } from '../chain/authenticator.ts';
-import type { Gate } from '../chain/gate.ts';
+import type { Gate, GateAttempt } from '../chain/gate.ts';
 import { Identity } from '../identity.ts';
 import { type ScramCredential, type ScramHash, scramHashes } from '../scram/scram-credential.ts';
 import { type ScramOptions, scramMethod } from '../scram/scram-method.ts';
@@ -51,12 +51,19 @@ export class PasswordAuthenticator implements Authenticator {
     await this.#users.reload?.();
   }
 
-  async authenticate({ username, password, remoteAddress }: ConnectRequest): Promise<Verdict> {
+  async authenticate(
+    { username, password, remoteAddress }: ConnectRequest,
+    attempt?: GateAttempt,
+  ): Promise<Verdict> {
     if (username === undefined || password === undefined) return noPassword;
     const user = this.#users.find(username);
     const checked = user ?? this.#users.decoy(username);
     if (checked === undefined) return unknown;
-    const isRight = await this.#gate.run(() => checked.check(password), customerOf(remoteAddress));
+    const isRight = await this.#gate.run(
+      () => checked.check(password),
+      customerOf(remoteAddress),
+      attempt,
+    );
     if (user === undefined) return unknown;
     return isRight ? { verdict: 'allow', ...this.#known(username, user.hash) } : wrong;
   }

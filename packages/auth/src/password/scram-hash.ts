@@ -2,6 +2,7 @@
  * SCRAM credentials as password files have them, in the notation of PostgreSQL:
  * `SCRAM-SHA-256$600000:salt$StoredKey:ServerKey`. They check a password that is sent, too.
  */
+
 import { timingSafeEqual } from 'node:crypto';
 import {
   type ScramCredential,
@@ -10,6 +11,7 @@ import {
   scramCredential,
   scramHashes,
 } from '../scram/scram-credential.ts';
+import { passwordText } from './password-text.ts';
 
 export interface StoredScram {
   readonly hash: ScramHash;
@@ -51,7 +53,8 @@ export async function matchesScram(
   password: Uint8Array,
 ): Promise<boolean> {
   const { salt, iterations, storedKey } = credential;
-  const text = new TextDecoder().decode(password);
+  const text = passwordText(password);
+  if (text === undefined) return false;
   try {
     const made = await scramCredential(text, { hash, salt, iterations });
     return timingSafeEqual(made.storedKey, storedKey);

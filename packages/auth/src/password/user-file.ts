@@ -30,8 +30,8 @@ export const nameBytesMax = 65_535;
 export function parseUsers(file: string, text: string): ReadonlyMap<string, User> {
   const users = new Map<string, User>();
   const faults: LineFault[] = [];
-  for (const [index, line] of text.split(/\r?\n/).entries()) {
-    if (line.trim() === '' || line.startsWith('#')) continue;
+  for (const [index, line] of linesOf(text).entries()) {
+    if (line.trim() === '' || line.trim().startsWith('#')) continue;
     const [name, hash] = partsOf(line);
     const user = name === '' ? null : userOf(hash);
     // Never the line itself: it may hold a password.
@@ -71,6 +71,7 @@ export function withoutUser(text: string, name: string): string | null {
 export function userNameFault(name: string): string | null {
   if (name === '') return 'is empty';
   if (Buffer.byteLength(name) > nameBytesMax) return `has more than ${nameBytesMax} bytes`;
+  if (name !== name.trim()) return 'begins or ends with white space';
   if (name.startsWith('#')) return 'begins with #, as a comment does';
   return /[:\p{Cc}]/u.test(name) ? 'has a colon or a control character' : null;
 }
@@ -86,12 +87,12 @@ export function userOf(hash: string, groups: readonly string[] = []): User | nul
 }
 
 function linesOf(text: string): string[] {
-  const lines = text.split(/\r?\n/);
+  const lines = text.split(/\r\n?|\n/);
   if (lines.at(-1) === '') lines.pop();
   return lines;
 }
 
 function partsOf(line: string): [name: string, hash: string] {
   const colon = line.indexOf(':');
-  return colon < 0 ? ['', ''] : [line.slice(0, colon), line.slice(colon + 1).trimEnd()];
+  return colon < 0 ? ['', ''] : [line.slice(0, colon).trim(), line.slice(colon + 1).trim()];
 }

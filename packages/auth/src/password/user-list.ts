@@ -1,5 +1,7 @@
 /** Where users are looked up by name, whoever keeps them: a password file, a store. */
+
 import { readFile } from 'node:fs/promises';
+import { decodeText } from '@godwit/runtime/text-file';
 import { parseUsers, type User } from './user-file.ts';
 
 export interface UserList {
@@ -51,7 +53,7 @@ export class PasswordFile implements UserList {
   }
 
   async reload(): Promise<void> {
-    this.#users = parseUsers(this.#file, await readFile(this.#file, 'utf8'));
+    this.#users = parseUsers(this.#file, decodeText(await readFile(this.#file)));
     this.#decoys = decoysOf(this.#users);
   }
 }

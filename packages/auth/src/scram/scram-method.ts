@@ -4,7 +4,7 @@
  * binding: it is TLS that has to keep others from the exchange.
  */
 import type { AuthMethod, Awaitable } from '@godwit/broker';
-import { type Random, systemRandom } from '@godwit/runtime';
+import { isThenable, type Random, systemRandom } from '@godwit/runtime';
 import {
   hmac,
   type ScramCredential,
@@ -60,8 +60,8 @@ export function scramMethod(
   };
   const find = (username: string): Awaitable<ScramUser> => {
     const credential = lookup(username);
-    return credential instanceof Promise
-      ? credential.then(found => known(username, found))
+    return isThenable(credential)
+      ? Promise.resolve(credential).then(found => known(username, found))
       : known(username, credential);
   };
   return {
