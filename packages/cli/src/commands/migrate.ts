@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { ConfigError, loadConfig } from '@godwit/server';
 import {
   type MigrationReport,
   mapMosquittoConf,
@@ -71,15 +72,23 @@ async function migrate(values: Values): Promise<number> {
   );
   const report = db === undefined ? null : await migrateMosquitto({ db, dataDir, replace });
   if (hasConfig) await writeFile(config, mapped.toml);
-  const { unmapped } = mapped;
+  const { unmapped, closed = [] } = mapped;
   if (values.json === true) {
-    process.stdout.write(`${JSON.stringify({ ...report, unmapped })}\n`);
+    process.stdout.write(`${JSON.stringify({ ...report, unmapped, closed })}\n`);
     return ExitCode.success;
   }
   if (report !== null) process.stdout.write(reportText(report, values.verbose === true));
   if (hasConfig) {
     const end = unmapped.length > 0 ? ', see its end' : '';
     process.stdout.write(`${config}: ${unmapped.length} settings without equivalent${end}\n`);
+    for (const sentence of closed) process.stdout.write(`${sentence}\n`);
+    for (const { file, line, text } of values.verbose ? unmapped : []) {
+      process.stdout.write(`  ${file}, line ${line}: ${text}\n`);
+    }
+    await loadConfig({ file: config }).catch(error => {
+      if (!(error instanceof ConfigError)) throw error;
+      process.stdout.write(`Fix this before the broker can start:\n${error.message}\n`);
+    });
   }
   return ExitCode.success;
 }

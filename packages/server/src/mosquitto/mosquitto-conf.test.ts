@@ -3,6 +3,7 @@ import { suite, test } from 'node:test';
 import { parse } from 'smol-toml';
 import { configSchema } from '../config/schema.ts';
 import { type MappedConf, mapMosquittoConf, type SecurityFiles } from './mosquitto-conf.ts';
+import { parseMosquittoConf } from './parse-conf.ts';
 import { confLines } from './read-conf.ts';
 
 const map = (text: string, files: SecurityFiles = {}): MappedConf =>
@@ -16,15 +17,22 @@ function mapped(...lines: readonly string[]): { [key: string]: unknown } {
 }
 
 suite('mapMosquittoConf', () => {
-  test('an empty file says only where the data is', () => {
-    assert.deepEqual(mapped('', '# nothing'), { storage: { dataDir: '/data' } });
+  test('an empty file gives the defaults of Mosquitto', () => {
+    assert.deepEqual(mapped('', '# nothing'), {
+      listeners: [{ type: 'mqtt', host: 'localhost', port: 1883 }],
+      auth: { allowAnonymous: 'loopback' },
+      storage: { dataDir: '/data' },
+      sys: { intervalSeconds: 10 },
+      shutdown: { notify: false },
+    });
   });
 
   test('listeners with what belongs to them', () => {
     const { listeners } = mapped(
       'port 1884',
       'bind_address 127.0.0.1',
-      'listener 8883',
+      'listener 8883 # devices',
+      'socket_domain ipv4',
       'certfile /etc/"broker".crt',
       'keyfile /etc/broker.key',
       'cafile /etc/ca.crt',
@@ -48,7 +56,7 @@ suite('mapMosquittoConf', () => {
         minVersion: 'TLSv1.3',
         ciphers: 'ALL',
       },
-      { type: 'ws', host: '::1', port: 9001, path: '/mqtt' },
+      { type: 'ws', host: '::1', port: 9001, path: '*', origins: ['*'] },
       { type: 'unix', path: '/run/mosquitto.sock' },
     ]);
   });
@@ -77,61 +85,96 @@ suite('mapMosquittoConf', () => {
     });
   });
 
-  test('everybody may connect only where every listener says so', () => {
+  test('the last allow_anonymous counts, and the default with a listener is false', () => {
     const both = ['listener 1', 'allow_anonymous true', 'listener 2'];
-    assert.deepEqual(mapped(...both, 'allow_anonymous true').auth, { allowAnonymous: 'always' });
-    assert.deepEqual(mapped(...both, 'allow_anonymous false').auth, { allowAnonymous: 'never' });
-    assert.deepEqual(mapped('allow_anonymous false', ...both).auth, { allowAnonymous: 'never' });
-    assert.equal(mapped('listener 1').auth, undefined);
+    assert.deepEqual(mapped(...both, 'allow_anonymous 0').auth, { allowAnonymous: 'never' });
+    assert.deepEqual(mapped('allow_anonymous false', ...both).auth, { allowAnonymous: 'always' });
+    assert.deepEqual(mapped('listener 1').auth, { allowAnonymous: 'never' });
   });
 
-  test('files of users and rules stay what they are', () => {
-    const lines = ['password_file /etc/passwd', 'acl_file /etc/acl', 'listener 1', 'acl_file /b'];
-    const { authenticators, acl } = mapped(...lines);
-    assert.deepEqual(authenticators, [{ type: 'password', file: '/etc/passwd' }]);
-    assert.deepEqual(acl, { mosquittoFile: '/etc/acl' });
-    const given = { passwordFile: '/p"', aclFile: '/a' };
-    const { toml, unmapped } = map(lines.join('\n'), given);
+  test('given files replace those that the configuration names', () => {
+    const { toml } = map('password_file /x\nacl_file /y\nlistener 1', {
+      passwordFile: '/p"',
+      aclFile: '/a',
+    });
     assert.match(toml, /file = "\/p\\""\n/);
     assert.match(toml, /mosquittoFile = "\/a"\n/);
-    assert.deepEqual(unmapped, [{ file: 'a.conf', line: 4, text: 'acl_file /b' }]);
+    assert.match(map('', { passwordFile: '/p' }).toml, /allowAnonymous = "never"/);
   });
 
-  test('names of certificates, connections of a listener, and how often $SYS is told', () => {
-    const { authenticators, listeners, sys } = mapped(
-      'sys_interval 10',
-      'listener 1',
-      'use_identity_as_username true',
+  test('settings of Mosquitto 2.1, connection limits and $SYS', () => {
+    const { listeners, limits, sys } = mapped(
+      'sys_interval 20',
+      'global_max_connections 9',
+      'listener 1 ::',
+      'accept_protocol_versions 4, 5',
+      'listener_auto_id_prefix x-',
       'max_connections 7',
-      'listener 2',
+      'listener 1 0.0.0.0',
       'max_connections -1',
     );
-    assert.deepEqual(authenticators, [{ type: 'certificate', identity: 'commonName' }]);
-    const listener = { type: 'mqtt', host: '0.0.0.0' };
     assert.deepEqual(listeners, [
-      { ...listener, port: 1, connectionsMax: 7 },
-      { ...listener, port: 2 },
+      {
+        type: 'mqtt',
+        host: '::',
+        port: 1,
+        ipv6Only: true,
+        connectionsMax: 7,
+        protocolVersions: [4, 5],
+        assignedClientIdPrefix: 'x-',
+      },
+      { type: 'mqtt', host: '0.0.0.0', port: 1 },
     ]);
-    assert.deepEqual(sys, { intervalSeconds: 10 });
+    assert.deepEqual([limits, sys], [{ connectionsMax: 9 }, { intervalSeconds: 20 }]);
   });
 
-  test('what has no equivalent is a comment, whatever it says, bridges as a whole', () => {
-    const conf = [
-      'persistence true',
-      'log_type all',
-      'max_packet_size big',
-      'tls_version tlsv1.1',
-      'connection cloud',
-      'cafile /etc/cloud.crt',
-      'user_\u0007 x',
-      'listener 70000',
-    ].join('\n');
-    const { toml, unmapped } = map(conf);
+  for (const setting of [
+    'psk_hint plant',
+    'mount_point tenant/',
+    'plugin /usr/lib/mosquitto_dynamic_security.so',
+    'bind_interface nowhere0',
+    'require_certificate true',
+    'certfile /only',
+    'allow_anonymous False',
+    'protocol http_api',
+    'enable_proxy_protocol 2',
+    'acl_file /a\nacl_file /b',
+  ]) {
+    test(`${JSON.stringify(setting)} closes its listener and no other`, () => {
+      const lines = ['per_listener_settings true', 'listener 1', setting, 'listener 2 ::1'];
+      assert.deepEqual(mapped(...lines).listeners, [{ type: 'mqtt', host: '::1', port: 2 }]);
+      const { closed, unmapped } = map(lines.join('\n'));
+      assert.match(String(closed), /^listener 1 stays closed: a\.conf, line [34]: /);
+      assert.ok(unmapped.some(({ line }) => line === 3));
+    });
+  }
+
+  test('with every listener closed, the configuration does not start', () => {
+    for (const text of ['pasword_file /p', 'plugin x.so', 'acl_file /a\nper_listener_settings 1']) {
+      const value = parse(map(`${text}\nlistener 1\nallow_anonymous true`).toml);
+      assert.deepEqual(value.listeners, []);
+      assert.equal(configSchema.safeParse(value).success, false);
+    }
+  });
+
+  test('a setting without equivalent becomes a comment, without secrets', () => {
+    const { toml, unmapped } = map(
+      'persistence true\nlog_type \u0007\nmax_packet_size big\npassword hush',
+    );
     assert.deepEqual(
       unmapped.map(({ line }) => line),
-      [2, 3, 4, 5, 6, 7, 8],
+      [2, 3, 4],
     );
-    assert.deepEqual(structuredClone(parse(toml)), { storage: { dataDir: '/data' } });
-    assert.match(toml, /# a\.conf, line 6: cafile \/etc\/cloud.crt\n/);
+    assert.ok(parse(toml));
+    assert.match(toml, /# a\.conf, line 4: password \(hidden\)\n/);
+  });
+
+  test('a bridge keeps its own settings only', () => {
+    const text = 'connection up\naddress a\nlistener 1\nacl_file /a\ntopic # out';
+    const [bridge] = parseMosquittoConf(confLines('a.conf', text)).bridges;
+    assert.deepEqual(
+      bridge.settings.map(({ value }) => value),
+      ['up', 'a', '# out'],
+    );
   });
 });

@@ -1,61 +1,44 @@
 /**
- * Turns a `mosquitto.conf` into a configuration of this server: what has an equivalent becomes a
- * key, everything else a comment that says so.
+ * Turns a `mosquitto.conf` into a configuration of this server. A setting without an equivalent
+ * becomes a comment. If it protects a listener, that listener is left out, never opened.
  */
-import { type Limits, limitRanges } from '@godwit/broker';
+import { stringify } from 'smol-toml';
+import { type ConfSection, type Setting, SettingError } from './conf-section.ts';
+import { mapLimits } from './map-limits.ts';
+import { type MappedListener, mapListener } from './map-listener.ts';
+import { type ParsedConf, parseMosquittoConf } from './parse-conf.ts';
 import type { ConfLine } from './read-conf.ts';
+import { scopeOf } from './setting-scopes.ts';
 
 export interface MappedConf {
   readonly toml: string;
-  /** Settings that have no equivalent here. */
+  /** Settings that have no equivalent here. Values that may be secret are hidden. */
   readonly unmapped: readonly ConfLine[];
+  /** One sentence for each listener that stays closed. */
+  readonly closed?: readonly string[];
 }
-
-interface Listener {
-  readonly port: number;
-  readonly host: string;
-  readonly socket: string | null;
-  readonly settings: Map<string, string>;
-}
-
-const defaultPort = 1883;
-/** Of this program and nothing to tell of. */
-const silent = new Set([
-  ...['persistence', 'persistence_file', 'persistence_location', 'autosave_interval'],
-  ...['autosave_on_changes', 'pid_file', 'user', 'set_tcp_nodelay', 'per_listener_settings'],
-  ...['connection_messages', 'log_timestamp', 'log_timestamp_format'],
-]);
-const generalSettings = new Set(['port', 'bind_address', 'password_file', 'acl_file']);
-const listenerSettings = new Set([
-  ...['protocol', 'certfile', 'keyfile', 'cafile', 'require_certificate', 'tls_version'],
-  ...['ciphers', 'max_connections'],
-]);
-/** What of a client's certificate becomes its user name. */
-const identities: ReadonlyMap<string, string> = new Map([
-  ['use_identity_as_username', 'commonName'],
-  ['use_subject_as_username', 'subject'],
-]);
-
-/** Settings that are bounds here: name, bound, and what Mosquitto's number means for it. */
-const bounds: Readonly<Record<string, readonly [keyof Limits, (value: string) => number | null]>> =
-  {
-    max_inflight_messages: ['inflightMax', value => Number(value) || 65_535],
-    max_queued_messages: ['queueMessagesMax', value => Number(value) || 100_000_000],
-    max_queued_bytes: ['queueBytesMax', value => Number(value) || Number.MAX_SAFE_INTEGER],
-    max_packet_size: ['packetBytesMax', value => Number(value) || null],
-    max_keepalive: ['keepAliveMaxSeconds', Number],
-    persistent_client_expiration: ['sessionExpiryMaxSeconds', durationSeconds],
-    max_qos: ['maximumQoS', Number],
-    max_topic_alias: ['topicAliasMaximum', Number],
-  };
-
-const unitSeconds = { h: 3600, d: 86_400, w: 604_800, m: 2_592_000, y: 31_536_000 } as const;
 
 /** Files that are read here as they are. */
 export interface SecurityFiles {
   readonly passwordFile?: string | undefined;
   readonly aclFile?: string | undefined;
 }
+
+/** Settings about Mosquitto's own process and files, which need no equivalent. */
+const irrelevant = [
+  ...['persistence', 'persistence_file', 'persistence_location', 'retained_persistence'],
+  ...['autosave_interval', 'autosave_on_changes', 'pid_file', 'user', 'set_tcp_nodelay'],
+  ...['connection_messages', 'log_timestamp', 'log_timestamp_format'],
+];
+
+/** Outside of a `listener`, these settings make Mosquitto 2.0 open its default listener too. */
+const opensDefault = [
+  /^(port|bind_address|ca(file|path)|(cert|key|crl|dhparam)file|ciphers\S*|socket_domain) /,
+  /^(psk_hint|psk_file|password_file|(auth_)?plugin|tls_engine) /,
+  /^(require_certificate|use_(identity|subject)_as_username) (true|1)/,
+  /^(use_username_as_clientid (true|1)|allow_zero_length_clientid (false|0))/,
+  /^(protocol websockets|max_connections \d|max(imum)?_qos [01])/,
+];
 
 /**
  * @param dataDir what `storage.dataDir` is to be
@@ -66,189 +49,140 @@ export function mapMosquittoConf(
   dataDir: string,
   files: SecurityFiles,
 ): MappedConf {
-  const mapping = new Mapping();
-  for (const line of conf) mapping.read(line);
-  return mapping.finish(dataDir, files);
+  const parsed = parseMosquittoConf(conf);
+  const { global, defaultListener, listeners, bridges } = parsed;
+  const { open, closed } = mapListeners(parsed);
+  const limits = mapLimits(global, [...open.keys()]);
+  const hasNoRetain = /^(false|0)/.test(global.all('retain_available').at(-1) ?? '');
+  const tables = {
+    ...accessTables(withFiles([...open.values()], files)),
+    storage: { dataDir },
+    ...(hasNoRetain && { features: { retain: false } }),
+    ...(Object.keys(limits).length > 0 && { limits }),
+    sys: { intervalSeconds: Math.max(0, global.integer('sys_interval') ?? 10) },
+    // Mosquitto just closes connections, and its older clients exit on a DISCONNECT.
+    shutdown: { notify: false },
+  };
+  const sections = [global, defaultListener, ...listeners, ...bridges];
+  const unmapped = parsed.settings
+    .filter(
+      one => !irrelevant.includes(one.name) && !sections.some(({ migrated }) => migrated.has(one)),
+    )
+    .map(shownLine);
+  const lines = unmapped.map(({ file, line, text }) => `${file}, line ${line}: ${text}`);
+  const parts = [
+    comment('Closed', closed),
+    stringify(tables).trim(),
+    comment('Without equivalent', lines),
+  ];
+  return { toml: `${parts.filter(part => part !== '').join('\n\n')}\n`, unmapped, closed };
 }
 
-class Mapping {
-  readonly #unmapped: ConfLine[] = [];
-  readonly #listeners: Listener[] = [];
-  readonly #limits = new Map<keyof Limits, number>();
-  readonly #general: Map<string, string> = new Map();
-  #features: string[] = [];
-  #allowsAnonymous: boolean | null = null;
-  #identity: string | undefined;
-  #sysSeconds: number | null = null;
-  /** In the section of a bridge, where nothing has an equivalent. */
-  #isBridge = false;
-
-  read(line: ConfLine): void {
-    const { text } = line;
-    if (text === '' || text.startsWith('#')) return;
-    const [, name, value] = /^(\S+)\s*(.*)$/.exec(text)!;
-    if (name === 'connection') this.#isBridge = true;
-    if (name === 'listener') this.#isBridge = false;
-    if (this.#isBridge || !this.#set(name, value)) this.#unmapped.push(line);
-  }
-
-  finish(dataDir: string, files: SecurityFiles): MappedConf {
-    const tables = [
-      this.#listenerTables(),
-      this.#securityTables(files),
-      `[storage]\ndataDir = ${JSON.stringify(dataDir)}\n`,
-      this.#features.length > 0 ? `[features]\n${this.#features.join('')}` : '',
-      this.#limitTable(),
-      this.#sysSeconds === null ? '' : `[sys]\nintervalSeconds = ${this.#sysSeconds}\n`,
-      this.#comments(),
-    ];
-    const toml = tables.filter(table => table !== '').join('\n');
-    return { toml, unmapped: this.#unmapped };
-  }
-
-  /** @returns false for what has no equivalent */
-  #set(name: string, value: string): boolean {
-    if (silent.has(name)) return true;
-    if (name === 'listener') return this.#listen(value);
-    if (generalSettings.has(name)) {
-      // Here there is one file for all listeners: another one is told.
-      if (this.#general.has(name) && this.#general.get(name) !== value) return false;
-      this.#general.set(name, value);
-      return true;
-    }
-    if (listenerSettings.has(name)) return this.#listenerSetting(name, value);
-    if (name === 'allow_anonymous') {
-      // More than one listener may say it; here it is the same for all, so the strict one counts.
-      this.#allowsAnonymous = value === 'true' && this.#allowsAnonymous !== false;
-      return true;
-    }
-    if (identities.has(name)) {
-      if (value === 'true') this.#identity = identities.get(name);
-      return true;
-    }
-    if (name === 'sys_interval') {
-      if (!/^\d{1,4}$/.test(value)) return false;
-      this.#sysSeconds = Number(value);
-      return true;
-    }
-    if (name === 'retain_available') {
-      this.#features = value === 'false' ? ['retain = false\n'] : [];
-      return true;
-    }
-    return this.#bound(name, value);
-  }
-
-  #listen(value: string): boolean {
-    const [port, address] = value.split(/\s+/);
-    if (port === '0' && address !== undefined) {
-      this.#listeners.push({ port: 0, host: '', socket: address, settings: new Map() });
-      return true;
-    }
-    if (!(Number(port) >= 1 && Number(port) <= 65_535)) return false;
-    const host = address ?? '0.0.0.0';
-    this.#listeners.push({ port: Number(port), host, socket: null, settings: new Map() });
-    return true;
-  }
-
-  #listenerSetting(name: string, value: string): boolean {
-    const isKnown =
-      (name !== 'protocol' || ['mqtt', 'websockets'].includes(value)) &&
-      (name !== 'tls_version' || ['tlsv1.2', 'tlsv1.3'].includes(value)) &&
-      // -1, the default: as many as the machine has room for.
-      (name !== 'max_connections' || /^([1-9]\d{0,8}|-1)$/.test(value));
-    if (isKnown) (this.#listeners.at(-1)?.settings ?? this.#general).set(name, value);
-    return isKnown;
-  }
-
-  #bound(name: string, value: string): boolean {
-    const found = Object.hasOwn(bounds, name) ? bounds[name] : undefined;
-    if (found === undefined) return false;
-    const [limit, read] = found;
-    const number = read(value);
-    if (number === null || !Number.isInteger(number)) return false;
-    const [min, max] = limitRanges[limit];
-    const before = this.#limits.get(limit);
-    // One bound for all listeners: the widest of theirs.
-    const widest = Math.max(before ?? min, Math.min(max, Math.max(min, number)));
-    this.#limits.set(limit, widest);
-    return true;
-  }
-
-  #listenerTables(): string {
-    const listeners = [...this.#listeners];
-    const isDefaultUsed = this.#general.has('port') || this.#general.has('bind_address');
-    const isConfigured = [...listenerSettings].some(name => this.#general.has(name));
-    if (isDefaultUsed || (listeners.length === 0 && isConfigured)) {
-      const port = Number(this.#general.get('port') ?? defaultPort);
-      const host = this.#general.get('bind_address') ?? '0.0.0.0';
-      listeners.unshift({ port, host, socket: null, settings: this.#general });
-    }
-    return listeners.map(listenerTable).join('\n');
-  }
-
-  #limitTable(): string {
-    if (this.#limits.size === 0) return '';
-    const lines = [...this.#limits].map(([name, value]) => `${name} = ${value}\n`);
-    return `[limits]\n${lines.join('')}`;
-  }
-
-  #securityTables({ passwordFile, aclFile }: SecurityFiles): string {
-    const users = passwordFile ?? this.#general.get('password_file');
-    const rules = aclFile ?? this.#general.get('acl_file');
-    const anonymous = this.#allowsAnonymous === true ? 'always' : 'never';
-    const tables: string[] = [];
-    if (this.#allowsAnonymous !== null) tables.push(`[auth]\nallowAnonymous = "${anonymous}"\n`);
-    if (this.#identity !== undefined) {
-      tables.push(`[[authenticators]]\ntype = "certificate"\nidentity = "${this.#identity}"\n`);
-    }
-    if (users !== undefined) {
-      tables.push(`[[authenticators]]\ntype = "password"\nfile = ${JSON.stringify(users)}\n`);
-    }
-    if (rules !== undefined) tables.push(`[acl]\nmosquittoFile = ${JSON.stringify(rules)}\n`);
-    return tables.join('\n');
-  }
-
-  #comments(): string {
-    if (this.#unmapped.length === 0) return '';
-    const lines = this.#unmapped.map(
-      ({ file, line, text }) => `# ${oneLine(file)}, line ${line}: ${oneLine(text)}\n`,
+function mapListeners(parsed: ParsedConf): {
+  open: Map<ConfSection, MappedListener>;
+  closed: string[];
+} {
+  const { global, defaultListener, listeners, isPerListener } = parsed;
+  const isLocalOnly = listeners.length === 0 && !defaultListener.find('port', 'bind_address');
+  const hasDefault =
+    isLocalOnly ||
+    defaultListener.settings.some(({ name, value }) =>
+      opensDefault.some(form => form.test(`${name} ${value}`)),
     );
-    return `# Without equivalent:\n${lines.join('')}`;
+  const open = new Map<ConfSection, MappedListener>();
+  const closed: string[] = [];
+  for (const own of hasDefault ? [defaultListener, ...listeners] : listeners) {
+    try {
+      checkWhole(parsed);
+      open.set(
+        own,
+        mapListener({ own, global, security: isPerListener ? own : global, isLocalOnly }),
+      );
+    } catch (error) {
+      if (!(error instanceof SettingError)) throw error;
+      own.migrated.clear();
+      const label = own.find('listener', 'port')?.value ?? '1883';
+      closed.push(`listener ${label} stays closed: ${error.message}`);
+    }
+  }
+  return { open, closed };
+}
+
+/** @throws SettingError for a mistake that may have cost any listener its protection */
+function checkWhole({ global, settings, isPerListener }: ParsedConf): void {
+  const unknown = settings.find(({ name }) => scopeOf(name) === undefined);
+  if (unknown !== undefined) throw new SettingError(unknown, 'is not a setting of Mosquitto');
+  global.flag('per_listener_settings');
+  const security = settings.filter(({ name }) => scopeOf(name) === 'security');
+  if (security.some(setting => global.settings.includes(setting) === isPerListener)) {
+    global.reject('per_listener_settings', 'must come before all security settings');
   }
 }
 
-function listenerTable({ port, host, socket, settings }: Listener): string {
-  const lines: [string, string | number | boolean][] = [];
-  const isTls = settings.has('certfile') && settings.has('keyfile');
-  const isWebSocket = settings.get('protocol') === 'websockets';
-  if (socket !== null) lines.push(['type', 'unix'], ['path', socket]);
-  else {
-    lines.push(['type', `${isWebSocket ? 'ws' : 'mqtt'}${isTls ? 's' : ''}`]);
-    lines.push(['host', host], ['port', port]);
-    if (isWebSocket) lines.push(['path', '/mqtt']);
-  }
-  if (isTls && socket === null) {
-    lines.push(['cert', settings.get('certfile')!], ['key', settings.get('keyfile')!]);
-    const isRequired = settings.get('require_certificate') === 'true';
-    if (settings.has('cafile')) lines.push(['ca', settings.get('cafile')!]);
-    if (isRequired) lines.push(['requireClientCert', true]);
-    if (settings.get('tls_version') === 'tlsv1.3') lines.push(['minVersion', 'TLSv1.3']);
-    if (settings.has('ciphers')) lines.push(['ciphers', settings.get('ciphers')!]);
-  }
-  const connectionsMax = Number(settings.get('max_connections') ?? -1);
-  if (connectionsMax > 0) lines.push(['connectionsMax', connectionsMax]);
-  const text = lines.map(([name, value]) => `${name} = ${JSON.stringify(value)}\n`);
-  return `[[listeners]]\n${text.join('')}`;
+/** A given file replaces those of its kind. If no listener has one, it applies to all. */
+function withFiles(
+  listeners: readonly MappedListener[],
+  { passwordFile: file, aclFile }: SecurityFiles,
+): MappedListener[] {
+  const hasPasswords = listeners.some(one => one.authenticator?.type === 'password');
+  const hasRules = listeners.some(one => one.aclFile !== undefined);
+  return listeners.map(one => {
+    const takesPasswords = one.authenticator
+      ? one.authenticator.type === 'password'
+      : !hasPasswords;
+    const isNewlyGuarded = file && !hasPasswords && one.allowAnonymous === 'loopback';
+    return {
+      ...one,
+      ...(file && takesPasswords && { authenticator: { type: 'password', file } }),
+      ...(isNewlyGuarded && { allowAnonymous: 'never' }),
+      ...(aclFile && (one.aclFile || !hasRules) && { aclFile }),
+    };
+  });
 }
 
-/** `14d` and the like. */
-function durationSeconds(value: string): number | null {
-  const [, count, unit] = /^(\d{1,9})([hdwmy])$/.exec(value) ?? [];
-  if (count === undefined) return null;
-  return Number(count) * unitSeconds[unit as keyof typeof unitSeconds];
+/** Writes a setting once if all listeners share it, and for each listener by name otherwise. */
+function accessTables(mapped: readonly MappedListener[]): object {
+  const all = mapped.flatMap(one => one.tables.map(table => ({ ...one, table })));
+  const names = all.map(({ table }, at) => {
+    const { type, port = 'socket' } = table;
+    const isUnique = all.filter(other => other.table.port === table.port).length === 1;
+    return isUnique ? `${type}-${port}` : `${type}-${port}-${at + 1}`;
+  });
+  const differs = (key: keyof MappedListener): boolean =>
+    new Set(all.map(one => JSON.stringify(one[key]))).size > 1;
+  const isNamed = differs('allowAnonymous') || differs('aclFile') || differs('authenticator');
+  const guarded = all.filter(one => one.authenticator !== undefined);
+  const groups = Map.groupBy(guarded, one => JSON.stringify(one.authenticator));
+  const authenticators = Array.from(groups.values(), group => ({
+    ...group[0].authenticator,
+    ...(differs('authenticator') && { listeners: group.map(one => names[all.indexOf(one)]) }),
+  }));
+  const first = all.at(0);
+  return {
+    // An empty list stops the start; without the key, the default listener would open.
+    listeners: all.map(({ table, allowAnonymous, aclFile }, at) => ({
+      ...(isNamed && { name: names[at] }),
+      ...table,
+      ...(differs('allowAnonymous') && { allowAnonymous }),
+      ...(differs('aclFile') && { mosquittoAclFile: aclFile }),
+    })),
+    auth: {
+      allowAnonymous: first && !differs('allowAnonymous') ? first.allowAnonymous : 'never',
+      // In Mosquitto a client identifier belongs to no user.
+      ...(guarded.length > 0 && { sessionTakeover: 'any-user' }),
+    },
+    ...(guarded.length > 0 && { authenticators }),
+    ...(first?.aclFile && !differs('aclFile') && { acl: { mosquittoFile: first.aclFile } }),
+  };
 }
 
-/** Text of a file that must not end a comment. */
-function oneLine(text: string): string {
-  return JSON.stringify(text).slice(1, -1).replaceAll('\\"', '"');
+function shownLine({ name, source: { file, line, text } }: Setting): ConfLine {
+  const isSecret = /password$|^bridge_psk$|kpass|^(auth|plugin)_opt_(?!config_file)/.test(name);
+  return { file, line, text: isSecret ? `${name} (hidden)` : text };
+}
+
+/** Control characters are replaced, so that text from a file cannot end the comment. */
+function comment(heading: string, lines: readonly string[]): string {
+  if (lines.length === 0) return '';
+  return [`${heading}:`, ...lines].map(line => `# ${line.replace(/\p{Cc}/gu, ' ')}`).join('\n');
 }

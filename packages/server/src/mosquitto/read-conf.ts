@@ -1,6 +1,7 @@
 /** The lines of a `mosquitto.conf`, with those of the files that it includes where it does so. */
 import { readdir, readFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { decodeText, whyUnreadable } from '@godwit/runtime/text-file';
 
 export interface ConfLine {
   /** Name of the file, without its folder. */
@@ -8,25 +9,43 @@ export interface ConfLine {
   /** From 1. */
   readonly line: number;
   readonly text: string;
+  /** The line is from a file of an `include_dir`. */
+  readonly isIncluded?: boolean;
 }
 
 export function confLines(file: string, text: string): ConfLine[] {
-  return text.split('\n').map((line, at) => ({ file, line: at + 1, text: line.trim() }));
+  return text.split(/\r\n?|\n/).map((line, at) => ({ file, line: at + 1, text: line.trim() }));
 }
 
 /** As Mosquitto reads it: included files include no others. Rejects where one cannot be read. */
 export async function readMosquittoConf(path: string): Promise<ConfLine[]> {
   const lines: ConfLine[] = [];
-  for (const line of confLines(basename(path), await readFile(path, 'utf8'))) {
-    const [, folder] = /^include_dir\s+(.+)$/.exec(line.text) ?? [];
+  for (const line of confLines(basename(path), await textOf(path))) {
+    const [, folder] = /^include_dir\s+(.+?)(?:\s+#.*)?$/.exec(line.text) ?? [];
     if (folder === undefined) lines.push(line);
     else {
-      const names = (await readdir(folder)).filter(name => name.endsWith('.conf'));
-      names.sort(new Intl.Collator('en', { caseFirst: 'upper' }).compare);
-      for (const name of names) {
-        lines.push(...confLines(name, await readFile(join(folder, name), 'utf8')));
+      const names = await readdir(folder).catch(cause => {
+        throw new Error(`${line.file}:${line.line}: ${folder} ${whyUnreadable(cause)}`, { cause });
+      });
+      for (const name of names.filter(one => /.\.conf$/.test(one)).sort(inIncludeOrder)) {
+        const included = confLines(name, await textOf(join(folder, name)));
+        lines.push(...included.map(one => ({ ...one, isIncluded: true })));
       }
     }
   }
   return lines;
+}
+
+async function textOf(path: string): Promise<string> {
+  try {
+    return decodeText(await readFile(path));
+  } catch (cause) {
+    throw new Error(`${path} ${whyUnreadable(cause)}`, { cause });
+  }
+}
+
+/** Mosquitto compares character by character: first in upper case, then as written. */
+function inIncludeOrder(a: string, b: string): number {
+  const key = (name: string): string => name.replace(/./gs, char => char.toUpperCase() + char);
+  return key(a) < key(b) ? -1 : 1;
 }

@@ -1,0 +1,168 @@
+/** Translates one listener of Mosquitto, or refuses to if it would lose a protection. */
+import { isIP, isIPv4 } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import type { AuthenticatorConfig, ListenerConfig } from '../config/config.ts';
+import type { ConfSection } from './conf-section.ts';
+
+type Keys = Partial<ListenerConfig>;
+
+export interface MappedListener {
+  /** One table for each address of the listener. */
+  readonly tables: readonly Keys[];
+  readonly allowAnonymous: NonNullable<ListenerConfig['allowAnonymous']>;
+  readonly authenticator: Partial<AuthenticatorConfig> | undefined;
+  readonly aclFile: string | undefined;
+}
+
+export interface ListenerSections {
+  readonly own: ConfSection;
+  /** The section with the listener's security settings: `own` or `global`. */
+  readonly security: ConfSection;
+  readonly global: ConfSection;
+  /** The configuration has no listener, so Mosquitto serves only its own machine. */
+  readonly isLocalOnly: boolean;
+}
+
+const defaultPort = 1883;
+const plugin = 'loads a plugin that may decide about access; set up [[authenticators]] and [acl]';
+
+/** Settings that protect a listener and have no equivalent. */
+const unsupported: Readonly<Record<string, string>> = {
+  plugin,
+  auth_plugin: plugin,
+  global_plugin: plugin,
+  plugin_use: plugin,
+  psk_hint: 'turns on TLS with the pre-shared keys of psk_file, which is not supported',
+  mount_point: 'confines clients to a part of the topics, which is not supported',
+  tls_engine: 'uses an OpenSSL engine, which is not supported',
+  enable_proxy_protocol: 'trusts every peer; list the addresses of your proxies in proxyProtocol',
+};
+
+/** @throws SettingError if the listener has to stay closed */
+export function mapListener(sections: ListenerSections): MappedListener {
+  const { own, security, global, isLocalOnly } = sections;
+  for (const section of [own, security, global]) {
+    const found = section.find(...Object.keys(unsupported));
+    if (found !== undefined) section.reject(found.name, unsupported[found.name]);
+  }
+  const tls = tlsKeys(own);
+  const keys = { ...tls, ...clientKeys(sections) };
+  const tables = addresses(own, tls !== undefined, isLocalOnly).map(one => ({ ...one, ...keys }));
+  const certificate = tls && certificateAuthenticator(own, tls);
+  const file = security.path('password_file');
+  const general = security.flag('allow_anonymous');
+  const isOpen = own.flag('listener_allow_anonymous') ?? general ?? isLocalOnly;
+  const whenOpen = isLocalOnly ? 'loopback' : 'always';
+  return {
+    tables,
+    allowAnonymous: isOpen && certificate === undefined ? whenOpen : 'never',
+    authenticator: certificate ?? (file === undefined ? undefined : { type: 'password', file }),
+    aclFile: security.path('acl_file'),
+  };
+}
+
+function addresses(own: ConfSection, isTls: boolean, isLocalOnly: boolean): Keys[] {
+  const words = own.text('listener')?.replace(/\s#.*/, '').split(/\s+/);
+  const [portText = `${defaultPort}`, address] = words ?? [
+    own.word('port'),
+    own.word('bind_address'),
+  ];
+  const port = Number.parseInt(portText, 10);
+  const isWebSocket = own.word('protocol', ['mqtt', 'websockets']) === 'websockets';
+  if (words && port === 0 && address !== undefined) {
+    if (isTls || isWebSocket) own.reject('listener', 'is a Unix socket with TLS or WebSocket');
+    return [{ type: 'unix', path: address }];
+  }
+  if (!(port >= 1 && port <= 65_535)) own.reject(words ? 'listener' : 'port', 'has no valid port');
+  const type = `${isWebSocket ? 'ws' : 'mqtt'}${isTls ? 's' : ''}` as const;
+  const origins = own.all('websockets_origin');
+  const web = isWebSocket && { path: '*', origins: origins.length > 0 ? origins : ['*'] };
+  const hosts = isLocalOnly ? ['localhost'] : hostsOf(own, address);
+  // A `::` that is written out means IPv6 only in Mosquitto.
+  const isIPv6Only = address === '::' || own.word('socket_domain') === 'ipv6';
+  return hosts.map(host => ({ type, host, port, ...(isIPv6Only && { ipv6Only: true }), ...web }));
+}
+
+/** Network interfaces are those of the machine that runs the migration. */
+function hostsOf(own: ConfSection, address: string | undefined): string[] {
+  const domain = own.word('socket_domain', ['ipv4', 'ipv6']);
+  const device = own.word('bind_interface');
+  const interfaces = networkInterfaces();
+  if (device !== undefined) {
+    const found = (Object.hasOwn(interfaces, device) ? interfaces[device]! : [])
+      .filter(one => !one.scopeid && (address ?? one.address) === one.address)
+      .filter(one => domain === undefined || domain === one.family.toLowerCase());
+    if (found.length === 0) own.reject('bind_interface', 'has no matching address on this machine');
+    return Array.from(Map.groupBy(found, one => one.family).values(), ([first]) => first.address);
+  }
+  if (address === undefined && domain === 'ipv6') return ['::'];
+  if (address === 'localhost' && domain) return [domain === 'ipv4' ? '127.0.0.1' : '::1'];
+  if (address !== undefined && domain && isIP(address) === 0) {
+    own.reject('socket_domain', 'restricts a host name; set host to an address');
+  }
+  const hasIPv6 = Object.values(interfaces).some(list => list?.some(one => !isIPv4(one.address)));
+  return [address ?? (hasIPv6 && domain === undefined ? '::' : '0.0.0.0')];
+}
+
+/** Undefined for a listener without TLS. */
+function tlsKeys(own: ConfSection): Keys | undefined {
+  const [cert, key, ca, caFolder, crl] = ['certfile', 'keyfile', 'cafile', 'capath', 'crlfile'].map(
+    name => own.path(name),
+  );
+  const isRequired = own.flag('require_certificate');
+  if (cert === undefined || key === undefined) {
+    const name = isRequired
+      ? 'require_certificate'
+      : own.find('certfile', 'keyfile', 'cafile', 'capath', 'crlfile')?.name;
+    if (name !== undefined) own.reject(name, 'needs both certfile and keyfile');
+    return undefined;
+  }
+  if (isRequired && (ca ?? caFolder) === undefined) {
+    own.reject('require_certificate', 'needs cafile or capath');
+  }
+  // Versions before 1.2 are not served, so their setting stays without equivalent.
+  const isOld = /^tlsv1(\.1)?(\s|$)/.test(own.find('tls_version')?.value ?? '');
+  const version = isOld ? undefined : own.word('tls_version', ['tlsv1.2', 'tlsv1.3']);
+  const ciphers = own.text('ciphers')?.replace(/\s+#.*/, '');
+  const suites = own.word('ciphers_tls1.3');
+  return {
+    cert,
+    key,
+    // Without require_certificate Mosquitto asks for no certificate, whatever cafile says.
+    ...(isRequired && { ca, caFolder, ...(crl && { crl: [crl] }), requireClientCert: true }),
+    minVersion: version === 'tlsv1.3' ? 'TLSv1.3' : undefined,
+    ciphers: suites === undefined ? ciphers : `${ciphers ?? 'HIGH:!aNULL'}:${suites}`,
+  };
+}
+
+function certificateAuthenticator(own: ConfSection, tls: Keys): MappedListener['authenticator'] {
+  const [name] = ['use_identity_as_username', 'use_subject_as_username'].filter(one =>
+    own.flag(one),
+  );
+  if (name === undefined) return undefined;
+  if (!tls.requireClientCert) own.reject(name, 'refuses everybody without require_certificate');
+  return name === 'use_identity_as_username'
+    ? { type: 'certificate', identity: 'commonName' }
+    : { type: 'certificate', identity: 'subject', subjectFormat: 'mosquitto' };
+}
+
+function clientKeys({ own, security, global }: ListenerSections): Keys {
+  const connectionsMax = own.integer('max_connections') ?? 0;
+  const listed = own
+    .all('accept_protocol_versions')
+    .at(-1)
+    ?.split(/[\s,]+/);
+  const protocolVersions = listed && [3, 4, 5].filter(version => listed.includes(`${version}`));
+  if (protocolVersions?.length === 0) own.reject('accept_protocol_versions', 'accepts no version');
+  const required = global.text('clientid_prefixes');
+  const assigned = own.text('listener_auto_id_prefix') ?? security.text('auto_id_prefix');
+  return {
+    connectionsMax: connectionsMax > 0 ? Math.min(connectionsMax, 10_000_000) : undefined,
+    protocolVersions,
+    allowEmptyClientId: security.flag('allow_zero_length_clientid'),
+    // The required prefix is tested against assigned identifiers too, so Mosquitto's default counts.
+    assignedClientIdPrefix: assigned ?? (required && 'auto-'),
+    requiredClientIdPrefix: required,
+    usernameAsClientId: own.flag('use_username_as_clientid'),
+  };
+}
