@@ -15,6 +15,7 @@ await launch(
   {
     source: () => import('../src/main.ts'),
     built: () => import('../dist/main.js'),
+    isService: process.argv[2] === 'serve',
   },
   process.argv[2] === 'serve' ? serverOptions : [],
 );

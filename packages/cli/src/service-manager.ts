@@ -3,8 +3,9 @@
  * Node has no datagram sockets of Unix, so each word is one run of systemd's own `systemd-notify`.
  * Where nobody started us that wants to hear, nothing happens.
  */
-import { execFile } from 'node:child_process';
+
 import type { Clock, Timer } from '@godwit/runtime';
+import { systemdNotifier } from './systemd-notifier.ts';
 
 /** Passes on assignments as `READY=1`; rejects when it cannot. */
 export type Notify = (assignments: readonly string[]) => Promise<void>;
@@ -15,8 +16,6 @@ export interface ServiceEnvironment {
   readonly WATCHDOG_USEC?: string | undefined;
 }
 
-/** One run of `systemd-notify` that takes longer than this has failed. */
-const notifyTimeoutMs = 10_000;
 /** The longest that a timer can wait. */
 const intervalMsMax = 2_147_483_647;
 
@@ -36,7 +35,7 @@ export class ServiceManager {
     { NOTIFY_SOCKET, WATCHDOG_USEC }: ServiceEnvironment,
     clock: Clock,
     onError: (error: Error) => void,
-    notify: Notify = systemdNotify,
+    notify: Notify = systemdNotifier(),
   ) {
     this.#isListening = NOTIFY_SOCKET !== undefined && NOTIFY_SOCKET !== '';
     const watchdogMs = Number(WATCHDOG_USEC ?? 0) / 1000;
@@ -91,13 +90,4 @@ export class ServiceManager {
     });
     this.#timer = timer;
   }
-}
-
-function systemdNotify(assignments: readonly string[]): Promise<void> {
-  const { promise, resolve, reject } = Promise.withResolvers<void>();
-  execFile('systemd-notify', assignments, { timeout: notifyTimeoutMs }, error => {
-    if (error === null) resolve();
-    else reject(error);
-  });
-  return promise;
 }

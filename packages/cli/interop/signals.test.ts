@@ -1,0 +1,28 @@
+/** Signals that reach `godwit serve` while it starts and while it runs. */
+import { doesNotMatch, equal } from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdtemp, open, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { godwit } from './harness.ts';
+
+test('SIGHUP, SIGUSR1 and SIGUSR2 do no harm during the start', { timeout: 60_000 }, async t => {
+  const folder = await mkdtemp(join(tmpdir(), 'godwit-signals-'));
+  t.after(() => rm(folder, { recursive: true }));
+  // A named pipe holds the start at the moment when the configuration is read.
+  const file = join(folder, 'godwit.toml');
+  execFileSync('mkfifo', [file]);
+  const serving = godwit('serve', '--config', file, '--port', '0');
+  t.after(() => serving.kill('SIGKILL'));
+  const pipe = await open(file, 'w');
+  for (const signal of ['SIGUSR1', 'SIGUSR2', 'SIGHUP'] as const) serving.kill(signal);
+  await rm(file);
+  await writeFile(file, '');
+  await pipe.close();
+  await serving.says(/configuration was read again/);
+  serving.kill('SIGTERM');
+  const { code, stderr } = await serving.outcome;
+  equal(code, 0);
+  doesNotMatch(stderr, /Debugger|inspector/);
+});
