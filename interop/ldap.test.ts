@@ -93,6 +93,7 @@ suite('slapd', {
     await mkdir(file('data'));
     const settings = [
       ...['core', 'cosine', 'inetorgperson'].map(name => `include /etc/ldap/schema/${name}.schema`),
+      'allow bind_anon_dn',
       'modulepath /usr/lib/ldap',
       'moduleload back_mdb',
       `TLSCACertificateFile ${file('ca')}`,
@@ -157,6 +158,18 @@ suite('slapd', {
     deepEqual(await verdict(byName, 'ada', ''), ['ignore'], 'no bind without password');
     deepEqual(await verdict(byName, 'a,b (c)*', 'odd'), ['allow']);
     deepEqual(await verdict(byName, 'ada,ou=people', 'engine'), ['deny']);
+  });
+
+  test('no password becomes an empty one, which this directory accepts', async () => {
+    deepEqual(await verdict({ user: search }, 'ada', '\uFEFF'), ['deny']);
+    deepEqual(await verdict({ user: search }, 'ada', '\uFEFFengine'), ['deny']);
+    deepEqual(await verdict({ user: search }, 'ada', '\0'), ['ignore']);
+  });
+
+  test('StartTLS checks the certificate', async () => {
+    const options = { user: search, startTls: true };
+    deepEqual(await verdict({ ...options, ca: certificates.ca }, 'ada', 'engine'), ['allow']);
+    await rejects(verdict(options, 'ada', 'engine'), /certificate/);
   });
 
   test('searches, then binds', async () => {

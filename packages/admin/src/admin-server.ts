@@ -31,6 +31,13 @@ export interface AdminOptions {
   readonly tokens: readonly AdminToken[];
   /** People who may sign in; nobody by default. */
   readonly users?: readonly AdminUser[];
+  /**
+   * Gets a function that replaces the tokens and users; the result is closed with the listener. A
+   * login survives a replacement if its user is the same object as before.
+   */
+  readonly watchCredentials?: (
+    replace: (tokens: readonly AdminToken[], users: readonly AdminUser[]) => void,
+  ) => Running;
   /** How long a login holds; 12 hours by default. */
   readonly loginSeconds?: number;
   /** Folder of a dashboard's built files, to be served at `/`. */
@@ -111,7 +118,13 @@ function httpServer(options: HandlerOptions): { server: Server; running: readonl
   const watch = new ProcessWatch(system.clock);
   const stats = new Stats(system, watch);
   const mqtt = new MqttDoor(system, access);
-  const running = [events, mqtt, stats, watch];
+  const credentials = options.watchCredentials?.((newTokens, newUsers) => {
+    access.replaceCredentials(newTokens, newUsers);
+    // Streams outlive the check of their credentials, so their readers have to connect again.
+    events.close();
+    mqtt.close();
+  });
+  const running = [events, mqtt, stats, watch, ...(credentials ? [credentials] : [])];
   const auditLog = new AuditLog(system);
   const app = adminApp({ system, access, auditLog, events, process: watch, stats, pages });
   const server = createAdaptorServer({

@@ -21,7 +21,7 @@ export async function explain(
   if (question === 'publish' && isReserved(topic)) {
     return refused(ReasonCode.notAuthorized, 'below $SYS only the broker speaks');
   }
-  const acl = security.authorizer.of(judged.client);
+  const acl = security.authorizerOf(client).of(judged.client);
   if (acl === null) return allowed('there are no rules', 2);
   const decide: Readonly<Record<typeof question, (acl: ClientAcl) => AclDecision>> = {
     publish: acl => acl.publish(topic, qos, retain),

@@ -3,8 +3,16 @@
  * that was turned. Reads them to know; what they hold is nobody's business here.
  */
 import { createHash } from 'node:crypto';
-import { type FSWatcher, readFileSync, watch } from 'node:fs';
-import { dirname } from 'node:path';
+import {
+  type FSWatcher,
+  lstatSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  statSync,
+  watch,
+} from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import type { Clock, Timer } from '@godwit/runtime';
 
 /** Until a certificate and its key have both been written, as far as anyone can know. */
@@ -31,12 +39,11 @@ export class FileWatch {
     this.#clock = clock;
     this.#onChange = onChange;
     this.#watchers = [];
-    this.#seen = this.#digest();
+    this.#seen = digestOfFiles(this.#files);
     this.#settling = null;
     this.#movingSinceMs = null;
     try {
-      // The folders: a file that is replaced is another one, which nobody would watch.
-      for (const folder of new Set(files.map(file => dirname(file)))) this.#watch(folder);
+      this.#watchAll();
     } catch (error) {
       this.close();
       throw error;
@@ -45,13 +52,30 @@ export class FileWatch {
 
   /** Somebody is about to read the files unasked: changes count from now on. */
   look(): void {
-    this.#seen = this.#digest();
+    this.#seen = digestOfFiles(this.#files);
   }
 
   close(): void {
     this.#settling?.cancel();
     this.#settling = null;
-    for (const watcher of this.#watchers) watcher.close();
+    for (const watcher of this.#watchers.splice(0)) watcher.close();
+  }
+
+  #watchAll(): void {
+    const old = this.#watchers.length;
+    // Folders show a file being replaced; only the file itself shows a write to a bind mount.
+    const folders = new Set(this.#files.map(file => dirname(resolve(file))));
+    for (const folder of folders) this.#watch(folder);
+    for (const path of new Set(
+      this.#files.flatMap(file => [file, ...linkFolders(resolve(file))]),
+    )) {
+      try {
+        if (!folders.has(path)) this.#watch(path);
+      } catch {
+        // The path is missing or not readable; the file's own folder is still watched.
+      }
+    }
+    for (const watcher of this.#watchers.splice(0, old)) watcher.close();
   }
 
   #watch(folder: string): void {
@@ -68,24 +92,44 @@ export class FileWatch {
     this.#settling?.cancel();
     this.#settling = this.#clock.after(settleMs, () => {
       this.#movingSinceMs = null;
-      const digest = this.#digest();
+      try {
+        this.#watchAll();
+      } catch {
+        // A folder is gone for now; the earlier watchers stay.
+      }
+      const digest = digestOfFiles(this.#files);
       if (digest === this.#seen) return;
       this.#seen = digest;
       this.#onChange();
     });
   }
+}
 
-  #digest(): string {
-    const hash = createHash('sha256');
-    for (const file of this.#files) hash.update(digestOf(file));
-    return hash.digest('hex');
+/** A hash that changes when one of the files does, or the list of names in a folder. */
+export function digestOfFiles(files: readonly string[]): string {
+  const hash = createHash('sha256');
+  for (const file of files) hash.update(createHash('sha256').update(contentOf(file)).digest());
+  return hash.digest('hex');
+}
+
+function contentOf(file: string): Buffer | string {
+  try {
+    return statSync(file).isDirectory() ? readdirSync(file).join('/') : readFileSync(file);
+  } catch {
+    return '\0';
   }
 }
 
-function digestOf(file: string): Buffer {
+/** The folders that hold a symbolic link on the way to `path`, or the target of such a link. */
+function linkFolders(path: string, linksLeft = 8): string[] {
+  const folder = dirname(path);
+  if (folder === path || linksLeft === 0) return [];
+  const above = linkFolders(folder, linksLeft);
   try {
-    return createHash('sha256').update(readFileSync(file)).digest();
+    if (!lstatSync(path).isSymbolicLink()) return above;
+    const target = resolve(folder, readlinkSync(path));
+    return [...above, folder, dirname(target), ...linkFolders(target, linksLeft - 1)];
   } catch {
-    return Buffer.alloc(0);
+    return above;
   }
 }

@@ -1,11 +1,13 @@
 /** Tells addresses that only this machine itself can use. */
+import type { ClientInfo } from '@godwit/broker';
 
 /** Whether an IP address, or the name `localhost`, is one that packets never leave the machine for. */
 export function isLoopback(address: string): boolean {
   return /^(::ffff:)?127\.\d+\.\d+\.\d+$/i.test(address) || /^(::1|localhost)$/i.test(address);
 }
 
-/** Whether a client with this `remoteAddress` runs on this machine. */
-export function isLocalClient(remoteAddress: string): boolean {
+/** Whether a client runs on this machine, and is not just forwarded by a proxy that does. */
+export function isLocalClient({ remoteAddress, claimedAddress }: ClientInfo): boolean {
+  if (claimedAddress !== undefined) return false;
   return remoteAddress.startsWith('unix:') || isLoopback(remoteAddress);
 }

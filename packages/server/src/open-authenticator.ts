@@ -9,7 +9,7 @@ import {
 } from '@godwit/auth';
 import type { JwtKeySource } from '@godwit/auth/jwt';
 import type { AuthenticatorConfig } from './config/config.ts';
-import { secretOf, textOf } from './config/security-files.ts';
+import { authoritiesOf, secretOf } from './config/security-files.ts';
 
 /**
  * @param gate bounds the checks of passwords
@@ -23,34 +23,36 @@ export async function openAuthenticator(
   users: UserStore,
   timeoutMs: number,
 ): Promise<Authenticator> {
+  const ca = config.ca === undefined ? undefined : authoritiesOf(config.ca);
   switch (config.type) {
     case 'password':
       return PasswordAuthenticator.open(config.file ?? '', gate);
     case 'store':
       return new PasswordAuthenticator(users, gate);
     case 'certificate':
-      return new CertificateAuthenticator(config.identity);
+      return new CertificateAuthenticator(config.identity, config.subjectFormat);
     case 'jwt': {
       const { JwtAuthenticator } = await import('@godwit/auth/jwt');
-      return JwtAuthenticator.open({ ...config, source: keySource(config), timeoutMs });
+      return JwtAuthenticator.open({ ...config, ca, source: keySource(config), timeoutMs });
     }
     case 'http': {
       const { url = '', bearerFile } = config;
-      const bearerToken = bearerFile === undefined ? undefined : secretOf(bearerFile);
-      return new HttpAuthenticator({ ...config, url, bearerToken, timeoutMs });
+      const bearerToken = bearerFile === undefined ? undefined : secretOf(bearerFile).trim();
+      return new HttpAuthenticator({ ...config, ca, url, bearerToken, timeoutMs });
     }
     case 'ldap':
-      return ldapAuthenticator(config, timeoutMs);
+      return ldapAuthenticator(config, ca, timeoutMs);
   }
 }
 
 async function ldapAuthenticator(
   config: AuthenticatorConfig,
+  ca: string | undefined,
   timeoutMs: number,
 ): Promise<Authenticator> {
   const { LdapAuthenticator } = await import('@godwit/auth/ldap');
   const { url = '', userDn, searchBase = '', searchFilter = '(uid=%u)', bindDn } = config;
-  const { bindPasswordFile, usernameAttribute, groupAttribute, ca } = config;
+  const { bindPasswordFile, usernameAttribute, groupAttribute, startTls } = config;
   const bindPassword = bindPasswordFile === undefined ? undefined : secretOf(bindPasswordFile);
   const search = { base: searchBase, filter: searchFilter, bindDn, bindPassword };
   return new LdapAuthenticator({
@@ -58,7 +60,8 @@ async function ldapAuthenticator(
     user: userDn ?? search,
     usernameAttribute,
     groupAttribute,
-    ca: ca === undefined ? undefined : textOf(ca),
+    ca,
+    startTls,
     checksMax: config.requestsMax,
     timeoutMs,
   });

@@ -56,7 +56,7 @@ export async function openListener(
   };
   const { host, port, fd, backlog, proxyProtocol, handshakeTimeoutMs, handshakesMax } = config;
   const arrivals = { proxyProtocol, handshakeTimeoutMs, handshakesMax };
-  const options = { host, port, fd, backlog, ...arrivals, ...handlers };
+  const options = { host, port, fd, backlog, ipv6Only: config.ipv6Only, ...arrivals, ...handlers };
   switch (type) {
     case 'mqtt': {
       const { address, close, isNative } = await openTcp(config.driver, options, log, onStream);
@@ -85,7 +85,7 @@ export async function openListener(
         ...(type === 'wss' && { tls: await tlsOptions(config) }),
       };
       const listener = await listenWebSocket(wishes, onStream);
-      const url = `${type}://${listener.address}${path}`;
+      const url = `${type}://${listener.address}${path === '*' ? defaultWebSocketPath : path}`;
       if (type === 'wss') return await secured(url, listener, config);
       return { url, close: listener.close, files: [], reload: null };
     }
@@ -111,7 +111,7 @@ async function secured(
 /** What reads certificates is loaded by those that have some. */
 async function tlsOptions(config: ListenerConfig): Promise<TlsServerOptions> {
   const { credentialsOf } = await import('./config/tls-files.ts');
-  const { minVersion, ciphers, curves, ca, requireClientCert = false } = config;
+  const { minVersion, ciphers, curves, ca = config.caFolder, requireClientCert = false } = config;
   return {
     ...credentialsOf(config),
     minVersion,

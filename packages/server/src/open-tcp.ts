@@ -17,7 +17,7 @@ export async function openTcp(
   onStream: (stream: ByteStream) => void,
 ): Promise<TcpListener> {
   // A PROXY header is read by what reads it for TLS, too.
-  const isWanted = driver !== 'node' && options.proxyProtocol === undefined;
+  const isWanted = driver !== 'node' && options.proxyProtocol === undefined && !options.ipv6Only;
   if (isWanted && (driver === 'native' || process.platform === 'linux')) {
     const { listenNative, nativeMissing } = await import('@godwit/transport-linux');
     const missing = nativeMissing();

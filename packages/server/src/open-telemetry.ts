@@ -21,7 +21,13 @@ export async function openTelemetry(
     const message = `telemetry.endpoint needs a package that is missing: npm install ${packageName}`;
     throw new Error(message, { cause });
   });
-  const exporting = exportTraces({ endpoint, serviceName });
+  const onError = (error: Error & { code?: unknown }): void =>
+    log.warn('traces were not exported', {
+      endpoint,
+      error: error.message,
+      code: String(error.code ?? ''),
+    });
+  const exporting = exportTraces({ endpoint, serviceName, onError });
   const telemetry = traceBroker(broker, { tracer: exporting.tracer });
   log.info('traces are sent', { endpoint });
   return async () => {

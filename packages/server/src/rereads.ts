@@ -7,6 +7,7 @@ export class Rereads {
   readonly #log: Log;
   readonly #clock: Clock;
   #last: Promise<void>;
+  readonly #tracked = new Set<() => void>();
 
   constructor(log: Log, clock: Clock) {
     this.#log = log;
@@ -18,6 +19,26 @@ export class Rereads {
   next(read: () => Promise<void>): Promise<void> {
     this.#last = this.#last.then(read);
     return this.#last;
+  }
+
+  /** Calls `read` when the files change and on {@link reloadTracked}, until the result is closed. */
+  track(files: readonly string[], read: () => void): { close(): void } {
+    const watch = this.watch(files, async () => read());
+    const reload = (): void => {
+      watch?.look();
+      read();
+    };
+    this.#tracked.add(reload);
+    return {
+      close: () => {
+        watch?.close();
+        this.#tracked.delete(reload);
+      },
+    };
+  }
+
+  reloadTracked(): void {
+    for (const reload of this.#tracked) reload();
   }
 
   /** Calls `read` whenever some files have changed. @returns null where that will not be noticed */

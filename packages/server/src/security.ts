@@ -4,28 +4,64 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import {
+  Acl,
+  type AclRefusal,
   type Authenticator,
   AuthenticatorChain,
   Authorizer,
   type ChainDecision,
   Gate,
-  type Identity,
   identityOf,
   joinedMethod,
   UserStore,
   type UserTable,
 } from '@godwit/auth';
-import type { AuthMethod, ConnectRequest, Hooks } from '@godwit/broker';
-import type { AuthConfig, AuthenticatorConfig, Config } from './config/config.ts';
+import type { AuthMethod, ClientInfo, ConnectAttempt, ConnectRequest, Hooks } from '@godwit/broker';
+import { ReasonCode } from '@godwit/protocol';
+import type {
+  AclConfig,
+  AuthConfig,
+  AuthenticatorConfig,
+  Config,
+  ListenerConfig,
+} from './config/config.ts';
+import { type Access, hasOwnAccess } from './config/live-keys.ts';
 import { readAcl } from './config/security-files.ts';
+import { digestOfFiles } from './file-watch.ts';
 import { isLocalClient } from './loopback.ts';
 import { openAuthenticator } from './open-authenticator.ts';
 
-/** What can be another one while the server runs. */
-type Access = Pick<Config, 'acl' | 'authenticators'>;
+/** An authenticator with what it was opened from. */
+interface Opened {
+  readonly config: AuthenticatorConfig;
+  /** Hash of the files that it reads only when it is opened. */
+  readonly digest: string;
+  readonly authenticator: Authenticator;
+}
+
+/** Who may connect to a listener, and what they may do there. */
+interface Policy {
+  readonly authenticators: readonly Authenticator[];
+  readonly chain: AuthenticatorChain;
+  readonly authorizer: Authorizer;
+  readonly hooks: Authorizer['hooks'];
+}
+
+const nothingAllowed = new Authorizer(new Acl({ stages: [] }));
+
+/** For the clients of a listener that a reload has removed, together with its rules. */
+const closed: Policy = {
+  authenticators: [],
+  chain: new AuthenticatorChain({ links: [], allowsAnonymous: () => false }),
+  authorizer: nothingAllowed,
+  hooks: { ...nothingAllowed.hooks, isStillWelcome: () => false },
+};
 
 export class Security {
+  /** The rules of `[acl]`, for listeners without their own. */
   readonly authorizer: Authorizer;
+  /** Called for each publish, subscription or delivery that the rules refuse. */
+  onRefusal?: (refusal: AclRefusal) => void;
   readonly #auth: AuthConfig;
   readonly #gate: Gate;
   readonly #store: UserStore;
@@ -33,8 +69,11 @@ export class Security {
   #table: UserTable | null;
   #access: Access;
   /** Those of `#access`, in its order. */
-  #authenticators: readonly Authenticator[];
-  #chain: AuthenticatorChain;
+  #opened: readonly Opened[] = [];
+  /** By the listener's name; undefined stands for all listeners without a name. */
+  #policies: ReadonlyMap<string | undefined, Policy> = new Map();
+  /** The rules of the listeners that have their own. */
+  #listenerRules: ReadonlyMap<ListenerConfig, Authorizer> = new Map();
   /** The broker has this list, so it changes in place. */
   readonly #authMethods: AuthMethod[];
 
@@ -47,7 +86,7 @@ export class Security {
 
   private constructor({ auth, acl }: Config) {
     const { checksMax, checksWaitingMax, timeoutMs } = auth;
-    this.authorizer = new Authorizer(readAcl(acl));
+    this.authorizer = this.#newAuthorizer(acl);
     this.#auth = auth;
     this.#gate = new Gate({
       runningMax: checksMax,
@@ -57,8 +96,6 @@ export class Security {
     this.#store = new UserStore(this.#gate);
     this.#table = null;
     this.#access = { acl, authenticators: [] };
-    this.#authenticators = [];
-    this.#chain = this.#chainOf(this.#access, []);
     this.#authMethods = [];
   }
 
@@ -69,29 +106,43 @@ export class Security {
    * @throws Error when one cannot be used; then all stay
    */
   async use(access: Access): Promise<void> {
-    const authenticators = await Promise.all(access.authenticators.map(one => this.#opened(one)));
+    const { listeners = this.#access.listeners ?? [] } = access;
+    if (listeners.some(one => one.name === undefined && hasOwnAccess(one))) {
+      throw new Error('a listener with allowAnonymous or its own rules needs a name');
+    }
+    const opened = await Promise.all(access.authenticators.map(one => this.#open(one)));
+    const rules = listeners
+      .filter(one => one.aclFile ?? one.mosquittoAclFile)
+      .map(one => [one, this.#newAuthorizer(aclOf(one))] as const);
     await this.#readUsers(access);
-    this.#access = access;
-    this.#authenticators = authenticators;
-    this.#chain = this.#chainOf(access, authenticators);
-    const methods = Map.groupBy(
-      authenticators.flatMap(one => one.authMethods ?? []),
-      ({ name }) => name,
-    );
-    // Tokens may be of several issuers. SCRAM refuses nobody at first, so it is the first file's.
-    this.#authMethods.splice(0, this.#authMethods.length, ...methods.values().map(joinedMethod));
+    this.#access = { ...access, listeners };
+    this.#listenerRules = new Map(rules);
+    this.#install(opened);
   }
 
   /** Who `request` comes from, and who said so. */
-  decide(request: ConnectRequest): Promise<ChainDecision> {
-    return this.#chain.decide(request);
+  decide(request: ConnectRequest, attempt?: ConnectAttempt): Promise<ChainDecision> {
+    return this.#policyOf(request).chain.decide(request, attempt);
+  }
+
+  /** The rules of the client's listener. */
+  authorizerOf(client: ClientInfo): Authorizer {
+    return this.#policyOf(client).authorizer;
+  }
+
+  /** The rules of `[acl]`, then those of each listener; null if there are none. */
+  get rules(): Authorizer['rules'] {
+    const lists = [this.authorizer, ...this.#listenerRules.values()].map(({ rules }) => rules);
+    return lists.length === 1 ? lists[0] : lists.flatMap(rules => rules ?? []);
   }
 
   /** Whether somebody who has proved a user name may connect with a client identifier. */
   mayTake(clientId: string, username: string): boolean {
     if (this.#auth.clientIds === 'any') return true;
     // One that the broker has made up is nobody else's.
-    if (/^godwit-[\da-f]{32}$/.test(clientId)) return true;
+    const [, prefix] = /^(.+)[\da-f]{32}$/.exec(clientId) ?? [];
+    const prefixes = this.#access.listeners?.flatMap(one => one.assignedClientIdPrefix ?? []) ?? [];
+    if (prefix === 'godwit-' || prefixes.includes(prefix)) return true;
     return clientId === username || clientId.startsWith(`${username}/`);
   }
 
@@ -121,26 +172,44 @@ export class Security {
   /** Files whose change is to be heard of. */
   get files(): readonly string[] {
     const { acl, authenticators } = this.#access;
-    const keys = authenticators.flatMap(one => [one.file, one.secretFile, one.keyFile]);
-    return [...keys, acl.file, acl.mosquittoFile].filter(file => file !== undefined);
+    const keys = authenticators.flatMap(one => [
+      one.file,
+      one.secretFile,
+      one.keyFile,
+      ...filesReadOnce(one),
+    ]);
+    const rules = [acl, ...this.#listenerRules.keys().map(aclOf)];
+    return [...keys, ...rules.map(one => one.mosquittoFile ?? one.file)].filter(
+      file => file !== undefined,
+    );
   }
 
   get hooks(): Hooks {
-    const { hooks } = this.authorizer;
-    const isStillWelcome: Hooks['isStillWelcome'] = client => {
-      const { clientId, username } = client;
-      const identity = identityOf(client);
-      const isNamed = username !== undefined && !identity?.isAnonymous;
-      if (isNamed && !this.mayTake(clientId, username)) return false;
-      return this.#vouchesFor(identity) && hooks.isStillWelcome(client);
+    const of = (client: ClientInfo): Policy['hooks'] => this.#policyOf(client).hooks;
+    return {
+      authorizePublish: (client, request) => of(client).authorizePublish(client, request),
+      authorizeSubscribe: (client, request) => of(client).authorizeSubscribe(client, request),
+      authorizeReceive: client => of(client).authorizeReceive(client),
+      isStillWelcome: client => this.#vouchesFor(client) && of(client).isStillWelcome(client),
+      authMethods: this.#authMethods,
     };
-    return { ...hooks, isStillWelcome, authMethods: this.#authMethods };
   }
 
-  /** Whether the authenticator that let a client in is still there. */
-  #vouchesFor(identity: Identity | undefined): boolean {
-    if (identity === undefined || identity.isAnonymous) return true;
-    return this.#authenticators.some(({ name }) => name === identity.source);
+  /** Whether the client's identifier is its own, and its listener still accepts its way in. */
+  #vouchesFor(client: ClientInfo): boolean {
+    const { clientId, username } = client;
+    const identity = identityOf(client);
+    if (identity?.isAnonymous) {
+      // With authenticators, an unchecked name must not keep the rules of that user.
+      const { authenticators, authorizer } = this.#policyOf(client);
+      if (username !== undefined && authenticators.length > 0 && authorizer.trustsNames)
+        return false;
+      const listener = this.#access.listeners?.find(({ name }) => name === client.listener);
+      return allowsAnonymous(listener?.allowAnonymous ?? 'always', client);
+    }
+    if (username !== undefined && !this.mayTake(clientId, username)) return false;
+    if (identity === undefined) return true;
+    return this.#policyOf(client).authenticators.some(({ name }) => name === identity.source);
   }
 
   /**
@@ -156,33 +225,92 @@ export class Security {
         faults.push(error instanceof Error ? error.message : String(error));
       }
     };
-    for (const authenticator of this.#authenticators) {
-      await attempt(() => authenticator.reload?.());
+    for (const old of this.#opened) {
+      await attempt(async () => {
+        const fresh = await this.#open(old.config);
+        if (fresh.authenticator === old.authenticator) await old.authenticator.reload?.();
+        else this.#install(this.#opened.map(one => (one === old ? fresh : one)));
+      });
     }
     await attempt(() => this.authorizer.replace(readAcl(this.#access.acl)));
+    for (const [listener, authorizer] of this.#listenerRules) {
+      await attempt(() => authorizer.replace(readAcl(aclOf(listener))));
+    }
     return faults;
   }
 
-  async #opened(wanted: AuthenticatorConfig): Promise<Authenticator> {
-    const { onError } = wanted;
-    const at = this.#access.authenticators.findIndex(one =>
-      isDeepStrictEqual({ ...one, onError }, wanted),
-    );
-    const { timeoutMs } = this.#auth;
-    return (
-      this.#authenticators[at] ?? openAuthenticator(wanted, this.#gate, this.#store, timeoutMs)
-    );
+  #policyOf({ listener }: ClientInfo): Policy {
+    return this.#policies.get(listener) ?? closed;
   }
 
-  #chainOf({ authenticators: configs }: Access, all: readonly Authenticator[]): AuthenticatorChain {
-    const mode = this.#auth.allowAnonymous ?? (configs.length > 0 ? 'never' : 'loopback');
-    return new AuthenticatorChain({
-      links: all.map((authenticator, at) => ({ authenticator, onError: configs[at].onError })),
-      allowsAnonymous: ({ remoteAddress }) =>
-        mode === 'always' || (mode === 'loopback' && isLocalClient(remoteAddress)),
+  #newAuthorizer(acl: AclConfig): Authorizer {
+    return new Authorizer(readAcl(acl), refusal => this.onRefusal?.(refusal));
+  }
+
+  /** Reuses an open authenticator if its settings and secrets are unchanged. */
+  async #open(config: AuthenticatorConfig): Promise<Opened> {
+    const { onError } = config;
+    const digest = digestOfFiles(filesReadOnce(config));
+    const same = this.#opened.find(
+      one => one.digest === digest && isDeepStrictEqual({ ...one.config, onError }, config),
+    );
+    const authenticator =
+      same?.authenticator ??
+      (await openAuthenticator(config, this.#gate, this.#store, this.#auth.timeoutMs));
+    return { config, digest, authenticator };
+  }
+
+  #install(opened: readonly Opened[]): void {
+    this.#opened = opened;
+    const named = this.#access.listeners?.filter(({ name }) => name !== undefined) ?? [];
+    this.#policies = new Map([undefined, ...named].map(one => [one?.name, this.#newPolicy(one)]));
+    const methods = opened.flatMap(({ authenticator }) => authenticator.authMethods ?? []);
+    const names = [...new Set(methods.map(({ name }) => name))];
+    this.#authMethods.splice(0, this.#authMethods.length, ...names.map(name => this.#method(name)));
+  }
+
+  #newPolicy(listener: ListenerConfig | undefined): Policy {
+    const links = this.#opened
+      .filter(({ config }) => config.listeners?.some(name => name === listener?.name) ?? true)
+      .map(({ config, authenticator }) => ({ authenticator, onError: config.onError }));
+    const mode =
+      listener?.allowAnonymous ??
+      this.#auth.allowAnonymous ??
+      (this.#opened.length > 0 ? 'never' : 'loopback');
+    const chain = new AuthenticatorChain({
+      links,
+      allowsAnonymous: request => allowsAnonymous(mode, request),
       timeoutMs: this.#auth.timeoutMs,
     });
+    const authorizer = (listener && this.#listenerRules.get(listener)) ?? this.authorizer;
+    const authenticators = links.map(({ authenticator }) => authenticator);
+    return { authenticators, chain, authorizer, hooks: authorizer.hooks };
   }
+
+  /** A method of enhanced authentication that asks the authenticators of the client's listener. */
+  #method(name: string): AuthMethod {
+    const begin: AuthMethod['begin'] = request => {
+      const methods = this.#policyOf(request)
+        .authenticators.flatMap(one => one.authMethods ?? [])
+        .filter(method => method.name === name);
+      // Tokens may be of several issuers. SCRAM refuses nobody at first, so it is the first file's.
+      if (methods.length > 0) return joinedMethod(methods).begin(request);
+      return { next: () => ({ reasonCode: ReasonCode.notAuthorized }) };
+    };
+    return { name, begin };
+  }
+}
+
+function allowsAnonymous(mode: AuthConfig['allowAnonymous'], client: ClientInfo): boolean {
+  return mode === 'always' || (mode === 'loopback' && isLocalClient(client));
+}
+
+function aclOf({ aclFile, mosquittoAclFile }: ListenerConfig): AclConfig {
+  return { file: aclFile, mosquittoFile: mosquittoAclFile };
+}
+
+function filesReadOnce({ bearerFile, bindPasswordFile, ca }: AuthenticatorConfig): string[] {
+  return [bearerFile, bindPasswordFile, ca].filter(file => file !== undefined);
 }
 
 function hasStore({ authenticators }: Access): boolean {

@@ -4,6 +4,7 @@ import type { ChainDecision } from '@godwit/auth';
 import {
   type AuthenticateAnswer,
   type ClientInfo,
+  type ConnectAttempt,
   type ConnectRequest,
   type Hooks,
   shownUsername,
@@ -53,15 +54,27 @@ export function serverHooks(
     },
   };
   if (security !== null) {
-    hooks.authenticate = async request => {
+    security.onRefusal = ({ client, action, topic, rule }) => {
+      const fields = { ...described(client), topic, rule: rule?.place ?? 'no rule allows it' };
+      often.write('info', `not allowed to ${action}`, fields);
+    };
+    hooks.authenticate = async (request, attempt) => {
       const askedMs = clock.monotonicMs();
-      const answer = await decided(security, request, log, often);
+      const answer = await decided(security, request, attempt, log, often);
       const isWrong = answer !== true && answer.reasonCode === ReasonCode.badUserNameOrPassword;
       if (isWrong) await fullStep(clock, askedMs);
       return answer;
     };
-  } else if (auth.allowAnonymous === 'never') hooks.authenticate = () => refusal;
-  else if (auth.allowAnonymous !== 'always') {
+  } else if (auth.allowAnonymous === 'never') {
+    hooks.authenticate = request => {
+      often.write(
+        'info',
+        'refused: there are no authenticators, and allowAnonymous is "never"',
+        described(request),
+      );
+      return refusal;
+    };
+  } else if (auth.allowAnonymous !== 'always') {
     hooks.authenticate = request => onlyLocal(request, often);
   }
   return hooks;
@@ -70,10 +83,11 @@ export function serverHooks(
 async function decided(
   security: Security,
   request: ConnectRequest,
+  attempt: ConnectAttempt | undefined,
   log: Log,
   often: FrequentLog,
 ): Promise<ChainDecision['answer']> {
-  const { answer, steps } = await security.decide(request);
+  const { answer, steps } = await security.decide(request, attempt);
   for (const { authenticator, why } of steps.filter(({ verdict }) => verdict === 'error')) {
     often.write('error', 'authenticator failed', { authenticator, error: why });
   }
@@ -97,7 +111,7 @@ function fullStep(clock: Clock, sinceMs: number): Promise<void> {
 }
 
 function onlyLocal(request: ConnectRequest, often: FrequentLog): AuthenticateAnswer {
-  if (isLocalClient(request.remoteAddress)) return anonymous;
+  if (isLocalClient(request)) return anonymous;
   often.write('info', 'refused: anonymous clients must be local', described(request));
   return refusal;
 }
@@ -122,6 +136,14 @@ export function logObserver(log: Log): Observer {
   };
 }
 
-function described({ clientId, username, remoteAddress, remotePort }: ClientInfo): LogFields {
-  return { clientId, username: shownUsername(username), remoteAddress, remotePort };
+function described(client: ClientInfo): LogFields {
+  const { clientId, username, remoteAddress, remotePort, claimedAddress, listener } = client;
+  return {
+    clientId,
+    username: shownUsername(username),
+    remoteAddress,
+    remotePort,
+    ...(claimedAddress !== undefined && { claimedAddress }),
+    ...(listener !== undefined && { listener }),
+  };
 }

@@ -2,13 +2,19 @@
 import type { Tracer } from '@opentelemetry/api';
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-http';
 import { defaultResource, resourceFromAttributes } from '@opentelemetry/resources';
-import { BasicTracerProvider, BatchSpanProcessor } from '@opentelemetry/sdk-trace-base';
+import {
+  BasicTracerProvider,
+  BatchSpanProcessor,
+  type SpanExporter,
+} from '@opentelemetry/sdk-trace-base';
 
 export interface TraceExportOptions {
-  /** Of the collector, without a path, as `http://127.0.0.1:4318`; spans go to its `/v1/traces`. */
+  /** The collector's URL, as `http://127.0.0.1:4318`. `/v1/traces` is appended unless it is there. */
   readonly endpoint: string;
   /** What the spans are of: `service.name`. */
   readonly serviceName: string;
+  /** Called for each batch that the collector refused or did not get. */
+  readonly onError?: (error: Error) => void;
 }
 
 export interface TraceExport {
@@ -22,12 +28,23 @@ export interface TraceExport {
  * SDK's environment variables (`OTEL_EXPORTER_OTLP_HEADERS`, `OTEL_BSP_…`, `OTEL_RESOURCE_ATTRIBUTES`)
  * hold besides.
  */
-export function exportTraces({ endpoint, serviceName }: TraceExportOptions): TraceExport {
-  const url = new URL('/v1/traces', endpoint).href;
+export function exportTraces({ endpoint, serviceName, onError }: TraceExportOptions): TraceExport {
+  const url = new URL(endpoint);
+  url.pathname = url.pathname.replace(/(\/v1\/traces)?\/*$/, '/v1/traces');
+  const otlp = new OTLPTraceExporter({ url: url.href });
+  const exporter: SpanExporter = {
+    export: (spans, done) =>
+      otlp.export(spans, result => {
+        if (result.code !== 0) onError?.(result.error ?? new Error('the export failed'));
+        done(result);
+      }),
+    forceFlush: () => otlp.forceFlush(),
+    shutdown: () => otlp.shutdown(),
+  };
   const resource = defaultResource().merge(resourceFromAttributes({ 'service.name': serviceName }));
   const provider = new BasicTracerProvider({
     resource,
-    spanProcessors: [new BatchSpanProcessor(new OTLPTraceExporter({ url }))],
+    spanProcessors: [new BatchSpanProcessor(exporter)],
   });
   return { tracer: provider.getTracer('@godwit/broker'), stop: () => provider.shutdown() };
 }

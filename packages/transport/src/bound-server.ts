@@ -30,6 +30,8 @@ export interface ListenPortOptions extends AcceptOptions {
   readonly fd?: number | undefined;
   /** Lets several processes or threads bind the same port, each getting a share. */
   readonly reusePort?: boolean;
+  /** With host `::`, leaves IPv4 out. Default: false. */
+  readonly ipv6Only?: boolean | undefined;
 }
 
 /** A connection as the system reports it; goes into the constructor of a `net.Socket`. */
@@ -59,10 +61,10 @@ export async function bindPort(
 }
 
 async function bindAddress(
-  { host, port, fd, reusePort = false, ...options }: ListenPortOptions,
+  { host, port, fd, reusePort = false, ipv6Only, ...options }: ListenPortOptions,
   onHandle: (handle: Handle) => void,
 ): Promise<Listener> {
-  const where = fd === undefined ? { host, port, reusePort } : { fd };
+  const where = fd === undefined ? { host, port, reusePort, ipv6Only } : { fd };
   const server = await bound(where, options, onHandle);
   const { address, port: boundPort } = server.address() as AddressInfo;
   return {

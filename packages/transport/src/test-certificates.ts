@@ -52,10 +52,10 @@ export function sharedCertificates(): Promise<TestCertificates> {
 }
 
 /** A fresh authority, and what it has signed. */
-export async function testCertificates(): Promise<TestCertificates> {
+export async function testCertificates(name = 'Test authority'): Promise<TestCertificates> {
   const folder = await mkdtemp(join(tmpdir(), 'godwit-certificates-'));
   try {
-    const authority = await made(folder, ['-subj', '/CN=Test authority']);
+    const authority = await made(folder, ['-subj', `/CN=${name}`]);
     const sign: Sign = (commonName, altNames, days) =>
       signed(authority, commonName, altNames, days);
     const server = await sign('localhost', ['DNS:localhost', 'IP:127.0.0.1']);

@@ -19,7 +19,7 @@ import { mqttUpgrader, protocolFault } from './web-socket-upgrade.ts';
 
 /** Which requests become streams. */
 export interface UpgradeOptions {
-  /** Path of the URL, exactly; `/mqtt` by default. A query is not looked at. */
+  /** Path of the URL, or `*` for any; `/mqtt` by default. A query is not looked at. */
   readonly path?: string;
   /**
    * Whether pages of an origin, as `https://app.example.com`, may connect; `host` is the server as
@@ -75,7 +75,7 @@ export class Upgrades {
 
   /** Whether a request is for the path. */
   isFor({ url = '' }: IncomingMessage): boolean {
-    return url.split('?', 1)[0] === this.#path;
+    return this.#path === '*' || url.split('?', 1)[0] === this.#path;
   }
 
   /** Answers the request. `onStream` gets the stream; a refusal is reported to the arrival. */

@@ -1,9 +1,11 @@
 /** Who asks, and what they may: tokens of programs, logins of people; and how often each may ask. */
+
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { Clock } from '@godwit/runtime';
+import { claimedRemoteAddress } from '@godwit/transport/node';
 import { parse } from 'hono/utils/cookie';
-import type { Login, Logins } from './logins.ts';
+import type { AdminUser, Login, Logins } from './logins.ts';
 import { Problem } from './problem.ts';
 import { RateWindow } from './rate-window.ts';
 
@@ -38,7 +40,7 @@ const local = /^(localhost|127\.\d+\.\d+\.\d+|\[::1\])$/;
 
 export class Access {
   readonly logins: Logins;
-  readonly #tokens: readonly AdminToken[];
+  #tokens: readonly AdminToken[];
   readonly #clock: Clock;
   readonly #rate: RateWindow;
 
@@ -48,6 +50,11 @@ export class Access {
     this.#tokens = tokens;
     this.#clock = clock;
     this.#rate = new RateWindow({ seconds: 1, countMax: perSecondMax, what: 'requests', clock });
+  }
+
+  replaceCredentials(tokens: readonly AdminToken[], users: readonly AdminUser[]): void {
+    this.logins.replaceUsers(users);
+    this.#tokens = tokens;
   }
 
   /** @throws Problem for whoever may not */
@@ -71,6 +78,9 @@ export class Access {
       // Else a page in somebody's browser could get here by a name of its own.
       if (!local.test(hostnameOf(host))) {
         throw new Problem(421, 'expected the Host localhost, 127.0.0.1 or [::1]');
+      }
+      if (claimedRemoteAddress(request.headers) !== undefined) {
+        throw new Problem(403, 'a request from another machine needs admin.tokens or admin.users');
       }
       if (request.headers.origin !== undefined) requireOwnPage(request);
       return { name: address, scopes, login: null };

@@ -32,7 +32,7 @@ const attemptsOfNameMax = 60;
 const unknownName = '(unknown)';
 
 export class Logins {
-  readonly #users: ReadonlyMap<string, AdminUser>;
+  #users: ReadonlyMap<string, AdminUser>;
   readonly #lifetimeMs: number;
   readonly #clock: Clock;
   /** By the hash of their secret, the oldest first. */
@@ -48,6 +48,15 @@ export class Logins {
     const window = { seconds: windowSeconds, what: 'attempts to sign in', clock };
     this.#byAddress = new RateWindow({ ...window, countMax: attemptsOfAddressMax });
     this.#byName = new RateWindow({ ...window, countMax: attemptsOfNameMax });
+  }
+
+  /** Replaces the users. Logins end unless their user is the same object as before. */
+  replaceUsers(users: readonly AdminUser[]): void {
+    const before = this.#users;
+    this.#users = new Map(users.map(user => [user.name, user]));
+    for (const login of [...this.#open.values()]) {
+      if (this.#users.get(login.name) !== before.get(login.name)) this.end(login);
+    }
   }
 
   get hasUsers(): boolean {
@@ -76,7 +85,9 @@ export class Logins {
     const isRight = await checked?.check(password).catch(() => {
       throw new Problem(503, 'too many are signing in');
     });
-    if (user === undefined || !isRight) throw new Problem(401, 'name or password is wrong');
+    if (user === undefined || !isRight || user !== this.#users.get(name)) {
+      throw new Problem(401, 'name or password is wrong');
+    }
     this.#byAddress.takeBack(address);
     this.#byName.takeBack(name);
     const secret = Buffer.from(systemRandom.bytes(secretBytes)).toString('base64url');

@@ -28,6 +28,7 @@ const body = z.strictObject({
     .optional()
     .describe('Checked as at CONNECT; takes the scope `write`. Without it, who asks is believed.'),
   address: text.optional().describe('Where it connects from; 127.0.0.1 by default.'),
+  listener: text.optional().describe('Name of the listener that it connects to.'),
   groups: z.array(text).max(1000).optional().describe('That a token or a service says it is in.'),
   attributes: z.record(z.string(), text).optional().describe('That a token or a service gives.'),
 });
@@ -115,6 +116,7 @@ function clientOf(asked: Asked, { broker: { inspector } }: AdminSystem): Connect
     attributes: isOwner ? inspector.attributes(clientId) : undefined,
     ...(isMore ? undefined : inspector.client(clientId)),
     password: password === undefined ? undefined : new TextEncoder().encode(password),
+    ...(asked.listener !== undefined && { listener: asked.listener }),
     cleanStart: true,
     userProperties: [],
   };

@@ -58,6 +58,11 @@ export class Authorizer {
     return this.#acl?.rules ?? null;
   }
 
+  /** Whether the rules go by a user name that nobody has checked, as Mosquitto's do. */
+  get trustsNames(): boolean {
+    return this.#acl?.isMosquitto ?? false;
+  }
+
   /** What `client` may do; null: everything. */
   of(client: ClientInfo): ClientAcl | null {
     let found = this.#clients.get(client);

@@ -42,6 +42,16 @@ suite('acl_file of Mosquitto', () => {
     equal(ada.publish('home/lock', 0, false).rule?.place, 'acl:9');
   });
 
+  test('a BOM, indents and line ends lose no rule', () => {
+    const saved = `\uFEFF${text.replaceAll('\n', ' \r\n\t ')}`;
+    deepEqual(parseMosquittoAcl('acl', saved).rules, acl.rules);
+  });
+
+  test('a misspelled access and a trailing comment are errors', () => {
+    throws(() => parseMosquittoAcl('acl', 'topic denny x'), /acl:1: expected topic/);
+    throws(() => parseMosquittoAcl('acl', 'user ada # boss'), /acl:1: has a comment/);
+  });
+
   test('names each line that it does not understand', () => {
     const faulty = 'usr ada\ntopic\ntopic read a/#/b\nuser\ntopic own/%u\n';
     throws(() => parseMosquittoAcl('acl', faulty), {

@@ -66,7 +66,7 @@ export class RuleTree {
     if (rest !== undefined) rest.#collect(found);
     if (level === undefined) for (const filter of this.#filters ?? []) found.push(filter);
     else {
-      this.#children?.get(level)?.search(search, at + 1);
+      if (level !== '#') this.#children?.get(level)?.search(search, at + 1);
       if (level !== '+') this.#children?.get('+')?.search(search, at + 1);
     }
     for (const template of this.#templates?.values() ?? []) RuleTree.#follow(template, search, at);

@@ -59,6 +59,31 @@ suite('JwtAuthenticator', () => {
     equal(named.verdict === 'allow' && named.username, 'bob');
   });
 
+  test('groups come from nested claims, and from names with dots', async () => {
+    const claims = {
+      realm_access: { roles: ['a'] },
+      'https://x.example/g': ['a'],
+      r: { 'my.app': { roles: 'a' } },
+    };
+    for (const groupsClaim of ['realm_access.roles', 'https://x.example/g', 'r.my.app.roles']) {
+      const found = await verdict(claims, { groupsClaim });
+      deepEqual(found.verdict === 'allow' && found.groups, ['a']);
+    }
+  });
+
+  test('a token without kid is tried with each served key', async () => {
+    const pairs = [1, 2, 3].map(() => generateKeyPairSync('ec', { namedCurve: 'P-256' }));
+    const keys = pairs.slice(0, 2).map(({ publicKey }) => publicKey.export({ format: 'jwk' }));
+    await using issuer = await httpService(() => ({ text: JSON.stringify({ keys }) }));
+    const authenticator = await withSecret({ source: { jwksUrl: issuer.url } });
+    const tokens = await Promise.all(pairs.map(pair => token({}, 'ES256', pair.privateKey)));
+    const verdicts: string[] = [];
+    for (const one of [...tokens, `\uFEFF${tokens[0]}`]) {
+      verdicts.push((await authenticator.authenticate(login('x', one))).verdict);
+    }
+    deepEqual(verdicts, ['allow', 'allow', 'deny', 'ignore']);
+  });
+
   test('a token that is not good is denied; what is none is left to others', async () => {
     const denied: [Claims, Partial<JwtOptions>?][] = [
       [{ exp: nowSeconds() - 31 }],

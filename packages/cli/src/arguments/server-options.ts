@@ -1,7 +1,8 @@
 /** The options that say which server, and how to reach it: the same for `pub`, `sub` and `bench`. */
-import { readFileSync } from 'node:fs';
+
 import { resolve } from 'node:path';
 import type { TlsClientOptions } from '@godwit/client/node';
+import { readTextFile, trimPem } from '@godwit/runtime/text-file';
 import { checkServerUrl } from '@godwit/transport/node';
 import type { Command } from 'commander';
 import { UsageError } from '../usage-error.ts';
@@ -109,7 +110,7 @@ function tlsOptions(values: ServerValues): TlsClientOptions | undefined {
 function content(file: string | undefined): string | undefined {
   if (file === undefined) return undefined;
   try {
-    return readFileSync(file, 'utf8');
+    return trimPem(readTextFile(file));
   } catch (error) {
     throw new UsageError(`cannot read ${file}: ${(error as NodeJS.ErrnoException).code}`);
   }

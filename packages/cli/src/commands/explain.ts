@@ -16,6 +16,7 @@ interface Values {
   readonly pw?: string;
   readonly id: string;
   readonly address: string;
+  readonly listener?: string;
   readonly commonName?: string;
   readonly altName?: readonly string[];
   readonly group?: readonly string[];
@@ -40,6 +41,7 @@ export function explainCommand(): CliCommand {
     .option('-P, --pw <password>', 'its password; without one, only connect asks for a proof')
     .option('-i, --id <id>', 'client identifier', 'client')
     .option('--address <ip>', 'where it connects from', '127.0.0.1')
+    .option('--listener <name>', 'name of the listener that it connects to')
     .option('--common-name <name>', 'CN of its certificate')
     .option('--alt-name <name>', 'another name in it, as DNS:a.example; repeatable', append)
     .option('--group <name>', 'a group that a token or a service would put it in', append)
@@ -65,6 +67,10 @@ async function ask(
   if (question !== 'connect' && topic === undefined) {
     throw new UsageError(`${question} takes a topic`);
   }
+  const { listener } = values;
+  if (listener !== undefined && !config.listeners.some(({ name }) => name === listener)) {
+    throw new UsageError(`no listener has the name ${JSON.stringify(listener)}`);
+  }
   const { group: groups, attribute: attributes } = values;
   const client = requestOf(values);
   const asked = { question, topic: topic ?? '', qos, retain, client, groups, attributes };
@@ -89,6 +95,7 @@ function requestOf(values: Values): ConnectRequest {
     protocolVersion: 5,
     remoteAddress: values.address,
     remotePort: 0,
+    listener: values.listener,
     cleanStart: true,
     userProperties: [],
     ...(hasCertificate && {

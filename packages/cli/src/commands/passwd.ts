@@ -1,7 +1,9 @@
 /** `godwit passwd`: adds, changes and removes the users of a password file. */
+
 import { randomUUID } from 'node:crypto';
 import { chown, readFile, rename, stat, unlink, writeFile } from 'node:fs/promises';
 import { argon2Hash, scramHash, userNameFault, withoutUser, withUser } from '@godwit/auth';
+import { decodeText } from '@godwit/runtime/text-file';
 import { Command } from 'commander';
 import type { CliCommand } from '../cli-command.ts';
 import { ExitCode } from '../exit-code.ts';
@@ -68,7 +70,7 @@ function hashOf(password: string, isScram = false): Promise<string> {
 
 async function textOf(file: string): Promise<string> {
   try {
-    return await readFile(file, 'utf8');
+    return decodeText(await readFile(file));
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     throw new UsageError(code === 'ENOENT' ? `there is no ${file}; -c makes it` : message);

@@ -1,5 +1,7 @@
 /** Talks to the admin listener of a server: the HTTP API as a command needs it. */
+
 import { readFile } from 'node:fs/promises';
+import { decodeText } from '@godwit/runtime/text-file';
 import { promptedPassword } from '../password-prompt.ts';
 import { UsageError } from '../usage-error.ts';
 
@@ -111,7 +113,7 @@ function detailOf(text: string): string {
 
 async function text(file: string): Promise<string> {
   try {
-    return (await readFile(file, 'utf8')).trim();
+    return decodeText(await readFile(file)).trim();
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     throw new UsageError(`--token-file is ${JSON.stringify(file)}, which cannot be read (${code})`);

@@ -30,13 +30,13 @@ test('adminFaults says what is wrong with tokens and users', t => {
     { key: 'tokens.0', message: 'needs either sha256 or file' },
     { key: 'tokens.1.sha256', message: 'is not 64 hexadecimal digits' },
     { key: 'tokens.1.expires', message: 'is "soon"; expected a time' },
-    { key: 'tokens.2.file', message: 'is "/nowhere/token", which cannot be read (ENOENT)' },
+    { key: 'tokens.2.file', message: 'is "/nowhere/token", which does not exist' },
     {
       key: 'users.0.passwordHash',
       message: 'is no hash of a password; expected one as godwit passwd makes it',
     },
     { key: 'users.1.name', message: 'is "anna", as that of another user' },
-    { key: 'users.3.file', message: 'is "/nowhere/hash", which cannot be read (ENOENT)' },
+    { key: 'users.3.file', message: 'is "/nowhere/hash", which does not exist' },
     { key: 'users.4', message: 'needs either passwordHash or file' },
   ]);
 });

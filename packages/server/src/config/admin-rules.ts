@@ -1,7 +1,7 @@
 /** What the schema of the admin listener cannot say, and how its tokens are read. */
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { userOf } from '@godwit/auth';
+import { readTextFile, whyUnreadable } from '@godwit/runtime/text-file';
 import { isLoopback } from '../loopback.ts';
 import type { AdminConfig, AdminTokenConfig, AdminUserConfig } from './config.ts';
 
@@ -102,9 +102,8 @@ export function tokenHash({ sha256, file = '' }: AdminTokenConfig): string {
 
 function textOf(file: string): string {
   try {
-    return readFileSync(file, 'utf8');
+    return readTextFile(file);
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    throw new Error(`is ${JSON.stringify(file)}, which cannot be read (${code})`);
+    throw new Error(`is ${JSON.stringify(file)}, which ${whyUnreadable(error)}`);
   }
 }

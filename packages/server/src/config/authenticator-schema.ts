@@ -1,5 +1,5 @@
 /** The schema of an authenticator: all keys of all types. Which go together: `security-rules.ts`. */
-import { certificateNames } from '@godwit/auth';
+import { certificateNames, subjectFormats } from '@godwit/auth';
 import { z } from 'zod';
 import { type AuthenticatorConfig, authenticatorTypes, pathLengthMax } from './config.ts';
 
@@ -44,7 +44,10 @@ const jwtKeys = {
   usernameClaim: text.optional().describe('For `jwt`: who it is; `sub` if not given.'),
   groupsClaim: text
     .optional()
-    .describe('For `jwt`: list of the groups that the client is in; `groups` if not given.'),
+    .describe(
+      'For `jwt`: list of the groups that the client is in; `groups` if not given. Dots reach ' +
+        'into objects, as in `realm_access.roles`; so they do for the other claims.',
+    ),
   aclClaim: text
     .optional()
     .describe('For `jwt`: list of rules for the client; `acl` if not given.'),
@@ -97,9 +100,15 @@ const ldapKeys = {
   groupAttribute: text
     .optional()
     .describe('For `ldap`: attribute of the user’s entry with its groups, as `memberOf`.'),
+  startTls: z
+    .boolean()
+    .optional()
+    .describe('For `ldap` with `ldap://`: upgrade to TLS before anything is sent, or fail.'),
   ca: file
     .optional()
-    .describe('For `ldap`: file of the certificates, in PEM, that may have signed the server’s.'),
+    .describe(
+      'For `ldap`, `http` and `jwt`: PEM file of the CAs to trust instead of the public ones.',
+    ),
 };
 
 export const authenticator: z.ZodType<AuthenticatorConfig> = z.strictObject({
@@ -130,6 +139,20 @@ export const authenticator: z.ZodType<AuthenticatorConfig> = z.strictObject({
       'For `certificate`: what becomes the user name: CN, the whole subject, or the one ' +
         'alternative name of a kind; `commonName` if not given.',
     ),
+  subjectFormat: z
+    .enum(subjectFormats)
+    .optional()
+    .describe(
+      'For `certificate` with `identity = "subject"`: how the name is spelled. Default: `rfc4514`. ' +
+        '`mosquitto` escapes bytes outside ASCII. `legacy` is the spelling of 0.1.0, in which ' +
+        'different subjects can share a name.',
+    ),
+  listeners: z
+    .array(text)
+    .min(1)
+    .max(64)
+    .optional()
+    .describe('Names of the listeners whose clients it checks. Default: all listeners.'),
   ...jwtKeys,
   ...httpKeys,
   ...ldapKeys,

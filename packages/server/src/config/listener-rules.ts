@@ -20,6 +20,15 @@ const webSocketTypes: readonly ListenerType[] = ['ws', 'wss'];
 
 const typesOf: Readonly<Record<keyof ListenerConfig, readonly ListenerType[]>> = {
   type: listenerTypes,
+  name: listenerTypes,
+  allowAnonymous: listenerTypes,
+  aclFile: listenerTypes,
+  mosquittoAclFile: listenerTypes,
+  protocolVersions: listenerTypes,
+  allowEmptyClientId: listenerTypes,
+  assignedClientIdPrefix: listenerTypes,
+  requiredClientIdPrefix: listenerTypes,
+  usernameAsClientId: listenerTypes,
   backlog: listenerTypes,
   ack: listenerTypes,
   connectionsMax: listenerTypes,
@@ -29,6 +38,7 @@ const typesOf: Readonly<Record<keyof ListenerConfig, readonly ListenerType[]>> =
   handshakesMax: listenerTypes,
   host: portTypes,
   port: portTypes,
+  ipv6Only: portTypes,
   fd: portTypes,
   driver: ['mqtt'],
   path: ['ws', 'wss', 'unix'],
@@ -41,6 +51,7 @@ const typesOf: Readonly<Record<keyof ListenerConfig, readonly ListenerType[]>> =
   ocspResponse: tlsTypes,
   moreCertificates: tlsTypes,
   ca: tlsTypes,
+  caFolder: tlsTypes,
   crl: tlsTypes,
   requireClientCert: tlsTypes,
   minVersion: tlsTypes,
@@ -60,7 +71,7 @@ export function listenerFaults(
   listener: ListenerConfig,
   given: readonly string[],
 ): readonly ListenerFault[] {
-  const { type, path, requireClientCert, ca } = listener;
+  const { type, path, requireClientCert, ca = listener.caFolder } = listener;
   const foreign = given
     .filter(key => !typesOf[key as keyof ListenerConfig].includes(type))
     .map(key => ({ key, message: `is not for type "${type}"; expected ${listed(key)}` }));
@@ -72,7 +83,12 @@ export function listenerFaults(
   if (type === 'unix' && path === undefined) {
     others.push({ key: '', message: 'of type "unix" lacks path; expected the file of a socket' });
   }
-  if (webSocketTypes.includes(type) && path !== undefined && !path.startsWith('/')) {
+  if (
+    webSocketTypes.includes(type) &&
+    path !== undefined &&
+    path !== '*' &&
+    !path.startsWith('/')
+  ) {
     others.push({ key: 'path', message: `is ${JSON.stringify(path)}; expected /…` });
   }
   if (isTls(listener) && requireClientCert && ca === undefined) {
@@ -83,6 +99,9 @@ export function listenerFaults(
   }
   if (listener.driver === 'native' && listener.proxyProtocol !== undefined) {
     others.push({ key: 'driver', message: 'is "native", which knows no proxyProtocol' });
+  }
+  if (listener.driver === 'native' && listener.ipv6Only) {
+    others.push({ key: 'driver', message: 'is "native", which does not support ipv6Only' });
   }
   others.push(...networkFaults(listener));
   const faults = [...foreign, ...lacking, ...others];

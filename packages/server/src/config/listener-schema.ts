@@ -41,6 +41,41 @@ const certificate: z.ZodType<CertificateConfig> = z.strictObject({
   ocspResponse: file.optional().describe('File of an OCSP response about it, in DER.'),
 });
 
+const accessKeys = {
+  name: text(255)
+    .optional()
+    .describe(
+      'A unique name, for `listeners` of an authenticator and for the log. Removing a name at a ' +
+        'reload disconnects the clients of that listener.',
+    ),
+  allowAnonymous: z
+    .enum(['loopback', 'always', 'never'])
+    .optional()
+    .describe('With `name`: replaces `auth.allowAnonymous` on this listener.'),
+  aclFile: file.optional().describe('With `name`: rules in TOML that replace `[acl]` here.'),
+  mosquittoAclFile: file.optional().describe('Instead of `aclFile`: an `acl_file` of Mosquitto.'),
+  protocolVersions: z
+    .array(z.int().min(3).max(5))
+    .min(1)
+    .max(3)
+    .optional()
+    .describe('Accepted versions: 3 (MQTT 3.1), 4 (3.1.1), 5. Others get 0x84. Default: all.'),
+  allowEmptyClientId: z
+    .boolean()
+    .optional()
+    .describe('If false, an empty client identifier is refused with 0x85. Default: true.'),
+  assignedClientIdPrefix: text(255)
+    .optional()
+    .describe('Start of the client identifiers that the broker assigns. Default: `godwit-`.'),
+  requiredClientIdPrefix: text(255)
+    .optional()
+    .describe('Every client identifier, also an assigned one, must start with this, or gets 0x87.'),
+  usernameAsClientId: z
+    .boolean()
+    .optional()
+    .describe('The user name replaces the client identifier; a client without a name gets 0x87.'),
+};
+
 export const listener: z.ZodType<ListenerConfig> = z
   .strictObject({
     type: z
@@ -76,6 +111,11 @@ export const listener: z.ZodType<ListenerConfig> = z
           '`port`, which do not count then: systemd passes those of a socket unit from 3 on. Once ' +
           'closed by a reload, it is gone until a restart.',
       ),
+    ipv6Only: z
+      .boolean()
+      .optional()
+      .describe('With host `::`: accept no IPv4. Uses the driver `node`. Default: false.'),
+    ...accessKeys,
     backlog: z
       .int()
       .min(1)
@@ -122,8 +162,8 @@ export const listener: z.ZodType<ListenerConfig> = z
     path: text(pathLengthMax)
       .optional()
       .describe(
-        `For \`ws\` and \`wss\`: path of the URL, \`${defaultWebSocketPath}\` if not given. For ` +
-          '`unix`: file of the socket.',
+        `For \`ws\` and \`wss\`: path of the URL, \`${defaultWebSocketPath}\` if not given; ` +
+          '`*` is any path. For `unix`: file of the socket.',
       ),
     mode: z
       .enum(['600', '660', '666'])
@@ -191,6 +231,12 @@ export const listener: z.ZodType<ListenerConfig> = z
       .describe(
         'For `mqtts` and `wss`: file of the certificates, in PEM, that may have signed those of ' +
           'clients. Clients are asked for one; who shows one that is not trusted is refused.',
+      ),
+    caFolder: file
+      .optional()
+      .describe(
+        'Beside or instead of `ca`: a folder of CA certificates. Only files with the names that ' +
+          '`openssl rehash` gives count.',
       ),
     crl: z
       .array(file)

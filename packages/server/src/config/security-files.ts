@@ -1,5 +1,5 @@
 /** Reads the files that say who may connect and what they may do, at the start and ever after. */
-import { readFileSync } from 'node:fs';
+import { X509Certificate } from 'node:crypto';
 import {
   Acl,
   type AclRule,
@@ -11,6 +11,7 @@ import {
   publicKey,
   secretKey,
 } from '@godwit/auth';
+import { readTextFile, trimPem, whyUnreadable } from '@godwit/runtime/text-file';
 import type { AclConfig } from './config.ts';
 import { ConfigError, type ConfigIssue } from './config-error.ts';
 import { Layers } from './layers.ts';
@@ -34,11 +35,19 @@ export function readAcl({ file, mosquittoFile }: AclConfig): Acl | null {
 /** @throws Error that goes on from the name of a key of the configuration */
 export function textOf(file: string): string {
   try {
-    return readFileSync(file, 'utf8');
+    return readTextFile(file);
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    const why = code === 'ENOENT' ? 'does not exist' : `cannot be read (${code})`;
-    throw new Error(`is ${JSON.stringify(file)}, which ${why}`);
+    throw new Error(`is ${JSON.stringify(file)}, which ${whyUnreadable(error)}`);
+  }
+}
+
+/** Reads CA certificates in PEM. @throws as {@link textOf} */
+export function authoritiesOf(file: string): string {
+  const pem = trimPem(textOf(file));
+  try {
+    return new X509Certificate(pem) && pem;
+  } catch {
+    throw new Error(`is ${JSON.stringify(file)}, which is no certificate in PEM`);
   }
 }
 
@@ -47,7 +56,7 @@ export function textOf(file: string): string {
  * @throws as {@link textOf}
  */
 export function secretOf(file: string): string {
-  return textOf(file).replace(/\r?\n$/, '');
+  return textOf(file).replace(/[\r\n]+$/, '');
 }
 
 /** @throws Error that goes on from the name of a key of the configuration */

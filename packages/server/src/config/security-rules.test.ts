@@ -186,6 +186,7 @@ suite('authenticators and rules', () => {
     equal((await faults(`[acl]\nfile = ${at('acl.toml')}\n`))[0].slice(0, 11), 'acl.toml:1:');
     await write('acl', 'user ada\ntopic of what\n\nusr eve\n');
     deepEqual(await faults(`[acl]\nmosquittoFile = ${at('acl')}\n`), [
+      'acl:2: expected topic [read|write|readwrite|deny] and a topic filter',
       'acl:4: expected user, topic or pattern, with what belongs to it',
     ]);
     deepEqual(await faults(`[acl]\nfile = "a"\nmosquittoFile = "b"\n`), [

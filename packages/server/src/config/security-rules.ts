@@ -2,6 +2,7 @@
  * What the schema of authenticators and access rules cannot say: which keys go with which type, and
  * that files are there and can be understood.
  */
+
 import { nameAttribute } from '@godwit/auth';
 import {
   type AuthenticatorConfig,
@@ -11,7 +12,8 @@ import {
 } from './config.ts';
 import { ConfigError, type ConfigIssue } from './config-error.ts';
 import type { Layers } from './layers.ts';
-import { checkJwtKey, readAcl, readUsers, textOf } from './security-files.ts';
+import { hasOwnAccess } from './live-keys.ts';
+import { authoritiesOf, checkJwtKey, readAcl, readUsers, textOf } from './security-files.ts';
 
 type Key = keyof AuthenticatorConfig;
 
@@ -25,6 +27,9 @@ const typesOf: Readonly<Record<Key, readonly AuthenticatorType[]>> = {
   onError: authenticatorTypes,
   file: ['password'],
   identity: ['certificate'],
+  subjectFormat: ['certificate'],
+  listeners: authenticatorTypes,
+  startTls: ldap,
   secretFile: jwt,
   keyFile: jwt,
   jwksUrl: jwt,
@@ -48,7 +53,7 @@ const typesOf: Readonly<Record<Key, readonly AuthenticatorType[]>> = {
   bindPasswordFile: ldap,
   usernameAttribute: ldap,
   groupAttribute: ldap,
-  ca: ldap,
+  ca: ['ldap', 'http', 'jwt'],
 };
 
 /** Of each type: sets of keys of which there has to be one, and only one. */
@@ -80,6 +85,7 @@ export function securityIssues(config: Config, layers: Layers): ConfigIssue[] {
     authenticatorIssues(one, ['authenticators', `${at}`], layers),
   );
   issues.push(...storeIssues(config, layers), ...telemetryIssues(config, layers));
+  issues.push(...listenerAccessIssues(config, layers));
   const { file, mosquittoFile } = config.acl;
   if (file !== undefined && mosquittoFile !== undefined) {
     const place = layers.placeOf(['acl', 'mosquittoFile']);
@@ -87,6 +93,36 @@ export function securityIssues(config: Config, layers: Layers): ConfigIssue[] {
   }
   const key = file === undefined ? 'mosquittoFile' : 'file';
   return [...issues, ...fileIssues(['acl', key], layers, () => readAcl(config.acl))];
+}
+
+/** Checks the names of listeners, the references to them, and their own files of rules. */
+function listenerAccessIssues(
+  { listeners, authenticators }: Config,
+  layers: Layers,
+): ConfigIssue[] {
+  const issues: ConfigIssue[] = [];
+  const add = (path: readonly string[], message: string): void => {
+    issues.push({ place: layers.placeOf(path), message: `${path.join('.')} ${message}` });
+  };
+  const names = listeners.map(({ name }) => name);
+  for (const [at, listener] of listeners.entries()) {
+    const { name, aclFile: file, mosquittoAclFile: mosquittoFile } = listener;
+    const path = ['listeners', `${at}`];
+    if (name === undefined && hasOwnAccess(listener)) add(path, 'has its own access; needs a name');
+    if (name !== undefined && names.indexOf(name) < at) add([...path, 'name'], 'is not unique');
+    if (file && mosquittoFile) add(path, 'has aclFile and mosquittoAclFile; expected one');
+    const key = mosquittoFile === undefined ? 'aclFile' : 'mosquittoAclFile';
+    issues.push(...fileIssues([...path, key], layers, () => readAcl({ file, mosquittoFile })));
+  }
+  for (const [at, authenticator] of authenticators.entries()) {
+    const unknown = authenticator.listeners?.filter(name => !names.includes(name)) ?? [];
+    if (unknown.length === 0) continue;
+    add(
+      ['authenticators', `${at}`, 'listeners'],
+      `has ${quoted(unknown)}, which names no listener`,
+    );
+  }
+  return issues;
 }
 
 /** There is one store of users, in the data directory. */
@@ -134,6 +170,14 @@ function authenticatorIssues(
     .filter(key => !config.usernameAttribute && !nameAttribute(config[key]!))
     .map(key => at(key, 'compares %u with no attribute, as uid=%u does; needs usernameAttribute'));
   const issues = [...foreign, ...lacking, ...alone, ...addresses, ...nameless];
+  const url = config.url ?? config.jwksUrl ?? '';
+  if (config.startTls && /^ldaps:/i.test(url)) issues.push(at('startTls', 'needs an ldap:// URL'));
+  if (config.ca !== undefined && ['http', 'jwt'].includes(type) && !/^https:/i.test(url)) {
+    issues.push(at('ca', 'needs an https:// URL'));
+  }
+  if (config.subjectFormat !== undefined && config.identity !== 'subject') {
+    issues.push(at('subjectFormat', 'needs identity = "subject"'));
+  }
   if (issues.length > 0) return issues;
   return given.flatMap(key =>
     fileIssues([...path, key], layers, () => readers[key]?.(String(config[key]))),
@@ -147,7 +191,7 @@ const readers: Partial<Readonly<Record<Key, (file: string) => unknown>>> = {
   keyFile: file => checkJwtKey('public', file),
   bearerFile: textOf,
   bindPasswordFile: textOf,
-  ca: textOf,
+  ca: authoritiesOf,
 };
 
 /** Never with what it is: there is a secret in it. */

@@ -1,7 +1,9 @@
 /** Reads the files of a listener that speaks TLS, at its start and whenever they are read again. */
 import { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
+import { decodeText, trimPem, whyUnreadable } from '@godwit/runtime/text-file';
 import type { TlsCertificate, TlsCredentials } from '@godwit/transport/node';
 import type { CertificateConfig, ListenerConfig } from './config.ts';
 
@@ -29,14 +31,19 @@ export class FileError extends Error {
  *   fit, and for ciphers and curves that OpenSSL does not know
  */
 export function credentialsOf(listener: ListenerConfig): TlsCredentials {
-  const { cert = '', key = '', ocspResponse, moreCertificates = [], ca, crl } = listener;
+  const { cert = '', key = '', ocspResponse, moreCertificates = [], ca, caFolder, crl } = listener;
+  const authorities = (): string =>
+    [
+      ...(ca === undefined ? [] : [certificateText(ca, 'ca')]),
+      ...(caFolder === undefined ? [] : certificatesIn(caFolder)),
+    ].join('\n');
   checkNames(listener);
   return {
     certificates: [
       certificateOf({ cert, key, ocspResponse }, ''),
       ...moreCertificates.map((pair, at) => certificateOf(pair, `moreCertificates.${at}.`)),
     ],
-    ...(ca !== undefined && { ca: certificateText(ca, 'ca') }),
+    ...((ca ?? caFolder) !== undefined && { ca: authorities() }),
     ...(crl !== undefined && { crl: crl.map((file, at) => listText(file, `crl.${at}`)) }),
   };
 }
@@ -46,7 +53,20 @@ export function tlsFilesOf(listener: ListenerConfig): readonly string[] {
   const { cert, key, ocspResponse, moreCertificates = [], ca, crl = [] } = listener;
   const pairs = [{ cert, key, ocspResponse }, ...moreCertificates];
   const files = pairs.flatMap(pair => [pair.cert, pair.key, pair.ocspResponse]);
-  return [...files, ca, ...crl].filter(file => file !== undefined);
+  return [...files, ca, listener.caFolder, ...crl].filter(file => file !== undefined);
+}
+
+/** OpenSSL looks up a folder's certificates by hashed names, so other files are not trusted. */
+function certificatesIn(folder: string): string[] {
+  let why = 'has no certificates with hashed names; run `openssl rehash` on it';
+  let names: string[] = [];
+  try {
+    names = readdirSync(folder).filter(name => /^[\da-f]{8}\.\d+$/.test(name));
+  } catch (error) {
+    why = whyUnreadable(error);
+  }
+  if (names.length === 0) throw new FileError('caFolder', `is ${shown(folder)}, which ${why}`);
+  return names.map(name => certificateText(join(folder, name), 'caFolder'));
 }
 
 function checkNames({ ciphers, curves }: ListenerConfig): void {
@@ -93,7 +113,9 @@ function responseOf(file: string, key: string): Buffer {
 function listText(file: string, key: string): string {
   const text = textOf(file, key);
   try {
-    createSecureContext({ crl: text });
+    createSecureContext({
+      crl: text.match(/-----BEGIN X509 CRL-----[^-]*(?:-----END X509 CRL-----)?/g) ?? [text],
+    });
     return text;
   } catch {
     throw new FileError(key, `is ${shown(file)}, which is no CRL in PEM`);
@@ -110,7 +132,7 @@ function certificateText(file: string, key: string): string {
 }
 
 function textOf(file: string, key: string): string {
-  return bytesOf(file, key).toString('utf8');
+  return trimPem(decodeText(bytesOf(file, key)));
 }
 
 function bytesOf(file: string, key: string): Buffer {
@@ -118,8 +140,7 @@ function bytesOf(file: string, key: string): Buffer {
     const bytes = readFileSync(file);
     if (bytes.length <= fileBytesMax) return bytes;
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    const why = code === 'ENOENT' ? 'does not exist' : `cannot be read (${code})`;
+    const why = whyUnreadable(error);
     throw new FileError(key, `is ${shown(file)}, which ${why}`);
   }
   throw new FileError(key, `is ${shown(file)}, which has more than ${fileBytesMax} bytes`);
