@@ -24,14 +24,24 @@ interface DoorAdminOptions extends AdminAccess {
 }
 
 export class DoorAdmin extends StreamServer {
+  readonly #credentials: { close(): void } | undefined;
+
   constructor(options: DoorAdminOptions) {
-    super(httpServer(options));
+    const { tokens, users = [], requestsPerSecondMax, clock } = options;
+    const access = new Access(tokens, new Logins(users, 0, clock), requestsPerSecondMax, clock);
+    super(httpServer(options, access));
+    this.#credentials = options.watchCredentials?.((...fresh) =>
+      access.replaceCredentials(...fresh),
+    );
+  }
+
+  override close(): void {
+    this.#credentials?.close();
+    super.close();
   }
 }
 
-function httpServer(options: DoorAdminOptions): Server {
-  const { tokens, users = [], requestsPerSecondMax, clock, cluster, isReady } = options;
-  const access = new Access(tokens, new Logins(users, 0, clock), requestsPerSecondMax, clock);
+function httpServer({ cluster, isReady }: DoorAdminOptions, access: Access): Server {
   const app = new Hono<{ Bindings: HttpBindings }>();
   app.get('/livez', call => call.text('alive\n'));
   app.get('/readyz', call =>

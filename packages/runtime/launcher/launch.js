@@ -9,6 +9,8 @@ import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const NODE_MIN = [24, 11];
+/** Without a handler, SIGUSR1 opens Node's debugger and the other two end the process. */
+const IGNORED = /** @type {const} */ (['SIGHUP', 'SIGUSR1', 'SIGUSR2']);
 const FORWARDED = /** @type {const} */ (['SIGINT', 'SIGTERM', 'SIGHUP']);
 
 /**
@@ -16,25 +18,41 @@ const FORWARDED = /** @type {const} */ (['SIGINT', 'SIGTERM', 'SIGHUP']);
  *
  * @typedef {{ main: (args: readonly string[]) => Promise<number> }} Command
  * @param {string} bin `import.meta.url` of the file in the package's folder `bin`
- * @param {{ source: () => Promise<Command>, built: () => Promise<Command> }} command where it is in
- *   a checkout, and in a package as it is published
+ * @param {{ source: () => Promise<Command>, built: () => Promise<Command>, isService?: boolean }}
+ *   command where it is in a checkout, and in a package as it is published
  * @param {readonly string[]} [nodeOptions] what Node takes at its start only
  * @returns {Promise<void>}
  */
 export async function launch(bin, command, nodeOptions = []) {
   if (isNodeNewEnough()) {
     startAnewWith(nodeOptions);
+    if (command.isService) guardSignals();
     await run(bin, command);
     return;
   }
   const launcher = fileURLToPath(bin);
   const node = bundledNode(launcher);
-  if (node !== undefined) await runOn(node, launcher);
-  else {
+  if (node !== undefined) {
+    if (command.isService) for (const signal of IGNORED) process.on(signal, () => {});
+    await runOn(node, launcher);
+  } else {
     const name = basename(launcher, '.js');
     const wanted = NODE_MIN.join('.');
     process.stderr.write(`${name} needs Node ${wanted} or later; this is ${process.version}\n`);
     process.exitCode = 1;
+  }
+}
+
+/**
+ * Handles signals from before a service's code is loaded until the process ends. PID 1 ignores
+ * SIGTERM unless it has a handler, so this one exits whenever the service has none of its own.
+ */
+function guardSignals() {
+  for (const signal of IGNORED) process.on(signal, () => {});
+  for (const signal of ['SIGINT', 'SIGTERM']) {
+    process.on(signal, () => {
+      if (process.listenerCount(signal) === 1) process.exit();
+    });
   }
 }
 

@@ -1,27 +1,23 @@
 /** Opens the admin listener that a piece of configuration asks for. */
-import {
-  type AdminAccess,
-  AdminHandler,
-  AdminServer,
-  type AdminUser,
-  type ClusterView,
-} from '@godwit/admin';
-import { Gate, userOf } from '@godwit/auth';
+import { type AdminAccess, AdminHandler, AdminServer, type ClusterView } from '@godwit/admin';
 import { dashboardFolder } from '@godwit/dashboard';
+import { AdminCredentials } from './admin-credentials.ts';
 import { type Administered, adminSystem } from './admin-system.ts';
-import { tokenHash, userHash } from './config/admin-rules.ts';
 import type { AdminConfig } from './config/config.ts';
+import type { FrontEnd } from './front-end.ts';
 
-/** Passwords that are checked at once, and that wait for it. */
-const checksMax = 2;
-const checksWaitingMax = 32;
+type Reloading = Pick<FrontEnd, 'log' | 'rereads'>;
 
 /** @throws Error of the system, or about a token's file */
-export async function openAdmin(config: AdminConfig, server: Administered): Promise<AdminServer> {
+export async function openAdmin(
+  config: AdminConfig,
+  server: Administered,
+  front: Reloading,
+): Promise<AdminServer> {
   const { host, port = 0 } = config;
   const system = adminSystem(server);
   return AdminServer.listen({
-    ...adminAccess(config),
+    ...adminAccess(config, front),
     system,
     host,
     port,
@@ -34,28 +30,23 @@ export function adminHandler(
   config: AdminConfig,
   server: Administered,
   cluster: ClusterView,
+  front: Reloading,
 ): AdminHandler {
   const serverStats = (): Record<string, number> => ({ ...server.metrics, ...cluster.stats() });
   const system = Object.assign(adminSystem(server), { cluster, serverStats });
-  return new AdminHandler({ ...adminAccess(config), system, pages: dashboardFolder() });
+  return new AdminHandler({ ...adminAccess(config, front), system, pages: dashboardFolder() });
 }
 
 /** @throws Error about a token's file */
-export function adminAccess(config: AdminConfig): AdminAccess {
+export function adminAccess(config: AdminConfig, { log, rereads }: Reloading): AdminAccess {
   const { loginSeconds, requestsPerSecondMax } = config;
-  const tokens = config.tokens.map(token => ({
-    name: token.name,
-    sha256: tokenHash(token),
-    scopes: token.scopes,
-    expiresAtMs: token.expires === undefined ? undefined : Date.parse(token.expires),
-  }));
-  const gate = new Gate({ runningMax: checksMax, waitingMax: checksWaitingMax });
-  const users = config.users.map((one): AdminUser => {
-    const { name, scopes } = one;
-    const user = userOf(userHash(one));
-    const check = async (password: string): Promise<boolean> =>
-      user !== null && (await gate.run(() => user.check(Buffer.from(password))));
-    return { name, scopes, check };
-  });
-  return { tokens, users, loginSeconds, requestsPerSecondMax };
+  const credentials = new AdminCredentials(config);
+  const { tokens, users, files } = credentials;
+  const watchCredentials: AdminAccess['watchCredentials'] = replace =>
+    rereads.track(files, () => {
+      if (!credentials.reload(log)) return;
+      replace(credentials.tokens, credentials.users);
+      log.info('admin secrets were reloaded');
+    });
+  return { tokens, users, watchCredentials, loginSeconds, requestsPerSecondMax };
 }

@@ -2,11 +2,13 @@
  * A running server: a broker and the listeners that bring it clients. It does what its
  * configuration says; the process, its signals and its exit are the caller's.
  */
+
 import type { AdminServer, Explanation, Question } from '@godwit/admin';
 import type { AclRule, UserStore } from '@godwit/auth';
 import { Broker, type BrokerOptions, fixedLimits, type Limits } from '@godwit/broker';
 import type { Flows } from '@godwit/flows';
 import { type Clock, systemClock } from '@godwit/runtime';
+import { processUser } from '@godwit/runtime/text-file';
 import type { ByteStream } from '@godwit/transport';
 import { changeBans } from './change-bans.ts';
 import type {
@@ -18,8 +20,9 @@ import type {
 } from './config/config.ts';
 import { configDiff } from './config/config-diff.ts';
 import { ConfigError } from './config/config-error.ts';
-import { hasSecurity, isLiveKey } from './config/live-keys.ts';
+import { type Access, hasOwnAccess, hasSecurity, isLiveKey } from './config/live-keys.ts';
 import type { LoadedConfig } from './config/load-config.ts';
+import { entranceOptions } from './entrance-options.ts';
 import type { FileWatch } from './file-watch.ts';
 import { FrontEnd } from './front-end.ts';
 import { ListenError } from './listen-error.ts';
@@ -40,7 +43,8 @@ import { SysTopics } from './sys-topics.ts';
 /** The data directory cannot be used. */
 export class StorageError extends Error {
   constructor(dataDir: string, cause: Error) {
-    super(`cannot use the data directory ${dataDir}: ${cause.message}`, { cause });
+    const user = /EACCES|EPERM/.test(cause.message) ? ` as ${processUser()}` : '';
+    super(`cannot use the data directory ${dataDir}${user}: ${cause.message}`, { cause });
     this.name = 'StorageError';
   }
 }
@@ -248,13 +252,12 @@ export class Server {
 
   /** The access rules in force; null where there are none. */
   get rules(): readonly AclRule[] | null {
-    return this.#security?.authorizer.rules ?? null;
+    return this.#security?.rules ?? null;
   }
 
   /** Returns the function that serves the connections of a listener, here or on another node. */
   entrance(listener: ListenerConfig): (stream: ByteStream) => void {
-    const { ack, connectionsMax, connectsPerSecond } = listener;
-    return this.broker.entrance({ ack, connectionsMax, connectsPerSecond });
+    return this.broker.entrance(entranceOptions(listener));
   }
 
   /** What a client would be answered now, and who or which rule decides. */
@@ -345,8 +348,12 @@ export class Server {
     const limits = { ...config.limits, ...kept };
     const log = { ...this.#config.log, level: config.log.level };
     const { listeners, bans, sys, shutdown } = config;
-    const { acl, authenticators } = hasSecurity(inUse) ? config : inUse;
-    if (this.#security !== null) await this.#secureBy({ acl, authenticators }, this.#security);
+    const { acl, authenticators } = this.#security === null ? inUse : config;
+    if (this.#security !== null) await this.#secureBy(config, this.#security);
+    else if (listeners.some(hasOwnAccess) || config.authenticators.some(one => one.listeners)) {
+      const message = 'the first access settings of a listener need a restart';
+      throw new ConfigError([{ place: 'listeners', message }]);
+    }
     this.#config = { ...inUse, limits, log, listeners, bans, sys, shutdown, acl, authenticators };
     this.#applyLimits();
     await this.log.setLevel(log.level);
@@ -374,6 +381,7 @@ export class Server {
    */
   reload(): Promise<void> {
     return this.#rereads.next(async () => {
+      this.#rereads.reloadTracked();
       await this.#listeners.reload();
       this.#securityWatch?.look();
       await this.#reloadSecurity();
@@ -403,7 +411,8 @@ export class Server {
   /** Before anything else that takes a while, so that it can be seen how far it is. */
   async #administrate(config: AdminConfig): Promise<void> {
     const { openAdmin } = await import('./open-admin.ts');
-    this.#admin = await openAdmin(config, this).catch(cause => {
+    const front = { log: this.log, rereads: this.#rereads };
+    this.#admin = await openAdmin(config, this, front).catch(cause => {
       throw new ListenError(config, cause);
     });
     this.log.info('admin listener', { url: this.#admin.url });
@@ -435,10 +444,7 @@ export class Server {
   }
 
   /** @throws ConfigError when an authenticator cannot be used; then all stay */
-  async #secureBy(
-    access: Pick<Config, 'acl' | 'authenticators'>,
-    security: Security,
-  ): Promise<void> {
+  async #secureBy(access: Access, security: Security): Promise<void> {
     const refused = (message: string): ConfigError =>
       new ConfigError([{ place: 'authenticators', message }]);
     if (this.#storage === null && access.authenticators.some(({ type }) => type === 'store')) {
@@ -477,8 +483,8 @@ export class Server {
   }
 
   #warnOfClosedListeners({ listeners }: Config): void {
-    for (const { type, host, port } of listeners) {
-      if (type === 'unix' || isLoopback(host)) continue;
+    for (const { type, host, port, allowAnonymous } of listeners) {
+      if (type === 'unix' || isLoopback(host) || allowAnonymous === 'always') continue;
       this.log.warn('clients of other machines are refused; see [[authenticators]]', {
         host,
         port,

@@ -60,6 +60,11 @@ async function serve(values: Values): Promise<number> {
     firstListener: { ...(host !== undefined && { host }), ...(port !== undefined && { port }) },
   };
   const stopped = Promise.withResolvers<void>();
+  // A SIGHUP during the start may announce files that changed after they were read.
+  let isReloadDue = false;
+  process.once('SIGHUP', () => {
+    isReloadDue = true;
+  });
   let exitCode: number = ExitCode.success;
   const loaded = await readConfig(sources);
   const kind = loaded.config.cluster
@@ -93,6 +98,7 @@ async function serve(values: Values): Promise<number> {
     process.stdout.write(`godwit ${version()} administered at ${server.adminUrl}\n`);
   }
   manager.ready(`listening on ${server.urls.join(', ')}`);
+  if (isReloadDue) onHangup();
   await server.log.open();
   try {
     await stopped.promise;

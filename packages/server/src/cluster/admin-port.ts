@@ -24,7 +24,7 @@ export interface AdminPort {
 export async function openAdminPort(config: AdminConfig, parts: NodeParts): Promise<AdminPort> {
   const { door, clock, view } = parts;
   const own = new DoorAdmin({
-    ...adminAccess(config),
+    ...adminAccess(config, door.front),
     clock,
     isReady: () => door.route !== null,
     cluster: { ...view, stats: () => ({ ...door.front.metrics, ...view.stats() }) },

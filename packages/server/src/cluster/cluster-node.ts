@@ -127,6 +127,7 @@ export class ClusterNode {
   async reread(): Promise<readonly string[]> {
     const { source, door, linkPort, alarms } = this.#parts;
     linkPort.reload();
+    door.front.rereads.reloadTracked();
     const server = this.#succession.term?.server;
     if (server) return server.reread();
     if (!('again' in source)) return [];

@@ -118,7 +118,7 @@ export class HomeTerm implements HomeRoute {
     this.server = server;
     if (server.config.admin.port !== undefined) {
       const { adminHandler } = await import('../open-admin.ts');
-      this.#admin = adminHandler(server.config.admin, server, view);
+      this.#admin = adminHandler(server.config.admin, server, view, this.#parts.door.front);
     }
     return server;
   }

@@ -3,11 +3,12 @@
  * server on its defaults starts without the schema.
  */
 
-import type { CertificateName } from '@godwit/auth';
+import type { CertificateName, SubjectFormat } from '@godwit/auth';
 import {
   type AckLevel,
   type AckRule,
   type BanRequest,
+  type ConnectRules,
   defaultFeatures,
   defaultLimits,
   type Features,
@@ -36,11 +37,16 @@ export interface CertificateConfig {
 }
 
 /** Which key goes with which type: see `listener-rules.ts`. */
-export interface ListenerConfig extends Partial<CertificateConfig> {
+export interface ListenerConfig extends Partial<CertificateConfig>, ConnectRules {
+  readonly name?: string;
+  readonly allowAnonymous?: AuthConfig['allowAnonymous'];
+  readonly aclFile?: string;
+  readonly mosquittoAclFile?: string;
   readonly type: ListenerType;
   readonly host: string;
   readonly port: number;
   readonly fd?: number;
+  readonly ipv6Only?: boolean;
   readonly backlog: number;
   readonly driver?: TcpDriver;
   readonly proxyProtocol?: readonly string[];
@@ -53,6 +59,7 @@ export interface ListenerConfig extends Partial<CertificateConfig> {
   readonly messageBytesMax?: number;
   readonly moreCertificates?: readonly CertificateConfig[];
   readonly ca?: string;
+  readonly caFolder?: string;
   readonly crl?: readonly string[];
   readonly requireClientCert?: boolean;
   readonly minVersion?: 'TLSv1.2' | 'TLSv1.3';
@@ -94,6 +101,9 @@ export interface AuthenticatorConfig {
   readonly onError: 'refuse' | 'next';
   readonly file?: string | undefined;
   readonly identity?: CertificateName | undefined;
+  readonly subjectFormat?: SubjectFormat | undefined;
+  readonly listeners?: readonly string[] | undefined;
+  readonly startTls?: boolean | undefined;
   readonly secretFile?: string | undefined;
   readonly keyFile?: string | undefined;
   readonly jwksUrl?: string | undefined;

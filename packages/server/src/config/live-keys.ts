@@ -1,16 +1,21 @@
 /** Which keys of the configuration a running server takes over; the others need a restart. */
 import { fixedLimits } from '@godwit/broker';
-import type { Config } from './config.ts';
+import type { Config, ListenerConfig } from './config.ts';
 
 const liveTables = new Set(['listeners', 'bans', 'sys', 'shutdown', 'remotes', 'flows']);
 
 /** What says whether somebody decides about clients. */
-type Access = Pick<Config, 'acl' | 'authenticators'>;
+export type Access = Pick<Config, 'acl' | 'authenticators'> & Partial<Pick<Config, 'listeners'>>;
+
+/** Whether a listener overrides who may connect or what they may do. */
+export function hasOwnAccess(listener: ListenerConfig): boolean {
+  return (listener.allowAnonymous ?? listener.aclFile ?? listener.mosquittoAclFile) !== undefined;
+}
 
 /** Whether there are authenticators or rules. */
-export function hasSecurity({ acl, authenticators }: Access): boolean {
+export function hasSecurity({ acl, authenticators, listeners = [] }: Access): boolean {
   const hasRules = acl.file !== undefined || acl.mosquittoFile !== undefined;
-  return authenticators.length > 0 || hasRules;
+  return authenticators.length > 0 || hasRules || listeners.some(hasOwnAccess);
 }
 
 /**

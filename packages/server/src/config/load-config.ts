@@ -3,7 +3,9 @@
  * defaults, file, environment, `--set`, flags. Without file, environment and `--set` the schema is
  * not even loaded, because that takes longer than starting the server.
  */
+
 import { readFile } from 'node:fs/promises';
+import { decodeText, whyUnreadable } from '@godwit/runtime/text-file';
 import {
   type Config,
   defaultConfig,
@@ -72,10 +74,10 @@ async function read(sources: ConfigSources): Promise<Omit<LoadedConfig, 'again'>
 
 async function textOf(file: string): Promise<string> {
   try {
-    return await readFile(file, 'utf8');
+    return decodeText(await readFile(file));
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code;
-    const message = code === 'ENOENT' ? 'there is no such file' : `cannot be read (${code})`;
+    const message = code === 'ENOENT' ? 'there is no such file' : whyUnreadable(error);
     throw new ConfigError([{ place: file, message }]);
   }
 }
