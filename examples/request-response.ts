@@ -1,7 +1,7 @@
 /**
  * A service that answers questions, and a client that asks: in time, with errors that travel.
  *
- *     node examples/request-response.ts [mqtt://127.0.0.1:1883]
+ *     npm run node examples/request-response.ts [mqtt://127.0.0.1:1883]
  */
 import { RequestError, Requester, ResponseError, respond } from '@godwit/client';
 import { connect } from '@godwit/client/node';

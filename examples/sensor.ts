@@ -2,7 +2,7 @@
  * A sensor that reports every so often, says when it comes and goes, and loses nothing while the
  * network is down; and a screen that shows what it says.
  *
- *     node examples/sensor.ts [mqtt://127.0.0.1:1883]
+ *     npm run node examples/sensor.ts [mqtt://127.0.0.1:1883]
  */
 import { connect } from '@godwit/client/node';
 

@@ -2,7 +2,7 @@
  * A topic described once, for those who publish and those who subscribe: the compiler knows its
  * parameters and payloads, and what comes over the wire is checked.
  *
- *     node examples/typed-topics.ts [mqtt://127.0.0.1:1883]
+ *     npm run node examples/typed-topics.ts [mqtt://127.0.0.1:1883]
  */
 import { json, topic } from '@godwit/client';
 import { connect } from '@godwit/client/node';

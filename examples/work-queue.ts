@@ -2,7 +2,7 @@
  * A queue of jobs, shared by workers: each job goes to one of them, and is acknowledged once it is
  * done. Jobs of one customer stay in order.
  *
- *     node examples/work-queue.ts [mqtt://127.0.0.1:1883]
+ *     npm run node examples/work-queue.ts [mqtt://127.0.0.1:1883]
  */
 import { connect } from '@godwit/client/node';
 

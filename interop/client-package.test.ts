@@ -41,7 +41,6 @@ suite('the client’s package', { timeout: suiteMs }, () => {
   before(async () => {
     folder = await mkdtemp(join(tmpdir(), 'godwit-package-'));
     home = join(folder, 'node_modules', '@godwit', 'client');
-    await run('tsc', ['-b', 'packages/client'], { cwd: root });
     await packArchives(folder, ['@godwit/client']);
     await mkdir(home, { recursive: true });
     const archive = join(folder, 'godwit-client-0.1.0.tgz');

@@ -95,7 +95,6 @@ suite('the Debian package', { timeout: 300_000, skip: missing }, () => {
   let archive = '';
   before(async () => {
     folder = mkdtempSync(join(tmpdir(), 'godwit-debian-'));
-    await run('tsc', ['-b', 'packages/cli'], { cwd: root });
     const quick = { DPKG_DEB_COMPRESSOR_TYPE: 'gzip', DPKG_DEB_COMPRESSOR_LEVEL: '1' };
     const env = { ...process.env, ...quick };
     const tool = join(root, 'tools/debian-package.ts');
@@ -112,7 +111,10 @@ suite('the Debian package', { timeout: 300_000, skip: missing }, () => {
     const line = await server.line(/listening on mqtt:/);
     await new Program(command, ['probe', line.slice(line.indexOf('mqtt:'))]).finish();
     const lib = join(folder, 'root/usr/lib/godwit');
-    match(readFileSync(join(lib, 'packages/dashboard/dist/page/index.html'), 'utf8'), /<script/);
+    match(
+      readFileSync(join(lib, 'node_modules/@godwit/dashboard/dist/page/index.html'), 'utf8'),
+      /<script/,
+    );
     await server.stop('SIGTERM');
   });
 

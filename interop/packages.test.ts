@@ -14,7 +14,6 @@ interface Manifest {
   readonly exports: Readonly<Record<string, { readonly types: string | object }>>;
 }
 
-const root = join(import.meta.dirname, '..');
 const run = promisify(execFile);
 /** Of the packages that programs get by themselves only when they ask for them. */
 const optional = [
@@ -33,7 +32,6 @@ suite('the packages', { timeout: 300_000 }, () => {
     folder = await mkdtemp(join(tmpdir(), 'godwit-packages-'));
     const archives = join(folder, 'archives');
     await mkdir(archives);
-    await run('tsc', ['-b'], { cwd: root });
     await packArchives(archives);
     await writeFile(join(folder, 'package.json'), '{ "type": "module" }');
     const files = (await readdir(archives)).map(name => `./archives/${name}`);

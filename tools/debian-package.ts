@@ -1,6 +1,6 @@
 /**
  * `node tools/debian-package.ts FOLDER`: makes a package for Debian and its relatives in a folder that
- * exists, for the processor of this machine, with the Node that it runs on. Needs a build, npm and dpkg-deb.
+ * exists, for the processor of this machine, with the Node that it runs on. Needs dpkg-deb.
  */
 import { execFileSync } from 'node:child_process';
 import {

@@ -1,13 +1,15 @@
 /**
  * Runs before `npm start` and `npm test`: installs what a fresh machine lacks. It is what an old
  * Node meets first, so it is plain JavaScript without dependencies, for Node 18 and later.
- * With `--tests` it also brings the Debian packages that the tests talk to.
+ * By default it installs only what the broker needs to run. `--tools` adds the development tools,
+ * and `--tests` also the Debian packages that the tests talk to.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { buildNative } from './build-native.mjs';
+import { ensureDashboard } from './ensure-dashboard.mjs';
 
 /** The oldest Node that broker, server and command line run on. */
 const NODE_MIN = [24, 11];
@@ -41,15 +43,17 @@ const POLICY_FILE = '/usr/sbin/policy-rc.d';
  *
  * @param {{ packages: Record<string, any> }} wanted package-lock.json
  * @param {{ packages: Record<string, any> } | undefined} installed node_modules/.package-lock.json
+ * @param {boolean} [withTools] whether the development dependencies are required
  * @returns {boolean}
  */
-export function isInstalled(wanted, installed) {
+export function isInstalled(wanted, installed, withTools = true) {
   if (installed === undefined) return false;
   return Object.entries(wanted.packages)
     .filter(([path]) => path.startsWith('node_modules/'))
     .every(([path, entry]) => {
       const found = installed.packages[path];
-      if (found === undefined) return entry.optional === true;
+      if (found === undefined)
+        return entry.optional || (!withTools && (entry.dev || entry.devOptional));
       return found.version === entry.version && found.integrity === entry.integrity;
     });
 }
@@ -87,73 +91,61 @@ function fail(line) {
   process.exit(1);
 }
 
-/** @param {string} root */
-function ensureNpmPackages(root) {
+/**
+ * @param {string} root
+ * @param {boolean} needsTools
+ */
+function ensureNpmPackages(root, needsTools) {
+  const modules = join(root, 'node_modules');
   const wanted = readJson(join(root, 'package-lock.json'));
-  const installed = readJson(join(root, 'node_modules', '.package-lock.json'));
-  if (isInstalled(wanted, installed)) return;
+  const installed = readJson(join(modules, '.package-lock.json'));
+  const node = `node_modules/node-${process.platform.replace('win32', 'win')}-${process.arch}`;
+  const needsNode =
+    node in wanted.packages &&
+    (!isNodeNewEnough(process.version) || process.execPath.startsWith(modules));
+  // A developer's checkout keeps its tools.
+  const withTools = needsTools || existsSync(join(modules, 'typescript'));
+  if (isInstalled(wanted, installed, withTools) && (!needsNode || existsSync(join(root, node))))
+    return;
   say('Installing npm packages (npm ci) ...');
-  const { status } = spawnSync(
-    'npm',
-    ['ci', '--include=dev', '--include=optional', '--loglevel=error'],
-    {
-      cwd: root,
-      stdio: ['ignore', 2, 2],
-      shell: process.platform === 'win32',
-    },
-  );
+  const selection = [
+    withTools ? '--include=dev' : '--omit=dev',
+    withTools || needsNode ? '--include=optional' : '--omit=optional',
+  ];
+  const { status } = spawnSync('npm', ['ci', ...selection, '--loglevel=error'], {
+    cwd: root,
+    stdio: ['ignore', 2, 2],
+    shell: process.platform === 'win32',
+  });
   if (status !== 0) fail('npm ci failed: see above.');
+  // OpenSSL's headers are a third of the Node package, and nothing here compiles against them.
+  rmSync(join(root, node, 'include/node/openssl'), { recursive: true, force: true });
 }
 
-/**
- * Checks the Node that the scripts will find: the bundled one, for npm puts .bin in front.
- *
- * @param {string} root
- */
-function ensureNode(root) {
-  const path = [join(root, 'node_modules', '.bin'), process.env.PATH].join(delimiter);
+/** Checks the Node that the scripts will find first on the PATH. */
+function ensureNode() {
   const version = execFileSync('node', ['--version'], {
     encoding: 'utf8',
-    env: { ...process.env, PATH: path },
     shell: process.platform === 'win32',
   }).trim();
   if (isNodeNewEnough(version)) return;
-  fail(
-    `Godwit needs Node ${NODE_MIN.join('.')} or later, found ${version}, ` +
-      `and npm has no Node for ${process.platform}-${process.arch}: please install it yourself.`,
-  );
-}
-
-/** Packages whose sources are in the dashboard's page. */
-const PAGE_PACKAGES = ['dashboard', 'client', 'protocol', 'transport', 'runtime'];
-
-/**
- * When a file was changed, or the last one below a folder, in milliseconds; 0 for none.
- *
- * @param {string} path
- * @returns {number}
- */
-export function changedAt(path) {
-  if (!existsSync(path)) return 0;
-  const names = statSync(path).isDirectory() ? readdirSync(path, { recursive: true }) : ['.'];
-  return Math.max(0, ...names.map(name => statSync(join(path, String(name))).mtimeMs));
+  fail(`Godwit needs Node ${NODE_MIN.join('.')} or later, not ${version}: get it at nodejs.org`);
 }
 
 /**
- * Builds the page of the dashboard where there is none, or an old one. The broker runs without it.
+ * Prepares a checkout for `npm start`. The broker runs even if a step fails.
  *
  * @param {string} root
  */
-function ensureDashboard(root) {
-  const packages = join(root, 'packages');
-  const builtAt = changedAt(join(packages, 'dashboard', 'dist', 'page', 'index.html'));
-  if (PAGE_PACKAGES.every(name => changedAt(join(packages, name, 'src')) < builtAt)) return;
-  const { status } = spawnSync('npm', ['run', '--silent', 'build:dashboard'], {
-    cwd: root,
-    stdio: ['ignore', 'ignore', 2],
-    shell: process.platform === 'win32',
+function prepareToRun(root) {
+  try {
+    ensureDashboard(root);
+  } catch {
+    say('Could not build the dashboard, see above: the broker runs without it.');
+  }
+  spawnSync('node', ['--no-warnings', join(root, 'tools/strip-types.ts')], {
+    stdio: ['ignore', 2, 2],
   });
-  if (status !== 0) say('Could not build the dashboard, see above: the broker runs without it.');
 }
 
 function missingDebianPackages() {
@@ -203,19 +195,23 @@ function ensureDebianPackages() {
   const why = isDebian ? 'apt-get failed, or needs root' : 'this is not Debian';
   const line = `Could not install ${missing.join(', ')}: ${why}.`;
   if (process.env.CI) fail(line);
-  say(`${line} Tests that do not find what they need will be skipped.`);
+  say(`${line} Tests that need a missing program will be skipped. On Debian, run:`);
+  say(`  sudo apt-get install ${missing.join(' ')}`);
 }
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
   const root = dirname(dirname(fileURLToPath(import.meta.url)));
-  ensureNpmPackages(root);
-  ensureNode(root);
-  ensureDashboard(root);
   const isForTests = process.argv.includes('--tests');
+  const needsTools = isForTests || process.argv.includes('--tools');
+  ensureNpmPackages(root, needsTools);
+  process.env.PATH = [join(root, 'node_modules', '.bin'), process.env.PATH].join(delimiter);
+  ensureNode();
+  if (needsTools) ensureDashboard(root);
+  else prepareToRun(root);
   if (isForTests) ensureDebianPackages();
-  // Without it everything works; the server says so itself.
   const fault = buildNative();
-  if (fault !== null && isForTests) {
-    (process.env.CI ? fail : say)(`Could not compile what carries TCP: ${fault}`);
+  if (fault !== null && needsTools) {
+    const report = isForTests && process.env.CI ? fail : say;
+    report(`Could not compile the native TCP transport, so Node's sockets are used: ${fault}`);
   }
 }

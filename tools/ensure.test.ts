@@ -3,7 +3,8 @@ import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { changedAt, isInstalled, isNodeNewEnough } from './ensure.mjs';
+import { isInstalled, isNodeNewEnough } from './ensure.mjs';
+import { changedAt } from './ensure-dashboard.mjs';
 
 const a = { version: '1.0.0', integrity: 'sha512-a' };
 const optional = { version: '2.0.0', integrity: 'sha512-b', optional: true };
@@ -24,6 +25,12 @@ test('isInstalled refuses nothing, a missing package, another version, another c
   equal(isInstalled(wanted, { packages: { 'node_modules/b': optional } }), false);
   equal(isInstalled(wanted, { packages: { 'node_modules/a': { ...a, version: '1.0.1' } } }), false);
   equal(isInstalled(wanted, { packages: { 'node_modules/a': { ...a, integrity: 'x' } } }), false);
+});
+
+test('isInstalled requires development dependencies only with the tools', () => {
+  const lockfile = { packages: { 'node_modules/a': { ...a, dev: true } } };
+  equal(isInstalled(lockfile, { packages: {} }, false), true);
+  equal(isInstalled(lockfile, { packages: {} }, true), false);
 });
 
 test('isNodeNewEnough draws the line at 24.11', () => {

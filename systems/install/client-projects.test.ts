@@ -57,7 +57,6 @@ let tcpUrl = '';
 let wsUrl = '';
 
 before(async () => {
-  await new Shell(root).run(tool('tsc', root), '-b', 'packages/client');
   await packArchives(folder, ['@godwit/client']);
   const accept = (stream: ByteStream): void => broker.accept(stream);
   const place = { host: '127.0.0.1', port: 0 };

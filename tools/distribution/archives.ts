@@ -1,44 +1,50 @@
-/** The archives that `npm publish` takes. Needs a build, and npm. */
+/** The archives that `npm install` and `npm publish` take. */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { buildPackages } from './build-packages.ts';
 import { assembleClient } from './client-package.ts';
+import { assembleCommand } from './command-package.ts';
+import { packageFolders, readManifest, root } from './workspace.ts';
 
-const root = fileURLToPath(new URL('../..', import.meta.url));
-const client = '@godwit/client';
+/** Packages whose archives need no other archive, with the functions that write their content. */
+const assemblers = new Map<string, (folder: string) => void | Promise<void>>([
+  ['@godwit/client', assembleClient],
+  ['godwit', assembleCommand],
+]);
 
-interface Manifest {
-  readonly name: string;
-  readonly private?: boolean;
-}
-
-/** Puts one for each package into `folder`, which exists; by default of all that are published. */
+/** Builds, and puts one archive for each name into `folder`. Default: all published packages. */
 export async function packArchives(
   folder: string,
   names: readonly string[] = publishedNames(),
 ): Promise<void> {
   const pack = (...sources: readonly string[]): unknown =>
-    execFileSync('npm', ['pack', '--silent', '--pack-destination', folder, ...sources], {
-      cwd: root,
-      stdio: ['ignore', 'ignore', 'inherit'],
-    });
-  const others = names.filter(name => name !== client);
-  if (others.length > 0) pack(...others.flatMap(name => ['-w', name]));
-  if (others.length === names.length) return;
-  const assembled = mkdtempSync(join(tmpdir(), 'godwit-client-'));
-  try {
-    await assembleClient(assembled);
-    pack(assembled);
-  } finally {
-    rmSync(assembled, { recursive: true });
+    execFileSync(
+      'npm',
+      ['pack', '--loglevel=error', '--ignore-scripts', '--pack-destination', folder, ...sources],
+      {
+        cwd: root,
+        stdio: ['ignore', 'ignore', 'inherit'],
+      },
+    );
+  buildPackages();
+  const plain = names.filter(name => !assemblers.has(name));
+  if (plain.length > 0) pack(...plain.flatMap(name => ['-w', name]));
+  for (const [name, assemble] of assemblers) {
+    if (!names.includes(name)) continue;
+    const content = mkdtempSync(join(tmpdir(), 'godwit-archive-'));
+    try {
+      await assemble(content);
+      pack(content);
+    } finally {
+      rmSync(content, { recursive: true });
+    }
   }
 }
 
 function publishedNames(): string[] {
-  const manifests = readdirSync(join(root, 'packages')).map((folder): Manifest => {
-    return JSON.parse(readFileSync(join(root, 'packages', folder, 'package.json'), 'utf8'));
-  });
-  return manifests.filter(manifest => manifest.private !== true).map(({ name }) => name);
+  return [...packageFolders()]
+    .filter(([, folder]) => readManifest(folder).private !== true)
+    .map(([name]) => name);
 }

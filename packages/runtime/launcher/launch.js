@@ -38,7 +38,10 @@ export async function launch(bin, command, nodeOptions = []) {
   } else {
     const name = basename(launcher, '.js');
     const wanted = NODE_MIN.join('.');
-    process.stderr.write(`${name} needs Node ${wanted} or later; this is ${process.version}\n`);
+    process.stderr.write(
+      `${name} needs Node ${wanted} or later; this is ${process.version}. ` +
+        `Get it at nodejs.org, or run: npx -p node@${NODE_MIN[0]} ${name}\n`,
+    );
     process.exitCode = 1;
   }
 }

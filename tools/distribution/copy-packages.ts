@@ -1,0 +1,100 @@
+/**
+ * Copies packages of this workspace with everything they depend on, as their manifests say. Other
+ * people's packages come from the checkout's `node_modules`, so they have the lockfile's versions.
+ */
+import { cpSync, existsSync, globSync, realpathSync, statSync } from 'node:fs';
+import { basename, dirname, join, relative, sep } from 'node:path';
+import { type Manifest, packageFolders, readManifest, root } from './workspace.ts';
+
+export interface CopyOptions {
+  /** Include the libraries that our packages name as optional peers, such as database drivers. */
+  readonly optionalLibraries: boolean;
+  /** Include type declarations. */
+  readonly declarations: boolean;
+}
+
+const declaration = /\.d\.ts$/;
+const licence = /^(licen[cs]e|notice|copying)/i;
+/** Files that Node never loads. OpenTelemetry ships two more builds, for bundlers only. */
+const unused = /\.([cm]?ts|map|md)$|@opentelemetry.[\w-]+.build.(esm|esnext)$/;
+
+/** Copies into `folder/node_modules`. Returns the manifests of the packages at its top level. */
+export function copyPackages(
+  names: readonly string[],
+  folder: string,
+  options: CopyOptions,
+): Manifest[] {
+  const ours = packageFolders();
+  const isWanted = (path: string): boolean =>
+    !unused.test(path) ||
+    licence.test(basename(path)) ||
+    (options.declarations && declaration.test(path));
+  const topLevel: Manifest[] = [];
+  for (const source of withDependencies(names, ours, options)) {
+    const manifest = readManifest(source);
+    const target = join(folder, installedPath(source));
+    if (target === join(folder, 'node_modules', manifest.name)) topLevel.push(manifest);
+    if (ours.has(manifest.name)) {
+      for (const file of publishedFiles(source, manifest).filter(isWanted))
+        cpSync(join(source, file), join(target, file));
+    } else {
+      const nested = join(source, 'node_modules');
+      cpSync(source, target, {
+        recursive: true,
+        filter: path => path === source || (path !== nested && isWanted(path)),
+      });
+    }
+  }
+  return topLevel;
+}
+
+/** The folders of the named packages and of all packages that they need. */
+function withDependencies(
+  names: readonly string[],
+  ours: ReadonlyMap<string, string>,
+  options: CopyOptions,
+): Set<string> {
+  const unknown = names.find(name => !ours.has(name));
+  if (unknown !== undefined) throw new Error(`${unknown} is not a package of this workspace`);
+  const folders = new Set(names.map(name => ours.get(name)!));
+  for (const folder of folders) {
+    const { name, dependencies, optionalDependencies = {}, ...manifest } = readManifest(folder);
+    // The client's optional peers are codecs for programs, which the command never loads.
+    const takesLibraries = options.optionalLibraries && ours.has(name) && name !== '@godwit/client';
+    const peers = Object.keys(manifest.peerDependencies ?? {}).filter(
+      peer => takesLibraries || ours.has(peer) || !manifest.peerDependenciesMeta?.[peer]?.optional,
+    );
+    for (const needed of [...Object.keys({ ...dependencies, ...optionalDependencies }), ...peers]) {
+      const found = findPackage(needed, folder);
+      if (found !== undefined) folders.add(found);
+      else if (!(needed in optionalDependencies))
+        throw new Error(`${name} needs ${needed}, which is not installed; run npm ci`);
+    }
+  }
+  return folders;
+}
+
+/** Looks for a package as Node does, from `folder` up to the checkout's root. */
+function findPackage(name: string, folder: string): string | undefined {
+  const path = join(folder, 'node_modules', name);
+  if (existsSync(path)) return realpathSync(path);
+  return folder.startsWith(root + sep) ? findPackage(name, dirname(folder)) : undefined;
+}
+
+/** A package's path in the copy: `packages/auth` becomes `node_modules/@godwit/auth`. */
+function installedPath(source: string): string {
+  const [top, folder, ...rest] = relative(root, source).split(sep);
+  const name = top === 'packages' ? readManifest(join(root, top, folder)).name : folder;
+  return join('node_modules', name, ...rest);
+}
+
+/** The files that the manifest's `files` selects, and the manifest itself. */
+function publishedFiles(cwd: string, { files = [] }: Manifest): string[] {
+  const expand = (pattern: string): string[] => globSync([pattern, `${pattern}/**`], { cwd });
+  const excluded = new Set(
+    files.filter(pattern => pattern.startsWith('!')).flatMap(pattern => expand(pattern.slice(1))),
+  );
+  return ['package.json', ...files.filter(pattern => !pattern.startsWith('!'))]
+    .flatMap(expand)
+    .filter(file => !excluded.has(file) && statSync(join(cwd, file)).isFile());
+}

@@ -1,0 +1,35 @@
+/** The packages of this workspace and their manifests. */
+import { globSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+
+export const root: string = join(import.meta.dirname, '../..');
+
+type Versions = Readonly<Record<string, string>>;
+
+export interface Manifest {
+  readonly [field: string]: unknown;
+  readonly name: string;
+  readonly version: string;
+  readonly files?: readonly string[];
+  readonly exports?: Readonly<Record<string, { readonly types: string; readonly default: string }>>;
+  readonly dependencies?: Versions;
+  readonly optionalDependencies?: Versions;
+  readonly peerDependencies?: Versions;
+  readonly peerDependenciesMeta?: Readonly<Record<string, { readonly optional?: boolean }>>;
+}
+
+export function readManifest(folder: string): Manifest {
+  return JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+}
+
+export function writeManifest(folder: string, manifest: Manifest): void {
+  writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
+}
+
+/** The folder of each package, by the package's name. */
+export function packageFolders(): Map<string, string> {
+  const folders = globSync('packages/*/package.json', { cwd: root }).map(path =>
+    join(root, dirname(path)),
+  );
+  return new Map(folders.map(folder => [readManifest(folder).name, folder]));
+}

@@ -1,0 +1,38 @@
+/**
+ * Builds `dist`, the content of an install from a git URL. The root manifest depends on folders of
+ * `dist`, so npm links them into the user's `node_modules`. With `--with-node` the command gets a
+ * private copy of the Node that runs this script.
+ */
+import { cpSync, rmSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { buildPackages } from './distribution/build-packages.ts';
+import { assembleClient } from './distribution/client-package.ts';
+import { assembleCommand, forwardEntries } from './distribution/command-package.ts';
+import { readManifest, root, writeManifest } from './distribution/workspace.ts';
+
+const command = join(root, 'dist/godwit');
+
+rmSync(join(root, 'dist'), { recursive: true, force: true });
+buildPackages();
+assembleCommand(command);
+for (const [name, link] of Object.entries(readManifest(root).dependencies ?? {})) {
+  const folder = join(root, link.replace('file:', ''));
+  if (name === '@godwit/client') {
+    await assembleClient(folder);
+  } else {
+    const bundled = join(command, 'node_modules', name);
+    const { version } = readManifest(bundled);
+    writeManifest(folder, {
+      name,
+      version,
+      type: 'module',
+      exports: forwardEntries(bundled, folder, '.'),
+    });
+  }
+}
+if (process.argv.includes('--with-node')) {
+  const node = `node_modules/node-${process.platform.replace('win32', 'win')}-${process.arch}`;
+  for (const file of ['LICENSE', join('bin', basename(process.execPath))]) {
+    cpSync(join(root, node, file), join(command, node, file));
+  }
+}
