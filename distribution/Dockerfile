@@ -5,10 +5,9 @@
 FROM node:24-bookworm AS build
 WORKDIR /build
 COPY . .
-# Packages that the server can do without, as @godwit/telemetry.
+# More packages of this workspace, such as @godwit/conformance.
 ARG EXTRAS=""
 RUN npm ci --ignore-scripts \
- && npx tsc -b packages/cli \
  && node tools/assemble.ts /opt/godwit ${EXTRAS}
 
 FROM node:24-bookworm-slim
@@ -17,12 +16,17 @@ LABEL org.opencontainers.image.title="Godwit" \
       org.opencontainers.image.licenses="Apache-2.0"
 # Numbers, so that an orchestrator can see that it is not root.
 RUN install -d -o 1000 -g 1000 -m 0700 /var/lib/godwit \
+ && install -d -o 1000 -g 1000 /etc/godwit \
  && ln -s /opt/godwit/node_modules/godwit/bin/godwit.js /usr/local/bin/godwit
 COPY --from=build /opt/godwit /opt/godwit
 USER 1000:1000
 VOLUME /var/lib/godwit
 EXPOSE 1883
+# Behind a sidecar or a proxy every client seems local, so local clients need a password too.
+ENV GODWIT_START_CLOSED=true
+# /dev/shm is writable in a read-only container.
+ENV GODWIT_HEARTBEAT_FILE=/dev/shm/godwit-heartbeat
 HEALTHCHECK --interval=30s --timeout=10s --start-period=300s \
-  CMD ["godwit", "probe", "mqtt://127.0.0.1:1883", "--refused-ok", "--timeout", "5", "--quiet"]
+  CMD find "$GODWIT_HEARTBEAT_FILE" -newermt '-30 seconds' | grep -q .
 ENTRYPOINT ["godwit"]
 CMD ["serve", "--host", "0.0.0.0", "--data-dir", "/var/lib/godwit"]

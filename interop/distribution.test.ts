@@ -1,90 +1,20 @@
-/** What systems install: the Debian package, the image's recipe, and the manifests for Kubernetes. */
+/** The Debian package and the image's recipe. systems/install runs every kind of install. */
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, before, suite, type TestContext, test } from 'node:test';
+import { after, before, suite, test } from 'node:test';
 import { promisify } from 'node:util';
 import { validate as lintDockerfile } from 'dockerfile-utils';
-import { StatefulSet } from 'kubernetes-models/apps/v1/StatefulSet';
-import { ConfigMap } from 'kubernetes-models/v1/ConfigMap';
-import { Service } from 'kubernetes-models/v1/Service';
-import {
-  manifestsFile,
-  plainManifests,
-  type Resource,
-  renderChart,
-  renderResources,
-  type Values,
-} from '../tools/distribution/chart.ts';
 import { isInstalled, Program, skipWhereMissing } from './support/program.ts';
 
 const root = join(import.meta.dirname, '..');
 const run = promisify(execFile);
-const models = { ConfigMap, Service, StatefulSet };
-
-function temporaryFolder(t: TestContext, parent: string): string {
-  const folder = mkdtempSync(join(parent, 'godwit-distribution-'));
-  t.after(() => rmSync(folder, { recursive: true }));
-  return folder;
-}
 
 test('the recipe of the image has no fault', () => {
   const faults = lintDockerfile(readFileSync(join(root, 'distribution/Dockerfile'), 'utf8'));
   deepEqual(faults, []);
-});
-
-suite('for Kubernetes', { timeout: 120_000 }, () => {
-  const variants: Values[] = [
-    {},
-    {
-      config: '[[listeners]]\nhost = "0.0.0.0"\n',
-      ports: { admin: 9090 },
-      secretName: 'godwit',
-      podAnnotations: { 'prometheus.io/scrape': 'true' },
-      storage: { className: 'fast' },
-      tolerations: [{ key: 'edge', operator: 'Exists', effect: 'NoSchedule' }],
-    },
-  ];
-
-  test('what the chart makes is what a cluster knows, and nothing else', async t => {
-    mkdirSync(join(root, '.cache'), { recursive: true });
-    const folder = temporaryFolder(t, join(root, '.cache'));
-    const typed: string[] = Object.keys(models).map(kind => {
-      const group = kind === 'StatefulSet' ? 'apps/v1' : 'v1';
-      return `import type { I${kind} } from 'kubernetes-models/${group}/${kind}';`;
-    });
-    for (const values of variants) {
-      for (const resource of await renderResources(values)) {
-        new models[resource.kind as keyof typeof models](resource as never).validate();
-        // The schemas let unknown keys pass, a cluster drops them.
-        typed.push(`(${JSON.stringify(resource)}) satisfies I${resource.kind};`);
-      }
-    }
-    writeFileSync(join(folder, 'resources.ts'), typed.join('\n'));
-    const options = { noEmit: true, strict: true, module: 'nodenext', skipLibCheck: true };
-    writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions: options }));
-    const { stdout } = await run('tsc', ['-p', folder]).catch(error => error);
-    equal(stdout, '');
-  });
-
-  test('its configuration is one that the server takes', async t => {
-    const [configMap] = await renderResources();
-    const file = join(temporaryFolder(t, tmpdir()), 'godwit.toml');
-    writeFileSync(file, (configMap as Resource & { data: Values }).data['godwit.toml'] as string);
-    const bin = join(root, 'packages/cli/bin/godwit.js');
-    match((await run(process.execPath, [bin, 'config', 'check', file])).stdout, /is valid/);
-  });
-
-  test('says after the installation where it is', async () => {
-    const notes = (await renderChart()).get('NOTES.txt');
-    match(notes ?? '', /^Godwit serves godwit\.default\.svc, ports 1883 \(mqtt\)\.\n/);
-  });
-
-  test('the manifests without Helm are the same: npm run manifests', async () => {
-    equal(readFileSync(manifestsFile, 'utf8'), await plainManifests());
-  });
 });
 
 const hasTools = isInstalled('dpkg-deb', '--version') && isInstalled('man', '--version');

@@ -25,9 +25,12 @@ const DEBIAN_PACKAGES = [
   'microsocks',
   'mosquitto',
   'mosquitto-clients',
+  'nats-server',
   'nginx-light',
   'openssl',
+  'postgresql',
   'python3-paho-mqtt',
+  'redis-server',
   'slapd',
   'strace',
   'systemd',
@@ -112,14 +115,39 @@ function ensureNpmPackages(root, needsTools) {
     withTools ? '--include=dev' : '--omit=dev',
     withTools || needsNode ? '--include=optional' : '--omit=optional',
   ];
-  const { status } = spawnSync('npm', ['ci', ...selection, '--loglevel=error'], {
+  npm(root, 'ci', ...selection);
+  // OpenSSL's headers are a third of the Node package, and nothing here compiles against them.
+  rmSync(join(root, node, 'include/node/openssl'), { recursive: true, force: true });
+}
+
+/**
+ * On a Node before 20.19, npm silently skips the native parts of Vite and the linters. This installs
+ * them, and must be called with Node 24 first on the PATH.
+ *
+ * @param {string} root
+ */
+function ensureNativeTools(root) {
+  const { packages } = readJson(join(root, 'node_modules', '.package-lock.json'));
+  const isIncomplete = Object.values(packages).some(({ dev, optionalDependencies = {} }) => {
+    const parts = Object.keys(optionalDependencies).filter(name =>
+      name.includes(`binding-${process.platform}-${process.arch}`),
+    );
+    return dev && parts.length > 0 && !parts.some(name => `node_modules/${name}` in packages);
+  });
+  if (isIncomplete) npm(root, 'install', '--no-save', '--include=dev', '--include=optional');
+}
+
+/**
+ * @param {string} root
+ * @param {string[]} args
+ */
+function npm(root, ...args) {
+  const { status } = spawnSync('npm', [...args, '--loglevel=error'], {
     cwd: root,
     stdio: ['ignore', 2, 2],
     shell: process.platform === 'win32',
   });
-  if (status !== 0) fail('npm ci failed: see above.');
-  // OpenSSL's headers are a third of the Node package, and nothing here compiles against them.
-  rmSync(join(root, node, 'include/node/openssl'), { recursive: true, force: true });
+  if (status !== 0) fail(`npm ${args[0]} failed: see above.`);
 }
 
 /** Checks the Node that the scripts will find first on the PATH. */
@@ -206,6 +234,7 @@ if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
   ensureNpmPackages(root, needsTools);
   process.env.PATH = [join(root, 'node_modules', '.bin'), process.env.PATH].join(delimiter);
   ensureNode();
+  ensureNativeTools(root);
   if (needsTools) ensureDashboard(root);
   else prepareToRun(root);
   if (isForTests) ensureDebianPackages();

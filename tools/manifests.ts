@@ -1,5 +1,5 @@
-/** Writes what `kubectl apply` takes, from the Helm chart. */
+/** Writes what `kubectl apply` takes, from the Helm chart. Needs `helm` on the PATH. */
 import { writeFileSync } from 'node:fs';
 import { manifestsFile, plainManifests } from './distribution/chart.ts';
 
-writeFileSync(manifestsFile, await plainManifests());
+writeFileSync(manifestsFile, plainManifests());

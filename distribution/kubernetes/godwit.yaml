@@ -45,6 +45,7 @@ metadata:
     app.kubernetes.io/managed-by: kubectl
 spec:
   replicas: 1
+  podManagementPolicy: OrderedReady
   serviceName: godwit
   selector:
     matchLabels:
@@ -61,6 +62,7 @@ spec:
         checksum/config: 628bd842e906f114ac997014bf38125a3446e047285a8d35ccc52c9302d740e8
     spec:
       automountServiceAccountToken: false
+      enableServiceLinks: false
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true
@@ -84,33 +86,38 @@ spec:
             - /etc/godwit/godwit.toml
             - --data-dir
             - /var/lib/godwit/data
+          env:
+            - name: GODWIT_HEARTBEAT_FILE
+              value: /dev/shm/godwit-heartbeat
+            - name: GODWIT_START_CLOSED
+              value: "true"
           ports:
             - name: mqtt
               containerPort: 1883
           startupProbe:
-            tcpSocket:
-              port: mqtt
+            exec:
+              command:
+                - sh
+                - -c
+                - if [ -e "$GODWIT_HEARTBEAT_FILE" ]; then find "$GODWIT_HEARTBEAT_FILE" -newermt '-4 seconds' | grep -q .; else godwit probe mqtt://127.0.0.1:1883 --refused-ok; fi
+            initialDelaySeconds: 5
             periodSeconds: 5
+            timeoutSeconds: 10
             failureThreshold: 60
           livenessProbe:
             exec:
               command:
-                - godwit
-                - probe
-                - mqtt://127.0.0.1:1883
-                - --refused-ok
-                - --quiet
-            periodSeconds: 60
+                - sh
+                - -c
+                - if [ -e "$GODWIT_HEARTBEAT_FILE" ]; then find "$GODWIT_HEARTBEAT_FILE" -newermt '-30 seconds' | grep -q .; else godwit probe mqtt://127.0.0.1:1883 --refused-ok; fi
+            periodSeconds: 20
             timeoutSeconds: 15
-          readinessProbe:
-            tcpSocket:
-              port: mqtt
           resources:
+            limits:
+              memory: 2Gi
             requests:
               cpu: 250m
               memory: 512Mi
-            limits:
-              memory: 2Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -9,7 +9,7 @@ import { type Manifest, packageFolders, readManifest, root } from './workspace.t
 export interface CopyOptions {
   /** Include the libraries that our packages name as optional peers, such as database drivers. */
   readonly optionalLibraries: boolean;
-  /** Include type declarations. */
+  /** Include the type declarations of our packages and their peers. */
   readonly declarations: boolean;
 }
 
@@ -17,6 +17,8 @@ const declaration = /\.d\.ts$/;
 const licence = /^(licen[cs]e|notice|copying)/i;
 /** Files that Node never loads. OpenTelemetry ships two more builds, for bundlers only. */
 const unused = /\.([cm]?ts|map|md)$|@opentelemetry.[\w-]+.build.(esm|esnext)$/;
+/** Folders at a library's top level that are left out. Nested packages are copied on their own. */
+const skippedFolders = ['node_modules', 'test', 'benchmarks', 'examples', '.github'];
 
 /** Copies into `folder/node_modules`. Returns the manifests of the packages at its top level. */
 export function copyPackages(
@@ -25,23 +27,28 @@ export function copyPackages(
   options: CopyOptions,
 ): Manifest[] {
   const ours = packageFolders();
-  const isWanted = (path: string): boolean =>
-    !unused.test(path) ||
-    licence.test(basename(path)) ||
-    (options.declarations && declaration.test(path));
+  const typed = new Set(
+    [...ours].flatMap(([name, source]) => [
+      name,
+      ...Object.keys(readManifest(source).peerDependencies ?? {}),
+    ]),
+  );
   const topLevel: Manifest[] = [];
   for (const source of withDependencies(names, ours, options)) {
     const manifest = readManifest(source);
     const target = join(folder, installedPath(source));
     if (target === join(folder, 'node_modules', manifest.name)) topLevel.push(manifest);
+    const keepsTypes = options.declarations && typed.has(manifest.name);
+    const isWanted = (path: string): boolean =>
+      !unused.test(path) || licence.test(basename(path)) || (keepsTypes && declaration.test(path));
     if (ours.has(manifest.name)) {
       for (const file of publishedFiles(source, manifest).filter(isWanted))
         cpSync(join(source, file), join(target, file));
     } else {
-      const nested = join(source, 'node_modules');
+      const skipped = skippedFolders.map(name => join(source, name));
       cpSync(source, target, {
         recursive: true,
-        filter: path => path === source || (path !== nested && isWanted(path)),
+        filter: path => path === source || (!skipped.includes(path) && isWanted(path)),
       });
     }
   }

@@ -1,9 +1,9 @@
-# What can be said to the chart; docs/operate/kubernetes.md has examples.
+# The chart's settings; docs/operate/kubernetes.md has examples.
 
 image:
   # Built from distribution/Dockerfile, where your cluster finds it.
   repository: godwit
-  # The chart's appVersion unless given.
+  # The chart's appVersion unless given. Quote a tag such as "1.10": YAML reads it as 1.1.
   tag: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
@@ -14,13 +14,20 @@ config: |
   host = "0.0.0.0"
   port = 1883
 
-# The ports of its listeners, by name. With one that is called admin, that listener is asked for the
-# server's health, otherwise the one that is called mqtt.
+# The listeners' ports, by name; `mqtt: null` removes the default. The port named admin gets an
+# internal Service of its own, and its /readyz decides whether the pod is ready.
 ports:
   mqtt: 1883
 
 # A Secret with the files that the configuration names: they are in /etc/godwit-secret.
 secretName: ""
+
+# Variables of the container: a map of names and values, or a list as in a pod, with valueFrom.
+# env:
+#   GODWIT__LIMITS__CONNECTIONS_MAX: 50000
+
+# Parallel or OrderedReady. Default: Parallel for a new release; an installed one keeps its policy.
+podManagementPolicy: ""
 
 service:
   type: ClusterIP

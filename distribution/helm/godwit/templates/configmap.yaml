@@ -1,7 +1,7 @@
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ .Release.Name }}
-  labels: {{ template "godwit.labels" . }}
+  name: {{ include "godwit.name" . | quote }}
+  labels: {{- include "godwit.labels" . | nindent 4 }}
 data:
   godwit.toml: {{ toJson .Values.config }}

@@ -1,15 +1,27 @@
+{{- $name := include "godwit.name" . }}
+{{- $ports := dict }}
+{{- range $key, $port := omit .Values.ports "admin" }}{{ if $port }}{{ $_ := set $ports $key $port }}{{ end }}{{ end }}
+{{- if not $ports }}{{ fail "ports needs a port for clients, such as mqtt: 1883" }}{{ end }}
+{{- $numbers := values .Values.ports | compact | toStrings }}
+{{- if ne (len $numbers) (len (uniq $numbers)) }}{{ fail "ports has a number twice; remove the default port with mqtt: null" }}{{ end }}
+{{- /* An installed Service keeps its admin port as long as only the cluster can reach it. */}}
+{{- if and .Values.ports.admin (eq .Values.service.type "ClusterIP") }}
+{{- range lookup "v1" "Service" .Release.Namespace $name | dig "spec" "ports" list }}
+{{- if eq .name "admin" }}{{ $_ := set $ports "admin" $.Values.ports.admin }}{{ end }}
+{{- end }}
+{{- end }}
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}
-  labels: {{ template "godwit.labels" . }}
-  annotations: {{ toJson .Values.service.annotations }}
+  name: {{ quote $name }}
+  labels: {{- include "godwit.labels" . | nindent 4 }}
+  annotations: {{ include "godwit.textMap" .Values.service.annotations }}
 spec:
   type: {{ .Values.service.type }}
-  selector: {{ template "godwit.selector" . }}
+  selector: {{- include "godwit.selector" . | nindent 4 }}
   ports:
-    {{- range $name, $port := .Values.ports }}
-    - name: {{ $name }}
+    {{- range $key, $port := $ports }}
+    - name: {{ quote $key }}
       port: {{ $port }}
-      targetPort: {{ $name }}
+      targetPort: {{ quote $key }}
     {{- end }}

@@ -2,23 +2,22 @@
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .Release.Name }}
-  labels: {{ template "godwit.labels" . }}
+  name: {{ include "godwit.name" . | quote }}
+  labels: {{- include "godwit.labels" . | nindent 4 }}
 spec:
   replicas: 1
-  serviceName: {{ .Release.Name }}
+  podManagementPolicy: {{ include "godwit.podManagementPolicy" . }}
+  serviceName: {{ include "godwit.name" . | quote }}
   selector:
-    matchLabels: {{ template "godwit.selector" . }}
+    matchLabels: {{- include "godwit.selector" . | nindent 6 }}
   template:
     metadata:
-      labels: {{ template "godwit.labels" . }}
-      annotations:
-        checksum/config: {{ sha256sum .Values.config }}
-        {{- range $name, $value := .Values.podAnnotations }}
-        {{ $name }}: {{ printf "%q" $value }}
-        {{- end }}
+      labels: {{- include "godwit.labels" . | nindent 8 }}
+      {{- $checksum := dict "checksum/config" (sha256sum .Values.config) }}
+      annotations: {{ include "godwit.textMap" (merge $checksum (.Values.podAnnotations | default dict)) }}
     spec:
       automountServiceAccountToken: false
+      enableServiceLinks: false
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
       securityContext:
         runAsNonRoot: true
@@ -28,42 +27,39 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
       imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
-      nodeSelector: {{ toJson .Values.nodeSelector }}
+      nodeSelector: {{ include "godwit.textMap" .Values.nodeSelector }}
       tolerations: {{ toJson .Values.tolerations }}
       affinity: {{ toJson .Values.affinity }}
       containers:
         - name: godwit
-          image: "{{ .Values.image.repository }}:{{ or .Values.image.tag .Chart.AppVersion }}"
+          {{- $tag := .Values.image.tag }}
+          {{- if has $tag (list nil "") }}{{ $tag = .Chart.AppVersion }}{{ end }}
+          image: {{ printf "%s:%s" .Values.image.repository (include "godwit.text" $tag) | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args: [serve, --config, /etc/godwit/godwit.toml, --data-dir, /var/lib/godwit/data]
+          env: {{ include "godwit.env" . }}
           ports:
             {{- range $name, $port := .Values.ports }}
-            - name: {{ $name }}
+            {{- if $port }}
+            - name: {{ quote $name }}
               containerPort: {{ $port }}
             {{- end }}
-          {{- if index .Values.ports "admin" }}
+            {{- end }}
           startupProbe:
-            httpGet: { path: /livez, port: admin }
+            # The delay lets the heartbeat of the pod's previous container grow old.
+            {{ include "godwit.heartbeatProbe" (dict "ports" .Values.ports "seconds" 4) }}
+            initialDelaySeconds: 5
             periodSeconds: 5
+            timeoutSeconds: 10
             failureThreshold: 60
           livenessProbe:
-            httpGet: { path: /livez, port: admin }
+            {{ include "godwit.heartbeatProbe" (dict "ports" .Values.ports "seconds" 30) }}
             periodSeconds: 20
-            timeoutSeconds: 10
+            timeoutSeconds: 15
+          {{- if .Values.ports.admin }}
           readinessProbe:
             httpGet: { path: /readyz, port: admin }
-          {{- else }}
-          startupProbe:
-            tcpSocket: { port: mqtt }
-            periodSeconds: 5
-            failureThreshold: 60
-          livenessProbe:
-            exec:
-              command: [godwit, probe, "mqtt://127.0.0.1:{{ .Values.ports.mqtt }}", --refused-ok, --quiet]
-            periodSeconds: 60
-            timeoutSeconds: 15
-          readinessProbe:
-            tcpSocket: { port: mqtt }
+            timeoutSeconds: 10
           {{- end }}
           resources: {{ toJson .Values.resources }}
           securityContext:
@@ -83,20 +79,14 @@ spec:
               mountPath: /tmp
       volumes:
         - name: config
-          configMap: { name: {{ .Release.Name }} }
+          configMap: { name: {{ include "godwit.name" . | quote }} }
         {{- if .Values.secretName }}
         - name: secret
-          secret: { secretName: {{ .Values.secretName }} }
+          secret: { secretName: {{ include "godwit.text" .Values.secretName | quote }} }
         {{- end }}
         - name: tmp
           emptyDir: { sizeLimit: 64Mi }
   volumeClaimTemplates:
     - metadata:
         name: data
-      spec:
-        accessModes: [ReadWriteOnce]
-        {{- if .Values.storage.className }}
-        storageClassName: {{ .Values.storage.className }}
-        {{- end }}
-        resources:
-          requests: { storage: {{ .Values.storage.size }} }
+      spec: {{- include "godwit.claim" . | nindent 8 }}

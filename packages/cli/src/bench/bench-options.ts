@@ -133,8 +133,16 @@ function addCompanyOptions(parser: Command): Command {
 
 function addRunOptions(parser: Command): Command {
   return parser
-    .option('-d, --duration <seconds>', 'how long to measure', secondsToMs, 10_000)
-    .option('--warmup <seconds>', 'how long to run before', secondsToMs, 1_000)
+    .addOption(
+      new Option('-d, --duration <seconds>', 'how long to measure')
+        .argParser(secondsToMs)
+        .default(10_000, '10'),
+    )
+    .addOption(
+      new Option('--warmup <seconds>', 'how long to run before')
+        .argParser(secondsToMs)
+        .default(1_000, '1'),
+    )
     .option('--pid <pid>', "the server's process, for its CPU and memory", integer(1, 2 ** 31 - 1))
     .option('--fail-if <condition...>', "end with 3 if so, as 'p99>5ms' 'lost>0'", threshold, [])
     .option('--json', 'print the result as JSON')

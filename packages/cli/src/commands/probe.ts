@@ -5,7 +5,7 @@
 import { ErrorCode, MqttError } from '@godwit/client';
 import { connect } from '@godwit/client/node';
 import { type Clock, systemClock } from '@godwit/runtime';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { secondsToMs } from '../arguments/numbers.ts';
 import { addServerOptions, type ServerValues, serverAddress } from '../arguments/server-options.ts';
 import { readUrl, type ServerUrl } from '../arguments/server-url.ts';
@@ -28,7 +28,11 @@ export function probeCommand(): CliCommand {
         'Connects, and says how long that took. Exit code 0: the server has let us in; 1: it has not.',
       )
       .argument('[url]', 'the server, as -L', readUrl)
-      .option('--timeout <seconds>', 'wait so long for it', secondsToMs, 5_000)
+      .addOption(
+        new Option('--timeout <seconds>', 'how long to wait for the answer')
+          .argParser(secondsToMs)
+          .default(5_000, '5'),
+      )
       .option('--refused-ok', 'to be refused for who we are is fine: for checks without a password')
       .option('--quiet', 'print nothing, whatever happens'),
     'localhost',

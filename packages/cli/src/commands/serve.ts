@@ -6,6 +6,7 @@ import { Command } from 'commander';
 import { append } from '../arguments/append.ts';
 import { integer } from '../arguments/numbers.ts';
 import type { CliCommand } from '../cli-command.ts';
+import { reportToContainer } from '../container.ts';
 import { ExitCode } from '../exit-code.ts';
 import { version } from '../main.ts';
 import { ServiceManager } from '../service-manager.ts';
@@ -71,6 +72,7 @@ async function serve(values: Values): Promise<number> {
     ? (await import('@godwit/server/cluster')).ClusterNode
     : Server;
   const server = await kind.start(loaded, process.stderr);
+  using _heartbeat = reportToContainer(server, loaded);
   const manager = new ServiceManager(process.env, systemClock, error =>
     server.log.warn('cannot tell the service manager', { error: error.message }),
   );

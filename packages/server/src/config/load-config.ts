@@ -14,6 +14,7 @@ import {
   type ListenerConfig,
 } from './config.ts';
 import { ConfigError } from './config-error.ts';
+import { applyStartClosed } from './start-closed.ts';
 
 export interface ConfigSources {
   /** A TOML file. */
@@ -47,7 +48,8 @@ export async function loadConfig(sources: ConfigSources): Promise<Config> {
 
 /** As {@link loadConfig}, with what it takes to do so again. */
 export async function readConfig(sources: ConfigSources): Promise<LoadedConfig> {
-  return { ...(await read(sources)), again: () => readConfig(sources) };
+  const loaded = applyStartClosed(await read(sources), sources.environment);
+  return { ...loaded, again: () => readConfig(sources) };
 }
 
 async function read(sources: ConfigSources): Promise<Omit<LoadedConfig, 'again'>> {

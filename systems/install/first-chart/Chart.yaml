@@ -1,0 +1,8 @@
+# The chart as it was first released. Its installations must stay upgradable.
+apiVersion: v2
+name: godwit
+description: An MQTT 5.0 broker that keeps what it has acknowledged
+type: application
+version: 0.1.0
+appVersion: "0.1.0"
+kubeVersion: ">=1.25.0-0"

@@ -1,0 +1,83 @@
+/** The checks that every kind of install must pass. */
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { once } from 'node:events';
+import { mkdtempSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { connect } from '@godwit/client/node';
+import { launchBrowser } from './browser.ts';
+import { RunningBroker } from './running-broker.ts';
+import type { Shell } from './shell.ts';
+
+declare const document: { readonly title: string };
+
+const traceparent = '00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01';
+
+/**
+ * Starts a broker with the command line `serve`, and uses it with the command line `godwit`: a
+ * message, its trace, the help texts and the dashboard.
+ */
+export async function checkMainJob(
+  shell: Shell,
+  godwit: readonly string[],
+  serve: readonly string[] = [...godwit, 'serve'],
+): Promise<void> {
+  const run = (...args: string[]): Promise<string> =>
+    shell.run(godwit[0], ...godwit.slice(1), ...args);
+  await using collector = createServer((_, response) => response.end('{}'));
+  await once(collector.listen(0, '127.0.0.1'), 'listening');
+  const traced = once(collector, 'request');
+  const endpoint = `http://127.0.0.1:${(collector.address() as AddressInfo).port}`;
+  const data = mkdtempSync(join(shell.folder, 'data-'));
+  await using broker = new RunningBroker(shell, [
+    ...serve,
+    ...['--host', '127.0.0.1', '--port', '0', '--admin', '0', '--data-dir', data],
+    ...['--set', `telemetry.endpoint=${endpoint}`],
+  ]);
+  const url = await broker.url();
+  const admin = await broker.printed(/administered at (\S+)\n/);
+
+  await using client = await connect(url, { clientId: 'visitor' });
+  await client.subscribe('jobs', { share: 'workers' });
+  await client.publish('traced', '', { qos: 1, userProperties: [['traceparent', traceparent]] });
+  await run('pub', '-L', `${url}/greeting`, '-m', 'hello', '-q', '1', '-r');
+  equal(await run('sub', '-L', `${url}/greeting`, '-C', '1'), 'hello');
+
+  match(await run('config', 'reference'), /Maximum Packet Size/);
+  match(await run('ctl', 'limits', '--url', admin), /connectionsMax/);
+  match(await run('ctl', 'values', '--url', admin), /telemetry\.endpoint/);
+  await checkDashboard(admin);
+  equal((await traced)[0].url, '/v1/traces');
+}
+
+/** Opens every page of the navigation, and the detail pages that it does not link to. */
+async function checkDashboard(admin: string): Promise<void> {
+  await using browser = await launchBrowser();
+  const page = await browser.newPage({ bypassCSP: true });
+  const errors: string[] = [];
+  page.on('pageerror', error => errors.push(error.message));
+  page.on('response', response => {
+    const isAsset = response.url().includes('/assets/');
+    if (response.status() >= (isAsset ? 400 : 500))
+      errors.push(`${response.status()} ${response.url()}`);
+  });
+  await page.goto(admin);
+  await page.getByRole('navigation').waitFor();
+  const links = await page.locator('nav li a').all();
+  ok(links.length >= 12);
+  const paths = await Promise.all(links.map(link => link.getAttribute('href')));
+  const details = [
+    '#/client?id=visitor',
+    '#/topic?name=greeting',
+    '#/group?filter=$share/workers/jobs',
+  ];
+  for (const path of [...details, ...paths]) {
+    const title = await page.title();
+    await page.goto(`${admin}/${path}`);
+    await page.waitForFunction(previous => document.title !== previous, title);
+    await page.locator('main .loading').first().waitFor({ state: 'detached' });
+    deepEqual(await page.locator('main .failed').allTextContents(), [], `${path}`);
+  }
+  deepEqual(errors, []);
+}
