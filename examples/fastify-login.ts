@@ -1,4 +1,9 @@
-/** Starts the application in `fastify/` and uses it with MQTT.js, as its pages would. */
+/**
+ * Starts the application in `fastify/` and uses it with MQTT.js, as its pages would. `npm start`
+ * does not install those two libraries:
+ *
+ *     npm install && npm run node examples/fastify-login.ts
+ */
 import { once } from 'node:events';
 import mqtt, { type MqttClient } from 'mqtt';
 import { createApp } from './fastify/app.ts';

@@ -14,12 +14,13 @@ import { systemClock } from '@godwit/runtime';
 import { defaultConfig, Server } from '@godwit/server';
 import type { ByteStream } from '@godwit/transport';
 import { listenTcp, listenUrl } from '@godwit/transport/node';
-import { sharedCertificates } from '@godwit/transport/test-certificates';
+import { certificatesMissing, sharedCertificates } from '@godwit/transport/test-certificates';
 import { listenNative, nativeMissing } from '@godwit/transport-linux';
 import { type IClientOptions, type IConnackPacket, MqttClient } from 'mqtt';
 import { createWebSocketStream, WebSocket } from 'ws';
 
 const host = '127.0.0.1';
+const noCertificates = await certificatesMissing();
 const linuxOnly = { skip: process.platform !== 'linux' && 'needs Linux' };
 const transports = ['native', 'mqtt', 'mqtts', 'ws', 'wss', 'unix'] as const;
 
@@ -85,7 +86,8 @@ async function turns(): Promise<void> {
 }
 
 for (const transport of transports) {
-  suite(transport, { skip: transport === 'native' && (nativeMissing() ?? false) }, () => {
+  const skip = noCertificates || (transport === 'native' && (nativeMissing() ?? false));
+  suite(transport, { skip }, () => {
     test('a message of 5 MB passes with default settings', async t => {
       const { client } = await connected(t, transport);
       await client.subscribeAsync('picture');

@@ -18,7 +18,9 @@ test('the recipe of the image has no fault', () => {
 });
 
 const hasTools = isInstalled('dpkg-deb', '--version') && isInstalled('man', '--version');
-const missing = skipWhereMissing(!hasTools && 'dpkg-deb or man is not installed');
+const missing = skipWhereMissing(
+  !hasTools && 'dpkg-deb or man is not installed: sudo apt-get install dpkg man-db',
+);
 
 suite('the Debian package', { timeout: 300_000, skip: missing }, () => {
   let folder = '';

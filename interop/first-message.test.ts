@@ -6,12 +6,13 @@ import { readFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
 import { Broker } from '@godwit/broker';
 import { listenTcp } from '@godwit/transport/node';
+import { skipWhereMissing } from './support/program.ts';
 
 const PAGE = new URL('../docs/start/first-message.md', import.meta.url);
 const BLOCK = /^```(sh|text)\n(.*?)^```$/gms;
 
 const missing = spawnSync('mosquitto_sub', ['--help']).error !== undefined;
-if (missing && process.env.CI) throw new Error('mosquitto_sub is not installed');
+const skip = skipWhereMissing(missing && 'mosquitto-clients is not installed');
 
 /** A reader's terminals: what was started last, and what it has shown. */
 class Terminals {
@@ -63,7 +64,7 @@ class Terminals {
   }
 }
 
-suite('docs/start/first-message.md', { skip: missing && 'mosquitto_sub is not installed' }, () => {
+suite('docs/start/first-message.md', { skip }, () => {
   test('its commands show what it says', { timeout: 60_000 }, async () => {
     let subscribed = Promise.withResolvers<void>();
     const broker = new Broker({ hooks: { onSubscribe: () => subscribed.resolve() } });

@@ -17,7 +17,7 @@ const execute = promisify(execFile);
 const godwit = fileURLToPath(new URL('../packages/cli/bin/godwit.js', import.meta.url));
 const noPasswd = isInstalled('sh', '-c', 'command -v mosquitto_passwd')
   ? false
-  : 'mosquitto_passwd is not installed';
+  : 'mosquitto_passwd is not installed: sudo apt-get install mosquitto';
 
 suite('password file', { timeout: suiteMs }, () => {
   let folder = '';

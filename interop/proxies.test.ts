@@ -25,7 +25,10 @@ const page = new URL('../docs/operate/proxies.md', import.meta.url);
 
 const missing =
   mosquittoClients.missing ||
-  (isInstalled('sh', '-c', 'command -v haproxy /usr/sbin/nginx') ? false : 'HAProxy or nginx');
+  (!isInstalled('haproxy', '-v') &&
+    'haproxy is not on the PATH: sudo apt-get install haproxy, and add /usr/sbin') ||
+  (!isInstalled('/usr/sbin/nginx', '-v') &&
+    'nginx is not installed: sudo apt-get install nginx-light libnginx-mod-stream');
 
 interface Backend {
   readonly port: number;

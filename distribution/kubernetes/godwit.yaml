@@ -103,7 +103,7 @@ spec:
             initialDelaySeconds: 5
             periodSeconds: 5
             timeoutSeconds: 10
-            failureThreshold: 60
+            failureThreshold: 720
           livenessProbe:
             exec:
               command:

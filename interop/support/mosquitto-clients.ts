@@ -22,7 +22,7 @@ export const mosquittoClients: Software = {
   name: 'mosquitto',
   missing: isInstalled('sh', '-c', 'command -v mosquitto_sub mosquitto_pub')
     ? false
-    : 'mosquitto_pub and mosquitto_sub are not installed',
+    : 'mosquitto_pub and mosquitto_sub are not installed: sudo apt-get install mosquitto-clients',
   // So does mosquitto_sub when it is told to end by a signal.
   closesWithWill: [5],
   open: async (port, options) => {

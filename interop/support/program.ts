@@ -12,12 +12,14 @@ export function isInstalled(command: string, ...args: string[]): boolean {
 }
 
 /**
- * What `skip` of a suite is to be.
+ * The value for a test's `skip`. For "PACKAGE is not installed" it adds the command that installs
+ * that Debian package.
  * @throws Error in CI, where nothing may be missing
  */
 export function skipWhereMissing(missing: string | false): string | false {
-  if (missing !== false && process.env.CI !== undefined) throw new Error(missing);
-  return missing;
+  if (missing === false) return false;
+  if (process.env.CI !== undefined) throw new Error(missing);
+  return missing.replace(/^(\S+) is not installed$/, '$&: sudo apt-get install $1');
 }
 
 /** Milliseconds after which a program is killed: longer than a test file takes. */

@@ -12,7 +12,7 @@ const host = '127.0.0.1';
 
 export const proxiesMissing = isInstalled('sh', '-c', 'command -v microsocks tinyproxy')
   ? false
-  : 'microsocks and tinyproxy are not installed';
+  : 'microsocks and tinyproxy are not installed: sudo apt-get install microsocks tinyproxy';
 
 /** Who has to log in, if anybody. */
 export interface ProxyUser {

@@ -75,8 +75,13 @@ suite('installed by npm', { concurrency: 2, timeout: 1_200_000 }, () => {
     shell.write('hello.ts', readmeProgram);
     equal(await shell.run('npm', '--silent', 'run', 'node', 'hello.ts'), 'Hello, Godwit');
     await using server = await startGodwit();
-    for (const example of globSync('examples/*.ts', { cwd: root })) {
-      const [, printed] = /^ \* {5}([^[\n]+)/m.exec(readFileSync(join(root, example), 'utf8'))!;
+    const commands = globSync('examples/*.ts', { cwd: root }).map(example => {
+      const printed = /^ \* {5}([^[\n]+)/m.exec(readFileSync(join(root, example), 'utf8'));
+      ok(printed, `${example} does not say how to run it`);
+      return printed[1];
+    });
+    // Examples that begin with `npm install` come last, so that the others run without its packages.
+    for (const printed of commands.toSorted().toReversed()) {
       await shell.run('sh', '-c', `${printed} mqtt://127.0.0.1:${server.port}`);
     }
   });

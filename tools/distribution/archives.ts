@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { buildPackages } from './build-packages.ts';
 import { assembleClient } from './client-package.ts';
 import { assembleCommand } from './command-package.ts';
-import { packageFolders, readManifest, root } from './workspace.ts';
+import { packageFolders, root } from './workspace.ts';
 
 /** Packages whose archives need no other archive, with the functions that write their content. */
 const assemblers = new Map<string, (folder: string) => void | Promise<void>>([
@@ -17,7 +17,7 @@ const assemblers = new Map<string, (folder: string) => void | Promise<void>>([
 /** Builds, and puts one archive for each name into `folder`. Default: all published packages. */
 export async function packArchives(
   folder: string,
-  names: readonly string[] = publishedNames(),
+  names: readonly string[] = [...packageFolders().keys()],
 ): Promise<void> {
   const pack = (...sources: readonly string[]): unknown =>
     execFileSync(
@@ -41,10 +41,4 @@ export async function packArchives(
       rmSync(content, { recursive: true });
     }
   }
-}
-
-function publishedNames(): string[] {
-  return [...packageFolders()]
-    .filter(([, folder]) => readManifest(folder).private !== true)
-    .map(([name]) => name);
 }

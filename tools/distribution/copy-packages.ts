@@ -62,7 +62,8 @@ function withDependencies(
   options: CopyOptions,
 ): Set<string> {
   const unknown = names.find(name => !ours.has(name));
-  if (unknown !== undefined) throw new Error(`${unknown} is not a package of this workspace`);
+  if (unknown !== undefined)
+    throw new Error(`${unknown} is not a published package of this workspace`);
   const folders = new Set(names.map(name => ours.get(name)!));
   for (const folder of folders) {
     const { name, dependencies, optionalDependencies = {}, ...manifest } = readManifest(folder);

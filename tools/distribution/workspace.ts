@@ -26,10 +26,11 @@ export function writeManifest(folder: string, manifest: Manifest): void {
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
 }
 
-/** The folder of each package, by the package's name. */
+/** The folder of each published package, by the package's name. */
 export function packageFolders(): Map<string, string> {
   const folders = globSync('packages/*/package.json', { cwd: root }).map(path =>
     join(root, dirname(path)),
   );
-  return new Map(folders.map(folder => [readManifest(folder).name, folder]));
+  const published = folders.filter(folder => readManifest(folder).private !== true);
+  return new Map(published.map(folder => [readManifest(folder).name, folder]));
 }

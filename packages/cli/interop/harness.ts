@@ -80,5 +80,9 @@ export async function startServer(changes: Partial<Config> = {}): Promise<[Serve
 /** Why tests with this program cannot run, if they cannot; on a CI machine they have to. */
 export function lacks(program: string): string | false {
   const isFound = spawnSync(program, ['--help']).error === undefined;
-  return isFound || process.env.CI !== undefined ? false : `${program} is not installed`;
+  if (isFound || process.env.CI !== undefined) return false;
+  const name = /^mosquitto_[ps]ub$/.test(program)
+    ? 'mosquitto-clients'
+    : program.replace(/^(mosquitto|systemd).*/, '$1');
+  return `${program} is not on the PATH: sudo apt-get install ${name}`;
 }

@@ -61,7 +61,9 @@ suite('under systemd', { timeout }, () => {
   });
   after(() => rm(folder, { recursive: true }));
 
-  test('hears of start, life, reload and stop', { skip: lacks('systemd-notify') }, async t => {
+  test('hears of start, life, reload and stop', {
+    skip: lacks('systemd-notify') || lacks('python3'),
+  }, async t => {
     const path = join(folder, 'notify');
     const says = await manager(t, path);
     const [, command = ''] = /^ExecStart=\S+ (.*)$/m.exec(await readFile(unit, 'utf8')) ?? [];

@@ -19,8 +19,9 @@ export const chromiumMissing: string | false = (() => {
   try {
     readFileSync(executablePath, { flag: 'r' });
     return false;
-  } catch {
-    return 'chromium is not installed';
+  } catch (error) {
+    if (process.env.CI !== undefined) throw error;
+    return 'chromium is not installed: sudo apt-get install chromium';
   }
 })();
 

@@ -20,7 +20,10 @@ type Fields = Record<string, string>;
 const versions: ProtocolVersion[] = [3, 4, 5];
 const dissector = 'tshark';
 const isInstalled = spawnSync(dissector, ['--version']).error === undefined;
-const skip = isInstalled || process.env.CI !== undefined ? false : 'tshark is not installed';
+const skip =
+  isInstalled || process.env.CI !== undefined
+    ? false
+    : 'tshark is not installed: sudo apt-get install tshark';
 
 /** Between several values of a field in one packet. */
 const separator = '|';

@@ -20,7 +20,7 @@ const command = ['mosquitto', '/usr/sbin/mosquitto'].find(
 
 /** Why it cannot be started here, if it cannot. */
 export const mosquittoMissing: string | false =
-  command === undefined ? 'mosquitto is not installed' : false;
+  command === undefined ? 'mosquitto is not installed: sudo apt-get install mosquitto' : false;
 
 export interface MosquittoOptions {
   /** Lines of its configuration, besides the listener, who may connect, and what it logs. */

@@ -51,7 +51,8 @@ spec:
             initialDelaySeconds: 5
             periodSeconds: 5
             timeoutSeconds: 10
-            failureThreshold: 60
+            # An hour, for the recovery of a large data directory.
+            failureThreshold: 720
           livenessProbe:
             {{ include "godwit.heartbeatProbe" (dict "ports" .Values.ports "seconds" 30) }}
             periodSeconds: 20
