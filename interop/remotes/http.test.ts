@@ -3,11 +3,14 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { kindOf } from '@godwit/flows';
 import { type Clock, systemClock } from '@godwit/runtime';
+import { certificatesMissing } from '@godwit/transport/test-certificates';
 import { assertVerifiesTls, makeCertificate } from './support/certificate.ts';
 import { remoteContract } from './support/remote-contract.ts';
 import { scratchFolder } from './support/server-process.ts';
 import { assertOrderByKey, numberOf, openTarget, range, recordOf } from './support/test-remote.ts';
 import { startWebhook, type Webhook, webhookUnderTest } from './support/webhook.ts';
+
+const noCertificates = await certificatesMissing();
 
 /** Records the pauses between retries and skips them. Timeouts keep their length. */
 function clockWithoutPauses(pausesMs: number[] = []): Clock {
@@ -31,7 +34,7 @@ describe('HTTP', () => {
   after(() => shared.close());
   remoteContract(webhookUnderTest, () => shared);
 
-  test('TLS is verified', async () => {
+  test('TLS is verified', { skip: noCertificates }, async () => {
     const certificate = makeCertificate(scratchFolder());
     await using hook = await startWebhook(certificate);
     await assertVerifiesTls(hook, certificate.cert, '/tls');

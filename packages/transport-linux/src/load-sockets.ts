@@ -20,6 +20,8 @@ export function nativeMissing(): string | null {
     loadSockets();
     return null;
   } catch (error) {
-    return (error as Error).message;
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code !== 'MODULE_NOT_FOUND' || process.platform !== 'linux') return message;
+    return 'the add-on is not compiled: sudo apt-get install gcc libc6-dev && npm run build:native';
   }
 }

@@ -33,7 +33,7 @@ export interface TestCertificates {
   readonly ocspResponse: (certificate: TlsCertificate) => Promise<Buffer>;
 }
 
-const missing = 'openssl, version 3, is not installed';
+const missing = 'openssl, version 3, is not installed: sudo apt-get install openssl';
 
 /** Why there can be none, or false. @throws Error in CI, where nothing may be missing */
 export async function certificatesMissing(): Promise<string | false> {
