@@ -75,8 +75,8 @@ export class Expression {
     return this.#needsObject && variables.hasReadNonObject;
   }
 
-  #explain({ code, range, summary, message }: EvaluationError, variables: Variables): Error {
-    const part = range === undefined ? this.text : this.text.slice(range.start, range.end);
+  #explain({ code, node, summary, message }: EvaluationError, variables: Variables): Error {
+    const part = node === undefined ? this.text : this.text.slice(startOf(node), node.end);
     if (code !== 'no_such_key') {
       const reason = summary
         ?.replace('no such overload', 'wrong types')
@@ -97,6 +97,11 @@ function nodesOf(node: ASTNode): ASTNode[] {
   return [node, ...childrenOf(node).flatMap(nodesOf)];
 }
 
+/** The library starts `a.b` at `b`; people mean the whole of it. */
+function startOf(node: ASTNode): number {
+  return Math.min(...nodesOf(node).map(({ start }) => start));
+}
+
 function isPayload(node: ASTNode | undefined): boolean {
   return node?.op === 'id' && node.args === 'payload';
 }
@@ -113,15 +118,20 @@ function testsPayloadType(node: ASTNode): boolean {
 
 /** @param element the variable of the macro around `node`; null outside of macros */
 function findCostly(node: ASTNode, element: unknown): { start: number; reason: string } | null {
-  const { start } = node;
   const children = childrenOf(node);
   const name = node.op === 'rcall' ? node.args[0] : '';
   if (name === 'matches') {
-    return { start, reason: 'matches() is not allowed; use contains, startsWith or endsWith' };
+    return {
+      start: startOf(node),
+      reason: 'matches() is not allowed; use contains, startsWith or endsWith',
+    };
   }
   const isLoop = loopMacros.includes(name);
   if (isLoop && element !== null && !isPartOf(children[0], element)) {
-    return { start, reason: `a macro inside a macro may only run over a part of ${element}` };
+    return {
+      start: startOf(node),
+      reason: `a macro inside a macro may only run over a part of ${element}`,
+    };
   }
   for (const [index, child] of children.entries()) {
     const found = findCostly(child, isLoop && index > 0 ? children[1].args : element);

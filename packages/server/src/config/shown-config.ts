@@ -5,8 +5,8 @@ import { nodeAt, rootNode, type SchemaNode } from './schema-node.ts';
 /** Stands for a secret. */
 export const hidden = '(hidden)';
 
-/** Of a URL: services take keys there. */
-const query = /^(https?:\/\/[^?#]*)\?.*$/s;
+/** The query of an HTTP URL, where services take keys, or of any URL if it names a secret. */
+const query = /^(https?:\/\/[^?#]*|\w+:\/\/[^?#]*(?=.*(?:password|secret|token)\w*=))\?.*$/is;
 /** The password in a URL. It runs to the last `@`, in case special characters are not encoded. */
 const password = /^(\s*[a-z][a-z\d+]*:\/\/[^:/]*):.*@/is;
 

@@ -1,13 +1,13 @@
 /** Finds a character of a string value in a TOML file. */
 
 /** One character of a string in double quotes, after any line continuations before it. */
-const escaped = /(?:\\[ \t]*\r?\n\s*)*(?:\\(?:u\w{4}|U\w{8}|x\w{2}|.)|\r\n|.)/gs;
+const escaped = /(?:\\[ \t]*\r?\n\s*)*(?:\\(?:u\w{4}|U\w{8}|x\w{2}|.)|.)/gs;
 /** One character of a string in single quotes. */
-const literal = /\r\n|./gs;
+const literal = /./gs;
 
 /**
  * @param line the line of `key`, counted from 1
- * @param offset the index of the character in the value, whose line breaks count as one
+ * @param offset the index of the character in the value
  * @returns `LINE:COLUMN`, or null if the key is not found there
  */
 export function textPosition(

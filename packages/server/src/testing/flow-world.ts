@@ -1,0 +1,197 @@
+/** Flows on a simulated disk and virtual time, with a remote that a test can break. */
+import assert from 'node:assert/strict';
+import { Broker, type MessageInit } from '@godwit/broker';
+import {
+  type FlowRecord,
+  type FlowSettings,
+  type FlowStatus,
+  Flows,
+  localRunner,
+  type Position,
+  RemoteError,
+  type RemoteKind,
+  readersOf,
+  type Source,
+  type SourceRecord,
+  type Target,
+} from '@godwit/flows';
+import type { Clock } from '@godwit/runtime';
+import { DataDirectory, LocalEngine } from '@godwit/storage-local';
+import { SimulatedDisk } from '@godwit/storage-local/simulated-disk';
+import { SeededRandom, VirtualClock } from '@godwit/testkit';
+
+/** Keeps positions, like a database. The place `latest` replaces values. */
+class FakeRemote implements RemoteKind {
+  readonly schemes: readonly string[] = ['fake'];
+  readonly records: FlowRecord[] = [];
+  /** Records for a source; they stay until they are acknowledged. */
+  readonly outbox: SourceRecord[] = [];
+  position: Position | null = null;
+  /** With `losesAnswers` a write is stored and then fails. */
+  mode: 'up' | 'down' | 'hangs' | 'losesAnswers' = 'up';
+  refuses: (payload: string) => boolean = () => false;
+  connections = 0;
+
+  get payloads(): string[] {
+    return this.records.map(({ payload }) => Buffer.from(payload).toString());
+  }
+
+  readonly fault = (): null => null;
+  readonly replaces = (place: string): boolean => place === 'latest';
+
+  readonly openTarget: RemoteKind['openTarget'] = async (
+    _remote,
+    _place,
+    { clock },
+  ): Promise<Target> => {
+    this.connections += 1;
+    return {
+      position: async () => this.position,
+      write: async (records, after, upTo) => {
+        await wait(clock, this.mode === 'hangs' ? 2 ** 30 : 1);
+        if (this.mode === 'down') throw new Error('no route for s3cret');
+        assert.deepEqual(after, this.position);
+        if (records.some(({ payload }) => this.refuses(Buffer.from(payload).toString()))) {
+          throw new RemoteError('refused', 'bad row');
+        }
+        this.records.push(...records);
+        this.position = upTo;
+        await wait(clock, 1);
+        if (this.mode === 'losesAnswers') throw new Error('connection reset');
+        return [];
+      },
+      close: async () => {},
+    };
+  };
+
+  readonly openSource: RemoteKind['openSource'] = async (
+    _remote,
+    _place,
+    { clock },
+  ): Promise<Source> => ({
+    read: () => wait(clock, 100).then(() => this.outbox.slice(0, 10)),
+    done: async records => void this.outbox.splice(0, records.length),
+    close: async () => {},
+  });
+}
+
+function wait(clock: Clock, delayMs: number): Promise<void> {
+  return new Promise(resolve => clock.after(delayMs, resolve));
+}
+
+export class FlowWorld {
+  readonly clock: VirtualClock = new VirtualClock();
+  readonly random: SeededRandom = new SeededRandom(1);
+  readonly disk: SimulatedDisk = new SimulatedDisk(this);
+  readonly remote: FakeRemote = new FakeRemote();
+  readonly log: string[] = [];
+  dataId = 'original';
+  isCurrent = true;
+  /** The next runs, this many, break down as if their thread had died. */
+  breakdowns = 0;
+  broker!: Broker;
+  flows!: Flows;
+  #list: readonly FlowSettings[] = [];
+  #life = 0;
+
+  /** Each flow is named `f` and goes from `a/#` to `r:rows`, unless it says otherwise. */
+  static async start(...flows: Partial<FlowSettings>[]): Promise<FlowWorld> {
+    const world = new FlowWorld();
+    await world.restart();
+    await world.reload(...flows);
+    return world;
+  }
+
+  get status(): FlowStatus {
+    return this.flows.list()[0];
+  }
+
+  get alarms(): string {
+    return this.flows
+      .alarms()
+      .map(({ message }) => message)
+      .join('\n');
+  }
+
+  /** Cuts the power and starts a new broker. The timers of the old one never fire. */
+  async restart(): Promise<void> {
+    const life = ++this.#life;
+    const guarded = (call: () => void) => () => life === this.#life && call();
+    const clock: Clock = {
+      wallMs: () => this.clock.wallMs(),
+      monotonicMs: () => this.clock.monotonicMs(),
+      after: (delayMs, call) => this.clock.after(delayMs, guarded(call)),
+      defer: call => this.clock.defer(guarded(call)),
+    };
+    const { random, dataId } = this;
+    this.disk.powerCut();
+    const data = await this.run(DataDirectory.open(this.disk));
+    const engine = new LocalEngine({ clock, random, data, limits: { segmentBytes: 262_144 } });
+    Object.assign(engine, { isCurrent: () => this.isCurrent });
+    const readers = readersOf({ flows: this.#list });
+    this.broker = new Broker({ engine, clock, random, readers, memoryBytes: () => 0 });
+    await this.run(this.broker.start());
+    const runner = localRunner(clock, () => this.remote);
+    this.flows = await this.run(
+      Flows.open({
+        broker: this.broker,
+        engine,
+        dataId,
+        clock,
+        random,
+        log: (_, message, fields) => this.log.push(`${message} ${JSON.stringify(fields)}`),
+        runner: (...args) =>
+          this.breakdowns-- > 0 ? Promise.reject(new Error('died')) : runner(...args),
+      }),
+    );
+    await this.reload(...this.#list);
+  }
+
+  async reload(...flows: Partial<FlowSettings>[]): Promise<void> {
+    this.#list = flows.map(flow => ({ name: 'f', from: 'a/#', to: 'r:rows', ...flow }));
+    // The URL only has to be valid: the fake remote stands in for its kind.
+    const remotes = { r: { url: 'file:///unused', password: 's3cret' } };
+    await this.run(this.flows.apply({ remotes, flows: this.#list }));
+    await this.clock.settle();
+  }
+
+  /** Publishes durably, then lets `thenMs` pass. */
+  async publish(
+    payloads: readonly string[],
+    rest: Partial<MessageInit> = {},
+    thenMs = 100,
+  ): Promise<void> {
+    const messages = payloads.map(text => ({
+      topic: 'a/b',
+      payload: Buffer.from(text),
+      qos: 1 as const,
+      retain: false,
+      ...rest,
+    }));
+    assert.equal((await this.run(this.broker.publishDurably(messages))).count, payloads.length);
+    await this.clock.advance(thenMs);
+  }
+
+  /** The dead letters of `f` as `PAYLOAD: REASON`, oldest first. */
+  async dead(): Promise<string[]> {
+    const letters = await this.run(this.flows.deadLetters('f', 1000));
+    return letters
+      .map(({ message, reason }) => `${Buffer.from(message.payload)}: ${reason}`)
+      .reverse();
+  }
+
+  /** Waits up to 60 s until no flow has a waiting message. */
+  async drained(): Promise<void> {
+    const isDrained = (): boolean => this.flows.list().every(flow => flow.waitingMessages === 0);
+    assert.ok(await this.clock.advanceUntil(isDrained, 60_000), JSON.stringify(this.status));
+  }
+
+  async run<T>(promise: Promise<T>): Promise<T> {
+    let isSettled = false;
+    void Promise.allSettled([promise]).then(() => {
+      isSettled = true;
+    });
+    assert.ok(await this.clock.advanceUntil(() => isSettled, 10_000), 'the call took over 10 s');
+    return promise;
+  }
+}
