@@ -1,5 +1,6 @@
 /** Reads the secrets and certificates of a remote. It runs for each connection, so files may change. */
 import { readFile } from 'node:fs/promises';
+import { decodeText, trimPem, whyUnreadable } from '@godwit/runtime/text-file';
 import type { RemoteConfig } from '../remotes/remote.ts';
 import { RemoteError } from '../remotes/remote-error.ts';
 import { parseRemoteUrl } from './remote-address.ts';
@@ -31,9 +32,9 @@ export function hideSecret(text: string, remote: RemoteConfig | null): string {
 async function readText(name: string, path: string | undefined): Promise<string | undefined> {
   if (path === undefined) return undefined;
   try {
-    return new TextDecoder().decode(await readFile(path));
+    const text = decodeText(await readFile(path));
+    return name.endsWith('File') ? text : trimPem(text);
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    throw new RemoteError('failed', `cannot read ${name} ${path} (${code})`);
+    throw new RemoteError('failed', `${name} ${path} ${whyUnreadable(error)}`);
   }
 }
