@@ -1,7 +1,7 @@
 /** `godwit migrate`: takes over what another broker has left. */
 import { existsSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
-import { resolve } from 'node:path';
+import { rm, writeFile } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
 import { ConfigError, loadConfig } from '@godwit/server';
 import {
   type MigrationReport,
@@ -69,19 +69,26 @@ async function migrate(values: Values): Promise<number> {
       passwordFile: passwd === undefined ? undefined : resolve(passwd),
       aclFile: acl === undefined ? undefined : resolve(acl),
     },
+    dirname(resolve(config)),
   );
+  const { unmapped, closed = [], bridgeNotes = [], secrets = [] } = mapped;
+  const taken = secrets.find(({ path }) => !replace && existsSync(path));
+  if (taken) throw new UsageError(`${taken.path} is there already; move it, or use --replace`);
   const report = db === undefined ? null : await migrateMosquitto({ db, dataDir, replace });
   if (hasConfig) await writeFile(config, mapped.toml);
-  const { unmapped, closed = [] } = mapped;
+  for (const { path, text } of secrets) {
+    await rm(path, { force: true });
+    await writeFile(path, text, { mode: 0o600, flag: 'wx' });
+  }
   if (values.json === true) {
-    process.stdout.write(`${JSON.stringify({ ...report, unmapped, closed })}\n`);
+    process.stdout.write(`${JSON.stringify({ ...report, unmapped, closed, bridgeNotes })}\n`);
     return ExitCode.success;
   }
   if (report !== null) process.stdout.write(reportText(report, values.verbose === true));
   if (hasConfig) {
     const end = unmapped.length > 0 ? ', see its end' : '';
     process.stdout.write(`${config}: ${unmapped.length} settings without equivalent${end}\n`);
-    for (const sentence of closed) process.stdout.write(`${sentence}\n`);
+    for (const sentence of [...closed, ...bridgeNotes]) process.stdout.write(`${sentence}\n`);
     for (const { file, line, text } of values.verbose ? unmapped : []) {
       process.stdout.write(`  ${file}, line ${line}: ${text}\n`);
     }

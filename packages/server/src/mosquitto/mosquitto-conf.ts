@@ -2,8 +2,10 @@
  * Turns a `mosquitto.conf` into a configuration of this server. A setting without an equivalent
  * becomes a comment. If it protects a listener, that listener is left out, never opened.
  */
+import { dirname } from 'node:path';
 import { stringify } from 'smol-toml';
 import { type ConfSection, type Setting, SettingError } from './conf-section.ts';
+import { mapBridges, type SecretFile } from './map-bridges.ts';
 import { mapLimits } from './map-limits.ts';
 import { type MappedListener, mapListener } from './map-listener.ts';
 import { type ParsedConf, parseMosquittoConf } from './parse-conf.ts';
@@ -16,6 +18,10 @@ export interface MappedConf {
   readonly unmapped: readonly ConfLine[];
   /** One sentence for each listener that stays closed. */
   readonly closed?: readonly string[];
+  /** Sentences about bridges that are left out or behave differently. */
+  readonly bridgeNotes?: readonly string[];
+  /** The password files of bridges, which the caller has to write. */
+  readonly secrets?: readonly SecretFile[];
 }
 
 /** Files that are read here as they are. */
@@ -43,17 +49,20 @@ const opensDefault = [
 /**
  * @param dataDir what `storage.dataDir` is to be
  * @param files instead of those that `conf` names
+ * @param secretsFolder where the password files of bridges are to be
  */
 export function mapMosquittoConf(
   conf: readonly ConfLine[],
   dataDir: string,
   files: SecurityFiles,
+  secretsFolder: string = dirname(dataDir),
 ): MappedConf {
   const parsed = parseMosquittoConf(conf);
   const { global, defaultListener, listeners, bridges } = parsed;
   const { open, closed } = mapListeners(parsed);
   const limits = mapLimits(global, [...open.keys()]);
   const hasNoRetain = /^(false|0)/.test(global.all('retain_available').at(-1) ?? '');
+  const { tables: flowTables, notes: bridgeNotes, secrets } = mapBridges(bridges, secretsFolder);
   const tables = {
     ...accessTables(withFiles([...open.values()], files)),
     storage: { dataDir },
@@ -62,6 +71,7 @@ export function mapMosquittoConf(
     sys: { intervalSeconds: Math.max(0, global.integer('sys_interval') ?? 10) },
     // Mosquitto just closes connections, and its older clients exit on a DISCONNECT.
     shutdown: { notify: false },
+    ...flowTables,
   };
   const sections = [global, defaultListener, ...listeners, ...bridges];
   const unmapped = parsed.settings
@@ -72,10 +82,12 @@ export function mapMosquittoConf(
   const lines = unmapped.map(({ file, line, text }) => `${file}, line ${line}: ${text}`);
   const parts = [
     comment('Closed', closed),
+    comment('Bridges', bridgeNotes),
     stringify(tables).trim(),
     comment('Without equivalent', lines),
   ];
-  return { toml: `${parts.filter(part => part !== '').join('\n\n')}\n`, unmapped, closed };
+  const toml = `${parts.filter(part => part !== '').join('\n\n')}\n`;
+  return { toml, unmapped, closed, bridgeNotes, secrets };
 }
 
 function mapListeners(parsed: ParsedConf): {
