@@ -26,13 +26,13 @@ export async function openFlows(
   broker: Broker,
   engine: Engine,
   log: Log,
+  clusterDataId: string | undefined,
 ): Promise<Flows | null> {
   if (!config.flows?.length && broker.readers.names.length === 0) return null;
   const { Flows, readersOf } = await import('@godwit/flows');
   // The first reader raises the data format, which replaces the file that identifies the data.
   for (const reader of Object.entries(readersOf(config))) await broker.readers.set(...reader);
-  const isCluster = engine.durability === 'quorum';
-  const dataId = isCluster ? 'cluster' : await dataIdOf(config.storage.dataDir!);
+  const dataId = clusterDataId ?? (await dataIdOf(config.storage.dataDir!));
   const frequent = new FrequentLog(log);
   return Flows.open({ broker, engine, dataId, log: (...line) => frequent.write(...line) });
 }
