@@ -8,6 +8,8 @@ export interface ServerHost {
   readonly front: FrontEnd;
   /** Used in place of the folder `storage.dataDir`. */
   readonly disk: Disk;
+  /** Identifies the cluster's data across takeovers. Adopted data gets a new id. */
+  readonly dataId: string;
   /** How long the wills of the previous server's clients wait for those clients to return. */
   readonly willGraceMs: number;
   /** Called when the server has reloaded the configuration. */

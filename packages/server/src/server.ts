@@ -421,7 +421,14 @@ export class Server {
   /** Runs after the listeners have opened, so that clients can connect before sources deliver. */
   async #applyFlows(): Promise<void> {
     if (this.#storage === null) return;
-    this.#flows ??= await openFlows(this.#config, this.broker, this.#storage.engine, this.log);
+    const { engine } = this.#storage;
+    this.#flows ??= await openFlows(
+      this.#config,
+      this.broker,
+      engine,
+      this.log,
+      this.#host?.dataId,
+    );
     await this.#flows?.apply(this.#config);
   }
 

@@ -57,7 +57,7 @@ export class HomeTerm implements HomeRoute {
     try {
       this.#disk = await copy.takeOver(lease, () => this.#parts.roomBytes());
       if (stopping.aborted) return;
-      const server = await this.#startServer(this.#disk);
+      const server = await this.#startServer(this.#disk, lease.record.dataId);
       door.setLocal(this);
       await lease.update({ phase: 'serving' });
       log.info('this node is the home (the active node)', { term: lease.term });
@@ -101,7 +101,7 @@ export class HomeTerm implements HomeRoute {
     else stream.destroy();
   }
 
-  async #startServer(disk: ReplicatedDisk): Promise<Server> {
+  async #startServer(disk: ReplicatedDisk, dataId: string): Promise<Server> {
     const { door, clock, peers, cluster, source, view } = this.#parts;
     const agreed: Clock = {
       wallMs: () => peers.wallMs(),
@@ -112,6 +112,7 @@ export class HomeTerm implements HomeRoute {
     const server = await Server.start(source, { write() {} }, agreed, {
       front: door.front,
       disk,
+      dataId,
       willGraceMs: cluster.willGraceSeconds * 1000,
       changeListeners: wanted => door.changeListeners(wanted),
     });
