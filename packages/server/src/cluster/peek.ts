@@ -1,9 +1,14 @@
 /** Looks at the first bytes of a connection before deciding who serves it. */
 import type { ByteStream, StreamHandlers } from '@godwit/transport';
 
+/** Reading goes on up to this many bytes or chunks, to notice a peer that hangs up. */
+const heldBytesMax = 4_096;
+const heldChunksMax = 8;
+
 /**
  * Opens `stream` and waits for its first input. Then it calls `onInput` with a stream that is
- * fresh again and repeats that input. A stream that closes before it is reopened calls `onGone`.
+ * fresh again and repeats that input. If the peer hangs up before that stream is opened, its input is
+ * dropped and `onGone` is called: an abandoned CONNECT would disconnect the client's next connection.
  */
 export function peek(
   stream: ByteStream,
@@ -12,11 +17,14 @@ export function peek(
 ): void {
   const missed: ((handlers: StreamHandlers) => void)[] = [];
   let owner: StreamHandlers | null = null;
+  let isOpening = false;
+  let heldBytes = 0;
   const tell = (event: (handlers: StreamHandlers) => void): void => {
     if (owner === null) missed.push(event);
     else event(owner);
   };
   const open = (handlers: StreamHandlers): void => {
+    isOpening = true;
     // Input that `resume` delivers at once still queues up behind the missed events.
     stream.resume();
     for (const event of missed) event(handlers);
@@ -24,9 +32,11 @@ export function peek(
     owner = handlers;
   };
   const hold = (first: Buffer, event: (handlers: StreamHandlers) => void): void => {
-    if (missed.push(event) > 1) return;
-    stream.pause();
-    onInput(withOpen(stream, open), first);
+    missed.push(event);
+    heldBytes += first.length;
+    if (isOpening) return;
+    if (heldBytes > heldBytesMax || missed.length > heldChunksMax) stream.pause();
+    if (missed.length === 1) onInput(withOpen(stream, open), first);
   };
   stream.open({
     readsToEnd: true,
@@ -40,8 +50,7 @@ export function peek(
       else owner.onPart?.(bytes);
     },
     onViolation: (message, isTooLarge) => owner?.onViolation?.(message, isTooLarge),
-    onEnd: () =>
-      owner === null && missed.length === 0 ? stream.destroy() : tell(to => to.onEnd()),
+    onEnd: () => (owner === null && !isOpening ? stream.destroy() : tell(to => to.onEnd())),
     onDrain: () => owner?.onDrain(),
     onClose(error) {
       if (owner === null) onGone();
