@@ -1,0 +1,21 @@
+/** Takeovers in the simulator. `TAKEOVER_SEEDS` sets how many seeds are tried. */
+import { deepEqual, match } from 'node:assert/strict';
+import { test } from 'node:test';
+import { simulateTakeovers } from '../src/cluster/simulate-takeovers.ts';
+
+test('takeovers lose, repeat and reorder nothing', async () => {
+  for (let seed = 1; seed <= Number(process.env.TAKEOVER_SEEDS ?? 40); seed += 1) {
+    deepEqual(await simulateTakeovers(seed), [], `seed ${seed}`);
+  }
+});
+
+for (const rule of ['admission', 'lease', 'outlast'] as const) {
+  test(`without the rule "${rule}", one of the same seeds breaks a promise`, async () => {
+    const broken = /^(lost|twice): /m;
+    let faults = '';
+    for (let seed = 1; seed <= 40 && !broken.test(faults); seed += 1) {
+      faults = (await simulateTakeovers(seed, rule)).join('\n');
+    }
+    match(faults, broken);
+  });
+}

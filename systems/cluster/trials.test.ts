@@ -1,0 +1,27 @@
+/** The trials of a cluster that are short enough for every run; `main.ts` runs the others. */
+import { equal } from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import { runIsolated } from './isolated.ts';
+import { trialProgram } from './trials.ts';
+
+const names = [
+  'each-kill',
+  'log-contract',
+  'move-in-and-out',
+  'refusals',
+  'doors',
+  'no-quorum',
+  'lost-logs',
+  'reinstalled-server',
+  'hanging-disk',
+];
+const skip = process.platform !== 'linux' && 'network namespaces need Linux';
+
+suite('a cluster of three machines', { concurrency: 2, skip }, () => {
+  for (const name of names) {
+    test(name, async () => {
+      const output: string[] = [];
+      equal(await runIsolated(trialProgram, [name], text => output.push(text)), 0, output.join(''));
+    });
+  }
+});

@@ -1,0 +1,30 @@
+/** All trials of a cluster. As a program, it runs the one that it is given, inside `runIsolated`. */
+import { systemClock } from '@godwit/runtime';
+import { homeTrials } from './home-trials.ts';
+import { logServerTrials } from './log-server-trials.ts';
+import { setupTrials } from './setup-trials.ts';
+import { Site } from './site.ts';
+import type { Trials } from './trial.ts';
+
+export const trials: Trials = { ...setupTrials, ...logServerTrials, ...homeTrials };
+export const trialProgram: string = import.meta.filename;
+
+if (import.meta.main) {
+  const name = process.argv[2];
+  const site = await Site.create();
+  const isLong = name === '100-kills' || process.env.OUTAGE_SECONDS !== undefined;
+  const aborted = new Promise((_, reject) => {
+    if (!isLong) systemClock.after(600_000, () => reject(new Error('the trial hangs')));
+    process.on('uncaughtException', reject).on('SIGINT', reject);
+    // The input ends with the process that started the trial.
+    process.stdin.resume().on('end', reject);
+  });
+  try {
+    await Promise.race([trials[name](site), aborted]);
+  } catch (error) {
+    console.log(error, `\n${site.logs()}`);
+    process.exitCode = 1;
+  }
+  await site.remove();
+  process.exit();
+}
