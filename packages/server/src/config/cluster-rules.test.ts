@@ -1,4 +1,4 @@
-import { equal, throws } from 'node:assert/strict';
+import { equal, rejects } from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -20,11 +20,11 @@ function read(text: string) {
   return readSources(
     { file: 'a.toml', environment: {}, set: [], firstListener: {}, storage: {} },
     text,
-  ).config;
+  );
 }
 
-test('a bad [cluster] is refused with its line and the cause', () => {
-  equal(read(good).cluster?.takeoverSeconds, 5);
+test('a bad [cluster] is refused with its line and the cause', async () => {
+  equal((await read(good)).config.cluster?.takeoverSeconds, 5);
   const cases: readonly [string | RegExp, string, RegExp][] = [
     [/\[cluster.*/s, '', /a.toml:3: storage.ack is "quorum", which needs \[cluster]/],
     ['dataDir = "data"', '', /needs storage.dataDir/],
@@ -40,7 +40,8 @@ test('a bad [cluster] is refused with its line and the cause', () => {
     ],
     [/$/, 'ca = "ca.pem"', /ca, cert and key together/],
   ];
-  for (const [from, to, expected] of cases) throws(() => read(good.replace(from, to)), expected);
+  for (const [from, to, expected] of cases)
+    await rejects(() => read(good.replace(from, to)), expected);
 });
 
 test("a node's certificate must fit its name, key and authority", {
@@ -50,7 +51,7 @@ test("a node's certificate must fit its name, key and authority", {
   t.after(() => rm(folder, { recursive: true }));
   const { ca, server, sign } = await sharedCertificates();
   const other = await sign('other', ['DNS:other']);
-  const withFiles = async (changes: Record<string, string>): Promise<() => unknown> => {
+  const withFiles = async (changes: Record<string, string>): Promise<unknown> => {
     let text = good;
     for (const [name, pem] of Object.entries({
       ca,
@@ -61,11 +62,11 @@ test("a node's certificate must fit its name, key and authority", {
       await writeFile(join(folder, name), `\uFEFF${pem.replaceAll('\n', '\r\n')}`);
       text += `${name} = ${JSON.stringify(join(folder, name))}\n`;
     }
-    return () => read(text);
+    return read(text);
   };
-  (await withFiles({}))();
-  throws(await withFiles({ key: other.key }), /does not belong to cluster.cert/);
-  throws(await withFiles({ cert: other.cert, key: other.key }), /alternative name DNS:localhost/);
-  throws(await withFiles({ ca: other.cert }), /not signed by an authority in cluster.ca/);
-  throws(await withFiles({ ca: 'text' }), /holds no PEM certificate/);
+  await withFiles({});
+  await rejects(withFiles({ key: other.key }), /does not belong to cluster.cert/);
+  await rejects(withFiles({ cert: other.cert, key: other.key }), /alternative name DNS:localhost/);
+  await rejects(withFiles({ ca: other.cert }), /not signed by an authority in cluster.ca/);
+  await rejects(withFiles({ ca: 'text' }), /holds no PEM certificate/);
 });
