@@ -25,6 +25,7 @@ const studies: readonly Study[] = [subscriptions, crowd, large, topics, slowRead
 /** Micro-benchmarks: programs of their own beside this one. */
 const parts: readonly string[] = [
   'client',
+  'cluster',
   'codec',
   'filter-tree',
   'history',

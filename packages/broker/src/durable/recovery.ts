@@ -139,6 +139,9 @@ export class Recovery {
       pending.id = id;
       pending.storedAccount = origin?.account ?? null;
       if (origin === undefined) pending.record(dueAtMs);
+      const wasConnected = dueAtMs === 0 && newest.get(clientId) === id;
+      const { heldWills } = this.#durability;
+      if (wasConnected && heldWills.hold(clientId, pending, owner.expirySeconds)) continue;
       const fullDelayMs = pending.delaySeconds * 1000;
       const delayMs = dueAtMs === 0 ? fullDelayMs : dueAtMs - clock.wallMs();
       if (session === undefined || delayMs <= 0) this.#dueWills.push(pending);
