@@ -2,49 +2,48 @@
  * The broker as its owner sees it: takes byte streams, speaks MQTT on them, and lets the owner
  * publish. Opens no socket, file or timer of its own: all of that is handed in.
  */
-
 import { PacketType, ReasonCode } from '@godwit/protocol';
 import type { ByteStream } from '@godwit/transport';
 import { type Ban, type BanKind, type BanRequest, isMeant } from './admission/bans.ts';
 import { Entrance, type EntranceOptions } from './admission/entrance.ts';
 import { type AttributeChanges, Attributes } from './attributes/attributes.ts';
+import { ConfirmedStream } from './connection/confirmed-stream.ts';
+import { Connection, type ConnectionHandlers, Phase } from './connection/connection.ts';
+import type { Context } from './context.ts';
+import { Durability } from './durable/durability.ts';
+import { packetHandlers } from './handlers/packet-handlers.ts';
+import { checkedRefusal, isPending } from './hooks/answers.ts';
+import { checkHooks } from './hooks/check-hooks.ts';
+import { changedClient, hookClient, publishedMessage } from './hooks/hook-arguments.ts';
+import type { AccessHooks, Awaitable, ClientInfo } from './hooks/hooks.ts';
+import { type BrokerPhase, Inspector } from './inspect/inspector.ts';
+import { takeLeave } from './lifecycle/take-leave.ts';
+import type { Load } from './load/load-monitor.ts';
+import { encodeMessage, type MessageInit } from './message/encode-message.ts';
+import type { Message } from './message/message.ts';
+import type { Latencies } from './metrics/latencies.ts';
+import type { MessageCounts } from './metrics/message-counts.ts';
+import type { Metrics } from './metrics/metrics.ts';
+import { newContext } from './new-context.ts';
 import type {
   AcceptOptions,
   BrokerOptions,
   CloseOptions,
   DisconnectOptions,
   PublishOptions,
-} from './broker-options.ts';
-import { checkHooks } from './check-hooks.ts';
-import { checkListenerOptions, checkOptions } from './check-options.ts';
-import { Connection, type ConnectionHandlers, Phase } from './connection/connection.ts';
-import type { Context } from './context.ts';
-import { type AckLevel, checkAckLevel, checkQuorum } from './durable/ack-level.ts';
-import { ConfirmedStream } from './durable/confirmed-stream.ts';
-import { Durability } from './durable/durability.ts';
-import type { Features } from './features.ts';
-import { checkedRefusal, isPending } from './handlers/answers.ts';
-import { packetHandlers } from './handlers/packet-handlers.ts';
-import { isStillAllowed, keepsAll } from './handlers/reauthorize.ts';
-import { changedClient, hookClient, publishedMessage } from './hook-arguments.ts';
-import type { AccessHooks, Awaitable, ClientInfo } from './hooks.ts';
-import { type BrokerPhase, Inspector } from './inspect/inspector.ts';
-import type { Latencies } from './latencies.ts';
-import { fixedLimits, type Limits, resolveLimits } from './limits.ts';
-import type { Load } from './load/load-monitor.ts';
-import type { MessageCounts } from './message-counts.ts';
-import type { Metrics } from './metrics.ts';
-import { newContext } from './new-context.ts';
-import { publishArguments } from './publish-arguments.ts';
-import { type PublishedDurably, publishDurably } from './reader/publish-durably.ts';
+} from './options/broker-options.ts';
+import { checkListenerOptions, checkOptions } from './options/check-options.ts';
+import { publishArguments } from './options/publish-arguments.ts';
+import { isStillAllowed, keepsAll } from './permissions/reauthorize.ts';
+import { distribute, unstored } from './publishing/distribute.ts';
+import { type PublishedDurably, publishDurably } from './publishing/publish-durably.ts';
 import type { Reader, Readers } from './reader/reader.ts';
 import { ReaderTable } from './reader/reader-table.ts';
-import { distribute, unstored } from './routing/distribute.ts';
-import { encodeMessage, type MessageInit } from './routing/encode-message.ts';
-import type { Message } from './routing/message.ts';
 import type { Session } from './session/session.ts';
 import type { PendingWill } from './session/will.ts';
-import { takeLeave } from './take-leave.ts';
+import { type AckLevel, checkAckLevel, checkQuorum } from './settings/ack-level.ts';
+import type { Features } from './settings/features.ts';
+import { fixedLimits, type Limits, resolveLimits } from './settings/limits.ts';
 import { Tracer } from './trace/tracer.ts';
 
 /** Connections that `reauthorize` sees to before it lets other work go first. */

@@ -1,33 +1,32 @@
 /** What the parts of one broker share: handed to connections, sessions and handlers. */
-
 import type { Random } from '@godwit/runtime';
 import type { HttpRequest } from '@godwit/transport';
 import type { Admission } from './admission/admission.ts';
 import type { AttributeTable } from './attributes/attribute-table.ts';
-import type { Flusher } from './connection/flusher.ts';
 import type { PublishRatePolicy } from './connection/inbound-rate.ts';
-import type { OutboundBudget } from './connection/outbound-budget.ts';
-import type { SlabPool } from './connection/slab-pool.ts';
-import type { Turns } from './connection/turns.ts';
 import type { UnfinishedConnects } from './connection/unfinished-connects.ts';
 import type { Durability } from './durable/durability.ts';
-import type { Features } from './features.ts';
-import type { HookRunner } from './hook-runner.ts';
-import type { AsyncHooks } from './hooks.ts';
-import type { Latencies } from './latencies.ts';
-import type { Limits } from './limits.ts';
+import type { HookRunner } from './hooks/hook-runner.ts';
+import type { AsyncHooks } from './hooks/hooks.ts';
 import type { LoadMonitor } from './load/load-monitor.ts';
-import type { MessageCounts } from './message-counts.ts';
-import type { Metrics } from './metrics.ts';
-import type { Retained } from './routing/retained.ts';
+import type { Turns } from './load/turns.ts';
+import type { Latencies } from './metrics/latencies.ts';
+import type { MessageCounts } from './metrics/message-counts.ts';
+import type { Metrics } from './metrics/metrics.ts';
+import type { Flusher } from './output/flusher.ts';
+import type { OutboundBudget } from './output/outbound-budget.ts';
+import type { SlabPool } from './output/slab-pool.ts';
+import type { Retained } from './retained/retained.ts';
+import type { QueueGate } from './routing/queue-gate.ts';
 import type { Router } from './routing/router.ts';
 import type { QueueTotal } from './session/delivery.ts';
-import type { QueueFullPolicy } from './session/queue-full-policy.ts';
-import type { QueueGate } from './session/queue-gate.ts';
 import type { SessionTakeover } from './session/session-owner.ts';
 import type { SessionTable } from './session/session-table.ts';
-import type { SteadyClock } from './steady-clock.ts';
-import type { TimerWheel } from './timer-wheel.ts';
+import type { Features } from './settings/features.ts';
+import type { Limits } from './settings/limits.ts';
+import type { QueueFullPolicy } from './settings/queue-full-policy.ts';
+import type { SteadyClock } from './time/steady-clock.ts';
+import type { TimerWheel } from './time/timer-wheel.ts';
 
 export interface Context {
   readonly clock: SteadyClock;

@@ -2,7 +2,6 @@
  * The broker inside somebody's program on Node: opens listeners for it, or takes connections from
  * servers that the program has already. What MQTT is, the broker knows.
  */
-
 import type { Server } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { type Clock, systemClock } from '@godwit/runtime';
@@ -16,10 +15,10 @@ import {
   type UrlListener,
 } from '@godwit/transport/node';
 import { Broker } from './broker.ts';
-import type { BrokerOptions, CloseOptions } from './broker-options.ts';
-import { checkListenerOptions } from './check-options.ts';
-import type { Awaitable } from './hooks.ts';
-import { defaultLimits } from './limits.ts';
+import type { Awaitable } from './hooks/hooks.ts';
+import type { BrokerOptions, CloseOptions } from './options/broker-options.ts';
+import { checkListenerOptions } from './options/check-options.ts';
+import { defaultLimits } from './settings/limits.ts';
 
 /** Engines that a broker has taken over. A failed start of another broker must not stop them. */
 const enginesInUse = new WeakSet<object>();

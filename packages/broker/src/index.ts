@@ -22,6 +22,8 @@ export {
   type AttributeSource,
   Attributes,
 } from './attributes/attributes.ts';
+export { Broker } from './broker.ts';
+export { type PublishRatePolicy, publishRatePolicies } from './connection/inbound-rate.ts';
 export type {
   AuthChallenge,
   AuthExchange,
@@ -29,20 +31,8 @@ export type {
   AuthRequest,
   AuthStep,
   AuthSuccess,
-} from './auth-method.ts';
-export { Broker } from './broker.ts';
-export type {
-  AcceptOptions,
-  BrokerOptions,
-  CloseOptions,
-  DisconnectOptions,
-  PublishOptions,
-} from './broker-options.ts';
-export { checkHooks } from './check-hooks.ts';
-export { type PublishRatePolicy, publishRatePolicies } from './connection/inbound-rate.ts';
-export { type AckLevel, type AckRule, ackLevels } from './durable/ack-level.ts';
-export { defaultFeatures, type Features } from './features.ts';
-export { Histogram } from './histogram.ts';
+} from './hooks/auth-method.ts';
+export { checkHooks } from './hooks/check-hooks.ts';
 export type {
   AccessHooks,
   AsyncHooks,
@@ -64,7 +54,8 @@ export type {
   SubscribeAnswer,
   SubscribeRequest,
   Welcome,
-} from './hooks.ts';
+} from './hooks/hooks.ts';
+export type { QueueAlarm } from './hooks/queue-alarm.ts';
 export type { GroupInfo, MemberInfo } from './inspect/group-info.ts';
 export { type BrokerPhase, Inspector } from './inspect/inspector.ts';
 export type { RetainedInfo, RetainedLevel } from './inspect/retained-info.ts';
@@ -83,12 +74,20 @@ export {
   sessionOrders,
 } from './inspect/session-search.ts';
 export type { Totals } from './inspect/totals.ts';
-export { Latencies } from './latencies.ts';
-export { defaultLimits, fixedLimits, type Limits, limitRanges, optionalLimits } from './limits.ts';
 export { type Load, type LoadState, loadStates } from './load/load-monitor.ts';
-export type { MessageCount, MessageCounts } from './message-counts.ts';
-export { Metrics, messagesDropped } from './metrics.ts';
-export type { PublishedDurably } from './reader/publish-durably.ts';
+export type { MessageInit } from './message/encode-message.ts';
+export { Histogram } from './metrics/histogram.ts';
+export { Latencies } from './metrics/latencies.ts';
+export type { MessageCount, MessageCounts } from './metrics/message-counts.ts';
+export { Metrics, messagesDropped } from './metrics/metrics.ts';
+export type {
+  AcceptOptions,
+  BrokerOptions,
+  CloseOptions,
+  DisconnectOptions,
+  PublishOptions,
+} from './options/broker-options.ts';
+export type { PublishedDurably } from './publishing/publish-durably.ts';
 export type {
   ReadBatch,
   Reader,
@@ -97,12 +96,19 @@ export type {
   ReaderStats,
   Readers,
 } from './reader/reader.ts';
-export type { MessageInit } from './routing/encode-message.ts';
 export { isReserved } from './routing/reserved-topic.ts';
 export { type SharedStrategyName, sharedStrategyNames } from './routing/shared-strategy.ts';
-export type { QueueAlarm } from './session/queue-alarm.ts';
-export { type QueueFullPolicy, queueFullPolicies } from './session/queue-full-policy.ts';
 export { type SessionTakeover, sessionTakeovers } from './session/session-owner.ts';
+export { type AckLevel, type AckRule, ackLevels } from './settings/ack-level.ts';
+export { defaultFeatures, type Features } from './settings/features.ts';
+export {
+  defaultLimits,
+  fixedLimits,
+  type Limits,
+  limitRanges,
+  optionalLimits,
+} from './settings/limits.ts';
+export { type QueueFullPolicy, queueFullPolicies } from './settings/queue-full-policy.ts';
 export { packetFields, shownUsername } from './trace/packet-text.ts';
 export {
   type FrameObserver,

@@ -1,35 +1,34 @@
 /** Makes what all parts of a broker share, as its options say. */
-
 import { isThenable, systemClock, systemRandom } from '@godwit/runtime';
 import { Admission } from './admission/admission.ts';
 import { AttributeTable } from './attributes/attribute-table.ts';
-import type { BrokerOptions } from './broker-options.ts';
-import { Flusher } from './connection/flusher.ts';
 import { publishRatePolicies } from './connection/inbound-rate.ts';
-import { OutboundBudget } from './connection/outbound-budget.ts';
-import { SlabPool } from './connection/slab-pool.ts';
-import { Turns } from './connection/turns.ts';
 import { UnfinishedConnects } from './connection/unfinished-connects.ts';
 import type { Context } from './context.ts';
-import { ackRules } from './durable/ack-level.ts';
-import { resolveFeatures } from './features.ts';
-import { HookRunner } from './hook-runner.ts';
-import { Latencies } from './latencies.ts';
-import { resolveLimits } from './limits.ts';
+import { HookRunner } from './hooks/hook-runner.ts';
 import { LoadMonitor } from './load/load-monitor.ts';
 import { type MemoryUse, memoryUse } from './load/memory-use.ts';
-import { MessageCounts } from './message-counts.ts';
-import { Metrics } from './metrics.ts';
-import { Retained } from './routing/retained.ts';
+import { Turns } from './load/turns.ts';
+import { Latencies } from './metrics/latencies.ts';
+import { MessageCounts } from './metrics/message-counts.ts';
+import { Metrics } from './metrics/metrics.ts';
+import type { BrokerOptions } from './options/broker-options.ts';
+import { Flusher } from './output/flusher.ts';
+import { OutboundBudget } from './output/outbound-budget.ts';
+import { SlabPool } from './output/slab-pool.ts';
+import { Retained } from './retained/retained.ts';
+import { QueueGate } from './routing/queue-gate.ts';
 import { Router } from './routing/router.ts';
 import { sharedStrategy } from './routing/shared-strategy.ts';
 import { QueueTotal } from './session/delivery.ts';
-import { queueFullPolicies } from './session/queue-full-policy.ts';
-import { QueueGate } from './session/queue-gate.ts';
 import { sessionTakeovers } from './session/session-owner.ts';
 import { SessionTable } from './session/session-table.ts';
-import { SteadyClock } from './steady-clock.ts';
-import { TimerWheel } from './timer-wheel.ts';
+import { ackRules } from './settings/ack-level.ts';
+import { resolveFeatures } from './settings/features.ts';
+import { resolveLimits } from './settings/limits.ts';
+import { queueFullPolicies } from './settings/queue-full-policy.ts';
+import { SteadyClock } from './time/steady-clock.ts';
+import { TimerWheel } from './time/timer-wheel.ts';
 
 /** Memory kept for output blocks that are not in use, in bytes. */
 const slabPoolBytesMax = 32 * 1024 * 1024;

@@ -5,7 +5,7 @@ import { RawClient, VirtualClock } from '@godwit/testkit';
 import type { ByteStream } from '@godwit/transport';
 import { MemoryNetwork } from '@godwit/transport';
 import { Broker } from '../broker.ts';
-import type { BrokerOptions } from '../broker-options.ts';
+import type { BrokerOptions } from '../options/broker-options.ts';
 import type { EntranceOptions } from './entrance.ts';
 
 const { disconnect } = PacketType;

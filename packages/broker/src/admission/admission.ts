@@ -6,8 +6,8 @@
 import { ReasonCode } from '@godwit/protocol';
 import type { Table } from '@godwit/storage';
 import type { Context } from '../context.ts';
-import type { ClientInfo } from '../hooks.ts';
-import { bucketOf, TokenBucket } from '../token-bucket.ts';
+import type { ClientInfo } from '../hooks/hooks.ts';
+import { bucketOf, TokenBucket } from '../time/token-bucket.ts';
 import { Bans } from './bans.ts';
 import type { Entrance, Ticket } from './entrance.ts';
 import { customerKey, parseAddress } from './ip-network.ts';

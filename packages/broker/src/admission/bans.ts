@@ -5,7 +5,7 @@
  */
 import type { Clock } from '@godwit/runtime';
 import type { Table } from '@godwit/storage';
-import type { ClientInfo } from '../hooks.ts';
+import type { ClientInfo } from '../hooks/hooks.ts';
 import { liesIn, networkKey, parseAddress, parseNetwork } from './ip-network.ts';
 
 /** What a ban names. */

@@ -2,7 +2,7 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType, ReasonCode } from '@godwit/protocol';
 import { RawClient } from '@godwit/testkit';
-import type { AccessHooks } from '../hooks.ts';
+import type { AccessHooks } from '../hooks/hooks.ts';
 import { publishOf, subscribe, testBroker } from '../testing/test-broker.ts';
 
 test('an entrance may have its own say about who comes by it and what they may do', async () => {

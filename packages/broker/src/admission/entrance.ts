@@ -1,9 +1,8 @@
 /** A way in: one listener's own bounds, who decides about its clients, and what has come by it. */
-
 import type { Clock } from '@godwit/runtime';
-import type { AckLevel } from '../durable/ack-level.ts';
-import type { AccessHooks } from '../hooks.ts';
-import { bucketOf, type TokenBucket } from '../token-bucket.ts';
+import type { AccessHooks } from '../hooks/hooks.ts';
+import type { AckLevel } from '../settings/ack-level.ts';
+import { bucketOf, type TokenBucket } from '../time/token-bucket.ts';
 import type { ConnectRules } from './connect-rules.ts';
 
 /** How clients of one listener are served; see {@link Broker.entrance}. */

@@ -5,12 +5,12 @@
  */
 import type { PublishPacket } from '@godwit/protocol';
 import type { Engine } from '@godwit/storage';
-import { brokerMark, readBrokerMark } from '../durable/broker-mark.ts';
-import { EntryView, publishOf } from '../durable/entry-format.ts';
-import { isOver, noProgress, type ProgressMark, readProgress } from '../durable/progress-mark.ts';
 import { readSession, readSubscription } from '../durable/records.ts';
-import { readWill } from '../durable/will-record.ts';
-import { decodeIdentifiers } from '../routing/subscription-identifiers.ts';
+import { brokerMark, readBrokerMark } from '../format/broker-mark.ts';
+import { EntryView, publishOf } from '../format/entry-format.ts';
+import { isOver, noProgress, type ProgressMark, readProgress } from '../format/progress-mark.ts';
+import { readWill } from '../format/will-record.ts';
+import { decodeIdentifiers } from '../message/subscription-identifiers.ts';
 import type {
   ArchivedContent,
   ArchivedMessage,

@@ -2,18 +2,17 @@
  * Makes an engine's content from records: what a broker that starts on it will find. Only what a
  * broker could have written itself is taken; the rest is refused, with the reason.
  */
-
 import { isValidTopicName, parseTopicFilter } from '@godwit/protocol';
 import { type Engine, EngineError } from '@godwit/storage';
 import { Attributes } from '../attributes/attributes.ts';
-import { brokerMark } from '../durable/broker-mark.ts';
-import { EntryWriter, type TargetInit } from '../durable/entry-format.ts';
 import { subscriptionKey, writeSession, writeSubscription } from '../durable/records.ts';
 import { readerOwner, readersFormat } from '../durable/session-reader.ts';
-import { spareWillKey, writeWill } from '../durable/will-record.ts';
-import { encodeMessage } from '../routing/encode-message.ts';
-import type { Message } from '../routing/message.ts';
-import { encodeIdentifiers } from '../routing/subscription-identifiers.ts';
+import { brokerMark } from '../format/broker-mark.ts';
+import { EntryWriter, type TargetInit } from '../format/entry-format.ts';
+import { spareWillKey, writeWill } from '../format/will-record.ts';
+import { encodeMessage } from '../message/encode-message.ts';
+import type { Message } from '../message/message.ts';
+import { encodeIdentifiers } from '../message/subscription-identifiers.ts';
 import type {
   ArchivedContent,
   ArchivedMessage,

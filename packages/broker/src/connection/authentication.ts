@@ -1,6 +1,6 @@
 /** Where a connection with an Authentication Method stands. Knows nothing of packets' meaning. */
 import type { ConnectPacket } from '@godwit/protocol';
-import type { AuthExchange, AuthMethod } from '../auth-method.ts';
+import type { AuthExchange, AuthMethod } from '../hooks/auth-method.ts';
 
 export class Authentication {
   readonly method: AuthMethod;

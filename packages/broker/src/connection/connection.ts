@@ -21,11 +21,18 @@ import type { Timer } from '@godwit/runtime';
 import type { ByteStream, StreamHandlers } from '@godwit/transport';
 import type { Ticket } from '../admission/entrance.ts';
 import type { Context } from '../context.ts';
-import type { AckLevel } from '../durable/ack-level.ts';
-import type { AccessHooks, ClientInfo, ConnectRefusal, Explanation, Refusal } from '../hooks.ts';
+import type {
+  AccessHooks,
+  ClientInfo,
+  ConnectRefusal,
+  Explanation,
+  Refusal,
+} from '../hooks/hooks.ts';
+import { Outbox, type OutboxOwner } from '../output/outbox.ts';
 import type { Route } from '../routing/route.ts';
 import type { Session } from '../session/session.ts';
-import { tickMs } from '../timer-wheel.ts';
+import type { AckLevel } from '../settings/ack-level.ts';
+import { tickMs } from '../time/timer-wheel.ts';
 import type { ConnectionTap } from '../trace/connection-tap.ts';
 import { Ahead, aheadBytesMax } from './ahead.ts';
 import type { Authentication } from './authentication.ts';
@@ -33,7 +40,6 @@ import type { ConnectionEvents } from './connection-events.ts';
 import type { DiskBacklog } from './disk-backlog.ts';
 import { InboundRate } from './inbound-rate.ts';
 import { giveReader, takeReader } from './lent-readers.ts';
-import { Outbox, type OutboxOwner } from './outbox.ts';
 import { PermissionEnd } from './permission-end.ts';
 import { appendAcknowledgement, protocolLevel, skipToDisconnect } from './raw-packets.ts';
 import { SilenceDeadline } from './silence-deadline.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { PacketType, type PublishPacket, ReasonCode } from '@godwit/protocol';
 import { type RawClient, VirtualClock } from '@godwit/testkit';
-import { resolveLimits } from '../limits.ts';
+import { resolveLimits } from '../settings/limits.ts';
 import {
   arrivedAt,
   publishOf,

@@ -3,8 +3,8 @@
  * only; the connection waits, or the message is refused.
  */
 import type { Clock } from '@godwit/runtime';
-import type { Limits } from '../limits.ts';
-import { bucketOf, type TokenBucket } from '../token-bucket.ts';
+import type { Limits } from '../settings/limits.ts';
+import { bucketOf, type TokenBucket } from '../time/token-bucket.ts';
 
 /** What happens to a client that publishes faster than it may. */
 export const publishRatePolicies = ['delay', 'refuse'] as const;

@@ -1,6 +1,6 @@
 /** Ends a connection when what let its client in, such as a token, is over. Never extends itself. */
 import { ReasonCode } from '@godwit/protocol';
-import { Deadline } from '../timer-wheel.ts';
+import { Deadline } from '../time/timer-wheel.ts';
 import type { Connection } from './connection.ts';
 
 /** A thousand years: what a token says may be any number. */

@@ -6,7 +6,7 @@ import {
   writeAcknowledgement,
   writeAcknowledgementReason,
 } from '@godwit/protocol';
-import type { Outbox } from './outbox.ts';
+import type { Outbox } from '../output/outbox.ts';
 
 /** Appends PUBACK, PUBREC, PUBREL or PUBCOMP. A `reasonCode` of 0 is left out. */
 export function appendAcknowledgement(

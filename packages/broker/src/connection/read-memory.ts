@@ -3,7 +3,7 @@
  * run all the time, and everybody wait for it, while one client sends large ones.
  */
 import type { FrameMemory } from '@godwit/protocol';
-import { newBlock } from './slab-pool.ts';
+import { newBlock } from '../output/slab-pool.ts';
 
 /** Smaller and larger blocks are not kept: exponents of 2. */
 const smallest = 12;

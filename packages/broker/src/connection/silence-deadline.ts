@@ -2,7 +2,7 @@
  * A deadline for a client to show a sign of life. Time in which the broker's process was stalled
  * does not count, because the client's bytes may be waiting in the socket.
  */
-import { Deadline, type TimerWheel, tickMs } from '../timer-wheel.ts';
+import { Deadline, type TimerWheel, tickMs } from '../time/timer-wheel.ts';
 
 export abstract class SilenceDeadline extends Deadline {
   /** The wheel's `awakeTick` at the last sign of life. */

@@ -3,7 +3,7 @@
  * is: when there is too much, the client goes that has been at it longest, for an honest one is done in
  * no time.
  */
-import type { Metrics } from '../metrics.ts';
+import type { Metrics } from '../metrics/metrics.ts';
 
 /** A connection that waits for the rest of its CONNECT. */
 interface Connecting {

@@ -9,9 +9,9 @@ import type { AcceptLog } from '@godwit/storage';
 import type { Connection } from '../connection/connection.ts';
 import { DiskBacklog } from '../connection/disk-backlog.ts';
 import type { Context } from '../context.ts';
-import type { Message } from '../routing/message.ts';
+import { EntryView, EntryWriter, type TargetInit } from '../format/entry-format.ts';
+import type { Message } from '../message/message.ts';
 import type { DurableSession } from './durable-session.ts';
-import { EntryView, EntryWriter, type TargetInit } from './entry-format.ts';
 import { PendingAnswers } from './pending-answers.ts';
 
 /** What {@link Acceptor.commit} came to. */

@@ -4,14 +4,14 @@
  */
 import type { Engine, EngineHealth } from '@godwit/storage';
 import type { Context } from '../context.ts';
+import { brokerMark, writeBrokerMark } from '../format/broker-mark.ts';
+import { EntryView } from '../format/entry-format.ts';
 import { machineBytes } from '../load/memory-use.ts';
 import type { Subscription } from '../routing/subscription.ts';
 import type { Session } from '../session/session.ts';
 import type { PendingWill } from '../session/will.ts';
 import { Acceptor, type AcceptorHandlers } from './acceptor.ts';
-import { brokerMark, writeBrokerMark } from './broker-mark.ts';
 import { DurableSession } from './durable-session.ts';
-import { EntryView } from './entry-format.ts';
 import { HeldWills } from './held-wills.ts';
 import { LateMessages } from './late-messages.ts';
 import { QueueShares } from './queue-shares.ts';

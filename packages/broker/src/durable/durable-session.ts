@@ -3,8 +3,8 @@
  * messages the broker has. All of it is in the session's mark, so that it survives the broker.
  */
 import type { AcceptLog } from '@godwit/storage';
+import { type ProgressMark, writeProgress } from '../format/progress-mark.ts';
 import type { Session } from '../session/session.ts';
-import { type ProgressMark, writeProgress } from './progress-mark.ts';
 import type { SessionReader } from './session-reader.ts';
 import type { StoredDelivery } from './stored-delivery.ts';
 import { StoredQueue } from './stored-queue.ts';

@@ -2,7 +2,7 @@
  * Wills of clients that were connected when the previous broker died. They wait for a grace period,
  * so that a client that reconnects in time is not reported as gone.
  */
-import { Deadline, type TimerWheel } from '../timer-wheel.ts';
+import { Deadline, type TimerWheel } from '../time/timer-wheel.ts';
 
 interface HeldWill {
   readonly delaySeconds: number;

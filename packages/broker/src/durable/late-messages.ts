@@ -3,7 +3,7 @@
  * publishers cannot be told: those before 5.0, and wills. Each is offered again until it is stored.
  */
 import type { Context } from '../context.ts';
-import type { Message } from '../routing/message.ts';
+import type { Message } from '../message/message.ts';
 import type { Acceptor } from './acceptor.ts';
 import type { DurableSession } from './durable-session.ts';
 

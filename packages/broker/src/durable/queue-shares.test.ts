@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
-import type { QueueAlarm } from '../session/queue-alarm.ts';
+import type { QueueAlarm } from '../hooks/queue-alarm.ts';
 import { type DurableWorld, durableWorld } from '../testing/durable-world.ts';
 import { publishOf } from '../testing/test-broker.ts';
 import { QueueShares, shareOf } from './queue-shares.ts';

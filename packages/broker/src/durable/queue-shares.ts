@@ -4,7 +4,7 @@
  */
 import type { AcceptLog } from '@godwit/storage';
 import { ITEM_BYTES } from '@godwit/storage/adapter';
-import type { Limits } from '../limits.ts';
+import type { Limits } from '../settings/limits.ts';
 
 /** Fraction of the machine's memory that forms the memory pool. */
 const memoryFraction = 0.4;

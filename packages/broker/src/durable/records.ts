@@ -11,9 +11,6 @@
  */
 import type { QoS } from '@godwit/protocol';
 import { type Engine, EngineError } from '@godwit/storage';
-import type { Subscription, SubscriptionOptions } from '../routing/subscription.ts';
-import { neverExpires, type Session } from '../session/session.ts';
-import { tickMs } from '../timer-wheel.ts';
 import {
   readUint16,
   readUint32,
@@ -21,7 +18,10 @@ import {
   writeUint16,
   writeUint32,
   writeUint48,
-} from './numbers.ts';
+} from '../format/numbers.ts';
+import type { Subscription, SubscriptionOptions } from '../routing/subscription.ts';
+import { neverExpires, type Session } from '../session/session.ts';
+import { tickMs } from '../time/timer-wheel.ts';
 
 export interface SessionRecord {
   readonly number: number;

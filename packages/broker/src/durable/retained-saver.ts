@@ -4,10 +4,10 @@
  * date when there is some again.
  */
 import type { AcceptLog, Table } from '@godwit/storage';
-import type { Message } from '../routing/message.ts';
-import type { Retained } from '../routing/retained.ts';
-import { brokerMark } from './broker-mark.ts';
-import { EntryView, EntryWriter } from './entry-format.ts';
+import { brokerMark } from '../format/broker-mark.ts';
+import { EntryView, EntryWriter } from '../format/entry-format.ts';
+import type { Message } from '../message/message.ts';
+import type { Retained } from '../retained/retained.ts';
 
 export class RetainedSaver {
   readonly #log: AcceptLog;

@@ -1,7 +1,7 @@
 /** What the accept path knows of a reader. A reader takes the place of a durable session's queue. */
-import type { Message } from '../routing/message.ts';
-import type { EntryView } from './entry-format.ts';
-import type { OutboundProgress } from './progress-mark.ts';
+import type { EntryView } from '../format/entry-format.ts';
+import type { OutboundProgress } from '../format/progress-mark.ts';
+import type { Message } from '../message/message.ts';
 
 /** The data format that has readers, arrival times and streams. */
 export const readersFormat = 3;

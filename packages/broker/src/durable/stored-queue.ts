@@ -5,14 +5,14 @@
 import { OutboundState, PacketType, ReasonCode } from '@godwit/protocol';
 import type { AcceptLog } from '@godwit/storage';
 import type { Connection } from '../connection/connection.ts';
-import { publishHeader, writePublish } from '../connection/publish-writer.ts';
-import type { Message } from '../routing/message.ts';
+import { EntryView } from '../format/entry-format.ts';
+import type { OutboundProgress } from '../format/progress-mark.ts';
+import type { Message } from '../message/message.ts';
+import { publishHeader, writePublish } from '../output/publish-writer.ts';
 import { Outcome } from '../session/outcome.ts';
 import type { Session } from '../session/session.ts';
 import type { SessionQueue } from '../session/session-queue.ts';
 import { DeliveryList } from './delivery-list.ts';
-import { EntryView } from './entry-format.ts';
-import type { OutboundProgress } from './progress-mark.ts';
 import type { QueueShares } from './queue-shares.ts';
 import {
   isSharedPlace,

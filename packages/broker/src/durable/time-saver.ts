@@ -1,8 +1,8 @@
 /** Keeps the time in the broker's mark current, so that the next run can work out its downtime. */
 import type { AcceptLog } from '@godwit/storage';
-import type { SteadyClock } from '../steady-clock.ts';
-import { Deadline, type TimerWheel } from '../timer-wheel.ts';
-import { brokerMark } from './broker-mark.ts';
+import { brokerMark } from '../format/broker-mark.ts';
+import type { SteadyClock } from '../time/steady-clock.ts';
+import { Deadline, type TimerWheel } from '../time/timer-wheel.ts';
 
 /** If the calendar goes backwards after a crash, deadlines are late by up to this interval. */
 const saveIntervalMs = 60_000;

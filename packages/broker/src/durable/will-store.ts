@@ -4,7 +4,7 @@
  * the log until the will's record is gone. Recovery ignores a record whose id it finds in the log.
  */
 import type { AcceptLog, Engine, Table } from '@godwit/storage';
-import { readWill, spareWillKey, type WillRecord, writeWill } from './will-record.ts';
+import { readWill, spareWillKey, type WillRecord, writeWill } from '../format/will-record.ts';
 
 export class WillStore {
   readonly #table: Table;

@@ -8,9 +8,9 @@ import {
   type ReasonCode,
 } from '@godwit/protocol';
 import { bytes, type RawClient } from '@godwit/testkit';
-import type { AuthStep } from '../auth-method.ts';
-import type { ClientInfo, Hooks } from '../hooks.ts';
-import type { Limits } from '../limits.ts';
+import type { AuthStep } from '../hooks/auth-method.ts';
+import type { ClientInfo, Hooks } from '../hooks/hooks.ts';
+import type { Limits } from '../settings/limits.ts';
 import { challenge, ScriptedMethod, success } from '../testing/scripted-method.ts';
 import { publishOf, subscribe, type TestBroker, testBroker } from '../testing/test-broker.ts';
 

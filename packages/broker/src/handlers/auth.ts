@@ -2,7 +2,6 @@
  * Enhanced authentication (section 4.12): carries data between a client and the method it chose,
  * before CONNACK and again whenever the client wishes. What the data means is the method's.
  */
-
 import {
   type AuthPacket,
   type AuthProperties,
@@ -13,14 +12,14 @@ import {
   ProtocolError,
   ReasonCode,
 } from '@godwit/protocol';
-import type { AuthRequest, AuthStep, AuthSuccess } from '../auth-method.ts';
 import { Authentication } from '../connection/authentication.ts';
 import { type Connection, Phase } from '../connection/connection.ts';
 import type { Context } from '../context.ts';
-import { changedClient, copyClient, copyUserProperties } from '../hook-arguments.ts';
-import type { ConnectRefusal } from '../hooks.ts';
-import { checkedRefusal, isPending, timedOut, whenAnswered } from './answers.ts';
-import { losesSubscriptions } from './reauthorize.ts';
+import { checkedRefusal, isPending, timedOut, whenAnswered } from '../hooks/answers.ts';
+import type { AuthRequest, AuthStep, AuthSuccess } from '../hooks/auth-method.ts';
+import { changedClient, copyClient, copyUserProperties } from '../hooks/hook-arguments.ts';
+import type { ConnectRefusal } from '../hooks/hooks.ts';
+import { losesSubscriptions } from '../permissions/reauthorize.ts';
 
 /** Of the method that was asked. */
 const noAnswer: ConnectRefusal = { reasonCode: ReasonCode.serverUnavailable };

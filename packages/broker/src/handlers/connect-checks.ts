@@ -6,22 +6,22 @@
 import { type ConnectPacket, PacketType, ReasonCode } from '@godwit/protocol';
 import { type Attribute, Attributes } from '../attributes/attributes.ts';
 import { type Connection, Phase } from '../connection/connection.ts';
+import { isPending, refusalOf, type TimedOut, timedOut, whenAnswered } from '../hooks/answers.ts';
 import {
   changedClient,
   copyUserProperties,
   hookClient,
   publishRequest,
-} from '../hook-arguments.ts';
-import type { Awaitable } from '../hooks.ts';
-import type { Session } from '../session/session.ts';
-import { mayTakeOver } from '../session/session-owner.ts';
-import { isPending, refusalOf, type TimedOut, timedOut, whenAnswered } from './answers.ts';
+} from '../hooks/hook-arguments.ts';
+import type { Awaitable } from '../hooks/hooks.ts';
 import {
   applyReadPermissions,
   askReadPermissions,
   type ReadPermissions,
-} from './read-permissions.ts';
-import { losesSubscriptions } from './reauthorize.ts';
+} from '../permissions/read-permissions.ts';
+import { losesSubscriptions } from '../permissions/reauthorize.ts';
+import type { Session } from '../session/session.ts';
+import { mayTakeOver } from '../session/session-owner.ts';
 
 type Next = () => Awaitable<void>;
 

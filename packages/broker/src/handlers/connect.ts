@@ -1,5 +1,4 @@
 /** CONNECT: who it is, whether they are welcome, which session is theirs, what we agree on. */
-
 import {
   type ConnackPacket,
   type ConnackProperties,
@@ -13,16 +12,21 @@ import {
 } from '@godwit/protocol';
 import type { HttpRequest } from '@godwit/transport';
 import { brokenConnectRule } from '../admission/connect-rules.ts';
-import type { AuthSuccess } from '../auth-method.ts';
 import { anySize, type Connection, Phase } from '../connection/connection.ts';
 import type { Context } from '../context.ts';
-import { declareFeatures } from '../features.ts';
-import { changedClient, copyClient, copyUserProperties, hookClient } from '../hook-arguments.ts';
-import type { AuthenticateAnswer, ConnectRefusal, Welcome } from '../hooks.ts';
+import { checkedRefusal, isPending, notAuthorized } from '../hooks/answers.ts';
+import type { AuthSuccess } from '../hooks/auth-method.ts';
+import {
+  changedClient,
+  copyClient,
+  copyUserProperties,
+  hookClient,
+} from '../hooks/hook-arguments.ts';
+import type { AuthenticateAnswer, ConnectRefusal, Welcome } from '../hooks/hooks.ts';
 import { neverExpires, type Session } from '../session/session.ts';
 import { mayTakeOver, provedName } from '../session/session-owner.ts';
 import { PendingWill } from '../session/will.ts';
-import { checkedRefusal, isPending, notAuthorized } from './answers.ts';
+import { declareFeatures } from '../settings/features.ts';
 import { AuthHandler } from './auth.ts';
 import { ConnectChecks } from './connect-checks.ts';
 import { onDisconnect } from './disconnect.ts';

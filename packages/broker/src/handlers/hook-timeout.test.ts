@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { PacketType, ReasonCode } from '@godwit/protocol';
-import type { Hooks } from '../hooks.ts';
+import type { Hooks } from '../hooks/hooks.ts';
 import { publishOf, type TestBroker, testBroker } from '../testing/test-broker.ts';
 
 const { connack, disconnect, puback, pubrec, suback } = PacketType;

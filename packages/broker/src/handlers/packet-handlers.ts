@@ -1,15 +1,14 @@
 /** What each packet of a connection leads to: the one place that knows all handlers. */
-
 import { decodePacket, PacketType, ProtocolError, ReasonCode } from '@godwit/protocol';
 import { Portions } from '@godwit/runtime';
 import { type Connection, type ConnectionHandlers, Phase } from '../connection/connection.ts';
-import { FastLane } from '../connection/fast-lane.ts';
 import type { Context } from '../context.ts';
-import { hookClient } from '../hook-arguments.ts';
+import { hookClient } from '../hooks/hook-arguments.ts';
 import type { PendingWill } from '../session/will.ts';
 import { onAcknowledgement } from './acknowledgement.ts';
 import { ConnectHandler } from './connect.ts';
 import { onDisconnect } from './disconnect.ts';
+import { FastLane } from './fast-lane.ts';
 import { PublishHandler } from './publish.ts';
 import { onSubscribe, onUnsubscribe } from './subscribe.ts';
 

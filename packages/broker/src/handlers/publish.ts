@@ -1,5 +1,4 @@
 /** PUBLISH from a client: checked, allowed, retained, delivered, acknowledged. */
-
 import { isUtf8 } from 'node:buffer';
 import {
   InboundAliases,
@@ -10,21 +9,21 @@ import {
   ReasonCode,
 } from '@godwit/protocol';
 import { type Connection, Phase } from '../connection/connection.ts';
-import type { FastLane } from '../connection/fast-lane.ts';
-import { publishHeader } from '../connection/publish-writer.ts';
-import { Work } from '../connection/turns.ts';
 import type { Context } from '../context.ts';
-import type { AckLevel } from '../durable/ack-level.ts';
 import { storedInflightMax } from '../durable/durable-session.ts';
 import { checkUnreleased } from '../durable/unreleased-limit.ts';
-import { hookClient, publishedMessage, publishRequest } from '../hook-arguments.ts';
-import type { PublishAnswer, Refusal } from '../hooks.ts';
-import { distribute, needsStorage, unstored } from '../routing/distribute.ts';
-import { Message } from '../routing/message.ts';
+import { isPending, refusalOf } from '../hooks/answers.ts';
+import { hookClient, publishedMessage, publishRequest } from '../hooks/hook-arguments.ts';
+import type { PublishAnswer, Refusal } from '../hooks/hooks.ts';
+import { Work } from '../load/turns.ts';
+import { Message } from '../message/message.ts';
+import { publishHeader } from '../output/publish-writer.ts';
+import { distribute, needsStorage, unstored } from '../publishing/distribute.ts';
 import type { Route } from '../routing/route.ts';
 import type { Session } from '../session/session.ts';
 import { accountName } from '../session/session-owner.ts';
-import { isPending, refusalOf } from './answers.ts';
+import type { AckLevel } from '../settings/ack-level.ts';
+import type { FastLane } from './fast-lane.ts';
 
 /** Of the hook that was asked. */
 const noAnswer: Refusal = { reasonCode: ReasonCode.implementationSpecificError };

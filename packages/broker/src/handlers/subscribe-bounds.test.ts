@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { type ConnectPacket, PacketType, ReasonCode } from '@godwit/protocol';
 import type { RawClient } from '@godwit/testkit';
-import type { Limits } from '../limits.ts';
-import type { QueueFullPolicy } from '../session/queue-full-policy.ts';
+import type { Limits } from '../settings/limits.ts';
+import type { QueueFullPolicy } from '../settings/queue-full-policy.ts';
 import { publishOf, subscribe, type TestBroker, testBroker } from '../testing/test-broker.ts';
 
 const { disconnect, suback, unsuback } = PacketType;

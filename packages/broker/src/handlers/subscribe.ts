@@ -1,5 +1,4 @@
 /** SUBSCRIBE and UNSUBSCRIBE from a client. */
-
 import { isDeepStrictEqual } from 'node:util';
 import {
   decodePacket,
@@ -15,13 +14,13 @@ import {
   type UnsubscribePacket,
 } from '@godwit/protocol';
 import { type Connection, Phase } from '../connection/connection.ts';
-import { Work } from '../connection/turns.ts';
 import type { Context } from '../context.ts';
-import { hookClient } from '../hook-arguments.ts';
-import type { SubscribeAnswer } from '../hooks.ts';
+import { isPending, subackCode } from '../hooks/answers.ts';
+import { hookClient } from '../hooks/hook-arguments.ts';
+import type { SubscribeAnswer } from '../hooks/hooks.ts';
+import { Work } from '../load/turns.ts';
 import { Subscription, type SubscriptionOptions } from '../routing/subscription.ts';
 import type { Session } from '../session/session.ts';
-import { isPending, subackCode } from './answers.ts';
 import { inParts } from './in-parts.ts';
 
 /** Of the hook that was asked. */

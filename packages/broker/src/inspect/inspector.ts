@@ -6,7 +6,7 @@ import type { EngineHealth } from '@godwit/storage';
 import { Attributes } from '../attributes/attributes.ts';
 import type { Connection } from '../connection/connection.ts';
 import type { Context } from '../context.ts';
-import type { ClientInfo } from '../hooks.ts';
+import type { ClientInfo } from '../hooks/hooks.ts';
 import { type GroupInfo, groupInfo, type MemberInfo, membersOf } from './group-info.ts';
 import { type RetainedInfo, type RetainedLevel, retainedInfo } from './retained-info.ts';
 import {

@@ -1,7 +1,7 @@
 /** A retained message as those who look into a broker see it. */
 import type { QoS } from '@godwit/protocol';
-import type { Message } from '../routing/message.ts';
-import type { SteadyClock } from '../steady-clock.ts';
+import type { Message } from '../message/message.ts';
+import type { SteadyClock } from '../time/steady-clock.ts';
 
 export interface RetainedInfo {
   readonly topic: string;

@@ -6,12 +6,12 @@ import {
   type QoS,
 } from '@godwit/protocol';
 import type { Context } from '../context.ts';
-import { EntryView } from '../durable/entry-format.ts';
 import { offsetOf, qosOf, type StoredDelivery } from '../durable/stored-delivery.ts';
+import { EntryView } from '../format/entry-format.ts';
 import { Delivery } from '../session/delivery.ts';
 import { MemoryQueue } from '../session/memory-queue.ts';
 import { neverExpires, type Session } from '../session/session.ts';
-import { tickMs } from '../timer-wheel.ts';
+import { tickMs } from '../time/timer-wheel.ts';
 
 export interface SessionInfo {
   readonly clientId: string;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { type Limits, resolveLimits } from '../limits.ts';
-import { Metrics } from '../metrics.ts';
+import { Metrics } from '../metrics/metrics.ts';
+import { type Limits, resolveLimits } from '../settings/limits.ts';
 import { type Load, LoadMonitor } from './load-monitor.ts';
 
 interface Watched {

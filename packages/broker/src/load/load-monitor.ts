@@ -2,8 +2,8 @@
  * How busy the broker is: how late its timers are and how much memory it holds, against their
  * bounds. It says so and never acts; who lets clients in or takes messages asks it.
  */
-import type { Limits } from '../limits.ts';
-import type { Metrics } from '../metrics.ts';
+import type { Metrics } from '../metrics/metrics.ts';
+import type { Limits } from '../settings/limits.ts';
 import type { MemoryUse } from './memory-use.ts';
 
 /** `busy`: nobody new. `overloaded`: besides, QoS 0 goes nowhere and publishers are slowed. */

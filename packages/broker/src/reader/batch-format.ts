@@ -4,7 +4,7 @@
  *     chunk   for each message {arrival time u48, end of its packet u32}, then the packets
  */
 import type { StreamChunk } from '@godwit/storage';
-import { readUint32, readUint48, writeUint32, writeUint48 } from '../durable/numbers.ts';
+import { readUint32, readUint48, writeUint32, writeUint48 } from '../format/numbers.ts';
 import type { ReadBatch } from './reader.ts';
 
 /** Bytes that a chunk needs for each message beside its packet. */

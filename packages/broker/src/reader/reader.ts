@@ -1,5 +1,5 @@
 /** The public face of readers: durable queues that a program inside the broker consumes in batches. */
-import type { MessageInit } from '../routing/encode-message.ts';
+import type { MessageInit } from '../message/encode-message.ts';
 
 export interface ReaderBounds {
   /** Upper bound on waiting messages, in bytes; each counts as its packet plus 10. Default: 1 GiB. */

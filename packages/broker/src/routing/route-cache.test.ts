@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { writeUtf8 } from '@godwit/protocol';
-import { Metrics } from '../metrics.ts';
+import { Metrics } from '../metrics/metrics.ts';
 import { Route } from './route.ts';
 import { hashBytes, RouteCache } from './route-cache.ts';
 

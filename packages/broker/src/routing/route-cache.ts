@@ -3,8 +3,8 @@
  * so that a flood of topics that are published once pushes out only what is not used. It is small
  * until there are topics for more.
  */
-import type { Limits } from '../limits.ts';
-import type { Metrics } from '../metrics.ts';
+import type { Metrics } from '../metrics/metrics.ts';
+import type { Limits } from '../settings/limits.ts';
 import type { Route } from './route.ts';
 
 const ways = 4;

@@ -2,7 +2,7 @@
  * All that the broker knows of one topic, resolved once: its checked name and who wants its
  * messages. Right as long as its generation is the router's; else the router has to look at it.
  */
-import type { AckLevel } from '../durable/ack-level.ts';
+import type { AckLevel } from '../settings/ack-level.ts';
 import { placesOf } from './filter-changes.ts';
 import type { PlainQoS } from './interest.ts';
 import { isReserved } from './reserved-topic.ts';

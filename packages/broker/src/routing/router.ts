@@ -9,12 +9,12 @@ import {
   parseTopicFilter,
   validateTopicName,
 } from '@godwit/protocol';
-import type { AckLevel } from '../durable/ack-level.ts';
-import { Metrics } from '../metrics.ts';
+import type { Message } from '../message/message.ts';
+import { Metrics } from '../metrics/metrics.ts';
 import type { Session } from '../session/session.ts';
+import type { AckLevel } from '../settings/ack-level.ts';
 import { FilterChanges } from './filter-changes.ts';
 import { Interest } from './interest.ts';
-import type { Message } from './message.ts';
 import { Route } from './route.ts';
 import { hashBytes, RouteCache, type RouteCacheLimits } from './route-cache.ts';
 import type { SharedGroup } from './shared-group.ts';

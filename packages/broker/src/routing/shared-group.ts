@@ -3,8 +3,8 @@
  * as its own subscription says. [MQTT-4.8.2-3] A strategy proposes one; the group goes on to others
  * as long as there is one that can take the message. Tells who has it, keeps no message itself.
  */
+import type { Message } from '../message/message.ts';
 import type { Session } from '../session/session.ts';
-import type { Message } from './message.ts';
 import { hashBytes } from './route-cache.ts';
 import { RoundRobin, type SharedStrategy } from './shared-strategy.ts';
 import type { Subscription } from './subscription.ts';

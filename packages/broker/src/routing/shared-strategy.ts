@@ -3,7 +3,7 @@
  * members only; what happens when none is, or the chosen one cannot take the message after all, is
  * for the group. One strategy object belongs to one group.
  */
-import type { Message } from './message.ts';
+import type { Message } from '../message/message.ts';
 import type { SharedGroup } from './shared-group.ts';
 import type { Subscription } from './subscription.ts';
 

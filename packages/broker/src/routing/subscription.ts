@@ -3,8 +3,8 @@
  * into one.
  */
 import type { QoS } from '@godwit/protocol';
+import { encodeIdentifiers } from '../message/subscription-identifiers.ts';
 import type { Session } from '../session/session.ts';
-import { encodeIdentifiers } from './subscription-identifiers.ts';
 
 /** What a client may say about a subscription. */
 export interface SubscriptionOptions {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { SeededRandom } from '@godwit/testkit';
-import { Metrics } from '../metrics.ts';
-import { encodeMessage } from '../routing/encode-message.ts';
+import { encodeMessage } from '../message/encode-message.ts';
+import { Metrics } from '../metrics/metrics.ts';
 import { Delivery, DeliveryQueue, QueueTotal } from './delivery.ts';
 
 function delivery(bytes = 10): Delivery {

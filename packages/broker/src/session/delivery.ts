@@ -1,6 +1,6 @@
 /** A message on its way to one session, once it has to wait or may have to be sent again. */
-import type { Metrics } from '../metrics.ts';
-import type { Message } from '../routing/message.ts';
+import type { Message } from '../message/message.ts';
+import type { Metrics } from '../metrics/metrics.ts';
 
 export class Delivery {
   /** With bytes of its own. */

@@ -4,8 +4,8 @@
  */
 import { OutboundState, PacketType } from '@godwit/protocol';
 import type { Connection } from '../connection/connection.ts';
-import { publishHeader, writePublish } from '../connection/publish-writer.ts';
-import type { Message } from '../routing/message.ts';
+import type { Message } from '../message/message.ts';
+import { publishHeader, writePublish } from '../output/publish-writer.ts';
 import { Delivery, DeliveryQueue } from './delivery.ts';
 import { countDrop, Outcome } from './outcome.ts';
 import type { Session } from './session.ts';

@@ -1,5 +1,5 @@
 /** What became of a message that one session was offered. */
-import type { Metrics } from '../metrics.ts';
+import type { Metrics } from '../metrics/metrics.ts';
 
 export const Outcome = {
   /** Sent, or kept until it can be. */

@@ -4,8 +4,8 @@
  * A stored session gets them through its queue, ahead of its client, so that they survive a restart.
  */
 import type { QoS } from '@godwit/protocol';
-import { Work } from '../connection/turns.ts';
-import type { Message } from '../routing/message.ts';
+import { Work } from '../load/turns.ts';
+import type { Message } from '../message/message.ts';
 import type { Subscription } from '../routing/subscription.ts';
 import { countDrop, Outcome } from './outcome.ts';
 import type { Session } from './session.ts';

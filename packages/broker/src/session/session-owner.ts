@@ -1,5 +1,5 @@
 /** Whose a session is: the user who began it, as far as somebody vouched for that user's name. */
-import type { ClientInfo, Welcome } from '../hooks.ts';
+import type { ClientInfo, Welcome } from '../hooks/hooks.ts';
 import type { Session } from './session.ts';
 
 /** Who may go on with the session of a client identifier, or begin it anew. */

@@ -3,7 +3,7 @@
  * `MemoryQueue`, and `StoredQueue` for what outlives the broker.
  */
 import type { Connection } from '../connection/connection.ts';
-import type { Message } from '../routing/message.ts';
+import type { Message } from '../message/message.ts';
 import type { Outcome } from './outcome.ts';
 
 export interface SessionQueue {

@@ -11,17 +11,17 @@ import {
   ReasonCode,
 } from '@godwit/protocol';
 import type { Connection } from '../connection/connection.ts';
-import { publishHeader, writePublish } from '../connection/publish-writer.ts';
 import type { Context } from '../context.ts';
 import { type DurableSession, storedInflightMax } from '../durable/durable-session.ts';
 import type { StoredDelivery } from '../durable/stored-delivery.ts';
-import type { Message } from '../routing/message.ts';
+import { nearlyFullFraction, type QueueAlarm } from '../hooks/queue-alarm.ts';
+import type { Message } from '../message/message.ts';
+import { publishHeader, writePublish } from '../output/publish-writer.ts';
 import type { Subscription } from '../routing/subscription.ts';
-import { Deadline } from '../timer-wheel.ts';
+import { Deadline } from '../time/timer-wheel.ts';
 import type { Delivery } from './delivery.ts';
 import { MemoryQueue } from './memory-queue.ts';
 import { countDrop, Outcome } from './outcome.ts';
-import { nearlyFullFraction, type QueueAlarm } from './queue-alarm.ts';
 import { RetainedFeed, type RetainedWalk } from './retained-feed.ts';
 import type { SessionQueue } from './session-queue.ts';
 import { SubscriptionSet } from './subscription-set.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { type ConnectPacket, PacketType, type QoS, type Will } from '@godwit/protocol';
 import { bytes, type RawClient } from '@godwit/testkit';
-import type { Hooks } from '../hooks.ts';
+import type { Hooks } from '../hooks/hooks.ts';
 import { subscribe, type TestBroker, testBroker, textOf } from '../testing/test-broker.ts';
 
 const { disconnect, publish, puback, pingreq, pingresp } = PacketType;

@@ -1,7 +1,7 @@
 /** Will messages: kept while a client is connected, published when it goes without a goodbye. */
 import type { Will } from '@godwit/protocol';
-import type { AccessHooks, ClientInfo } from '../hooks.ts';
-import { Deadline } from '../timer-wheel.ts';
+import type { AccessHooks, ClientInfo } from '../hooks/hooks.ts';
+import { Deadline } from '../time/timer-wheel.ts';
 import type { Session } from './session.ts';
 import { accountName } from './session-owner.ts';
 

@@ -1,7 +1,7 @@
 /** A broker on a hand engine, and what comes after it when it dies. */
 import type { ConnectPacket } from '@godwit/protocol';
 import type { RawClient } from '@godwit/testkit';
-import type { BrokerOptions } from '../broker-options.ts';
+import type { BrokerOptions } from '../options/broker-options.ts';
 import { HandEngine } from './hand-engine.ts';
 import { subscribe, type TestBroker, testBroker } from './test-broker.ts';
 

@@ -1,5 +1,5 @@
 /** Shared groups of members that are no sessions: each does what its fields say. */
-import type { Message } from '../routing/message.ts';
+import type { Message } from '../message/message.ts';
 import { SharedGroup } from '../routing/shared-group.ts';
 import type { SharedStrategy } from '../routing/shared-strategy.ts';
 import { Subscription } from '../routing/subscription.ts';

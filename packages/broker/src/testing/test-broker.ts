@@ -15,7 +15,7 @@ import type { Engine } from '@godwit/storage';
 import { RawClient, SeededRandom, VirtualClock } from '@godwit/testkit';
 import { MemoryNetwork } from '@godwit/transport';
 import { Broker } from '../broker.ts';
-import type { BrokerOptions } from '../broker-options.ts';
+import type { BrokerOptions } from '../options/broker-options.ts';
 
 export interface TestBroker {
   readonly broker: Broker;

@@ -4,7 +4,7 @@
  */
 import type { ProtocolVersion, QoS } from '@godwit/protocol';
 import fc from 'fast-check';
-import type { BrokerOptions } from '../broker-options.ts';
+import type { BrokerOptions } from '../options/broker-options.ts';
 
 export interface Member {
   readonly version: ProtocolVersion;

@@ -1,5 +1,4 @@
 /** Reads along on one connection, in both directions. Never changes what it sees. */
-
 import {
   decodePacket,
   FrameReader,
@@ -8,8 +7,8 @@ import {
   type ProtocolVersion,
 } from '@godwit/protocol';
 import type { Connection } from '../connection/connection.ts';
-import { hookClient } from '../hook-arguments.ts';
-import type { ClientInfo } from '../hooks.ts';
+import { hookClient } from '../hooks/hook-arguments.ts';
+import type { ClientInfo } from '../hooks/hooks.ts';
 import { packetFields } from './packet-text.ts';
 import type { ObservedConnection, TracedPacket, TracedSubject } from './tracer.ts';
 

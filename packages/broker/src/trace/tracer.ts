@@ -2,7 +2,6 @@
  * Shows what goes over connections, packet by packet, to whoever asked, while they do. Without
  * anybody, a connection has no tap, and all it costs is to see that.
  */
-
 import {
   type FrameReader,
   ProtocolError,
@@ -11,7 +10,7 @@ import {
 } from '@godwit/protocol';
 import { callGuarded, warnOnce } from '@godwit/runtime';
 import type { Connection } from '../connection/connection.ts';
-import type { ClientInfo } from '../hooks.ts';
+import type { ClientInfo } from '../hooks/hooks.ts';
 import { ConnectionTap, type TapOwner } from './connection-tap.ts';
 
 /** Which packets are shown: those of which all that is given holds. */

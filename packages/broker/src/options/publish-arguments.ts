@@ -1,0 +1,45 @@
+/** Checks the arguments of `Broker.publish`, which plain JavaScript may call with anything. */
+import { isValidTopicName } from '@godwit/protocol';
+import type { MessageInit } from '../message/encode-message.ts';
+import type { PublishOptions } from './broker-options.ts';
+
+/** @throws TypeError or RangeError that names the wrong argument */
+export function publishArguments(
+  topic: string,
+  payload: Uint8Array | string,
+  options: PublishOptions,
+): MessageInit {
+  if (typeof topic !== 'string') {
+    throw wrongType('topic', topic, 'a string, as in publish(topic, payload, { qos, retain })');
+  }
+  if (!isValidTopicName(topic)) {
+    throw new RangeError('topic: expected 1 to 65,535 bytes without U+0000, + and #');
+  }
+  if (typeof options !== 'object' || options === null) {
+    throw wrongType('options', options, 'an object, such as { qos: 1 }');
+  }
+  const { qos = 0, retain = false, properties } = options;
+  if (qos !== 0 && qos !== 1 && qos !== 2) {
+    throw new RangeError(`qos: is ${JSON.stringify(qos)}, expected 0, 1 or 2`);
+  }
+  const userProperties = properties?.userProperties ?? [];
+  if (!(Symbol.iterator in Object(userProperties))) {
+    throw wrongType('properties.userProperties', userProperties, 'an array of [name, value]');
+  }
+  return { topic, payload: bytesOf(payload), qos, retain, properties };
+}
+
+function bytesOf(payload: unknown): Uint8Array {
+  if (typeof payload === 'string') return new TextEncoder().encode(payload);
+  if (payload instanceof Uint8Array) return payload;
+  // Includes a Uint8Array of another realm, as under Jest.
+  if (ArrayBuffer.isView(payload)) {
+    return new Uint8Array(payload.buffer, payload.byteOffset, payload.byteLength);
+  }
+  throw wrongType('payload', payload, 'a string or a Uint8Array');
+}
+
+function wrongType(name: string, value: unknown, expected: string): TypeError {
+  const type = value === null ? 'null' : typeof value;
+  return new TypeError(`${name}: has type ${type}, expected ${expected}`);
+}

@@ -1,0 +1,114 @@
+/**
+ * Asks the hooks once more about what a client was allowed some time ago: its subscriptions, its
+ * will, what it may receive. What is refused now ends; whether the client has to go is the caller's.
+ */
+import { type Connection, Phase } from '../connection/connection.ts';
+import type { Context } from '../context.ts';
+import { isPending, timedOut, whenAnswered } from '../hooks/answers.ts';
+import { hookClient, publishRequest } from '../hooks/hook-arguments.ts';
+import type { Awaitable, ClientInfo } from '../hooks/hooks.ts';
+import type { PendingWill } from '../session/will.ts';
+import { applyReadPermissions, askReadPermissions } from './read-permissions.ts';
+
+/** The newest pending question of each connection. A slower, older answer must not override it. */
+const newestQuestions = new WeakMap<Connection, object>();
+
+/**
+ * Whether a connected client is still welcome and keeps all its permissions. A hook that fails or
+ * times out counts as no.
+ */
+export function keepsAll(connection: Connection): Awaitable<boolean> {
+  const { access, client, context } = connection;
+  connection.allowedRoute = null;
+  const welcome = falseOnError('isStillWelcome', context, client, () => {
+    if (!access.isStillWelcome) return true;
+    return context.hookRunner.withinTime(access.isStillWelcome(hookClient(client)), false);
+  });
+  return whenAnswered(welcome, isWelcome => {
+    if (!isWelcome) return false;
+    if (connection.phase !== Phase.open) return true;
+    const will = keepsWill(connection);
+    return whenAnswered(losesSubscriptions(connection), isLost =>
+      whenAnswered(will, isKept => isKept && !isLost),
+    );
+  });
+}
+
+/**
+ * Renews the client's receive filter and ends the subscriptions that are refused now.
+ * @returns true if a subscription ended or a hook failed; the caller then disconnects the client
+ */
+export function losesSubscriptions(connection: Connection): Awaitable<boolean> {
+  const { session, client, context } = connection;
+  if (session === null) return false;
+  connection.allowedRoute = null;
+  const question = {};
+  newestQuestions.set(connection, question);
+  const kept = falseOnError('authorizeSubscribe or authorizeReceive', context, client, () =>
+    whenAnswered(askReadPermissions(connection, session), permissions => {
+      // A client that has left is checked again when it returns.
+      if (connection.phase !== Phase.open) return true;
+      if (permissions === timedOut) return false;
+      const isNewest = newestQuestions.get(connection) === question;
+      if (isNewest) newestQuestions.delete(connection);
+      const filter =
+        newestQuestions.has(connection) || isNewest ? permissions.filter : session.receives;
+      return !applyReadPermissions(connection, { ...permissions, filter });
+    }),
+  );
+  return whenAnswered(kept, isKept => !isKept);
+}
+
+/** Whether a delayed will may still be published, some time after its client left. */
+export function isStillAllowed(will: PendingWill, context: Context): Awaitable<boolean> {
+  return will.delaySeconds === 0 || mayPublish(will, will.client, context);
+}
+
+function keepsWill({ session, client, context }: Connection): Awaitable<boolean> {
+  if (!session?.will) return true;
+  const { will } = session;
+  let staysConnected = false;
+  const allowed = mayPublish(will, client, context, () => {
+    staysConnected = true;
+  });
+  return whenAnswered(allowed, isAllowed => {
+    if (!isAllowed && session.will === will && !context.hookRunner.isStopped) will.discard();
+    return isAllowed || staysConnected;
+  });
+}
+
+/** @param onDrop called if the refusal costs only the will, not the connection */
+function mayPublish(
+  { access, will }: PendingWill,
+  client: ClientInfo,
+  context: Context,
+  onDrop?: () => void,
+): Awaitable<boolean> {
+  if (!access?.authorizePublish) return true;
+  return falseOnError('authorizePublish', context, client, () => {
+    const asked = access.authorizePublish!(hookClient(client), publishRequest(will));
+    return whenAnswered(context.hookRunner.withinTime(asked, false), answer => {
+      if (typeof answer === 'object' && answer?.dropsWill) onDrop?.();
+      return answer === true;
+    });
+  });
+}
+
+/** Returns the result of `ask`. If `ask` fails, reports the error and returns false. */
+function falseOnError(
+  name: string,
+  { hookRunner }: Context,
+  client: ClientInfo,
+  ask: () => Awaitable<boolean>,
+): Awaitable<boolean> {
+  const failed = (error: unknown): boolean => {
+    hookRunner.failed(name, client, error);
+    return false;
+  };
+  try {
+    const answer = ask();
+    return isPending(answer) ? answer.catch(failed) : answer;
+  } catch (error) {
+    return failed(error);
+  }
+}

@@ -1,0 +1,57 @@
+/** Publishes messages of the embedding program with the promise that a PUBACK gives to a client. */
+import { isValidTopicName, ReasonCode } from '@godwit/protocol';
+import type { Context } from '../context.ts';
+import { publishedMessage } from '../hooks/hook-arguments.ts';
+import { encodeMessage, type MessageInit } from '../message/encode-message.ts';
+import { distribute, needsStorage, unstored } from './distribute.ts';
+
+/** The outcome of `Broker.publishDurably`. */
+export interface PublishedDurably {
+  /** How many messages, counted from the first, are published and durable. */
+  readonly count: number;
+  /** Why the next message can never be published; null if there is none, or it only lacks room. */
+  readonly fault: string | null;
+}
+
+export async function publishDurably(
+  context: Context,
+  messages: readonly MessageInit[],
+): Promise<PublishedDurably> {
+  const { durability } = context;
+  let count = 0;
+  let fault: string | null = null;
+  try {
+    while (count < messages.length && publish(context, messages[count])) count += 1;
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+    fault = error.message;
+  }
+  if (durability?.acceptor.isPending) {
+    await new Promise<void>(resolve => durability.engine.accepts.settle(resolve));
+  }
+  return { count, fault };
+}
+
+/** @returns false if there is no room for the message now */
+function publish(context: Context, init: MessageInit): boolean {
+  const { router, clock, hooks, retained, durability, limits, features } = context;
+  if (!isValidTopicName(init.topic)) throw new RangeError('the topic is not a valid topic name');
+  if (init.retain && !features.retain) throw new RangeError('features.retain is off');
+  const message = encodeMessage(init, '');
+  const route = router.route(message.bytes, message.topicStart, message.topicEnd);
+  if (route.topicBytes.length > limits.topicBytesMax || route.levels > limits.topicLevelsMax) {
+    throw new RangeError('the topic is above limits.topicBytesMax or limits.topicLevelsMax');
+  }
+  if (durability?.isFull && needsStorage(message, route)) return false;
+  if (context.queueGate.rejects(message, route)) return false;
+  message.startExpiry(clock.wallMs());
+  message.account = retained.accounts.of('');
+  if (hooks.onPublish !== undefined) {
+    context.hookRunner.watch('onPublish', null, hooks.onPublish(null, publishedMessage(message)));
+    router.refresh(route);
+  }
+  const distributed = distribute(context, message, route, null, 0);
+  if (distributed === unstored) return false;
+  if (distributed.reasonCode !== ReasonCode.quotaExceeded) return true;
+  throw new RangeError('a limit on retained messages is reached');
+}
