@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
-import type { DisconnectInfo, RefusalCode } from './hooks/hooks.ts';
+import type { DisconnectInfo, RefusalCode } from './hooks/hook-types.ts';
 import { publishOf, subscribe, testBroker } from './testing/test-broker.ts';
 
 const { disconnect, publish } = PacketType;

@@ -15,7 +15,7 @@ import {
   type UrlListener,
 } from '@godwit/transport/node';
 import { Broker } from './broker.ts';
-import type { Awaitable } from './hooks/hooks.ts';
+import type { Awaitable } from './hooks/hook-types.ts';
 import type { BrokerOptions, CloseOptions } from './options/broker-options.ts';
 import { checkListenerOptions } from './options/check-options.ts';
 import { defaultLimits } from './settings/limits.ts';

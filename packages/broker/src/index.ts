@@ -34,8 +34,6 @@ export type {
 } from './hooks/auth-method.ts';
 export { checkHooks } from './hooks/check-hooks.ts';
 export type {
-  AccessHooks,
-  AsyncHooks,
   AuthenticateAnswer,
   Awaitable,
   ClientInfo,
@@ -44,20 +42,24 @@ export type {
   ConnectRequest,
   DisconnectInfo,
   Explanation,
-  Hooks,
   PublishAnswer,
-  PublishedMessage,
   PublishRequest,
-  ReceiveFilter,
   Refusal,
   RefusalCode,
   SubscribeAnswer,
   SubscribeRequest,
   Welcome,
+} from './hooks/hook-types.ts';
+export type {
+  AccessHooks,
+  AsyncHooks,
+  Hooks,
+  PublishedMessage,
+  ReceiveFilter,
 } from './hooks/hooks.ts';
 export type { QueueAlarm } from './hooks/queue-alarm.ts';
 export type { GroupInfo, MemberInfo } from './inspect/group-info.ts';
-export { type BrokerPhase, Inspector } from './inspect/inspector.ts';
+export { Inspector } from './inspect/inspector.ts';
 export type { RetainedInfo, RetainedLevel } from './inspect/retained-info.ts';
 export type {
   ConnectionInfo,
@@ -74,6 +76,7 @@ export {
   sessionOrders,
 } from './inspect/session-search.ts';
 export type { Totals } from './inspect/totals.ts';
+export type { BrokerPhase } from './lifecycle/lifecycle.ts';
 export { type Load, type LoadState, loadStates } from './load/load-monitor.ts';
 export type { MessageInit } from './message/encode-message.ts';
 export { Histogram } from './metrics/histogram.ts';
@@ -110,10 +113,5 @@ export {
 } from './settings/limits.ts';
 export { type QueueFullPolicy, queueFullPolicies } from './settings/queue-full-policy.ts';
 export { packetFields, shownUsername } from './trace/packet-text.ts';
-export {
-  type FrameObserver,
-  type ObservedConnection,
-  type TracedPacket,
-  type TraceFilter,
-  Tracer,
-} from './trace/tracer.ts';
+export type { ObservedConnection, TracedPacket } from './trace/trace-types.ts';
+export { type FrameObserver, type TraceFilter, Tracer } from './trace/tracer.ts';

@@ -1,11 +1,16 @@
-/** Makes what all parts of a broker share, as its options say. */
-import { isThenable, systemClock, systemRandom } from '@godwit/runtime';
+/**
+ * Builds the parts of a broker and joins them in one object. Each folder declares its own narrow
+ * interface for the parts that it needs, and this object satisfies all of them.
+ */
+import { isThenable, type Random, systemClock, systemRandom } from '@godwit/runtime';
+import type { HttpRequest } from '@godwit/transport';
 import { Admission } from './admission/admission.ts';
 import { AttributeTable } from './attributes/attribute-table.ts';
-import { publishRatePolicies } from './connection/inbound-rate.ts';
+import { type PublishRatePolicy, publishRatePolicies } from './connection/inbound-rate.ts';
 import { UnfinishedConnects } from './connection/unfinished-connects.ts';
-import type { Context } from './context.ts';
+import { Durability } from './durable/durability.ts';
 import { HookRunner } from './hooks/hook-runner.ts';
+import type { AsyncHooks } from './hooks/hooks.ts';
 import { LoadMonitor } from './load/load-monitor.ts';
 import { type MemoryUse, memoryUse } from './load/memory-use.ts';
 import { Turns } from './load/turns.ts';
@@ -21,25 +26,58 @@ import { QueueGate } from './routing/queue-gate.ts';
 import { Router } from './routing/router.ts';
 import { sharedStrategy } from './routing/shared-strategy.ts';
 import { QueueTotal } from './session/delivery.ts';
-import { sessionTakeovers } from './session/session-owner.ts';
+import type { Session } from './session/session.ts';
+import { type SessionTakeover, sessionTakeovers } from './session/session-owner.ts';
 import { SessionTable } from './session/session-table.ts';
 import { ackRules } from './settings/ack-level.ts';
-import { resolveFeatures } from './settings/features.ts';
-import { resolveLimits } from './settings/limits.ts';
-import { queueFullPolicies } from './settings/queue-full-policy.ts';
+import { type Features, resolveFeatures } from './settings/features.ts';
+import { type Limits, resolveLimits } from './settings/limits.ts';
+import { type QueueFullPolicy, queueFullPolicies } from './settings/queue-full-policy.ts';
 import { SteadyClock } from './time/steady-clock.ts';
 import { TimerWheel } from './time/timer-wheel.ts';
+
+/** Only `Broker` sees this type. */
+export interface BrokerParts {
+  readonly clock: SteadyClock;
+  readonly random: Random;
+  readonly limits: Limits;
+  readonly features: Features;
+  /** Payloads that say they are UTF-8 are checked. */
+  readonly checkPayloadFormat: boolean;
+  readonly hooks: AsyncHooks;
+  readonly hookRunner: HookRunner;
+  /** The HTTP request of each WebSocket connection, until its CONNECT arrives. */
+  readonly httpRequests: WeakMap<object, HttpRequest>;
+  readonly metrics: Metrics;
+  readonly received: MessageCounts;
+  readonly sent: MessageCounts;
+  readonly latencies: Latencies;
+  readonly wheel: TimerWheel;
+  readonly flusher: Flusher;
+  readonly slabs: SlabPool;
+  readonly turns: Turns;
+  readonly router: Router;
+  readonly retained: Retained;
+  readonly sessions: SessionTable;
+  readonly attributes: AttributeTable<Session>;
+  readonly admission: Admission;
+  readonly load: LoadMonitor;
+  readonly outbound: OutboundBudget;
+  readonly unfinished: UnfinishedConnects;
+  readonly queued: QueueTotal;
+  readonly queueGate: QueueGate;
+  readonly queueFullPolicy: QueueFullPolicy;
+  readonly publishRatePolicy: PublishRatePolicy;
+  readonly sessionTakeover: SessionTakeover;
+  /** Null for a broker without a storage engine: nothing survives it. */
+  durability: Durability | null;
+}
 
 /** Memory kept for output blocks that are not in use, in bytes. */
 const slabPoolBytesMax = 32 * 1024 * 1024;
 
-/**
- * Without durability, which needs a context itself.
- * @throws RangeError for an option that is unknown or out of its range
- */
-export function newContext(options: BrokerOptions): {
-  -readonly [key in keyof Context]: Context[key];
-} {
+/** @throws RangeError for an option that is unknown or out of its range */
+export function newContext(options: BrokerOptions): BrokerParts {
   const { random = systemRandom, hooks = {} } = options;
   const clock = new SteadyClock(options.clock ?? systemClock);
   const limits = resolveLimits(options.limits ?? {});
@@ -54,7 +92,7 @@ export function newContext(options: BrokerOptions): {
   const load = new LoadMonitor(limits, metrics, memory, now =>
     hookRunner.notify('onLoad', null, () => hooks.onLoad?.(now)),
   );
-  return {
+  const parts: BrokerParts = {
     clock,
     random,
     limits,
@@ -79,7 +117,7 @@ export function newContext(options: BrokerOptions): {
       ackRules(options.ackRules ?? []),
     ),
     retained: new Retained(limits, metrics, random.uint32()),
-    sessions: new SessionTable(),
+    sessions: new SessionTable(() => parts),
     attributes: new AttributeTable(options.indexedAttributes ?? []),
     admission: new Admission({ clock, limits, metrics, load }, options.engine?.bans ?? null),
     load,
@@ -94,6 +132,12 @@ export function newContext(options: BrokerOptions): {
     ...policiesOf(options),
     durability: null,
   };
+  if (options.engine !== undefined) {
+    parts.durability = new Durability(options.engine, parts);
+    parts.durability.heldWills.graceMs = options.willGraceMs ?? 0;
+    parts.durability.shares.configure(options.limits ?? {});
+  }
+  return parts;
 }
 
 /** @param memoryBytes what the owner of the broker counts; there is no end to it but a limit */
@@ -115,7 +159,7 @@ function memoryUseOf(memoryBytes: (() => number) | undefined, runner: HookRunner
 
 function policiesOf(
   options: BrokerOptions,
-): Pick<Context, 'queueFullPolicy' | 'publishRatePolicy' | 'sessionTakeover'> {
+): Pick<BrokerParts, 'queueFullPolicy' | 'publishRatePolicy' | 'sessionTakeover'> {
   const { queueFullPolicy = 'drop-newest', publishRatePolicy = 'delay' } = options;
   const { sessionTakeover = 'same-user' } = options;
   checkOneOf('queueFullPolicy', queueFullPolicy, queueFullPolicies);

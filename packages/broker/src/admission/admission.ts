@@ -4,21 +4,29 @@
  * and counts; the connection answers.
  */
 import { ReasonCode } from '@godwit/protocol';
+import type { Clock } from '@godwit/runtime';
 import type { Table } from '@godwit/storage';
-import type { Context } from '../context.ts';
-import type { ClientInfo } from '../hooks/hooks.ts';
+import type { ClientInfo } from '../hooks/hook-types.ts';
+import type { LoadMonitor } from '../load/load-monitor.ts';
+import type { Metrics } from '../metrics/metrics.ts';
+import type { Limits } from '../settings/limits.ts';
 import { bucketOf, TokenBucket } from '../time/token-bucket.ts';
 import { Bans } from './bans.ts';
 import type { Entrance, Ticket } from './entrance.ts';
 import { customerKey, parseAddress } from './ip-network.ts';
 import { Recent } from './recent.ts';
 
+interface AdmissionContext {
+  readonly clock: Clock;
+  readonly limits: Limits;
+  readonly metrics: Metrics;
+  readonly load: LoadMonitor;
+}
+
 interface Connects {
   sinceMs: number;
   count: number;
 }
-
-type AdmissionContext = Pick<Context, 'clock' | 'limits' | 'metrics' | 'load'>;
 
 export class Admission {
   readonly bans: Bans;

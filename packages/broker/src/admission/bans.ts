@@ -5,7 +5,7 @@
  */
 import type { Clock } from '@godwit/runtime';
 import type { Table } from '@godwit/storage';
-import type { ClientInfo } from '../hooks/hooks.ts';
+import type { ClientInfo } from '../hooks/hook-types.ts';
 import { liesIn, networkKey, parseAddress, parseNetwork } from './ip-network.ts';
 
 /** What a ban names. */
@@ -192,7 +192,7 @@ export class Bans {
  * Whether a client is one that a ban is for.
  * @throws RangeError for an address that is none
  */
-export function isMeant({ kind, value }: BanRequest | Ban): (client: ClientInfo) => boolean {
+export function banMatcher({ kind, value }: BanRequest | Ban): (client: ClientInfo) => boolean {
   if (kind !== 'address') return client => client[kind] === value;
   const network = parseNetwork(value);
   return client => liesIn(client.remoteAddress, network);

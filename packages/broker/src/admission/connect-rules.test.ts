@@ -2,7 +2,8 @@ import { deepEqual, equal, match } from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { type ConnackPacket, type ConnectPacket, PacketType } from '@godwit/protocol';
 import { RawClient } from '@godwit/testkit';
-import type { ConnectAttempt, Hooks } from '../hooks/hooks.ts';
+import type { ConnectAttempt } from '../hooks/hook-types.ts';
+import type { Hooks } from '../hooks/hooks.ts';
 import { arrivedAt, publishOf, subscribe, testBroker } from '../testing/test-broker.ts';
 import type { EntranceOptions } from './entrance.ts';
 

@@ -5,10 +5,10 @@
  */
 import type { PublishPacket } from '@godwit/protocol';
 import type { Engine } from '@godwit/storage';
-import { readSession, readSubscription } from '../durable/records.ts';
 import { brokerMark, readBrokerMark } from '../format/broker-mark.ts';
 import { EntryView, publishOf } from '../format/entry-format.ts';
 import { isOver, noProgress, type ProgressMark, readProgress } from '../format/progress-mark.ts';
+import { readSession, readSubscription } from '../format/session-record.ts';
 import { readWill } from '../format/will-record.ts';
 import { decodeIdentifiers } from '../message/subscription-identifiers.ts';
 import type {

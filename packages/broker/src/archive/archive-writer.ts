@@ -5,10 +5,15 @@
 import { isValidTopicName, parseTopicFilter } from '@godwit/protocol';
 import { type Engine, EngineError } from '@godwit/storage';
 import { Attributes } from '../attributes/attributes.ts';
-import { subscriptionKey, writeSession, writeSubscription } from '../durable/records.ts';
-import { readerOwner, readersFormat } from '../durable/session-reader.ts';
 import { brokerMark } from '../format/broker-mark.ts';
 import { EntryWriter, type TargetInit } from '../format/entry-format.ts';
+import {
+  readerOwner,
+  readersFormat,
+  subscriptionKey,
+  writeSession,
+  writeSubscription,
+} from '../format/session-record.ts';
 import { spareWillKey, writeWill } from '../format/will-record.ts';
 import { encodeMessage } from '../message/encode-message.ts';
 import type { Message } from '../message/message.ts';

@@ -1,6 +1,6 @@
 /** How far a session has come, while its messages are read from an archive: becomes its mark. */
-import { storedInflightMax } from '../durable/durable-session.ts';
 import { writeProgress } from '../format/progress-mark.ts';
+import { storedInflightMax } from '../session/session-store.ts';
 import type { ArchivedSession } from './archive-record.ts';
 
 const packetIdMax = 65_535;

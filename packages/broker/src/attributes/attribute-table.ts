@@ -2,15 +2,14 @@
  * The attributes of all clients that have some, by session; and which sessions have a value, for
  * those paths that are indexed. Clients without attributes cost nothing.
  */
-import type { Session } from '../session/session.ts';
 import type { Attributes } from './attributes.ts';
 
 /** Sessions by value. */
-type Index = Map<string, Set<Session>>;
+type Index<Session> = Map<string, Set<Session>>;
 
-export class AttributeTable {
+export class AttributeTable<Session> {
   readonly #bySession: Map<Session, Attributes>;
-  readonly #indexes: ReadonlyMap<string, Index>;
+  readonly #indexes: ReadonlyMap<string, Index<Session>>;
 
   /** @param indexed paths by whose values sessions are found without looking at all of them */
   constructor(indexed: readonly string[]) {
@@ -49,13 +48,13 @@ export class AttributeTable {
   }
 }
 
-function add(index: Index, value: string, session: Session): void {
+function add<Session>(index: Index<Session>, value: string, session: Session): void {
   const found = index.get(value);
   if (found === undefined) index.set(value, new Set([session]));
   else found.add(session);
 }
 
-function remove(index: Index, value: string, session: Session): void {
+function remove<Session>(index: Index<Session>, value: string, session: Session): void {
   const found = index.get(value);
   found?.delete(session);
   if (found?.size === 0) index.delete(value);

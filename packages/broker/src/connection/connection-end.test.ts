@@ -3,7 +3,7 @@ import { suite, test } from 'node:test';
 import { type Packet, PacketType } from '@godwit/protocol';
 import { bytes } from '@godwit/testkit';
 import type { ByteStream, StreamHandlers } from '@godwit/transport';
-import type { DisconnectInfo } from '../hooks/hooks.ts';
+import type { DisconnectInfo } from '../hooks/hook-types.ts';
 import { testBroker } from '../testing/test-broker.ts';
 
 const { connect, disconnect } = PacketType;

@@ -1,15 +1,20 @@
 /** Ends a connection when what let its client in, such as a token, is over. Never extends itself. */
 import { ReasonCode } from '@godwit/protocol';
 import { Deadline } from '../time/timer-wheel.ts';
-import type { Connection } from './connection.ts';
+import type { ConnectionContext } from './connection-context.ts';
+
+interface ExpiringConnection {
+  readonly context: ConnectionContext;
+  disconnect(reasonCode: number): void;
+}
 
 /** A thousand years: what a token says may be any number. */
 const delayMsMax = 1000 * 365 * 86_400_000;
 
 export class PermissionEnd extends Deadline {
-  readonly #connection: Connection;
+  readonly #connection: ExpiringConnection;
 
-  constructor(connection: Connection) {
+  constructor(connection: ExpiringConnection) {
     super();
     this.#connection = connection;
   }

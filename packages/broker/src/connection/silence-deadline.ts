@@ -11,14 +11,14 @@ export abstract class SilenceDeadline extends Deadline {
   allowedTicks = 0;
 
   /** Starts measuring silence now. `onDeadline` is first called after `delayMs`. */
-  protected allowSilenceMs(wheel: TimerWheel, delayMs: number): void {
+  allowSilenceMs(wheel: TimerWheel, delayMs: number): void {
     this.lastSeenTick = wheel.awakeTick;
     this.allowedTicks = Math.ceil(delayMs / tickMs);
     wheel.set(this, delayMs);
   }
 
   /** Starts measuring silence at the beginning of the current tick; 0 ticks: no limit. */
-  protected allowSilenceTicks(wheel: TimerWheel, ticks: number): void {
+  allowSilenceTicks(wheel: TimerWheel, ticks: number): void {
     this.lastSeenTick = wheel.awakeTick;
     this.allowedTicks = ticks;
     if (ticks === 0) wheel.clear(this);
@@ -26,7 +26,7 @@ export abstract class SilenceDeadline extends Deadline {
   }
 
   /** Sets the deadline again if the client has time left. @returns false if it has none */
-  protected extendDeadline(wheel: TimerWheel): boolean {
+  extendDeadline(wheel: TimerWheel): boolean {
     const ticksLeft = this.lastSeenTick + this.allowedTicks - wheel.awakeTick;
     if (ticksLeft > 0) wheel.setTicks(this, ticksLeft);
     return ticksLeft > 0;

@@ -3,15 +3,22 @@
  * acknowledged stays in its session.
  */
 import { ReasonCode } from '@godwit/protocol';
-import type { Connection } from './connection.ts';
+import type { Outbox } from '../output/outbox.ts';
+import type { ConnectionContext } from './connection-context.ts';
 import { SilenceDeadline } from './silence-deadline.ts';
 
+interface SlowConnection {
+  readonly context: ConnectionContext;
+  readonly outbox: Outbox;
+  disconnect(reasonCode: number): void;
+}
+
 export class SlowClient extends SilenceDeadline {
-  readonly #connection: Connection;
+  readonly #connection: SlowConnection;
   /** What it had taken when the time began. */
   #takenBytes: number;
 
-  constructor(connection: Connection) {
+  constructor(connection: SlowConnection) {
     super();
     this.#connection = connection;
     this.#takenBytes = 0;

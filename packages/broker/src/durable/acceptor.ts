@@ -4,15 +4,19 @@
  * hands it to the sessions. What needs no log never comes here.
  */
 import assert from 'node:assert/strict';
-import { PacketType } from '@godwit/protocol';
 import type { AcceptLog } from '@godwit/storage';
-import type { Connection } from '../connection/connection.ts';
-import { DiskBacklog } from '../connection/disk-backlog.ts';
-import type { Context } from '../context.ts';
 import { EntryView, EntryWriter, type TargetInit } from '../format/entry-format.ts';
 import type { Message } from '../message/message.ts';
+import type { Latencies } from '../metrics/latencies.ts';
+import type { SteadyClock } from '../time/steady-clock.ts';
 import type { DurableSession } from './durable-session.ts';
 import { PendingAnswers } from './pending-answers.ts';
+import type { AnswerType, Publisher } from './publisher.ts';
+
+export interface AcceptorContext {
+  readonly clock: SteadyClock;
+  readonly latencies: Latencies;
+}
 
 /** What {@link Acceptor.commit} came to. */
 export const Accepted = {
@@ -67,16 +71,12 @@ export class Acceptor {
   #message: Message | null;
   /** Position of the newest entry, also if an earlier run wrote it. */
   lastAt: number;
-  readonly #context: Pick<Context, 'clock' | 'latencies'>;
+  readonly #context: AcceptorContext;
   /** Position of the offer that is being timed; 0: none is. */
   #timedAt: number;
   #timedSinceMs: number;
 
-  constructor(
-    log: AcceptLog,
-    handlers: AcceptorHandlers,
-    context: Pick<Context, 'clock' | 'latencies'>,
-  ) {
+  constructor(log: AcceptLog, handlers: AcceptorHandlers, context: AcceptorContext) {
     this.sessions = new Map();
     this.isFull = false;
     this.#log = log;
@@ -202,20 +202,14 @@ export class Acceptor {
   }
 
   /**
-   * Acknowledges a PUBLISH of `connection` once all that was offered up to now is durable: at once
+   * Acknowledges a PUBLISH of `publisher` once all that was offered up to now is durable: at once
    * when it is. `reasonCode` is below 0x80.
    */
-  acknowledge(
-    connection: Connection,
-    type: typeof PacketType.puback | typeof PacketType.pubrec,
-    packetId: number,
-    reasonCode: number,
-  ): void {
-    if (this.#pending.length === 0) answer(connection, type, packetId, reasonCode);
+  acknowledge(publisher: Publisher, type: AnswerType, packetId: number, reasonCode: number): void {
+    if (this.#pending.length === 0) publisher.answer(type, packetId, reasonCode);
     else {
-      this.#pending.push(this.lastAt, connection, packetId, type, reasonCode);
-      connection.diskBacklog ??= new DiskBacklog(connection.context.limits.receiveMaximum);
-      connection.diskBacklog.add();
+      this.#pending.push(this.lastAt, publisher, packetId, type, reasonCode);
+      publisher.deferAnswer();
     }
   }
 
@@ -232,13 +226,10 @@ export class Acceptor {
       this.#timedAt = 0;
     }
     while (pending.length > 0 && pending.at <= upTo) {
-      const { at, connection, packetId, type, reasonCode } = pending;
+      const { at, publisher, packetId, type, reasonCode } = pending;
       pending.shift();
-      if (connection === null) this.#dispatch(at);
-      else if (connection.session?.connection === connection) {
-        connection.diskBacklog!.remove();
-        answer(connection, type, packetId, reasonCode);
-      }
+      if (publisher === null) this.#dispatch(at);
+      else publisher.answerDeferred(type as AnswerType, packetId, reasonCode);
     }
   }
 
@@ -266,9 +257,4 @@ export class Acceptor {
       this.#handlers.onRetained(at, view);
     }
   }
-}
-
-function answer(connection: Connection, type: number, packetId: number, reasonCode: number): void {
-  if (type === PacketType.puback) connection.session!.inbound.acknowledge();
-  connection.acknowledge(type as typeof PacketType.puback, packetId, reasonCode);
 }

@@ -2,26 +2,38 @@
  * What a broker with a storage engine has beside one without: the log that answers for messages,
  * the records of what must survive, and how both come back when it starts.
  */
+import { ReasonCode } from '@godwit/protocol';
 import type { Engine, EngineHealth } from '@godwit/storage';
-import type { Context } from '../context.ts';
 import { brokerMark, writeBrokerMark } from '../format/broker-mark.ts';
 import { EntryView } from '../format/entry-format.ts';
+import type { HookRunner } from '../hooks/hook-runner.ts';
+import type { AsyncHooks } from '../hooks/hooks.ts';
 import { machineBytes } from '../load/memory-use.ts';
+import type { Metrics } from '../metrics/metrics.ts';
+import type { Router } from '../routing/router.ts';
 import type { Subscription } from '../routing/subscription.ts';
 import type { Session } from '../session/session.ts';
+import type { SessionStorage } from '../session/session-context.ts';
 import type { PendingWill } from '../session/will.ts';
-import { Acceptor, type AcceptorHandlers } from './acceptor.ts';
-import { DurableSession } from './durable-session.ts';
+import { Acceptor, type AcceptorContext, type AcceptorHandlers } from './acceptor.ts';
+import { DurableSession, durableOf } from './durable-session.ts';
 import { HeldWills } from './held-wills.ts';
 import { LateMessages } from './late-messages.ts';
 import { QueueShares } from './queue-shares.ts';
-import { Records } from './records.ts';
-import { Recovery } from './recovery.ts';
+import { Records, type RecordsContext } from './records.ts';
+import { Recovery, type RecoveryContext } from './recovery.ts';
 import { RetainedSaver } from './retained-saver.ts';
 import { TimeSaver } from './time-saver.ts';
 import { WillStore } from './will-store.ts';
 
-export class Durability {
+interface DurabilityContext extends AcceptorContext, RecordsContext, RecoveryContext {
+  readonly metrics: Metrics;
+  readonly router: Router;
+  readonly hooks: AsyncHooks;
+  readonly hookRunner: HookRunner;
+}
+
+export class Durability implements SessionStorage<Session> {
   readonly engine: Engine;
   readonly acceptor: Acceptor;
   readonly records: Records;
@@ -31,7 +43,7 @@ export class Durability {
   readonly #time: TimeSaver;
   readonly heldWills: HeldWills;
   readonly #retained: RetainedSaver;
-  readonly #context: Context;
+  readonly #context: DurabilityContext;
   /** Of the next session that is to be durable. */
   #nextNumber: number;
   #health: EngineHealth;
@@ -41,8 +53,7 @@ export class Durability {
   /** Wait for room in the log. */
   #waiting: Map<object, () => void>;
 
-  /** @param onRefused there is no room to put the session on record: it must not go on */
-  constructor(engine: Engine, context: Context, onRefused: (session: Session) => void) {
+  constructor(engine: Engine, context: DurabilityContext) {
     const { accepts, retained } = engine;
     this.engine = engine;
     this.#context = context;
@@ -53,7 +64,7 @@ export class Durability {
       onWill: (id, at) => this.wills.offered(id, at),
     };
     this.acceptor = new Acceptor(accepts, handlers, context);
-    this.records = new Records(engine, onRefused);
+    this.records = new Records(engine, context, session => this.#refuse(session));
     this.wills = new WillStore(engine);
     this.shares = new QueueShares(accepts, this.acceptor.sessions, machineBytes());
     this.#time = new TimeSaver(context.clock, context.wheel, accepts);
@@ -117,7 +128,7 @@ export class Durability {
    * Stores a subscription. Resolves when it is durable, or with false if there is no room.
    * @param wantsRetained the subscription is about to get the retained messages that it matches
    */
-  subscribe(subscription: Subscription, wantsRetained: boolean): Promise<boolean> {
+  subscribe(subscription: Subscription<Session>, wantsRetained: boolean): Promise<boolean> {
     if (wantsRetained && subscription.isStored && this.#mayMatchRetained(subscription.filter)) {
       this.records.oweFeed(subscription, this.acceptor.lastAt);
     }
@@ -131,6 +142,22 @@ export class Durability {
     return first !== undefined;
   }
 
+  feedCompletion(subscription: Subscription<Session>): (() => void) | undefined {
+    return this.records.feedCompletion(subscription);
+  }
+
+  save(session: Session): Promise<void> {
+    return this.records.putSession(session);
+  }
+
+  /** Ends a session whose first record found no room, so that its client does not rely on it. */
+  #refuse(session: Session): void {
+    const { metrics, sessions } = this.#context;
+    metrics.sessionsRefused += 1;
+    session.outlet?.disconnect(ReasonCode.quotaExceeded);
+    if (sessions.get(session.clientId) === session) sessions.end(session);
+  }
+
   /** Makes a new session durable. */
   begin(session: Session): void {
     this.adopt(session, this.#nextNumber);
@@ -139,7 +166,13 @@ export class Durability {
 
   /** Makes a session durable that had its number in an earlier run. */
   adopt(session: Session, number: number): DurableSession {
-    const durable = new DurableSession(session, number, this.engine.accepts);
+    const durable = new DurableSession(
+      session,
+      number,
+      this.engine.accepts,
+      this.shares,
+      this.acceptor,
+    );
     session.makeDurable(durable);
     this.acceptor.sessions.set(number, durable);
     return durable;
@@ -150,7 +183,7 @@ export class Durability {
    * @param isReplaced another session of the client takes its place on record
    */
   end(session: Session, isReplaced: boolean): void {
-    const { durable } = session;
+    const durable = durableOf(session);
     if (durable === null) return;
     const subscribed = Array.from(session.subscriptions.values(), ({ filter }) => filter);
     const filters = [...subscribed, ...session.withdrawn];
@@ -179,7 +212,7 @@ export class Durability {
       for (const filter of filters) {
         if (session.subscriptions.get(filter) !== undefined) continue;
         if (session.withdrawn.has(filter)) continue;
-        this.records.removeSubscription({ session, filter }).catch(() => {});
+        this.records.removeSubscription(session, filter).catch(() => {});
       }
     });
   }
@@ -252,7 +285,7 @@ export class Durability {
     if (this.#health === 'full') return;
     this.#retained.retry();
     this.wills.retry();
-    this.records.retry(this.#context.clock.wallMs());
+    this.records.retry();
     const waiting = this.#waiting;
     this.#waiting = new Map();
     for (const resolve of waiting.values()) resolve();

@@ -4,15 +4,32 @@
  */
 import type { AcceptLog } from '@godwit/storage';
 import { type ProgressMark, writeProgress } from '../format/progress-mark.ts';
+import type { Message } from '../message/message.ts';
+import type { StoredDelivery } from '../session/delivery.ts';
 import type { Session } from '../session/session.ts';
+import type { SessionStore } from '../session/session-store.ts';
+import type { QueueShares } from './queue-shares.ts';
 import type { SessionReader } from './session-reader.ts';
-import type { StoredDelivery } from './stored-delivery.ts';
-import { StoredQueue } from './stored-queue.ts';
+import { type QueueLedger, StoredQueue } from './stored-queue.ts';
 
-/** Messages in flight to one durable session at most: what its mark has room for. */
-export const storedInflightMax = 4096;
+/** Collects the sessions that get a message, so that the message is stored once for all. */
+interface Collector {
+  add(
+    durable: DurableSession,
+    message: Message,
+    qos: 1 | 2,
+    retain: boolean,
+    identifiers: Uint8Array | null,
+    share: string | null,
+  ): boolean;
+}
 
-export class DurableSession {
+/** The durable side of a session; null if the session is only in memory. */
+export function durableOf({ durable }: Session): DurableSession | null {
+  return durable instanceof DurableSession ? durable : null;
+}
+
+export class DurableSession implements SessionStore, QueueLedger {
   /** Names the session in the log; never used for another one. */
   readonly number: number;
   readonly queue: StoredQueue;
@@ -25,6 +42,7 @@ export class DurableSession {
   /** The session has ended. */
   isOver: boolean;
   readonly #log: AcceptLog;
+  readonly #collector: Collector;
   readonly #session: Session;
   /** Packet identifiers of the client's own messages that are in the log and wait for PUBREL. */
   readonly #inbound: Set<number>;
@@ -33,14 +51,21 @@ export class DurableSession {
   /** Changes that are not durable yet and must be before what follows from them is said. */
   #unsettled: number;
 
-  constructor(session: Session, number: number, log: AcceptLog) {
+  constructor(
+    session: Session,
+    number: number,
+    log: AcceptLog,
+    shares: QueueShares,
+    collector: Collector,
+  ) {
     this.number = number;
-    this.queue = new StoredQueue(session, log, () => log.touch(number));
+    this.queue = new StoredQueue(session, log, shares, this);
     this.reader = null;
     this.restoredUpTo = 0;
     this.isRecorded = false;
     this.isOver = false;
     this.#log = log;
+    this.#collector = collector;
     this.#session = session;
     this.#inbound = new Set();
     this.#inboundAt = 0;
@@ -55,6 +80,24 @@ export class DurableSession {
   /** All that the client said is durable, as far as that matters for what it may be told. */
   get isSettled(): boolean {
     return this.#unsettled === 0;
+  }
+
+  store(
+    message: Message,
+    qos: 1 | 2,
+    retain: boolean,
+    identifiers: Uint8Array | null,
+    share: string | null,
+  ): boolean {
+    return this.#collector.add(this, message, qos, retain, identifiers, share);
+  }
+
+  progressed(): void {
+    this.#log.touch(this.number);
+  }
+
+  attached(): void {
+    this.queue.restart();
   }
 
   /** Calls `then` when the session as it is now will survive. */

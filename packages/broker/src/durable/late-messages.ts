@@ -2,24 +2,26 @@
  * Messages for which the log had no room when some of their receivers had them already, and whose
  * publishers cannot be told: those before 5.0, and wills. Each is offered again until it is stored.
  */
-import type { Context } from '../context.ts';
 import type { Message } from '../message/message.ts';
+import type { Retained } from '../retained/retained.ts';
+import type { SteadyClock } from '../time/steady-clock.ts';
 import type { Acceptor } from './acceptor.ts';
 import type { DurableSession } from './durable-session.ts';
 
+interface LateContext {
+  readonly clock: SteadyClock;
+  readonly retained: Retained;
+}
+
 export class LateMessages {
-  readonly #context: Pick<Context, 'clock' | 'retained'>;
+  readonly #context: LateContext;
   readonly #acceptor: Acceptor;
   readonly #room: (waiter: object) => Promise<void>;
   /** Those with QoS 2 whose publishers may come again with them, and wait for this then. */
   readonly #coming: Map<string, Promise<boolean>>;
 
   /** @param room resolves when the log may have room again */
-  constructor(
-    context: Pick<Context, 'clock' | 'retained'>,
-    acceptor: Acceptor,
-    room: (waiter: object) => Promise<void>,
-  ) {
+  constructor(context: LateContext, acceptor: Acceptor, room: (waiter: object) => Promise<void>) {
     this.#context = context;
     this.#acceptor = acceptor;
     this.#room = room;

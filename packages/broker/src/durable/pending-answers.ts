@@ -2,7 +2,7 @@
  * What waits for the accept log, oldest first: entries, and acknowledgements behind the entry that
  * they wait for. Plain arrays in a ring: a row each, no objects.
  */
-import type { Connection } from '../connection/connection.ts';
+import type { Publisher } from './publisher.ts';
 
 const capacityMin = 64;
 
@@ -10,7 +10,7 @@ export class PendingAnswers {
   length: number;
   #ats: Float64Array;
   /** Null for an entry. */
-  #connections: (Connection | null)[];
+  #publishers: (Publisher | null)[];
   #packetIds: Uint16Array;
   #types: Uint8Array;
   #reasonCodes: Uint8Array;
@@ -20,7 +20,7 @@ export class PendingAnswers {
   constructor() {
     this.length = 0;
     this.#ats = new Float64Array(capacityMin);
-    this.#connections = new Array<Connection | null>(capacityMin).fill(null);
+    this.#publishers = new Array<Publisher | null>(capacityMin).fill(null);
     this.#packetIds = new Uint16Array(capacityMin);
     this.#types = new Uint8Array(capacityMin);
     this.#reasonCodes = new Uint8Array(capacityMin);
@@ -33,8 +33,8 @@ export class PendingAnswers {
     return this.#ats[this.#head];
   }
 
-  get connection(): Connection | null {
-    return this.#connections[this.#head];
+  get publisher(): Publisher | null {
+    return this.#publishers[this.#head];
   }
 
   get packetId(): number {
@@ -51,7 +51,7 @@ export class PendingAnswers {
 
   push(
     at: number,
-    connection: Connection | null,
+    publisher: Publisher | null,
     packetId: number,
     type: number,
     reasonCode: number,
@@ -59,7 +59,7 @@ export class PendingAnswers {
     if (this.length > this.#mask) this.#grow();
     const row = (this.#head + this.length) & this.#mask;
     this.#ats[row] = at;
-    this.#connections[row] = connection;
+    this.#publishers[row] = publisher;
     this.#packetIds[row] = packetId;
     this.#types[row] = type;
     this.#reasonCodes[row] = reasonCode;
@@ -67,7 +67,7 @@ export class PendingAnswers {
   }
 
   shift(): void {
-    this.#connections[this.#head] = null;
+    this.#publishers[this.#head] = null;
     this.#head = (this.#head + 1) & this.#mask;
     this.length -= 1;
   }
@@ -75,20 +75,20 @@ export class PendingAnswers {
   #grow(): void {
     const capacity = 2 * (this.#mask + 1);
     const ats = new Float64Array(capacity);
-    const connections = new Array<Connection | null>(capacity).fill(null);
+    const publishers = new Array<Publisher | null>(capacity).fill(null);
     const packetIds = new Uint16Array(capacity);
     const types = new Uint8Array(capacity);
     const reasonCodes = new Uint8Array(capacity);
     for (let i = 0; i < this.length; i += 1) {
       const row = (this.#head + i) & this.#mask;
       ats[i] = this.#ats[row];
-      connections[i] = this.#connections[row];
+      publishers[i] = this.#publishers[row];
       packetIds[i] = this.#packetIds[row];
       types[i] = this.#types[row];
       reasonCodes[i] = this.#reasonCodes[row];
     }
     this.#ats = ats;
-    this.#connections = connections;
+    this.#publishers = publishers;
     this.#packetIds = packetIds;
     this.#types = types;
     this.#reasonCodes = reasonCodes;

@@ -3,21 +3,46 @@
  * from the accept log what each session is still to get. Runs once, before anyone connects.
  */
 import { topicMatchesFilter } from '@godwit/protocol';
-import type { AcceptLog } from '@godwit/storage';
+import type { AcceptLog, Engine } from '@godwit/storage';
+import type { AttributeTable } from '../attributes/attribute-table.ts';
 import { Attributes } from '../attributes/attributes.ts';
-import type { Context } from '../context.ts';
 import { type BrokerMark, brokerMark, readBrokerMark } from '../format/broker-mark.ts';
 import { EntryView } from '../format/entry-format.ts';
 import { isOver, noProgress, type ProgressMark, readProgress } from '../format/progress-mark.ts';
-import type { ClientInfo } from '../hooks/hooks.ts';
-import { Subscription } from '../routing/subscription.ts';
-import { Session } from '../session/session.ts';
+import { readSession, readSubscription, type SessionRecord } from '../format/session-record.ts';
+import type { ClientInfo } from '../hooks/hook-types.ts';
+import type { Retained } from '../retained/retained.ts';
+import type { Subscription } from '../routing/subscription.ts';
+import { StoredDelivery } from '../session/delivery.ts';
+import type { Session } from '../session/session.ts';
+import type { SessionTable } from '../session/session-table.ts';
 import { PendingWill } from '../session/will.ts';
-import type { Durability } from './durability.ts';
+import type { SteadyClock } from '../time/steady-clock.ts';
+import type { Acceptor } from './acceptor.ts';
 import type { DurableSession } from './durable-session.ts';
-import { readSession, readSubscription, type SessionRecord } from './records.ts';
+import type { HeldWills } from './held-wills.ts';
+import type { Records } from './records.ts';
 import type { RetainedSaver } from './retained-saver.ts';
-import { placeOf, StoredDelivery } from './stored-delivery.ts';
+import { placeOf } from './stored-delivery.ts';
+import type { WillStore } from './will-store.ts';
+
+export interface RecoveryContext {
+  readonly clock: SteadyClock;
+  readonly sessions: SessionTable;
+  readonly attributes: AttributeTable<Session>;
+  readonly retained: Retained;
+  readonly admission: { readonly bans: { load(movedMs: number): Promise<void> } };
+}
+
+/** The parts that recovery fills with the stored data. */
+interface RecoveryTarget {
+  readonly engine: Engine;
+  readonly acceptor: Acceptor;
+  readonly records: Records;
+  readonly wills: WillStore;
+  readonly heldWills: HeldWills;
+  adopt(session: Session, number: number): DurableSession;
+}
 
 /** A client that is not there any more. */
 const nobody: ClientInfo = {
@@ -30,7 +55,7 @@ const nobody: ClientInfo = {
 
 /** A subscription that was still owed retained messages when the last run ended. */
 interface OpenFeed {
-  readonly subscription: Subscription;
+  readonly subscription: Subscription<Session>;
   /** Log position at which the feed began. */
   readonly after: number;
   readonly queuedTopics: Set<string>;
@@ -51,8 +76,8 @@ interface Found {
 }
 
 export class Recovery {
-  readonly #context: Context;
-  readonly #durability: Durability;
+  readonly #context: RecoveryContext;
+  readonly #durability: RecoveryTarget;
   readonly #retained: RetainedSaver;
   readonly #log: AcceptLog;
   readonly #found: Map<number, Found>;
@@ -71,8 +96,8 @@ export class Recovery {
   #lastNumber: number;
 
   constructor(
-    context: Context,
-    durability: Durability,
+    context: RecoveryContext,
+    durability: RecoveryTarget,
     retained: RetainedSaver,
     publishWill: (will: PendingWill) => void,
   ) {
@@ -134,7 +159,7 @@ export class Recovery {
       const isOwn = origin === undefined || origin.session === found?.durable?.number;
       const session = isOwn && newest.get(clientId) === id ? found : undefined;
       // A will that has outlived its session gets a stand-in.
-      const owner = session ?? new Session(this.#context, clientId, 0);
+      const owner = session ?? sessions.standIn(clientId);
       const pending = new PendingWill(owner, will, { ...nobody, clientId }, this.#publishWill);
       pending.id = id;
       pending.storedAccount = origin?.account ?? null;
@@ -156,7 +181,7 @@ export class Recovery {
     const { sessions } = this.#context;
     for await (const { key, bytes } of this.#durability.engine.sessions.load()) {
       const record = readSession(bytes);
-      const session = sessions.create(this.#context, key, record.expirySeconds);
+      const session = sessions.create(key, record.expirySeconds);
       sessions.give(session, record.owner);
       const durable = this.#durability.adopt(session, record.number);
       durable.isRecorded = true;
@@ -178,7 +203,6 @@ export class Recovery {
   }
 
   async #loadSubscriptions(): Promise<void> {
-    const { router, metrics } = this.#context;
     const { subscriptions } = this.#durability.engine;
     for await (const { key, bytes } of subscriptions.load()) {
       const { number, filter, options, isWithdrawn, feedAfter } = readSubscription(key, bytes);
@@ -192,10 +216,7 @@ export class Recovery {
         found.session.withdraw(filter);
         continue;
       }
-      const subscription = new Subscription(found.session, filter, options, null);
-      found.session.subscribed(subscription);
-      router.add(subscription);
-      metrics.subscriptions += 1;
+      const subscription = found.session.subscribe(filter, options);
       if (feedAfter === null) continue;
       this.#durability.records.oweFeed(subscription, feedAfter);
       found.feeds.push({ subscription, after: feedAfter, queuedTopics: new Set() });
@@ -277,7 +298,7 @@ export class Recovery {
     const wallMs = clock.wallMs();
     if (expiresAtMs === 0) {
       sessions.waitForExpiry(session, session.expirySeconds * 1000);
-      void this.#durability.records.putSession(session, wallMs);
+      void this.#durability.records.putSession(session);
     } else sessions.waitForExpiry(session, expiresAtMs - wallMs);
   }
 

@@ -26,16 +26,3 @@ export function qosOf(place: number): 1 | 2 {
 export function isSharedPlace(place: number): boolean {
   return place % 4 >= 2;
 }
-
-export class StoredDelivery {
-  readonly number: number;
-  /** Position in the accept log; 0 once the client has the message. */
-  at: number;
-  readonly place: number;
-
-  constructor(number: number, at: number, place: number) {
-    this.number = number;
-    this.at = at;
-    this.place = place;
-  }
-}

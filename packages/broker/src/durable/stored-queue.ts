@@ -4,24 +4,31 @@
  */
 import { OutboundState, PacketType, ReasonCode } from '@godwit/protocol';
 import type { AcceptLog } from '@godwit/storage';
-import type { Connection } from '../connection/connection.ts';
 import { EntryView } from '../format/entry-format.ts';
 import type { OutboundProgress } from '../format/progress-mark.ts';
 import type { Message } from '../message/message.ts';
-import { publishHeader, writePublish } from '../output/publish-writer.ts';
+import { publishHeader } from '../message/publish-header.ts';
+import { StoredDelivery } from '../session/delivery.ts';
 import { Outcome } from '../session/outcome.ts';
-import type { Session } from '../session/session.ts';
-import type { SessionQueue } from '../session/session-queue.ts';
+import type { Outlet } from '../session/outlet.ts';
+import type { QueueOwner, SessionQueue } from '../session/session-queue.ts';
 import { DeliveryList } from './delivery-list.ts';
 import type { QueueShares } from './queue-shares.ts';
-import {
-  isSharedPlace,
-  offsetOf,
-  packetIdOf,
-  placeOf,
-  qosOf,
-  StoredDelivery,
-} from './stored-delivery.ts';
+import { isSharedPlace, offsetOf, packetIdOf, placeOf, qosOf } from './stored-delivery.ts';
+
+/** A durable session as its queue sees it. */
+export interface QueueLedger {
+  /** Offers a message to the accept log for this session. @returns false if the log is full */
+  store(
+    message: Message,
+    qos: 1 | 2,
+    retain: boolean,
+    identifiers: Uint8Array | null,
+    share: string | null,
+  ): boolean;
+  /** A delivery was sent or has ended, so the session's mark is out of date. */
+  progressed(): void;
+}
 
 /** Reads the entries of all queues: one is done with before the next is read. */
 const view = new EntryView();
@@ -31,11 +38,10 @@ export class StoredQueue implements SessionQueue {
   readonly waiting: DeliveryList;
   /** Of the next message that is to be offered to the log for the session. */
   nextNumber: number;
-  readonly #session: Session;
+  readonly #session: QueueOwner;
   readonly #log: AcceptLog;
   readonly #shares: QueueShares;
-  /** Some of it became over, or was sent. */
-  readonly #onProgress: () => void;
+  readonly #ledger: QueueLedger;
   /** Offered and not durable yet: they count as waiting. */
   #offered: number;
   #offeredBytes: number;
@@ -50,13 +56,13 @@ export class StoredQueue implements SessionQueue {
   /** What is to be sent again and is being read; 0 for none. */
   #stalledId: number;
 
-  constructor(session: Session, log: AcceptLog, onProgress: () => void) {
-    this.#shares = session.context.durability!.shares;
+  constructor(session: QueueOwner, log: AcceptLog, shares: QueueShares, ledger: QueueLedger) {
+    this.#shares = shares;
     this.waiting = new DeliveryList(this.#shares.total);
     this.nextNumber = 1;
     this.#session = session;
     this.#log = log;
-    this.#onProgress = onProgress;
+    this.#ledger = ledger;
     this.#offered = 0;
     this.#offeredBytes = 0;
     this.#arrivedUpTo = 0;
@@ -86,12 +92,12 @@ export class StoredQueue implements SessionQueue {
   }
 
   hasRoomFor(size: number): boolean {
-    const { connection, outbound, inflightMax } = this.#session;
+    const { outlet, outbound, inflightMax } = this.#session;
     const { length, messagesMax } = this;
     const fits = this.bytes + size <= this.#shares.bytesMax(length + 1, this.bytes + size);
     if (fits && length < messagesMax) return true;
     // What is on its way to the disk and can be sent at once then does not count as waiting.
-    const isFlowing = connection !== null && this.waiting.length === 0;
+    const isFlowing = outlet !== null && this.waiting.length === 0;
     const sendable = isFlowing ? inflightMax - outbound.size : 0;
     if (length < sendable) return true;
     return sendable > 0 && length - sendable < messagesMax && fits;
@@ -105,10 +111,8 @@ export class StoredQueue implements SessionQueue {
     identifiers: Uint8Array | null,
     share: string | null,
   ): Outcome {
-    const { durable, context } = this.#session;
     if (!this.#session.makeRoom(message.size)) return Outcome.queueFull;
-    const { acceptor } = context.durability!;
-    const isTaken = acceptor.add(durable!, message, qos, retain, identifiers, share);
+    const isTaken = this.#ledger.store(message, qos, retain, identifiers, share);
     return isTaken ? Outcome.taken : Outcome.storageFull;
   }
 
@@ -125,9 +129,9 @@ export class StoredQueue implements SessionQueue {
     this.#offered -= 1;
     this.#offeredBytes -= size;
     this.#arrivedUpTo = number;
-    const { connection } = this.#session;
-    if (this.waiting.length === 0 && connection !== null && this.#canSend(connection, number)) {
-      this.#send(connection, entry, at, place);
+    const { outlet } = this.#session;
+    if (this.waiting.length === 0 && outlet !== null && this.#canSend(outlet, number)) {
+      this.#send(outlet, entry, at, place);
     } else this.waiting.push(number, at, place, size);
   }
 
@@ -137,19 +141,19 @@ export class StoredQueue implements SessionQueue {
     if (waiting.length === 0) return false;
     this.#log.release(waiting.at);
     waiting.shift();
-    this.#onProgress();
+    this.#ledger.progressed();
     return true;
   }
 
   /** Sends what waits, as far as the client takes it. */
-  pump(connection: Connection): void {
+  pump(outlet: Outlet): void {
     const { waiting } = this;
-    while (waiting.length > 0 && this.#canSend(connection, waiting.number)) {
+    while (waiting.length > 0 && this.#canSend(outlet, waiting.number)) {
       const { at, place } = waiting;
       if (!this.#read(at)) return;
       view.targetAt(offsetOf(place));
       waiting.shift();
-      this.#send(connection, view, at, place);
+      this.#send(outlet, view, at, place);
     }
   }
 
@@ -159,7 +163,7 @@ export class StoredQueue implements SessionQueue {
   }
 
   /** Sends again what an earlier connection left in flight. @returns false while it has to wait */
-  resend(connection: Connection): boolean {
+  resend(outlet: Outlet): boolean {
     const { outbound } = this.#session;
     while (!this.#isReading) {
       const id = this.#stalledId === 0 ? outbound.nextOwed() : this.#stalledId;
@@ -168,10 +172,10 @@ export class StoredQueue implements SessionQueue {
       const delivery = outbound.messageOf(id) as StoredDelivery | undefined;
       if (delivery === undefined) continue;
       if (outbound.stateOf(id) === OutboundState.awaitingPubcomp) {
-        connection.acknowledge(PacketType.pubrel, id, 0);
+        outlet.acknowledge(PacketType.pubrel, id, 0);
       } else if (this.#read(delivery.at)) {
         view.targetAt(offsetOf(delivery.place));
-        this.#write(connection, view, delivery, id, true);
+        this.#write(outlet, view, delivery, id, true);
       } else this.#stalledId = id;
     }
     return false;
@@ -240,13 +244,13 @@ export class StoredQueue implements SessionQueue {
     this.nextNumber = this.#arrivedUpTo + 1;
   }
 
-  #canSend(connection: Connection, number: number): boolean {
+  #canSend(outlet: Outlet, number: number): boolean {
     const { outbound } = this.#session;
-    if (this.#isReading || !outbound.hasRoom || connection.outbox.isFull) return false;
+    if (this.#isReading || !outbound.hasRoom || outlet.isFull) return false;
     return outbound.stateOf(packetIdOf(number)) === OutboundState.free;
   }
 
-  #send(connection: Connection, entry: EntryView, at: number, place: number): void {
+  #send(outlet: Outlet, entry: EntryView, at: number, place: number): void {
     const { number, qos, message } = entry;
     const { context, outbound } = this.#session;
     entry.readMessage();
@@ -258,13 +262,13 @@ export class StoredQueue implements SessionQueue {
       const id = packetIdOf(number);
       outbound.sendAs(id, qos, delivery);
       this.#sentUpTo = number;
-      this.#write(connection, entry, delivery, id, false);
+      this.#write(outlet, entry, delivery, id, false);
     }
-    this.#onProgress();
+    this.#ledger.progressed();
   }
 
   #write(
-    connection: Connection,
+    outlet: Outlet,
     entry: EntryView,
     delivery: StoredDelivery,
     id: number,
@@ -275,7 +279,7 @@ export class StoredQueue implements SessionQueue {
     entry.readMessage();
     const header = publishHeader(qos, retain, isAgain);
     const isAllowed = this.#session.mayReceive(message);
-    if (isAllowed && writePublish(connection, message, header, id, identifiers)) return;
+    if (isAllowed && outlet.publish(message, header, id, identifiers)) return;
     // [MQTT-3.1.2-25] as if it had been delivered; but another member may get what was not begun
     this.#session.outbound.release(id);
     if (share === null || (isAgain && qos === 2)) {
@@ -283,7 +287,7 @@ export class StoredQueue implements SessionQueue {
       else metrics.messagesDroppedUnauthorized += 1;
     } else router.redeliver(message.copy(), share, this.#session, clock.wallMs());
     this.release(delivery);
-    this.#onProgress();
+    this.#ledger.progressed();
   }
 
   /** Has {@link view} read an entry. @returns false when it is not there yet: then it goes on later */
@@ -296,7 +300,7 @@ export class StoredQueue implements SessionQueue {
       return true;
     }
     this.#isReading = true;
-    const { connection } = this.#session;
+    const { outlet } = this.#session;
     bytes.then(
       read => {
         this.#isReading = false;
@@ -307,8 +311,8 @@ export class StoredQueue implements SessionQueue {
       // It stays where it is, and is read again for the client's next connection.
       () => {
         this.#isReading = false;
-        if (this.#session.connection !== connection) this.#session.advance();
-        else connection?.disconnect(ReasonCode.implementationSpecificError);
+        if (this.#session.outlet !== outlet) this.#session.advance();
+        else outlet?.disconnect(ReasonCode.implementationSpecificError);
       },
     );
     return false;

@@ -19,7 +19,7 @@ import {
   writeUtf8,
 } from '@godwit/protocol';
 import { Message } from '../message/message.ts';
-import { publishHeader } from '../output/publish-writer.ts';
+import { publishHeader } from '../message/publish-header.ts';
 import {
   readUint16,
   readUint32,

@@ -10,26 +10,9 @@ import {
   encodePacket,
   FrameReader,
   PacketType,
-  type Will,
 } from '@godwit/protocol';
+import type { WillRecord } from '../session/will.ts';
 import { readUint32, readUint48, writeUint32, writeUint48 } from './numbers.ts';
-
-export interface WillRecord {
-  readonly clientId: string;
-  /** Steady time at which the will is due; 0 while its client is connected. */
-  readonly dueAtMs: number;
-  readonly will: Will;
-  readonly origin?: WillOrigin;
-}
-
-export interface WillOrigin {
-  /** Names the will in the log entry that publishes it. Later wills have higher numbers. */
-  readonly id: number;
-  /** Number of the will's durable session; 0 if the session is not durable. */
-  readonly session: number;
-  /** Whose quota the will uses if it is retained. */
-  readonly account: string;
-}
 
 const headBytes = 6;
 const originBytes = 6 + 4;

@@ -44,7 +44,7 @@ function onPubrel(connection: Connection, session: Session, packetId: number): v
   else {
     // Sent before that, a message with the same identifier could be taken for this one.
     durable.settle(() => {
-      if (session.connection === connection) complete();
+      if (session.outlet === connection) complete();
     });
   }
 }

@@ -9,7 +9,8 @@ import {
 } from '@godwit/protocol';
 import { bytes, type RawClient } from '@godwit/testkit';
 import type { AuthStep } from '../hooks/auth-method.ts';
-import type { ClientInfo, Hooks } from '../hooks/hooks.ts';
+import type { ClientInfo } from '../hooks/hook-types.ts';
+import type { Hooks } from '../hooks/hooks.ts';
 import type { Limits } from '../settings/limits.ts';
 import { challenge, ScriptedMethod, success } from '../testing/scripted-method.ts';
 import { publishOf, subscribe, type TestBroker, testBroker } from '../testing/test-broker.ts';

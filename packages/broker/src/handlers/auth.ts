@@ -13,13 +13,19 @@ import {
   ReasonCode,
 } from '@godwit/protocol';
 import { Authentication } from '../connection/authentication.ts';
-import { type Connection, Phase } from '../connection/connection.ts';
-import type { Context } from '../context.ts';
+import type { Connection } from '../connection/connection.ts';
+import { Phase } from '../connection/phase.ts';
 import { checkedRefusal, isPending, timedOut, whenAnswered } from '../hooks/answers.ts';
 import type { AuthRequest, AuthStep, AuthSuccess } from '../hooks/auth-method.ts';
 import { changedClient, copyClient, copyUserProperties } from '../hooks/hook-arguments.ts';
-import type { ConnectRefusal } from '../hooks/hooks.ts';
+import type { ConnectRefusal } from '../hooks/hook-types.ts';
+import type { PermissionContext } from '../permissions/permission-context.ts';
 import { losesSubscriptions } from '../permissions/reauthorize.ts';
+import type { Limits } from '../settings/limits.ts';
+
+interface AuthContext extends PermissionContext {
+  readonly limits: Limits;
+}
 
 /** Of the method that was asked. */
 const noAnswer: ConnectRefusal = { reasonCode: ReasonCode.serverUnavailable };
@@ -32,10 +38,10 @@ type Admit = (
 ) => void | Promise<void>;
 
 export class AuthHandler {
-  readonly #context: Context;
+  readonly #context: AuthContext;
   readonly #admit: Admit;
 
-  constructor(context: Context, admit: Admit) {
+  constructor(context: AuthContext, admit: Admit) {
     const { authMethods = [] } = context.hooks;
     this.#context = context;
     if (new Set(authMethods.map(({ name }) => name)).size < authMethods.length) {
@@ -166,7 +172,7 @@ export class AuthHandler {
       isLost
         ? this.#refuse(connection, { reasonCode: ReasonCode.notAuthorized })
         : this.#send(connection, authentication, success);
-    const lost = losesSubscriptions(connection);
+    const lost = losesSubscriptions(this.#context, connection);
     return isPending(lost) ? lost.then(answered) : answered(lost);
   }
 

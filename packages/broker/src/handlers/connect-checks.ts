@@ -4,8 +4,10 @@
  * are answered, so no queued message leaves unchecked.
  */
 import { type ConnectPacket, PacketType, ReasonCode } from '@godwit/protocol';
+import type { AttributeTable } from '../attributes/attribute-table.ts';
 import { type Attribute, Attributes } from '../attributes/attributes.ts';
-import { type Connection, Phase } from '../connection/connection.ts';
+import type { Connection } from '../connection/connection.ts';
+import { Phase } from '../connection/phase.ts';
 import { isPending, refusalOf, type TimedOut, timedOut, whenAnswered } from '../hooks/answers.ts';
 import {
   changedClient,
@@ -13,7 +15,8 @@ import {
   hookClient,
   publishRequest,
 } from '../hooks/hook-arguments.ts';
-import type { Awaitable } from '../hooks/hooks.ts';
+import type { Awaitable } from '../hooks/hook-types.ts';
+import type { PermissionContext } from '../permissions/permission-context.ts';
 import {
   applyReadPermissions,
   askReadPermissions,
@@ -21,7 +24,16 @@ import {
 } from '../permissions/read-permissions.ts';
 import { losesSubscriptions } from '../permissions/reauthorize.ts';
 import type { Session } from '../session/session.ts';
-import { mayTakeOver } from '../session/session-owner.ts';
+import { mayTakeOver, type SessionTakeover } from '../session/session-owner.ts';
+import type { SessionTable } from '../session/session-table.ts';
+import type { Limits } from '../settings/limits.ts';
+
+export interface ChecksContext extends PermissionContext {
+  readonly limits: Limits;
+  readonly sessions: SessionTable;
+  readonly sessionTakeover: SessionTakeover;
+  readonly attributes: AttributeTable<Session>;
+}
 
 type Next = () => Awaitable<void>;
 
@@ -30,6 +42,7 @@ export class ConnectChecks {
   readonly owner: string | null;
   /** The will was refused, and the client connects without it. */
   dropsWill = false;
+  readonly #context: ChecksContext;
   readonly #connection: Connection;
   readonly #packet: ConnectPacket;
   /** The answer of `attributesOf`. */
@@ -40,8 +53,14 @@ export class ConnectChecks {
   /** The rules version at which the permissions were asked for; -1 if their attributes are stale. */
   #rulesVersion = -1;
 
-  constructor(connection: Connection, packet: ConnectPacket, owner: string | null) {
+  constructor(
+    context: ChecksContext,
+    connection: Connection,
+    packet: ConnectPacket,
+    owner: string | null,
+  ) {
     this.owner = owner;
+    this.#context = context;
     this.#connection = connection;
     this.#packet = packet;
   }
@@ -66,21 +85,24 @@ export class ConnectChecks {
   applyPermissions(session: Session): void {
     const connection = this.#connection;
     const permissions = this.#permissions!;
-    applyReadPermissions(connection, permissions);
+    applyReadPermissions(this.#context, connection, permissions);
     // An earlier connection of the client may have subscribed while the hooks were asked.
     const isComplete =
       connection.access.authorizeSubscribe === undefined ||
       Array.from(session.subscriptions.values()).every(one => permissions.verdicts.has(one));
-    if (isComplete && this.#rulesVersion === connection.context.hookRunner.rulesVersion) return;
-    void Promise.resolve(losesSubscriptions(connection)).then(isLost => {
+    if (isComplete && this.#rulesVersion === this.#context.hookRunner.rulesVersion) return;
+    void Promise.resolve(losesSubscriptions(this.#context, connection)).then(isLost => {
       if (isLost) connection.disconnect(ReasonCode.notAuthorized);
     });
   }
 
   #askAttributes(next: Next): Awaitable<void> {
-    const { client, context } = this.#connection;
+    const { client } = this.#connection;
     const properties = this.#packet.properties?.userProperties;
-    const asked = context.hooks.attributesOf?.(hookClient(client), copyUserProperties(properties));
+    const asked = this.#context.hooks.attributesOf?.(
+      hookClient(client),
+      copyUserProperties(properties),
+    );
     return this.#await<readonly Attribute[] | undefined>(asked, attributes => {
       if (attributes) this.#newAttributes = Array.from(attributes, one => ({ ...one }));
       this.#setAttributes(this.#attributesOf(this.#sessionToResume()));
@@ -105,18 +127,18 @@ export class ConnectChecks {
 
   /** The client's login may have been revoked while another hook was awaited. */
   #askWelcome(next: Next): Awaitable<void> {
-    const { access, client, context } = this.#connection;
+    const { access, client } = this.#connection;
     if (!access.isStillWelcome) return next();
     return this.#await(access.isStillWelcome(hookClient(client)), isWelcome => {
       if (isWelcome) return next();
-      context.metrics.authenticationsRefused += 1;
+      this.#context.metrics.authenticationsRefused += 1;
       return this.#connection.refuse(ReasonCode.notAuthorized);
     });
   }
 
   #askPermissions(next: Next): Awaitable<void> {
-    this.#rulesVersion = this.#connection.context.hookRunner.rulesVersion;
-    const asked = askReadPermissions(this.#connection, this.#sessionToResume());
+    this.#rulesVersion = this.#context.hookRunner.rulesVersion;
+    const asked = askReadPermissions(this.#context, this.#connection, this.#sessionToResume());
     return this.#proceed<ReadPermissions>(asked, permissions => {
       this.#permissions = permissions;
       return isPending(asked) ? this.#askWelcome(next) : next();
@@ -124,7 +146,7 @@ export class ConnectChecks {
   }
 
   #await<T>(asked: Awaitable<T>, next: (answer: T) => Awaitable<void>): Awaitable<void> {
-    return this.#proceed(this.#connection.context.hookRunner.withinTime(asked, timedOut), next);
+    return this.#proceed(this.#context.hookRunner.withinTime(asked, timedOut), next);
   }
 
   /** Passes the answer to `next`, unless the client has left or the hook timed out. */
@@ -141,23 +163,23 @@ export class ConnectChecks {
 
   #sessionToResume(): Session | undefined {
     if (this.#packet.cleanStart) return undefined;
-    const { client, context } = this.#connection;
-    const session = context.sessions.get(client.clientId);
-    return mayTakeOver(session, this.owner, context.sessionTakeover) ? session : undefined;
+    const { client } = this.#connection;
+    const session = this.#context.sessions.get(client.clientId);
+    return mayTakeOver(session, this.owner, this.#context.sessionTakeover) ? session : undefined;
   }
 
   /** The attributes of `session`, unless it belonged to another user. */
   #attributesOf(session: Session | undefined): Attributes | undefined {
     if (session === undefined || !mayTakeOver(session, this.owner, 'same-user')) return undefined;
-    return this.#connection.context.attributes.of(session);
+    return this.#context.attributes.of(session);
   }
 
   #setAttributes(stored: Attributes | undefined): void {
-    const { client, context } = this.#connection;
+    const { client } = this.#connection;
     this.#storedAttributes = stored;
     const isEmpty = stored === undefined && this.#newAttributes.length === 0;
     if (isEmpty && client.attributes === undefined) return;
-    const { attributeBytesMax } = context.limits;
+    const { attributeBytesMax } = this.#context.limits;
     const attributes = (stored ?? Attributes.none).connected(
       this.#newAttributes,
       attributeBytesMax,

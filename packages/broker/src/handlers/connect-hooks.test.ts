@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { type ConnectPacket, encodePacket, PacketType } from '@godwit/protocol';
 import { bytes } from '@godwit/testkit';
-import type { AuthenticateAnswer, ClientInfo, ConnectRequest, Hooks } from '../hooks/hooks.ts';
+import type { AuthenticateAnswer, ClientInfo, ConnectRequest } from '../hooks/hook-types.ts';
+import type { Hooks } from '../hooks/hooks.ts';
 import { publishOf, subscribe, testBroker } from '../testing/test-broker.ts';
 
 const { connect, connack, disconnect, puback, publish } = PacketType;

@@ -10,10 +10,13 @@ import {
   ReasonCode,
   serverKeepAlive,
 } from '@godwit/protocol';
+import type { Random } from '@godwit/runtime';
 import type { HttpRequest } from '@godwit/transport';
+import type { Admission } from '../admission/admission.ts';
 import { brokenConnectRule } from '../admission/connect-rules.ts';
-import { anySize, type Connection, Phase } from '../connection/connection.ts';
-import type { Context } from '../context.ts';
+import { type Connection, connectionOf } from '../connection/connection.ts';
+import { Phase } from '../connection/phase.ts';
+import { anySize } from '../connection/sending-side.ts';
 import { checkedRefusal, isPending, notAuthorized } from '../hooks/answers.ts';
 import type { AuthSuccess } from '../hooks/auth-method.ts';
 import {
@@ -22,29 +25,39 @@ import {
   copyUserProperties,
   hookClient,
 } from '../hooks/hook-arguments.ts';
-import type { AuthenticateAnswer, ConnectRefusal, Welcome } from '../hooks/hooks.ts';
+import type { AuthenticateAnswer, ConnectRefusal, Welcome } from '../hooks/hook-types.ts';
+import type { Latencies } from '../metrics/latencies.ts';
 import { neverExpires, type Session } from '../session/session.ts';
 import { mayTakeOver, provedName } from '../session/session-owner.ts';
 import { PendingWill } from '../session/will.ts';
 import { declareFeatures } from '../settings/features.ts';
+import type { SteadyClock } from '../time/steady-clock.ts';
 import { AuthHandler } from './auth.ts';
-import { ConnectChecks } from './connect-checks.ts';
+import { type ChecksContext, ConnectChecks } from './connect-checks.ts';
 import { onDisconnect } from './disconnect.ts';
-import { willRefusal } from './will-refusal.ts';
+import { type WillRules, willRefusal } from './will-refusal.ts';
+
+export interface ConnectContext extends ChecksContext, WillRules {
+  readonly clock: SteadyClock;
+  readonly random: Random;
+  readonly admission: Admission;
+  readonly latencies: Latencies;
+  readonly httpRequests: WeakMap<object, HttpRequest>;
+}
 
 /** Absent Receive Maximum means this. */
 const receiveMaximumDefault = 65_535;
 const assignedIdBytes = 16;
 
 /** What CONNACK says beside what was agreed on. */
-type Admission = Welcome & Pick<AuthSuccess, 'data'>;
+type Acceptance = Welcome & Pick<AuthSuccess, 'data'>;
 
 /** A hook has not answered. */
 const unavailable: ConnectRefusal = { reasonCode: ReasonCode.serverUnavailable };
 
-const plainWelcome: Admission = { reasonCode: ReasonCode.success };
+const plainWelcome: Acceptance = { reasonCode: ReasonCode.success };
 /** Nobody was asked. */
-const unproved: Admission = { reasonCode: ReasonCode.success, isAnonymous: true };
+const unproved: Acceptance = { reasonCode: ReasonCode.success, isAnonymous: true };
 
 const foreignSession: Partial<ConnectRefusal> = {
   reasonString: 'the session of this client identifier is of another user',
@@ -52,13 +65,13 @@ const foreignSession: Partial<ConnectRefusal> = {
 
 /** Handles the packets of each connection up to CONNACK, and its authentication ever after. */
 export class ConnectHandler {
-  readonly #context: Context;
+  readonly #context: ConnectContext;
   readonly #publishWill: (will: PendingWill) => void;
   readonly #onResumed: (session: Session) => void;
   readonly #auth: AuthHandler;
 
   constructor(
-    context: Context,
+    context: ConnectContext,
     publishWill: (will: PendingWill) => void,
     onResumed: (session: Session) => void,
   ) {
@@ -193,7 +206,7 @@ export class ConnectHandler {
   #admit(
     connection: Connection,
     packet: ConnectPacket,
-    admission: Admission,
+    admission: Acceptance,
   ): void | Promise<void> {
     const { client } = connection;
     const { username = client.username, identity } = admission;
@@ -206,11 +219,16 @@ export class ConnectHandler {
   #check(
     connection: Connection,
     packet: ConnectPacket,
-    admission: Admission,
+    admission: Acceptance,
   ): void | Promise<void> {
     const { usernameAsClientId } = connection.ticket.entrance.rules;
     if (usernameAsClientId && !this.#nameAfterUser(connection)) return undefined;
-    const checks = new ConnectChecks(connection, packet, provedName(connection.client, admission));
+    const checks = new ConnectChecks(
+      this.#context,
+      connection,
+      packet,
+      provedName(connection.client, admission),
+    );
     return checks.run(() => this.#welcome(connection, packet, admission, checks));
   }
 
@@ -233,7 +251,7 @@ export class ConnectHandler {
   #welcome(
     connection: Connection,
     packet: ConnectPacket,
-    admission: Admission,
+    admission: Acceptance,
     checks: ConnectChecks,
   ): void {
     const { limits, hooks, durability, clock, latencies, attributes, metrics, sessions } =
@@ -291,7 +309,7 @@ export class ConnectHandler {
     // What a session has subscribed to may have been allowed at another time, or to another user.
     checks.applyPermissions(session);
     session.attach(connection, packet.properties?.receiveMaximum ?? receiveMaximumDefault);
-    if (session.durable !== null) void durability!.records.putSession(session, clock.wallMs());
+    if (session.durable !== null) void durability!.save(session);
     const result = hooks.onConnect?.(hookClient(connection.client), isResumed);
     this.#context.hookRunner.watch('onConnect', connection.client, result);
   }
@@ -317,7 +335,7 @@ export class ConnectHandler {
   /** The reason code to refuse a client with that would be welcome, 0 for none. */
   #enter({ client }: Connection): number {
     const { sessions, admission } = this.#context;
-    const other = sessions.get(client.clientId)?.connection?.client;
+    const other = connectionOf(sessions.get(client.clientId))?.client;
     return admission.enter(client, other !== undefined && other.username === client.username);
   }
 
@@ -350,10 +368,10 @@ export class ConnectHandler {
     const { clientId } = connection.client;
     durability?.heldWills.cancel(clientId);
     const current = sessions.get(clientId);
-    if (current !== undefined && current.connection !== null) {
+    if (current !== undefined && current.outlet !== null) {
       metrics.takeovers += 1;
       // May end the session, and publishes its will if that is due without waiting.
-      current.connection.disconnect(ReasonCode.sessionTakenOver);
+      current.outlet.disconnect(ReasonCode.sessionTakenOver);
     }
     const stored = sessions.get(clientId);
     if (stored !== undefined && !packet.cleanStart) {
@@ -364,7 +382,7 @@ export class ConnectHandler {
     // [MQTT-3.1.2-4]
     const isDurable = expirySeconds > 0 && durability !== null;
     if (stored !== undefined) sessions.end(stored, isDurable);
-    const session = sessions.create(this.#context, clientId, expirySeconds);
+    const session = sessions.create(clientId, expirySeconds);
     if (isDurable) durability.begin(session);
     return { session, isResumed: false };
   }
@@ -398,7 +416,7 @@ export class ConnectHandler {
   #addition(
     connection: Connection,
     packet: ConnectPacket,
-    { responseInformation, userProperties, data }: Admission,
+    { responseInformation, userProperties, data }: Acceptance,
   ): ConnackProperties {
     const properties: ConnackProperties = { userProperties };
     // [MQTT-3.1.2-28]

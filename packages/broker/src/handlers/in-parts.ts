@@ -1,5 +1,6 @@
 /** Long lists in one packet are handled in parts, so that other clients get their turn in between. */
-import { type Connection, Phase } from '../connection/connection.ts';
+import type { Connection } from '../connection/connection.ts';
+import { Phase } from '../connection/phase.ts';
 
 const itemsAtOnce = 100;
 

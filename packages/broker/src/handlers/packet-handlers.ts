@@ -1,16 +1,18 @@
 /** What each packet of a connection leads to: the one place that knows all handlers. */
 import { decodePacket, PacketType, ProtocolError, ReasonCode } from '@godwit/protocol';
 import { Portions } from '@godwit/runtime';
-import { type Connection, type ConnectionHandlers, Phase } from '../connection/connection.ts';
-import type { Context } from '../context.ts';
+import type { Connection, PacketHandlers } from '../connection/connection.ts';
+import { Phase } from '../connection/phase.ts';
 import { hookClient } from '../hooks/hook-arguments.ts';
 import type { PendingWill } from '../session/will.ts';
 import { onAcknowledgement } from './acknowledgement.ts';
-import { ConnectHandler } from './connect.ts';
+import { type ConnectContext, ConnectHandler } from './connect.ts';
 import { onDisconnect } from './disconnect.ts';
 import { FastLane } from './fast-lane.ts';
-import { PublishHandler } from './publish.ts';
-import { onSubscribe, onUnsubscribe } from './subscribe.ts';
+import { type PublishContext, PublishHandler } from './publish.ts';
+import { onSubscribe, onUnsubscribe, type SubscribeContext } from './subscribe.ts';
+
+interface HandlerContext extends ConnectContext, PublishContext, SubscribeContext {}
 
 /** Sessions ended in one turn of the event loop, in one or two milliseconds. */
 const endedAtOnce = 64;
@@ -19,9 +21,9 @@ const pingresp = new Uint8Array([PacketType.pingresp << 4, 0]);
 
 /** Builds the handlers that all connections of a broker share. */
 export function packetHandlers(
-  context: Context,
+  context: HandlerContext,
   publishWill: (will: PendingWill) => void,
-): Omit<ConnectionHandlers, 'onClosed'> {
+): PacketHandlers {
   const lane = new FastLane(context);
   const departures = new Portions<Connection>(context.clock, endedAtOnce, one => one.terminate());
   const publish = new PublishHandler(context, lane);
@@ -33,18 +35,23 @@ export function packetHandlers(
       lane.flush();
       return connection.phase === Phase.connecting
         ? connect.onConnecting(connection)
-        : onOpenPacket(connection, connect);
+        : onOpenPacket(context, connection, connect);
     },
     onChunkEnd: () => lane.flush(),
     onLeft: connection => departures.add(connection),
     onGone(connection) {
+      context.durability?.leave(connection);
       lane.flush();
       onGone(context, connection);
     },
   };
 }
 
-function onOpenPacket(connection: Connection, connect: ConnectHandler): void | Promise<void> {
+function onOpenPacket(
+  context: HandlerContext,
+  connection: Connection,
+  connect: ConnectHandler,
+): void | Promise<void> {
   const type = (connection.reader.header >> 4) as PacketType;
   switch (type) {
     case PacketType.puback:
@@ -54,9 +61,9 @@ function onOpenPacket(connection: Connection, connect: ConnectHandler): void | P
       onAcknowledgement(connection, type);
       return undefined;
     case PacketType.subscribe:
-      return onSubscribe(connection);
+      return onSubscribe(context, connection);
     case PacketType.unsubscribe:
-      return onUnsubscribe(connection);
+      return onUnsubscribe(context, connection);
     case PacketType.pingreq:
       onPing(connection);
       return undefined;
@@ -80,7 +87,7 @@ function onPing(connection: Connection): void {
 }
 
 /** [MQTT-3.14.4-3] only DISCONNECT with 0x00 takes the will back */
-function onGone(context: Context, connection: Connection): void {
+function onGone(context: HandlerContext, connection: Connection): void {
   const { session, reasonCode, closedByClient } = connection;
   if (session === null) return;
   const isGoodbye = closedByClient && reasonCode === ReasonCode.normalDisconnection;

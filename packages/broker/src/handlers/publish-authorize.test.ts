@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { PacketType, type QoS } from '@godwit/protocol';
-import type { PublishRequest } from '../hooks/hooks.ts';
+import type { PublishRequest } from '../hooks/hook-types.ts';
 import { publishOf, subscribe, testBroker, textOf } from '../testing/test-broker.ts';
 
 const { publish, puback, pubrec, pubrel, pubcomp, pingreq, pingresp, disconnect } = PacketType;

@@ -8,22 +8,43 @@ import {
   type QoS,
   ReasonCode,
 } from '@godwit/protocol';
-import { type Connection, Phase } from '../connection/connection.ts';
-import type { Context } from '../context.ts';
-import { storedInflightMax } from '../durable/durable-session.ts';
+import type { Connection } from '../connection/connection.ts';
+import { Phase } from '../connection/phase.ts';
+import { durableOf } from '../durable/durable-session.ts';
 import { checkUnreleased } from '../durable/unreleased-limit.ts';
 import { isPending, refusalOf } from '../hooks/answers.ts';
 import { hookClient, publishedMessage, publishRequest } from '../hooks/hook-arguments.ts';
-import type { PublishAnswer, Refusal } from '../hooks/hooks.ts';
-import { Work } from '../load/turns.ts';
+import type { HookRunner } from '../hooks/hook-runner.ts';
+import type { PublishAnswer, Refusal } from '../hooks/hook-types.ts';
+import type { AsyncHooks } from '../hooks/hooks.ts';
+import { type Turns, Work } from '../load/turns.ts';
 import { Message } from '../message/message.ts';
-import { publishHeader } from '../output/publish-writer.ts';
-import { distribute, needsStorage, unstored } from '../publishing/distribute.ts';
+import { publishHeader } from '../message/publish-header.ts';
+import {
+  type DistributeContext,
+  distribute,
+  needsStorage,
+  unstored,
+} from '../publishing/distribute.ts';
 import type { Route } from '../routing/route.ts';
 import type { Session } from '../session/session.ts';
 import { accountName } from '../session/session-owner.ts';
+import { storedInflightMax } from '../session/session-store.ts';
 import type { AckLevel } from '../settings/ack-level.ts';
-import type { FastLane } from './fast-lane.ts';
+import type { Features } from '../settings/features.ts';
+import type { Limits } from '../settings/limits.ts';
+import type { QueueFullPolicy } from '../settings/queue-full-policy.ts';
+import type { FastLane, LaneContext } from './fast-lane.ts';
+
+export interface PublishContext extends DistributeContext, LaneContext {
+  readonly limits: Limits;
+  readonly features: Features;
+  readonly checkPayloadFormat: boolean;
+  readonly queueFullPolicy: QueueFullPolicy;
+  readonly hooks: AsyncHooks;
+  readonly hookRunner: HookRunner;
+  readonly turns: Turns;
+}
 
 /** Of the hook that was asked. */
 const noAnswer: Refusal = { reasonCode: ReasonCode.implementationSpecificError };
@@ -39,7 +60,7 @@ const permittedBits = 0xf7;
 const propertyBytesFew = 256;
 
 export class PublishHandler {
-  readonly #context: Context;
+  readonly #context: PublishContext;
   readonly #lane: FastLane;
   /** Walks from a packet to its receivers; one is enough, since that is synchronous. */
   readonly #live: Message;
@@ -48,7 +69,7 @@ export class PublishHandler {
   /** For each session, the message that waits for the answer of `authorizePublish`. */
   readonly #undecided: WeakMap<Session, Message>;
 
-  constructor(context: Context, lane: FastLane) {
+  constructor(context: PublishContext, lane: FastLane) {
     this.#context = context;
     this.#lane = lane;
     this.#live = new Message('live');
@@ -309,7 +330,7 @@ export class PublishHandler {
       return undefined;
     }
     if (hooks.onPublish !== undefined) this.#callOnPublish(connection, message, route, packetId);
-    const publisher = message.qos === 2 ? connection.session!.durable : null;
+    const publisher = message.qos === 2 ? durableOf(connection.session!) : null;
     const distributed = distribute(this.#context, message, route, publisher, packetId);
     if (distributed === unstored) {
       if (!connection.withProperties && message.qos > 0) {
@@ -374,7 +395,7 @@ export class PublishHandler {
     const { late } = this.#context.durability!;
     const kept = message.kept();
     const { qos } = kept;
-    const publisher = qos === 2 ? connection.session!.durable : null;
+    const publisher = qos === 2 ? durableOf(connection.session!) : null;
     const isStored =
       publisher === null
         ? await late.store(kept, () => connection.phase === Phase.open)
@@ -392,7 +413,7 @@ export class PublishHandler {
       connection.acknowledge(PacketType.pubrec, packetId, 0);
       return undefined;
     }
-    const { durable } = connection.session!;
+    const durable = durableOf(connection.session!);
     const coming = durable === null ? undefined : durability.late.coming(durable, packetId);
     if (coming !== undefined) {
       connection.hearAhead();
@@ -420,7 +441,7 @@ export class PublishHandler {
   ): void {
     const session = connection.session!;
     // The client may have gone while its permission was asked for.
-    const isHere = session.connection === connection;
+    const isHere = session.outlet === connection;
     if (message.qos === 1 && isHere) {
       session.inbound.acknowledge();
       if (refusal !== null) connection.refusePublish(PacketType.puback, packetId, refusal);

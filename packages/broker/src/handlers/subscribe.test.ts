@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { PacketType, type QoS, type SubscriptionRequest } from '@godwit/protocol';
 import { bytes } from '@godwit/testkit';
-import type { SubscribeRequest } from '../hooks/hooks.ts';
+import type { SubscribeRequest } from '../hooks/hook-types.ts';
 import { publishOf, subscribe, testBroker, textOf } from '../testing/test-broker.ts';
 
 const { publish, puback, pubrec, suback, unsuback, pingreq, pingresp, disconnect } = PacketType;

@@ -13,15 +13,37 @@ import {
   type SubscriptionRequest,
   type UnsubscribePacket,
 } from '@godwit/protocol';
-import { type Connection, Phase } from '../connection/connection.ts';
-import type { Context } from '../context.ts';
+import type { Connection } from '../connection/connection.ts';
+import { Phase } from '../connection/phase.ts';
+import type { Durability } from '../durable/durability.ts';
 import { isPending, subackCode } from '../hooks/answers.ts';
 import { hookClient } from '../hooks/hook-arguments.ts';
-import type { SubscribeAnswer } from '../hooks/hooks.ts';
-import { Work } from '../load/turns.ts';
-import { Subscription, type SubscriptionOptions } from '../routing/subscription.ts';
+import type { HookRunner } from '../hooks/hook-runner.ts';
+import type { SubscribeAnswer } from '../hooks/hook-types.ts';
+import type { AsyncHooks } from '../hooks/hooks.ts';
+import { type Turns, Work } from '../load/turns.ts';
+import type { Metrics } from '../metrics/metrics.ts';
+import type { Retained } from '../retained/retained.ts';
+import type { Router } from '../routing/router.ts';
+import type { Subscription, SubscriptionOptions } from '../routing/subscription.ts';
 import type { Session } from '../session/session.ts';
+import type { Features } from '../settings/features.ts';
+import type { Limits } from '../settings/limits.ts';
+import type { SteadyClock } from '../time/steady-clock.ts';
 import { inParts } from './in-parts.ts';
+
+export interface SubscribeContext {
+  readonly clock: SteadyClock;
+  readonly limits: Limits;
+  readonly features: Features;
+  readonly metrics: Metrics;
+  readonly hooks: AsyncHooks;
+  readonly hookRunner: HookRunner;
+  readonly turns: Turns;
+  readonly router: Router;
+  readonly retained: Retained;
+  readonly durability: Durability | null;
+}
 
 /** Of the hook that was asked. */
 const noAnswer = ReasonCode.implementationSpecificError;
@@ -29,7 +51,7 @@ const noAnswer = ReasonCode.implementationSpecificError;
 /** A request of a SUBSCRIBE with what became of it. */
 interface Granted {
   readonly request: SubscriptionRequest;
-  readonly subscription: Subscription;
+  readonly subscription: Subscription<Session>;
   readonly parsed: ParsedFilter;
   /** What the subscription was before; null when the filter was not subscribed. */
   readonly before: SubscriptionOptions | null;
@@ -43,8 +65,11 @@ interface Answers {
 }
 
 /** The connection's reader stands on a SUBSCRIBE. */
-export function onSubscribe(connection: Connection): void | Promise<void> {
-  const { features } = connection.context;
+export function onSubscribe(
+  context: SubscribeContext,
+  connection: Connection,
+): void | Promise<void> {
+  const { features } = context;
   const packet = decode(connection) as SubscribePacket;
   if (packet.properties?.subscriptionIdentifiers && !features.subscriptionIdentifiers) {
     // Section 3.2.2.3.12
@@ -62,38 +87,43 @@ export function onSubscribe(connection: Connection): void | Promise<void> {
   return inParts(
     connection,
     subscriptions,
-    requests => handle(connection, requests, identifier, answers),
-    () => confirm(connection, packetId, answers),
+    requests => handle(context, connection, requests, identifier, answers),
+    () => confirm(context, connection, packetId, answers),
   );
 }
 
 function handle(
+  context: SubscribeContext,
   connection: Connection,
   requests: readonly SubscriptionRequest[],
   identifier: number,
   answers: Answers,
   isRetry = false,
 ): void | Promise<void> {
-  const { hookRunner } = connection.context;
+  const { hookRunner } = context;
   const { rulesVersion } = hookRunner;
-  connection.context.turns.add(requests.length * Work.subscribe);
+  context.turns.add(requests.length * Work.subscribe);
   // All of them before anyone is asked: what is no filter may end the connection.
-  const refusals = requests.map(({ filter }) => refusal(connection, filter));
-  const verdicts = requests.map((request, i) => refusals[i] ?? ask(connection, request));
+  const refusals = requests.map(({ filter }) => refusal(context, connection, filter));
+  const verdicts = requests.map((request, i) => refusals[i] ?? ask(context, connection, request));
   if (verdicts.some(verdict => typeof verdict !== 'number')) {
     const asked = verdicts.map(verdict => Promise.resolve(verdict));
     return Promise.all(asked).then(codes => {
       // `reauthorize` cannot see a pending subscription. One retry keeps the delay bounded.
       const isStale = rulesVersion !== hookRunner.rulesVersion && connection.phase === Phase.open;
-      if (isStale && !isRetry) return handle(connection, requests, identifier, answers, true);
-      return subscribe(connection, requests, identifier, codes, answers);
+      if (isStale && !isRetry)
+        return handle(context, connection, requests, identifier, answers, true);
+      return subscribe(context, connection, requests, identifier, codes, answers);
     });
   }
-  return subscribe(connection, requests, identifier, verdicts as number[], answers);
+  return subscribe(context, connection, requests, identifier, verdicts as number[], answers);
 }
 
 /** The connection's reader stands on an UNSUBSCRIBE. */
-export function onUnsubscribe(connection: Connection): void | Promise<void> {
+export function onUnsubscribe(
+  context: SubscribeContext,
+  connection: Connection,
+): void | Promise<void> {
   const { packetId, filters } = decode(connection) as UnsubscribePacket;
   const removed = filters.map(() => ReasonCode.success);
   requireRoom(connection, { type: PacketType.unsuback, packetId, reasonCodes: removed });
@@ -101,7 +131,7 @@ export function onUnsubscribe(connection: Connection): void | Promise<void> {
   return inParts(
     connection,
     filters,
-    part => unsubscribe(connection, part, reasonCodes),
+    part => unsubscribe(context, connection, part, reasonCodes),
     () => {
       connection.send({ type: PacketType.unsuback, packetId, reasonCodes });
     },
@@ -109,21 +139,22 @@ export function onUnsubscribe(connection: Connection): void | Promise<void> {
 }
 
 function unsubscribe(
+  context: SubscribeContext,
   connection: Connection,
   filters: readonly string[],
   reasonCodes: number[],
 ): void | Promise<void> {
   const session = connection.session!;
-  const { hooks, hookRunner, durability, turns } = connection.context;
+  const { hooks, hookRunner, durability, turns } = context;
   turns.add(filters.length * Work.unsubscribe);
   const removals: Promise<void>[] = [];
   const codes = filters.map(filter => {
     if (parseTopicFilter(filter) === null) return invalidFilter(connection);
     const subscription = session.subscriptions.get(filter);
     if (subscription === undefined) return ReasonCode.noSubscriptionExisted;
-    leave(session, subscription);
+    session.unsubscribe(subscription);
     if (session.durable !== null) {
-      removals.push(durability!.records.removeSubscription(subscription));
+      removals.push(durability!.records.removeSubscription(session, filter));
     }
     const { client } = connection;
     hookRunner.watch('onUnsubscribe', client, hooks.onUnsubscribe?.(hookClient(client), filter));
@@ -145,10 +176,14 @@ function decode(connection: Connection): Packet {
 }
 
 /** The reason code by which SUBACK refuses a filter for its form, if it does. */
-function refusal(connection: Connection, filter: string): number | undefined {
+function refusal(
+  context: SubscribeContext,
+  connection: Connection,
+  filter: string,
+): number | undefined {
   const parsed = parseTopicFilter(filter);
   if (parsed === null) return invalidFilter(connection);
-  const { limits, features, metrics } = connection.context;
+  const { limits, features, metrics } = context;
   if (parsed.share !== null && !features.sharedSubscriptions) {
     return ReasonCode.sharedSubscriptionsNotSupported;
   }
@@ -163,10 +198,11 @@ function refusal(connection: Connection, filter: string): number | undefined {
 
 /** The reason code that SUBACK has for `request`, as far as that is clear before subscribing. */
 function ask(
+  context: SubscribeContext,
   connection: Connection,
   { filter, qos }: SubscriptionRequest,
 ): number | Promise<number> {
-  const { access, context } = connection;
+  const { access } = connection;
   // [MQTT-3.2.2-10] any QoS may be asked for; granted is what messages can come with
   const granted = Math.min(qos, context.limits.maximumQoS) as QoS;
   if (access.authorizeSubscribe === undefined) return granted;
@@ -189,26 +225,27 @@ function invalidFilter(connection: Connection): number {
 
 /** [MQTT-3.8.4-5] the filters one after the other, with one SUBACK */
 function subscribe(
+  context: SubscribeContext,
   connection: Connection,
   requests: readonly SubscriptionRequest[],
   identifier: number,
   codes: readonly number[],
   answers: Answers,
 ): void | Promise<void> {
-  const { session, context } = connection;
+  const { session } = connection;
   // The client may have gone while its permission was asked for, and its session with it.
-  if (session === null || session.connection !== connection) return undefined;
+  if (session === null || session.outlet !== connection) return undefined;
   const granted: (Granted | null)[] = [];
   const reasonCodes = codes.map((code, i) => {
     granted.push(null);
     // A hook that hears of one filter may end the connection, and the session with it.
-    if (code >= 0x80 || session.connection !== connection) return code;
+    if (code >= 0x80 || session.outlet !== connection) return code;
     const request = requests[i];
     const { filter } = request;
     const existing = session.subscriptions.get(filter);
     const before = existing === undefined ? null : optionsOf(existing);
     const parsed = parseTopicFilter(filter)!;
-    if (before === null && !hasRoom(session, parsed)) {
+    if (before === null && !hasRoom(context, session, parsed)) {
       context.metrics.subscriptionsRefused += 1;
       return ReasonCode.quotaExceeded;
     }
@@ -228,15 +265,19 @@ function subscribe(
     answers.reasonCodes.push(...final);
     answers.granted.push(...granted);
   };
-  if (session.durable !== null && session.connection === connection) {
-    return record(session, granted, reasonCodes).then(answered);
+  if (session.durable !== null && session.outlet === connection) {
+    return record(context, session, granted, reasonCodes).then(answered);
   }
   answered(reasonCodes);
   return undefined;
 }
 
 /** Whether the bounds allow a session one more subscription. */
-function hasRoom({ subscriptions, context, wildcards }: Session, parsed: ParsedFilter): boolean {
+function hasRoom(
+  context: SubscribeContext,
+  { subscriptions, wildcards }: Session,
+  parsed: ParsedFilter,
+): boolean {
   const { limits, metrics } = context;
   return (
     subscriptions.size < limits.subscriptionsPerSessionMax &&
@@ -250,11 +291,12 @@ function hasRoom({ subscriptions, context, wildcards }: Session, parsed: ParsedF
  * before, and it is null in `granted`.
  */
 async function record(
+  context: SubscribeContext,
   session: Session,
   granted: (Granted | null)[],
   reasonCodes: readonly number[],
 ): Promise<number[]> {
-  const durability = session.context.durability!;
+  const durability = context.durability!;
   const kept = await Promise.all(
     granted.map(
       async one =>
@@ -265,15 +307,15 @@ async function record(
     const one = granted[i];
     if (one === null || kept[i] || isUnchanged(one)) return code;
     granted[i] = null;
-    if (one.before === null) leave(session, one.subscription);
-    else session.context.router.replace(one.subscription, one.before);
+    if (one.before === null) session.unsubscribe(one.subscription);
+    else context.router.replace(one.subscription, one.before);
     return ReasonCode.quotaExceeded;
   });
 }
 
 /** A subscription that is repeated with the same options is on record already, even on a full disk. */
 function isUnchanged({ subscription, before }: Granted): boolean {
-  const { session, filter } = subscription;
+  const { receiver: session, filter } = subscription;
   return (
     session.subscriptions.get(filter) === subscription &&
     isDeepStrictEqual(before, optionsOf(subscription))
@@ -281,25 +323,26 @@ function isUnchanged({ subscription, before }: Granted): boolean {
 }
 
 function confirm(
+  context: SubscribeContext,
   connection: Connection,
   packetId: number,
   { reasonCodes, granted }: Answers,
 ): void {
   const { session } = connection;
   // The client may have gone while its permission was asked for, and its session with it.
-  if (session === null || session.connection !== connection) return;
+  if (session === null || session.outlet !== connection) return;
   connection.send({ type: PacketType.suback, packetId, reasonCodes });
-  if (session.connection !== connection) return;
-  for (const one of granted) if (one !== null) sendRetained(session, one);
+  if (session.outlet !== connection) return;
+  for (const one of granted) if (one !== null) sendRetained(context, session, one);
 }
 
 /** [MQTT-3.8.4-3] a filter that was subscribed before gets the new options */
 function enter(
-  context: Context,
+  context: SubscribeContext,
   session: Session,
   request: SubscriptionRequest,
   identifier: number,
-): Subscription {
+): Subscription<Session> {
   const { filter, qos, noLocal, retainAsPublished } = request;
   const options = { qos, noLocal, retainAsPublished, identifier };
   const existing = session.subscriptions.get(filter);
@@ -307,11 +350,7 @@ function enter(
     context.router.replace(existing, options);
     return existing;
   }
-  const subscription = new Subscription(session, filter, options, null);
-  session.subscribed(subscription);
-  context.router.add(subscription);
-  context.metrics.subscriptions += 1;
-  return subscription;
+  return session.subscribe(filter, options);
 }
 
 function optionsOf({
@@ -319,18 +358,8 @@ function optionsOf({
   noLocal,
   retainAsPublished,
   identifier,
-}: Subscription): SubscriptionOptions {
+}: Subscription<Session>): SubscriptionOptions {
   return { qos, noLocal, retainAsPublished, identifier };
-}
-
-/** Ends a subscription. @returns false when it had ended before */
-export function leave(session: Session, subscription: Subscription): boolean {
-  const { router, metrics } = session.context;
-  if (session.subscriptions.get(subscription.filter) !== subscription) return false;
-  session.unsubscribed(subscription);
-  router.remove(subscription);
-  metrics.subscriptions -= 1;
-  return true;
 }
 
 /** [MQTT-3.3.1-9] [MQTT-3.3.1-10] [MQTT-3.3.1-11]; a shared subscription gets none (4.8.2) */
@@ -339,10 +368,10 @@ function wantsRetained({ request, parsed, before }: Granted): boolean {
   return request.retainHandling === 0 || before === null;
 }
 
-function sendRetained(session: Session, granted: Granted): void {
+function sendRetained(context: SubscribeContext, session: Session, granted: Granted): void {
   if (!wantsRetained(granted)) return;
   const { request, subscription, parsed } = granted;
-  const { retained, clock } = session.context;
+  const { retained, clock } = context;
   if (session.subscriptions.get(request.filter) !== subscription) return;
   session.feed(subscription, retained.match(parsed.filter, clock));
 }

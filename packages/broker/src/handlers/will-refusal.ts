@@ -1,11 +1,18 @@
 /** Which wills a broker does not take: the same that it would not take as a PUBLISH. */
 import { isUtf8 } from 'node:buffer';
 import { ReasonCode, type Will } from '@godwit/protocol';
-import type { Context } from '../context.ts';
 import { isReserved } from '../routing/reserved-topic.ts';
+import type { Features } from '../settings/features.ts';
+import type { Limits } from '../settings/limits.ts';
+
+export interface WillRules {
+  readonly limits: Limits;
+  readonly features: Features;
+  readonly checkPayloadFormat: boolean;
+}
 
 /** The reason code to refuse a CONNECT with this will with, 0 for none. */
-export function willRefusal(will: Will, context: Context): number {
+export function willRefusal(will: Will, context: WillRules): number {
   const { limits, features, checkPayloadFormat } = context;
   // [MQTT-3.2.2-12]
   if (will.qos > limits.maximumQoS) return ReasonCode.qosNotSupported;

@@ -9,7 +9,7 @@ import type {
   PublishAnswer,
   SubscribeAnswer,
   Welcome,
-} from './hooks.ts';
+} from './hook-types.ts';
 
 const { connack, connect, disconnect, puback, pubrec, publish, suback } = PacketType;
 

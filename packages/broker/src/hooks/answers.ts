@@ -9,7 +9,7 @@ import type {
   PublishAnswer,
   Refusal,
   SubscribeAnswer,
-} from './hooks.ts';
+} from './hook-types.ts';
 
 /** What `false` means. */
 export const notAuthorized: ConnectRefusal = { reasonCode: ReasonCode.notAuthorized };

@@ -4,7 +4,7 @@
  */
 import type { ReasonCode, UserProperty } from '@godwit/protocol';
 import type { HttpRequest } from '@godwit/transport';
-import type { Awaitable, ClientInfo, ConnectRefusal, Explanation, Welcome } from './hooks.ts';
+import type { Awaitable, ClientInfo, ConnectRefusal, Explanation, Welcome } from './hook-types.ts';
 
 /** Who is about to prove who it is. */
 export interface AuthRequest extends ClientInfo {

@@ -1,6 +1,7 @@
 /** Copies the broker's data for hooks, which may keep or change their arguments. */
 import { decodePublishProperties, type PublishParts, type UserProperty } from '@godwit/protocol';
-import type { ClientInfo, PublishedMessage, PublishRequest } from './hooks.ts';
+import type { ClientInfo, PublishRequest } from './hook-types.ts';
+import type { PublishedMessage } from './hooks.ts';
 
 /** Key of the hidden property in which a client holds its copy. Faster than a WeakMap. */
 const copyKey = Symbol('copy for hooks');

@@ -14,7 +14,8 @@ import {
 import type { Metrics } from '../metrics/metrics.ts';
 import type { Limits } from '../settings/limits.ts';
 import { hookClient } from './hook-arguments.ts';
-import type { AsyncHooks, Awaitable, ClientInfo } from './hooks.ts';
+import type { Awaitable, ClientInfo } from './hook-types.ts';
+import type { AsyncHooks } from './hooks.ts';
 
 const hookFailed = ReasonCode.implementationSpecificError;
 

@@ -23,22 +23,22 @@ export interface MemberInfo {
 export function groupInfo(filter: string, { members }: SharedGroup): GroupInfo {
   let membersConnected = 0;
   let load = 0;
-  for (const { session } of members) {
-    if (session.isConnected) membersConnected += 1;
-    load += session.load;
+  for (const { receiver } of members) {
+    if (receiver.isConnected) membersConnected += 1;
+    load += receiver.load;
   }
   return { filter, members: members.length, membersConnected, load };
 }
 
 export function* membersOf({ members }: SharedGroup): Generator<MemberInfo, void, undefined> {
-  for (const { session, qos } of members) {
-    const { clientId, isConnected, isReady, queue, inflightMessages } = session;
+  for (const { receiver, qos } of members) {
+    const { clientId, isConnected, isReady, load, inflightMessages } = receiver;
     yield {
       clientId,
       isConnected,
       isReady,
       qos,
-      queuedMessages: queue.length,
+      queuedMessages: load - inflightMessages,
       inflightMessages,
     };
   }

@@ -5,9 +5,11 @@
 import type { EngineHealth } from '@godwit/storage';
 import { Attributes } from '../attributes/attributes.ts';
 import type { Connection } from '../connection/connection.ts';
-import type { Context } from '../context.ts';
-import type { ClientInfo } from '../hooks/hooks.ts';
+import { connectionOf } from '../connection/connection.ts';
+import type { ClientInfo } from '../hooks/hook-types.ts';
+import type { BrokerPhase } from '../lifecycle/lifecycle.ts';
 import { type GroupInfo, groupInfo, type MemberInfo, membersOf } from './group-info.ts';
+import type { InspectContext } from './inspect-context.ts';
 import { type RetainedInfo, type RetainedLevel, retainedInfo } from './retained-info.ts';
 import {
   type InflightInfo,
@@ -22,12 +24,9 @@ import {
 import { type SessionPage, type SessionQuery, searchSessions } from './session-search.ts';
 import { type Totals, totalsOf } from './totals.ts';
 
-/** How the broker is: `starting` until what is stored is there, `closing` from `close` on. */
-export type BrokerPhase = 'starting' | 'running' | 'closing';
-
 /** What an inspector has to know of its broker besides the context. */
 export interface Inspected {
-  readonly context: Context;
+  readonly context: InspectContext;
   readonly connections: ReadonlySet<Connection>;
   readonly phase: () => BrokerPhase;
   /** Undefined without an engine. */
@@ -36,9 +35,11 @@ export interface Inspected {
 
 export class Inspector {
   readonly #inspected: Inspected;
+  readonly #context: InspectContext;
 
   constructor(inspected: Inspected) {
     this.#inspected = inspected;
+    this.#context = inspected.context;
   }
 
   get phase(): BrokerPhase {
@@ -58,76 +59,77 @@ export class Inspector {
 
   /** All sessions, in the order in which they began; described as they are come to. */
   *sessions(): Generator<SessionInfo, void, undefined> {
-    for (const session of this.#inspected.context.sessions.values()) yield sessionInfo(session);
+    for (const session of this.#context.sessions.values())
+      yield sessionInfo(this.#context, session);
   }
 
   /** The sessions that `query` describes, a page of them. */
   search(query: SessionQuery): Promise<SessionPage> {
-    return searchSessions(this.#inspected.context, query);
+    return searchSessions(this.#context, query);
   }
 
   session(clientId: string): SessionInfo | undefined {
-    const session = this.#inspected.context.sessions.get(clientId);
-    return session === undefined ? undefined : sessionInfo(session);
+    const session = this.#context.sessions.get(clientId);
+    return session === undefined ? undefined : sessionInfo(this.#context, session);
   }
 
   /** Who is connected under a client identifier, as hooks know it; undefined when nobody is. */
   client(clientId: string): ClientInfo | undefined {
-    return this.#inspected.context.sessions.get(clientId)?.connection?.client;
+    return connectionOf(this.#context.sessions.get(clientId))?.client;
   }
 
   /** What is known of a client besides its name; undefined when there is no session. */
   attributes(clientId: string): Attributes | undefined {
-    const { sessions, attributes } = this.#inspected.context;
+    const { sessions, attributes } = this.#context;
     const session = sessions.get(clientId);
     return session && (attributes.of(session) ?? Attributes.none);
   }
 
   /** Of one session; undefined when there is none. */
   subscriptions(clientId: string): Generator<SubscriptionInfo, void, undefined> | undefined {
-    const session = this.#inspected.context.sessions.get(clientId);
+    const session = this.#context.sessions.get(clientId);
     return session === undefined ? undefined : subscriptionsOf(session);
   }
 
   /** Of all sessions. */
   *allSubscriptions(): Generator<SubscriptionInfo, void, undefined> {
-    for (const session of this.#inspected.context.sessions.values()) {
+    for (const session of this.#context.sessions.values()) {
       yield* subscriptionsOf(session);
     }
   }
 
   /** Shared subscriptions that have members. */
   *groups(): Generator<GroupInfo, void, undefined> {
-    for (const [filter, group] of this.#inspected.context.router.groups) {
+    for (const [filter, group] of this.#context.router.groups) {
       yield groupInfo(filter, group);
     }
   }
 
   /** Of a shared subscription, named as `$share/name/filter`; undefined when nobody has it. */
   members(filter: string): Generator<MemberInfo, void, undefined> | undefined {
-    const group = this.#inspected.context.router.groups.get(filter);
+    const group = this.#context.router.groups.get(filter);
     return group === undefined ? undefined : membersOf(group);
   }
 
   /** What a session has sent and waits to hear of, oldest first; undefined when there is none. */
   inflight(clientId: string, countMax: number): Promise<readonly InflightInfo[]> | undefined {
-    const session = this.#inspected.context.sessions.get(clientId);
-    return session === undefined ? undefined : inflightOf(session, countMax);
+    const session = this.#context.sessions.get(clientId);
+    return session === undefined ? undefined : inflightOf(this.#context, session, countMax);
   }
 
   /** What waits in a session, oldest first; undefined when there is no session. */
   queued(clientId: string, countMax: number): Promise<readonly QueuedInfo[]> | undefined {
-    const { sessions, clock } = this.#inspected.context;
+    const { sessions, clock } = this.#context;
     const session = sessions.get(clientId);
     if (session === undefined) return undefined;
-    return queuedOf(session, countMax).then(queued =>
+    return queuedOf(this.#context, session, countMax).then(queued =>
       queued.map(one => ({ ...one, expiresAtMs: clock.toCalendar(one.expiresAtMs) })),
     );
   }
 
   /** Retained messages whose topics match, as they are come to. A walk not ended is to be closed. */
   *retained(filter: string): Generator<RetainedInfo, void, undefined> {
-    const { retained, clock } = this.#inspected.context;
+    const { retained, clock } = this.#context;
     for (const message of retained.match(filter, clock)) {
       if (message !== null) yield retainedInfo(message.kept(), clock);
     }
@@ -138,7 +140,7 @@ export class Inspector {
    * @param path as `site/north`; null: the topmost ones
    */
   retainedLevels(path: string | null, offset: number, limit: number): readonly RetainedLevel[] {
-    const { retained, clock } = this.#inspected.context;
+    const { retained, clock } = this.#context;
     return retained.levels(path, offset, limit).map(({ name, message, below }) => {
       const isThere = message !== undefined && !message.isExpired(clock.wallMs());
       return { name, message: isThere ? retainedInfo(message, clock) : null, below };
@@ -146,7 +148,7 @@ export class Inspector {
   }
 
   retainedMessage(topic: string): RetainedInfo | undefined {
-    const { retained, clock } = this.#inspected.context;
+    const { retained, clock } = this.#context;
     const message = retained.get(topic);
     if (message === undefined || message.isExpired(clock.wallMs())) return undefined;
     return retainedInfo(message, clock);

@@ -5,13 +5,15 @@ import {
   type ProtocolVersion,
   type QoS,
 } from '@godwit/protocol';
-import type { Context } from '../context.ts';
-import { offsetOf, qosOf, type StoredDelivery } from '../durable/stored-delivery.ts';
+import { type Connection, connectionOf } from '../connection/connection.ts';
+import { durableOf } from '../durable/durable-session.ts';
+import { offsetOf, qosOf } from '../durable/stored-delivery.ts';
 import { EntryView } from '../format/entry-format.ts';
-import { Delivery } from '../session/delivery.ts';
+import { Delivery, type StoredDelivery } from '../session/delivery.ts';
 import { MemoryQueue } from '../session/memory-queue.ts';
 import { neverExpires, type Session } from '../session/session.ts';
 import { tickMs } from '../time/timer-wheel.ts';
+import type { InspectContext } from './inspect-context.ts';
 
 export interface SessionInfo {
   readonly clientId: string;
@@ -83,12 +85,12 @@ export interface QueuedInfo {
   readonly expiresAtMs: number;
 }
 
-export function sessionInfo(session: Session): SessionInfo {
-  const { clientId, owner, connection, durable, expirySeconds, will, queue } = session;
+export function sessionInfo(context: InspectContext, session: Session): SessionInfo {
+  const { clientId, owner, isConnected, durable, expirySeconds, will, queue } = session;
   return {
     clientId,
     owner,
-    isConnected: connection !== null,
+    isConnected,
     isDurable: durable !== null,
     expirySeconds: expirySeconds === neverExpires ? null : expirySeconds,
     subscriptions: session.subscriptions.size,
@@ -96,12 +98,15 @@ export function sessionInfo(session: Session): SessionInfo {
     queuedBytes: queue.bytes,
     inflightMessages: session.inflightMessages,
     hasWill: will !== null,
-    attributes: session.context.attributes.of(session)?.toObject() ?? {},
-    connection: connectionInfo(session),
+    attributes: context.attributes.of(session)?.toObject() ?? {},
+    connection: connectionInfo(context, connectionOf(session)),
   };
 }
 
-function connectionInfo({ connection, context }: Session): ConnectionInfo | null {
+function connectionInfo(
+  context: InspectContext,
+  connection: Connection | null,
+): ConnectionInfo | null {
   if (connection === null) return null;
   const { client, outbox, acceptedMs, lastSeenTick, allowedTicks } = connection;
   const { username, protocolVersion, remoteAddress, remotePort } = client;
@@ -129,7 +134,8 @@ export function* subscriptionsOf(session: Session): Generator<SubscriptionInfo, 
 
 /** Reads from the log what is not in memory. */
 export async function inflightOf(
-  { outbound, context }: Session,
+  context: InspectContext,
+  { outbound }: Session,
   countMax: number,
 ): Promise<readonly InflightInfo[]> {
   const sent: [Omit<InflightInfo, 'message'>, Delivery | StoredDelivery | undefined][] = [];
@@ -149,11 +155,15 @@ export async function inflightOf(
 }
 
 /** Reads from the log what is not in memory. */
-export async function queuedOf(session: Session, countMax: number): Promise<readonly QueuedInfo[]> {
-  const { durable, context, queue } = session;
+export async function queuedOf(
+  context: InspectContext,
+  session: Session,
+  countMax: number,
+): Promise<readonly QueuedInfo[]> {
+  const { queue } = session;
   if (queue instanceof MemoryQueue) return queue.first(countMax).map(deliveryInfo);
   const rows: [at: number, place: number][] = [];
-  durable!.queue.waiting.forEach((_, at, place) => {
+  durableOf(session)!.queue.waiting.forEach((_, at, place) => {
     if (rows.length < countMax) rows.push([at, place]);
   });
   const found: QueuedInfo[] = [];
@@ -166,7 +176,11 @@ export async function queuedOf(session: Session, countMax: number): Promise<read
 }
 
 /** Null when it has been delivered meanwhile, or the engine has ended. */
-async function storedInfo(context: Context, at: number, place: number): Promise<QueuedInfo | null> {
+async function storedInfo(
+  context: InspectContext,
+  at: number,
+  place: number,
+): Promise<QueuedInfo | null> {
   const view = new EntryView();
   try {
     view.read(await context.durability!.engine.accepts.read(at));

@@ -2,8 +2,9 @@
  * Finds sessions among very many without keeping the broker from its work: looks at some thousand of
  * them at a time, and describes only those of the page that is asked for.
  */
-import type { Context } from '../context.ts';
+import { connectionOf } from '../connection/connection.ts';
 import type { Session } from '../session/session.ts';
+import type { InspectContext } from './inspect-context.ts';
 import { type SessionInfo, sessionInfo } from './session-info.ts';
 import { TopItems } from './top-items.ts';
 
@@ -52,7 +53,10 @@ export interface SessionPage {
 /** Sessions that are looked at before other work goes first: about half a millisecond. */
 const sessionsAtOnce = 5_000;
 
-export async function searchSessions(context: Context, query: SessionQuery): Promise<SessionPage> {
+export async function searchSessions(
+  context: InspectContext,
+  query: SessionQuery,
+): Promise<SessionPage> {
   const { sessions, clock } = context;
   const { order, offset, limit, isDescending = false } = query;
   const keyOf = order === undefined ? null : keys[order];
@@ -71,23 +75,28 @@ export async function searchSessions(context: Context, query: SessionQuery): Pro
     total += 1;
     top.add(session);
   }
-  return { items: top.items().slice(offset).map(sessionInfo), total };
+  return {
+    items: top
+      .items()
+      .slice(offset)
+      .map(session => sessionInfo(context, session)),
+    total,
+  };
 }
 
 const keys: Readonly<Record<SessionOrder, (session: Session) => string | number>> = {
   clientId: ({ clientId }) => clientId,
-  username: ({ connection }) => connection?.client.username ?? '',
-  connectedSeconds: ({ connection }) =>
-    connection === null ? Number.NEGATIVE_INFINITY : -connection.acceptedMs,
+  username: session => connectionOf(session)?.client.username ?? '',
+  connectedSeconds: session => -(connectionOf(session)?.acceptedMs ?? Number.POSITIVE_INFINITY),
   subscriptions: ({ subscriptions }) => subscriptions.size,
   queuedMessages: ({ queue }) => queue.length,
   queuedBytes: ({ queue }) => queue.bytes,
   inflightMessages: ({ inflightMessages }) => inflightMessages,
-  outboundBytes: ({ connection }) => connection?.outbox.queuedBytes ?? 0,
+  outboundBytes: session => connectionOf(session)?.outbox.queuedBytes ?? 0,
 };
 
 function described(
-  context: Context,
+  context: InspectContext,
   attributes: Readonly<Record<string, string>> = {},
 ): (session: Session) => boolean {
   const wanted = Object.entries(attributes);
@@ -101,7 +110,9 @@ function described(
 function wanted(filter: SessionFilter): (session: Session) => boolean {
   const { clientIdPrefix = '', search = '', username, address, isConnected, isSlow } = filter;
   const asksConnection = username !== undefined || address !== undefined || isSlow !== undefined;
-  return ({ clientId, connection }) => {
+  return session => {
+    const { clientId } = session;
+    const connection = connectionOf(session);
     if (!clientId.startsWith(clientIdPrefix) || !clientId.includes(search)) return false;
     if (isConnected !== undefined && isConnected !== (connection !== null)) return false;
     if (!asksConnection) return true;

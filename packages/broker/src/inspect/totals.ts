@@ -1,7 +1,8 @@
 /** What is going on in a broker all in all, counted over its connections and sessions. */
 import type { ProtocolVersion } from '@godwit/protocol';
-import { type Connection, Phase } from '../connection/connection.ts';
-import type { Context } from '../context.ts';
+import type { Connection } from '../connection/connection.ts';
+import { Phase } from '../connection/phase.ts';
+import type { InspectContext } from './inspect-context.ts';
 
 export interface Totals {
   /** Clients that are connected, by protocol version. */
@@ -22,7 +23,7 @@ const countedAtOnce = 5_000;
 
 /** Walks all connections and sessions: about 50 ns each, some thousand at a time. */
 export async function totalsOf(
-  context: Context,
+  context: InspectContext,
   connections: Iterable<Connection>,
 ): Promise<Totals> {
   const { clock, sessions } = context;

@@ -3,7 +3,8 @@
  * with the broker. Whoever calls this sees to it that nothing more is taken from clients meanwhile.
  */
 import type { Clock } from '@godwit/runtime';
-import { type Connection, Phase } from '../connection/connection.ts';
+import type { Connection } from '../connection/connection.ts';
+import { Phase } from '../connection/phase.ts';
 
 /** Between two looks at those for whom something waits. */
 const lookMs = 10;

@@ -1,10 +1,9 @@
 /**
- * Adjacent PUBLISH packets of one connection on one route, as a range of its bytes: what the fast
- * lane forwards at once. Valid as long as the connection's chunk is.
+ * Adjacent PUBLISH packets with the same publisher, topic and QoS, as one range of bytes. None of
+ * them has DUP, RETAIN or a Topic Alias. The bytes are valid only while the run is being offered.
  */
-import type { PublishView, QoS } from '@godwit/protocol';
-import type { Connection } from '../connection/connection.ts';
-import type { Route } from '../routing/route.ts';
+import type { FrameReader, PublishView, QoS } from '@godwit/protocol';
+import type { SharedBlock } from './shared-block.ts';
 
 /** Packets of one run; with packet identifiers, for these are remembered. */
 export const runPacketsMax = 1024;
@@ -12,9 +11,10 @@ export const runPacketsMax = 1024;
 const none = new Uint8Array(0);
 
 export class PublishRun {
-  /** Null: there is no run. */
-  connection: Connection | null;
-  route: Route | null;
+  /** The packets are in the format of MQTT 5.0. */
+  withProperties: boolean;
+  /** A lasting copy of the packets for all receivers; null if each receiver makes its own. */
+  shared: SharedBlock | null;
   qos: QoS;
   bytes: Uint8Array;
   start: number;
@@ -29,8 +29,8 @@ export class PublishRun {
   readonly idsAt: Uint32Array;
 
   constructor() {
-    this.connection = null;
-    this.route = null;
+    this.withProperties = false;
+    this.shared = null;
     this.qos = 0;
     this.bytes = none;
     this.start = 0;
@@ -45,15 +45,9 @@ export class PublishRun {
     return this.end - this.start;
   }
 
-  /**
-   * Adds the packet on which the connection's reader stands and `view` looks.
-   * @returns false when it does not belong to the run
-   */
-  extend(connection: Connection, route: Route, view: PublishView): boolean {
-    const { start, end, bytes } = connection.reader;
+  /** Adds the reader's current packet. @returns false if it does not continue the run */
+  extend({ start, end, bytes }: FrameReader, view: PublishView): boolean {
     const belongs =
-      this.connection === connection &&
-      this.route === route &&
       this.qos === view.qos &&
       this.bytes === bytes &&
       this.end === start &&
@@ -64,11 +58,9 @@ export class PublishRun {
     return true;
   }
 
-  /** Begins with the packet on which the connection's reader stands and `view` looks. */
-  begin(connection: Connection, route: Route, view: PublishView): void {
-    const { start, end, bytes } = connection.reader;
-    this.connection = connection;
-    this.route = route;
+  /** Starts a run with the reader's current packet. */
+  begin({ start, end, bytes }: FrameReader, view: PublishView, withProperties: boolean): void {
+    this.withProperties = withProperties;
     this.qos = view.qos;
     this.bytes = bytes;
     this.start = start;
@@ -80,8 +72,7 @@ export class PublishRun {
   }
 
   clear(): void {
-    this.connection = null;
-    this.route = null;
+    this.shared = null;
     this.bytes = none;
   }
 

@@ -1,5 +1,13 @@
 /** Bytes that are written to several connections and never changed; its memory counts once. */
-import type { OutboundBudget } from '../output/outbound-budget.ts';
+
+/** From this many payload bytes on the payload is not copied for each receiver. */
+export const sharedPayloadBytes = 16_384;
+
+/** Counts the memory that blocks take. */
+interface Budget {
+  add(bytes: number): void;
+  remove(bytes: number): void;
+}
 
 export class SharedBlock {
   readonly bytes: Uint8Array;
@@ -11,12 +19,12 @@ export class SharedBlock {
     this.#holders = 0;
   }
 
-  hold(budget: OutboundBudget): void {
+  hold(budget: Budget): void {
     if (this.#holders === 0) budget.add(this.bytes.length);
     this.#holders += 1;
   }
 
-  release(budget: OutboundBudget): void {
+  release(budget: Budget): void {
     this.#holders -= 1;
     if (this.#holders === 0) budget.remove(this.bytes.length);
   }

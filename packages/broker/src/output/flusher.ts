@@ -4,7 +4,10 @@
  */
 import type { Clock } from '@godwit/runtime';
 import type { Histogram } from '../metrics/histogram.ts';
-import type { Outbox } from './outbox.ts';
+
+interface Flushable {
+  flush(): void;
+}
 
 /** One turn in so many is timed. A power of 2. */
 const timedTurns = 8;
@@ -16,8 +19,8 @@ export class Flusher {
   #turns: number;
   /** Monotonic time of the first answer; 0 while the turn is not timed. */
   #sinceMs: number;
-  #dirty: Outbox[];
-  #spare: Outbox[];
+  #dirty: Flushable[];
+  #spare: Flushable[];
   #scheduled: boolean;
   readonly #run: () => void;
 
@@ -33,7 +36,7 @@ export class Flusher {
   }
 
   /** Has `outbox` flushed at the end of this tick; the outbox calls it once per tick. */
-  add(outbox: Outbox): void {
+  add(outbox: Flushable): void {
     this.#dirty.push(outbox);
     if (!this.#scheduled) {
       this.#scheduled = true;

@@ -4,9 +4,20 @@
  */
 import { copyBytes } from '@godwit/protocol';
 import type { ByteStream } from '@godwit/transport';
-import type { Context } from '../context.ts';
 import type { SharedBlock } from '../message/shared-block.ts';
-import { largeSlabBytes, newBlock, smallSlabBytes } from './slab-pool.ts';
+import type { Metrics } from '../metrics/metrics.ts';
+import type { Limits } from '../settings/limits.ts';
+import type { Flusher } from './flusher.ts';
+import type { OutboundBudget } from './outbound-budget.ts';
+import { largeSlabBytes, newBlock, type SlabPool, smallSlabBytes } from './slab-pool.ts';
+
+export interface OutboxContext {
+  readonly slabs: SlabPool;
+  readonly flusher: Flusher;
+  readonly metrics: Metrics;
+  readonly limits: Limits;
+  readonly outbound: OutboundBudget;
+}
 
 const none = new Uint8Array(0);
 /** Written at once: the client's progress shows in steps of this size. */
@@ -35,8 +46,6 @@ interface Block {
  * has said goodbye; and after that.
  */
 const Phase = { open: 0, ending: 1, endingAlone: 2, ended: 3, closed: 4 } as const;
-
-type OutboxContext = Pick<Context, 'slabs' | 'flusher' | 'metrics' | 'limits' | 'outbound'>;
 
 export class Outbox {
   /** The block being filled; write at what {@link claim} returned. */

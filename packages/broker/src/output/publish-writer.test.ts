@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { encodePacket, PacketType, type PublishPacket, type QoS } from '@godwit/protocol';
 import type { RawClient } from '@godwit/testkit';
+import { publishHeader } from '../message/publish-header.ts';
 import { publishOf, subscribe, testBroker } from '../testing/test-broker.ts';
-import { publishHeader } from './publish-writer.ts';
 
 const { publish, puback } = PacketType;
 

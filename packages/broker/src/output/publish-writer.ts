@@ -5,22 +5,37 @@
 import {
   copyBytes,
   type OutboundAliases,
+  type ProtocolVersion,
   publishFrameSize,
   type QoS,
   writePublishHead,
 } from '@godwit/protocol';
-import type { Connection } from '../connection/connection.ts';
+import type { Clock } from '@godwit/runtime';
 import { layoutOf } from '../message/frame-cache.ts';
 import type { Message } from '../message/message.ts';
+import type { PublishRun } from '../message/publish-run.ts';
+import { sharedPayloadBytes } from '../message/shared-block.ts';
+import type { MessageCounts } from '../metrics/message-counts.ts';
+import type { Metrics } from '../metrics/metrics.ts';
+import type { Outbox } from './outbox.ts';
 
-/** From this many payload bytes on the payload is not copied for each receiver. */
-export const sharedPayloadBytes = 16_384;
-const topicAliasId = 0x23;
-
-/** First byte of a PUBLISH. */
-export function publishHeader(qos: QoS, retain: boolean, dup: boolean): number {
-  return 0x30 | (dup ? 8 : 0) | (qos << 1) | (retain ? 1 : 0);
+export interface WriterContext {
+  readonly clock: Clock;
+  readonly metrics: Metrics;
+  readonly sent: MessageCounts;
 }
+
+/** A client's outbox, and the packet format that the client has agreed to. */
+export interface PublishTarget {
+  readonly context: WriterContext;
+  readonly outbox: Outbox;
+  readonly version: ProtocolVersion;
+  readonly withProperties: boolean;
+  readonly peerPacketBytesMax: number;
+  readonly outboundAliases: OutboundAliases<string> | null;
+}
+
+const topicAliasId = 0x23;
 
 /**
  * Appends a PUBLISH to the connection's outbox, and counts it.
@@ -32,40 +47,67 @@ export function publishHeader(qos: QoS, retain: boolean, dup: boolean): number {
  *   [MQTT-3.1.2-24]
  */
 export function writePublish(
-  connection: Connection,
+  target: PublishTarget,
   message: Message,
   header: number,
   packetId: number,
   identifiers: Uint8Array | null,
 ): boolean {
-  if (!write(connection, message, header, packetId, identifiers)) return false;
-  const { metrics, sent } = connection.context;
+  if (!write(target, message, header, packetId, identifiers)) return false;
+  const { metrics, sent } = target.context;
   metrics.messagesSent += 1;
-  sent.add(connection.version, ((header >> 1) & 3) as QoS, 1, message.payloadSize);
+  sent.add(target.version, ((header >> 1) & 3) as QoS, 1, message.payloadSize);
   return true;
 }
 
+/**
+ * Appends the packets of a run unchanged, and counts them.
+ * @param ids the packet identifiers to use; ignored for QoS 0
+ */
+export function writeRun(target: PublishTarget, run: PublishRun, ids: Uint16Array): void {
+  const { outbox, context } = target;
+  if (run.qos > 0) writeNumberedRun(outbox, run, ids);
+  else if (run.shared === null) outbox.append(run.bytes, run.start, run.end);
+  else outbox.appendShared(run.shared);
+  context.metrics.messagesSent += run.count;
+  context.sent.add(target.version, run.qos, run.count, run.payloadBytes);
+}
+
+function writeNumberedRun(outbox: Outbox, run: PublishRun, ids: Uint16Array): void {
+  const { count, start, end, idsAt } = run;
+  const at = outbox.claim(end - start);
+  const into = outbox.bytes;
+  copyBytes(run.bytes, start, end, into, at);
+  const shift = at - start;
+  for (let i = 0; i < count; i += 1) {
+    const id = ids[i];
+    const idAt = idsAt[i] + shift;
+    into[idAt] = id >> 8;
+    into[idAt + 1] = id;
+  }
+}
+
 function write(
-  connection: Connection,
+  target: PublishTarget,
   message: Message,
   header: number,
   packetId: number,
   identifiers: Uint8Array | null,
 ): boolean {
   const { frames } = message;
-  const { withProperties, outbox } = connection;
+  const { withProperties, outbox } = target;
   const extra = withProperties ? identifiers : null;
-  if (connection.outboundAliases !== null) {
-    return writeAliased(connection, connection.outboundAliases, message, header, packetId, extra);
+  if (target.outboundAliases !== null) {
+    return writeAliased(target, target.outboundAliases, message, header, packetId, extra);
   }
   if (frames === null || extra !== null || message.payloadSize >= sharedPayloadBytes) {
-    return writeParts(connection, message, header, packetId, extra, true);
+    return writeParts(target, message, header, packetId, extra, true);
   }
   const layout = layoutOf(withProperties, packetId !== 0);
   if (frames.bytes[layout] === null) frames.require(layout, message);
   const start = frames.start[layout];
   const size = frames.end[layout] - start;
-  if (size > connection.peerPacketBytesMax) return false;
+  if (size > target.peerPacketBytesMax) return false;
   const at = outbox.claim(size);
   const into = outbox.bytes;
   copyBytes(frames.bytes[layout]!, start, start + size, into, at);
@@ -80,7 +122,7 @@ function write(
 
 /** A client that takes Topic Aliases gets one for a topic that comes again. [MQTT-3.1.2-26] */
 function writeAliased(
-  connection: Connection,
+  target: PublishTarget,
   aliases: OutboundAliases<string>,
   message: Message,
   header: number,
@@ -88,10 +130,10 @@ function writeAliased(
   identifiers: Uint8Array | null,
 ): boolean {
   const alias = aliases.assign(message.topic);
-  if (alias === 0) return writeParts(connection, message, header, packetId, identifiers, true);
+  if (alias === 0) return writeParts(target, message, header, packetId, identifiers, true);
   const { isNew } = aliases;
   const extra = aliasProperty(alias, identifiers);
-  const isWritten = writeParts(connection, message, header, packetId, extra, isNew);
+  const isWritten = writeParts(target, message, header, packetId, extra, isNew);
   if (!isWritten && isNew) aliases.forget(message.topic);
   return isWritten;
 }
@@ -109,18 +151,18 @@ function aliasProperty(alias: number, identifiers: Uint8Array | null): Uint8Arra
 }
 
 function writeParts(
-  connection: Connection,
+  target: PublishTarget,
   message: Message,
   header: number,
   packetId: number,
   extra: Uint8Array | null,
   withTopic: boolean,
 ): boolean {
-  const { withProperties, outbox } = connection;
+  const { withProperties, outbox } = target;
   const extraBytes = extra === null ? 0 : extra.length;
   const parts = withTopic ? message : message.withoutTopic();
   const size = publishFrameSize(parts, withProperties, packetId !== 0, extraBytes);
-  if (size > connection.peerPacketBytesMax) return false;
+  if (size > target.peerPacketBytesMax) return false;
   const shared = message.payloadSize >= sharedPayloadBytes;
   const headBytes = size - message.payloadSize;
   const at = outbox.claim(shared ? headBytes : size);
@@ -128,7 +170,7 @@ function writeParts(
   const end = writePublishHead(into, at, parts, header, packetId, withProperties, extra);
   if (withProperties && message.expiresAtMs !== 0) {
     const valueAt = end - (message.propertiesEnd - message.messageExpiryAt);
-    writeUint32(into, valueAt, message.remainingSeconds(connection.context.clock.wallMs()));
+    writeUint32(into, valueAt, message.remainingSeconds(target.context.clock.wallMs()));
   }
   if (shared) outbox.appendShared(message.sharedPayload());
   else copyBytes(message.bytes, message.payloadStart, message.payloadEnd, into, end);

@@ -4,31 +4,33 @@
  */
 import { callGuarded, isThenable } from '@godwit/runtime';
 import type { Connection } from '../connection/connection.ts';
-import { leave } from '../handlers/subscribe.ts';
 import { isPending, subackCode, type TimedOut, timedOut, whenAnswered } from '../hooks/answers.ts';
 import { hookClient } from '../hooks/hook-arguments.ts';
-import type { Awaitable, ReceiveFilter } from '../hooks/hooks.ts';
+import type { Awaitable } from '../hooks/hook-types.ts';
+import type { ReceiveFilter } from '../hooks/hooks.ts';
 import type { Subscription } from '../routing/subscription.ts';
 import type { Session } from '../session/session.ts';
+import type { PermissionContext } from './permission-context.ts';
 
 export interface ReadPermissions {
   /** Null if the client gets every message that it has subscribed to. */
   readonly filter: ReceiveFilter | null;
   /** For each subscription that the hook was asked about, whether it is still allowed. */
-  readonly verdicts: ReadonlyMap<Subscription, boolean>;
+  readonly verdicts: ReadonlyMap<Subscription<Session>, boolean>;
 }
 
 const unrestricted: ReadPermissions = { filter: null, verdicts: new Map() };
 
 /** Rejects if a hook fails. Answers directly if all hooks do. */
 export function askReadPermissions(
+  context: PermissionContext,
   connection: Connection,
   session: Session | undefined,
 ): Awaitable<ReadPermissions | TimedOut> {
-  const { access, context } = connection;
+  const { access } = connection;
   if (!access.authorizeReceive && !access.authorizeSubscribe) return unrestricted;
   const client = hookClient(connection.client);
-  const verdicts = new Map<Subscription, boolean>();
+  const verdicts = new Map<Subscription<Session>, boolean>();
   const pending: Promise<void>[] = [];
   let filter: ReceiveFilter | null = null;
   let isLate = false;
@@ -44,7 +46,7 @@ export function askReadPermissions(
   };
   try {
     collect(access.authorizeReceive?.(client), answer => {
-      filter = guardedFilter(connection, answer ?? null);
+      filter = guardedFilter(context, connection, answer ?? null);
     });
     if (access.authorizeSubscribe !== undefined && session !== undefined) {
       for (const subscription of Array.from(session.subscriptions.values())) {
@@ -64,6 +66,7 @@ export function askReadPermissions(
 
 /** Puts permissions into force. @returns whether a subscription was refused */
 export function applyReadPermissions(
+  context: PermissionContext,
   connection: Connection,
   { filter, verdicts }: ReadPermissions,
 ): boolean {
@@ -71,19 +74,23 @@ export function applyReadPermissions(
   session.receives = filter;
   let isAnyRefused = false;
   for (const [subscription, isAllowed] of verdicts) {
-    if (isAllowed || subscription.session !== session) continue;
+    if (isAllowed || subscription.receiver !== session) continue;
     isAnyRefused = true;
-    revoke(connection, subscription);
+    revoke(context, connection, subscription);
   }
   return isAnyRefused;
 }
 
 /** Ends a subscription as UNSUBSCRIBE would. */
-function revoke({ context, client }: Connection, subscription: Subscription): void {
+function revoke(
+  context: PermissionContext,
+  { client }: Connection,
+  subscription: Subscription<Session>,
+): void {
   const { metrics, hooks, hookRunner, durability } = context;
-  const { session, filter } = subscription;
+  const { receiver: session, filter } = subscription;
   // The client may have ended it while its permission was asked for.
-  if (!leave(session, subscription)) return;
+  if (!session.unsubscribe(subscription)) return;
   const isAwaited = session.load > 0;
   if (isAwaited) session.withdraw(filter);
   metrics.subscriptionsRevoked += 1;
@@ -101,7 +108,8 @@ function revoke({ context, client }: Connection, subscription: Subscription): vo
  * routed, so they cannot be awaited and must not throw. Only the first error is reported.
  */
 function guardedFilter(
-  { client, context }: Connection,
+  context: PermissionContext,
+  { client }: Connection,
   filter: ReceiveFilter | null,
 ): ReceiveFilter | null {
   if (filter === null) return null;

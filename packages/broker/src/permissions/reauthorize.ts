@@ -2,12 +2,13 @@
  * Asks the hooks once more about what a client was allowed some time ago: its subscriptions, its
  * will, what it may receive. What is refused now ends; whether the client has to go is the caller's.
  */
-import { type Connection, Phase } from '../connection/connection.ts';
-import type { Context } from '../context.ts';
+import type { Connection } from '../connection/connection.ts';
+import { Phase } from '../connection/phase.ts';
 import { isPending, timedOut, whenAnswered } from '../hooks/answers.ts';
 import { hookClient, publishRequest } from '../hooks/hook-arguments.ts';
-import type { Awaitable, ClientInfo } from '../hooks/hooks.ts';
+import type { Awaitable, ClientInfo } from '../hooks/hook-types.ts';
 import type { PendingWill } from '../session/will.ts';
+import type { PermissionContext } from './permission-context.ts';
 import { applyReadPermissions, askReadPermissions } from './read-permissions.ts';
 
 /** The newest pending question of each connection. A slower, older answer must not override it. */
@@ -17,8 +18,8 @@ const newestQuestions = new WeakMap<Connection, object>();
  * Whether a connected client is still welcome and keeps all its permissions. A hook that fails or
  * times out counts as no.
  */
-export function keepsAll(connection: Connection): Awaitable<boolean> {
-  const { access, client, context } = connection;
+export function keepsAll(context: PermissionContext, connection: Connection): Awaitable<boolean> {
+  const { access, client } = connection;
   connection.allowedRoute = null;
   const welcome = falseOnError('isStillWelcome', context, client, () => {
     if (!access.isStillWelcome) return true;
@@ -27,8 +28,8 @@ export function keepsAll(connection: Connection): Awaitable<boolean> {
   return whenAnswered(welcome, isWelcome => {
     if (!isWelcome) return false;
     if (connection.phase !== Phase.open) return true;
-    const will = keepsWill(connection);
-    return whenAnswered(losesSubscriptions(connection), isLost =>
+    const will = keepsWill(context, connection);
+    return whenAnswered(losesSubscriptions(context, connection), isLost =>
       whenAnswered(will, isKept => isKept && !isLost),
     );
   });
@@ -38,14 +39,17 @@ export function keepsAll(connection: Connection): Awaitable<boolean> {
  * Renews the client's receive filter and ends the subscriptions that are refused now.
  * @returns true if a subscription ended or a hook failed; the caller then disconnects the client
  */
-export function losesSubscriptions(connection: Connection): Awaitable<boolean> {
-  const { session, client, context } = connection;
+export function losesSubscriptions(
+  context: PermissionContext,
+  connection: Connection,
+): Awaitable<boolean> {
+  const { session, client } = connection;
   if (session === null) return false;
   connection.allowedRoute = null;
   const question = {};
   newestQuestions.set(connection, question);
   const kept = falseOnError('authorizeSubscribe or authorizeReceive', context, client, () =>
-    whenAnswered(askReadPermissions(connection, session), permissions => {
+    whenAnswered(askReadPermissions(context, connection, session), permissions => {
       // A client that has left is checked again when it returns.
       if (connection.phase !== Phase.open) return true;
       if (permissions === timedOut) return false;
@@ -53,18 +57,21 @@ export function losesSubscriptions(connection: Connection): Awaitable<boolean> {
       if (isNewest) newestQuestions.delete(connection);
       const filter =
         newestQuestions.has(connection) || isNewest ? permissions.filter : session.receives;
-      return !applyReadPermissions(connection, { ...permissions, filter });
+      return !applyReadPermissions(context, connection, { ...permissions, filter });
     }),
   );
   return whenAnswered(kept, isKept => !isKept);
 }
 
 /** Whether a delayed will may still be published, some time after its client left. */
-export function isStillAllowed(will: PendingWill, context: Context): Awaitable<boolean> {
+export function isStillAllowed(will: PendingWill, context: PermissionContext): Awaitable<boolean> {
   return will.delaySeconds === 0 || mayPublish(will, will.client, context);
 }
 
-function keepsWill({ session, client, context }: Connection): Awaitable<boolean> {
+function keepsWill(
+  context: PermissionContext,
+  { session, client }: Connection,
+): Awaitable<boolean> {
   if (!session?.will) return true;
   const { will } = session;
   let staysConnected = false;
@@ -81,7 +88,7 @@ function keepsWill({ session, client, context }: Connection): Awaitable<boolean>
 function mayPublish(
   { access, will }: PendingWill,
   client: ClientInfo,
-  context: Context,
+  context: PermissionContext,
   onDrop?: () => void,
 ): Awaitable<boolean> {
   if (!access?.authorizePublish) return true;
@@ -97,7 +104,7 @@ function mayPublish(
 /** Returns the result of `ask`. If `ask` fails, reports the error and returns false. */
 function falseOnError(
   name: string,
-  { hookRunner }: Context,
+  { hookRunner }: PermissionContext,
   client: ClientInfo,
   ask: () => Awaitable<boolean>,
 ): Awaitable<boolean> {

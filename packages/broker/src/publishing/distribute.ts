@@ -3,11 +3,25 @@
  * stored, to the others by way of the accept log, and to the retained messages.
  */
 import { ReasonCode } from '@godwit/protocol';
-import type { Context } from '../context.ts';
 import { Accepted } from '../durable/acceptor.ts';
+import type { Durability } from '../durable/durability.ts';
 import type { DurableSession } from '../durable/durable-session.ts';
 import type { Message } from '../message/message.ts';
+import type { Metrics } from '../metrics/metrics.ts';
+import type { Retained } from '../retained/retained.ts';
+import type { QueueGate } from '../routing/queue-gate.ts';
 import type { Route } from '../routing/route.ts';
+import type { Router } from '../routing/router.ts';
+import type { SteadyClock } from '../time/steady-clock.ts';
+
+export interface DistributeContext {
+  readonly clock: SteadyClock;
+  readonly metrics: Metrics;
+  readonly router: Router;
+  readonly retained: Retained;
+  readonly queueGate: QueueGate;
+  readonly durability: Durability | null;
+}
 
 /** What became of a message. */
 export interface Distributed {
@@ -33,7 +47,7 @@ const retainedOnly: Distributed = { reasonCode: ReasonCode.noMatchingSubscribers
  * @param packetId the publisher's
  */
 export function distribute(
-  context: Context,
+  context: DistributeContext,
   message: Message,
   route: Route,
   publisher: DurableSession | null,
@@ -64,7 +78,7 @@ export function needsStorage(message: Message, route: Route): boolean {
   if (message.retain) return true;
   if (message.qos === 0) return false;
   return (
-    route.subscriptions.some(({ session, qos }) => qos > 0 && session.durable !== null) ||
-    route.groups.some(({ members }) => members.some(({ session }) => session.durable !== null))
+    route.subscriptions.some(({ receiver, qos }) => qos > 0 && receiver.isDurable) ||
+    route.groups.some(({ members }) => members.some(({ receiver }) => receiver.isDurable))
   );
 }

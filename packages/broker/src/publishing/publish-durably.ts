@@ -1,9 +1,19 @@
 /** Publishes messages of the embedding program with the promise that a PUBACK gives to a client. */
 import { isValidTopicName, ReasonCode } from '@godwit/protocol';
-import type { Context } from '../context.ts';
 import { publishedMessage } from '../hooks/hook-arguments.ts';
+import type { HookRunner } from '../hooks/hook-runner.ts';
+import type { AsyncHooks } from '../hooks/hooks.ts';
 import { encodeMessage, type MessageInit } from '../message/encode-message.ts';
-import { distribute, needsStorage, unstored } from './distribute.ts';
+import type { Features } from '../settings/features.ts';
+import type { Limits } from '../settings/limits.ts';
+import { type DistributeContext, distribute, needsStorage, unstored } from './distribute.ts';
+
+interface DurablePublishContext extends DistributeContext {
+  readonly limits: Limits;
+  readonly features: Features;
+  readonly hooks: AsyncHooks;
+  readonly hookRunner: HookRunner;
+}
 
 /** The outcome of `Broker.publishDurably`. */
 export interface PublishedDurably {
@@ -14,7 +24,7 @@ export interface PublishedDurably {
 }
 
 export async function publishDurably(
-  context: Context,
+  context: DurablePublishContext,
   messages: readonly MessageInit[],
 ): Promise<PublishedDurably> {
   const { durability } = context;
@@ -33,7 +43,7 @@ export async function publishDurably(
 }
 
 /** @returns false if there is no room for the message now */
-function publish(context: Context, init: MessageInit): boolean {
+function publish(context: DurablePublishContext, init: MessageInit): boolean {
   const { router, clock, hooks, retained, durability, limits, features } = context;
   if (!isValidTopicName(init.topic)) throw new RangeError('the topic is not a valid topic name');
   if (init.retain && !features.retain) throw new RangeError('features.retain is off');

@@ -12,6 +12,7 @@ import type { EntryView } from '../format/entry-format.ts';
 import type { OutboundProgress } from '../format/progress-mark.ts';
 import { encodeMessage, type MessageInit } from '../message/encode-message.ts';
 import type { Message } from '../message/message.ts';
+import type { Receiver } from '../routing/receiver.ts';
 import { Backlog } from './backlog.ts';
 import { rowBytes } from './batch-format.ts';
 import { HeldEntries } from './held-entries.ts';
@@ -28,6 +29,7 @@ export interface ReaderShare {
 }
 
 export interface QueueReaderParts {
+  readonly clientId: string;
   readonly clock: Clock;
   readonly durability: Durability;
   readonly durable: DurableSession;
@@ -41,7 +43,9 @@ const unsyncedOverheadBytes = 100;
 /** The pause after the disk had no room for the backlog. */
 const spillRetryMs = 1000;
 
-export class QueueReader implements Reader, SessionReader {
+export class QueueReader implements Reader, Receiver, SessionReader {
+  readonly clientId: string;
+  readonly isDurable: boolean = true;
   bounds: ReaderBounds = { bytesMax: Number.POSITIVE_INFINITY, whenFull: 'drop-oldest' };
   readonly #parts: QueueReaderParts;
   readonly #held: HeldEntries;
@@ -62,6 +66,7 @@ export class QueueReader implements Reader, SessionReader {
   constructor(parts: QueueReaderParts) {
     const { durable, durability, stream } = parts;
     const { queue } = durable;
+    this.clientId = parts.clientId;
     this.#parts = parts;
     this.#held = new HeldEntries(durability.engine.accepts);
     this.#backlog = new Backlog(stream, durability.engine.accepts);
@@ -163,9 +168,14 @@ export class QueueReader implements Reader, SessionReader {
   }
 
   /** A message with QoS 1 or 2 has passed {@link refuses} already, unless it is a will. */
-  take(message: Message): void {
+  offer(message: Message): void {
     const isMissed = message.qos === 0 && (this.#isDiskBehind() || this.refuses(message.size));
     if (isMissed || !this.#store(message)) this.#dropped += 1;
+  }
+
+  /** Each message needs its own entry in the accept log. */
+  offerRun(): boolean {
+    return false;
   }
 
   offered(size: number): void {
@@ -240,8 +250,7 @@ export class QueueReader implements Reader, SessionReader {
   }
 
   #store(message: Message): boolean {
-    const { durability, durable } = this.#parts;
-    return durability.acceptor.add(durable, message, 1, message.retain, null, null);
+    return this.#parts.durable.store(message, 1, message.retain, null, null);
   }
 
   /** Null if no message is numbered above `after`. */

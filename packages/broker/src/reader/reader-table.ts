@@ -4,13 +4,26 @@
  * Filters and bounds are not stored: the broker's options name them at each start.
  */
 import { parseTopicFilter, ReasonCode } from '@godwit/protocol';
+import type { Clock } from '@godwit/runtime';
 import { EngineError, type Stream } from '@godwit/storage';
-import type { Context } from '../context.ts';
-import { readerOwner, readersFormat } from '../durable/session-reader.ts';
+import type { Durability } from '../durable/durability.ts';
+import { durableOf } from '../durable/durable-session.ts';
+import { readerOwner, readersFormat } from '../format/session-record.ts';
+import type { QueueGate } from '../routing/queue-gate.ts';
+import type { Router } from '../routing/router.ts';
 import { Subscription } from '../routing/subscription.ts';
 import { neverExpires, type Session } from '../session/session.ts';
+import type { SessionTable } from '../session/session-table.ts';
 import { QueueReader, type ReaderShare } from './queue-reader.ts';
 import type { Reader, ReaderOptions, Readers } from './reader.ts';
+
+interface ReaderContext {
+  readonly clock: Clock;
+  readonly sessions: SessionTable;
+  readonly router: Router;
+  readonly queueGate: QueueGate;
+  readonly durability: Durability | null;
+}
 
 const mib = 1024 * 1024;
 const sessionPrefix = '$flow/';
@@ -24,7 +37,7 @@ interface Row {
 }
 
 export class ReaderTable implements Readers {
-  readonly #context: Context;
+  readonly #context: ReaderContext;
   readonly #initial: Readonly<Record<string, ReaderOptions>>;
   readonly #rows = new Map<string, Row>();
   readonly #share: ReaderShare = shareAmong(1);
@@ -32,7 +45,7 @@ export class ReaderTable implements Readers {
   #latest: Promise<unknown> | null = null;
 
   /** @throws RangeError for a bad name or option */
-  constructor(context: Context, initial: Readonly<Record<string, ReaderOptions>>) {
+  constructor(context: ReaderContext, initial: Readonly<Record<string, ReaderOptions>>) {
     this.#context = context;
     this.#initial = initial;
     for (const [name, options] of Object.entries(initial)) this.#check(name, options);
@@ -108,22 +121,21 @@ export class ReaderTable implements Readers {
   }
 
   async #create(name: string): Promise<Row> {
-    const context = this.#context;
-    const { sessions, clock } = context;
-    const durability = context.durability!;
+    const { sessions } = this.#context;
+    const durability = this.#context.durability!;
     const clientId = sessionPrefix + name;
     await durability.engine.useFormat?.(readersFormat);
     const stream = await this.#backlogOf(name);
     // A client must not be able to block a reader by taking its identifier first.
-    sessions.get(clientId)?.connection?.disconnect(ReasonCode.sessionTakenOver);
+    sessions.get(clientId)?.outlet?.disconnect(ReasonCode.sessionTakenOver);
     const taken = sessions.get(clientId);
     if (taken !== undefined) sessions.end(taken, true);
-    const session = sessions.create(context, clientId, neverExpires);
+    const session = sessions.create(clientId, neverExpires);
     sessions.give(session, readerOwner);
     sessions.reserve(session);
     durability.begin(session);
-    await durability.records.putSession(session, clock.wallMs());
-    if (session.durable!.isRecorded) return this.#add(name, session, stream);
+    await durability.save(session);
+    if (durableOf(session)!.isRecorded) return this.#add(name, session, stream);
     this.#end(session);
     throw new EngineError('full', `the reader ${name} could not be stored`);
   }
@@ -134,8 +146,8 @@ export class ReaderTable implements Readers {
 
   #add(name: string, session: Session, stream: Stream): Row {
     const { clock, durability } = this.#context;
-    const parts = { clock, durability: durability!, durable: session.durable!, stream };
-    const reader = new QueueReader({ ...parts, share: this.#share });
+    const parts = { clock, durability: durability!, durable: durableOf(session)!, stream };
+    const reader = new QueueReader({ ...parts, clientId: session.clientId, share: this.#share });
     const row = { session, reader, subscriptions: [] };
     this.#rows.set(name, row);
     Object.assign(this.#share, shareAmong(this.#rows.size));
@@ -151,7 +163,7 @@ export class ReaderTable implements Readers {
     const { router, queueGate } = this.#context;
     for (const subscription of row.subscriptions) router.remove(subscription);
     row.subscriptions = [...new Set(filters)].map(
-      filter => new Subscription(row.session, filter, asPublished, null),
+      filter => new Subscription(row.reader, filter, asPublished, null),
     );
     for (const subscription of row.subscriptions) router.add(subscription);
     queueGate.hasRefusingReader = this.#rows

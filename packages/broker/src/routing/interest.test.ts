@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Session } from '../session/session.ts';
 import { Interest } from './interest.ts';
+import type { Receiver } from './receiver.ts';
 import { Subscription } from './subscription.ts';
 
 function subscriptionOf(clientId: string): Subscription {
   const options = { qos: 0, noLocal: false, retainAsPublished: false, identifier: 0 } as const;
-  return new Subscription({ clientId, durable: null } as unknown as Session, 'a', options, null);
+  return new Subscription({ clientId, isDurable: false } as Receiver, 'a', options, null);
 }
 
 function plainIds(interest: Interest): string[] {
   for (const [place, { position }] of interest.members.entries()) assert.equal(position, place);
-  return interest.members.map(({ session }) => session.clientId).sort();
+  return interest.members.map(({ receiver }) => receiver.clientId).sort();
 }
 
 test('plain subscriptions leave from anywhere in the list', () => {

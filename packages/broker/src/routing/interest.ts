@@ -1,7 +1,7 @@
 /** All that is subscribed with one filter: plain subscriptions, and shared groups by name. */
 import { SharedGroup } from './shared-group.ts';
 import type { SharedStrategy } from './shared-strategy.ts';
-import type { Subscription } from './subscription.ts';
+import type { Member, Subscription } from './subscription.ts';
 
 export type PlainQoS = -1 | 0 | 2;
 
@@ -41,7 +41,7 @@ export class Interest {
   /** @param newStrategy for the group that a first member founds */
   add(subscription: Subscription, share: string | null, newStrategy?: () => SharedStrategy): void {
     if (share !== null) {
-      this.#group(share, newStrategy).add(subscription);
+      this.#group(share, newStrategy).add(subscription as Member);
       return;
     }
     subscription.position = this.members.length;

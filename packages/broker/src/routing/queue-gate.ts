@@ -4,33 +4,13 @@
  * here, too, under every policy.
  */
 import type { Clock } from '@godwit/runtime';
+import type { Message } from '../message/message.ts';
+import type { Receiver } from './receiver.ts';
+import type { Route } from './route.ts';
+import type { Subscription } from './subscription.ts';
 
 /** How often a waiting publisher checks for room. */
 const retryMs = 100;
-
-interface Receiver {
-  readonly qos: number;
-  readonly noLocal: boolean;
-  readonly parts: readonly Receiver[] | null;
-  readonly session: {
-    readonly clientId: string;
-    readonly isConnected: boolean;
-    readonly queue: { hasRoomFor(size: number): boolean };
-    readonly durable: { readonly reader: { refuses(size: number): boolean } | null } | null;
-    reportFullQueue(): void;
-  };
-}
-
-interface Receivers {
-  readonly subscriptions: readonly Receiver[];
-  readonly groups: readonly { readonly members: readonly Receiver[] }[];
-}
-
-interface Candidate {
-  readonly qos: number;
-  readonly size: number;
-  readonly publisher: string;
-}
 
 export class QueueGate {
   /** Some reader has messages refused when it is full. */
@@ -38,7 +18,7 @@ export class QueueGate {
   readonly #clock: Clock;
   readonly #isOn: boolean;
   /** Sessions that had room for the message that is being delivered. */
-  readonly #admitted = new Set<object>();
+  readonly #admitted = new Set<Receiver>();
   #pause: Promise<void> | null = null;
 
   /** @param isOn whether the policy is `reject` */
@@ -48,13 +28,13 @@ export class QueueGate {
   }
 
   /** Whether the message must be refused because a receiver's queue is full. */
-  rejects(message: Candidate, route: Receivers): boolean {
+  rejects(message: Message, route: Route): boolean {
     if (this.hasRefusingReader && exceedsReader(message, route)) return true;
     if (!this.#isOn || message.qos === 0) return false;
     const full = this.#firstFull(message, route);
     if (full === undefined) return false;
     this.reset();
-    full.session.reportFullQueue();
+    full.receiver.reportFullQueue?.();
     return true;
   }
 
@@ -62,8 +42,8 @@ export class QueueGate {
    * Whether the session was promised the current message. It then takes every copy that its
    * subscriptions ask for, even if the first copy fills its queue.
    */
-  hasAdmitted(session: object): boolean {
-    return this.#admitted.has(session);
+  hasAdmitted(receiver: Receiver): boolean {
+    return this.#admitted.has(receiver);
   }
 
   /** Ends the promises for the current message. */
@@ -82,13 +62,14 @@ export class QueueGate {
     return this.#pause;
   }
 
-  #firstFull({ size, publisher }: Candidate, route: Receivers): Receiver | undefined {
-    for (const receiver of route.subscriptions) {
-      if (isQueued(receiver, publisher) && !this.#admit(receiver, size)) return receiver;
+  #firstFull({ size, publisher }: Message, route: Route): Subscription | undefined {
+    for (const subscription of route.subscriptions) {
+      if (isQueued(subscription, publisher) && !this.#admit(subscription, size))
+        return subscription;
     }
     for (const { members } of route.groups) {
       const hasRoom = members.some(member =>
-        member.qos === 0 ? member.session.isConnected : this.#admit(member, size),
+        member.qos === 0 ? member.receiver.isConnected : this.#admit(member, size),
       );
       const full = hasRoom ? undefined : members.find(({ qos }) => qos > 0);
       if (full !== undefined) return full;
@@ -96,20 +77,19 @@ export class QueueGate {
     return undefined;
   }
 
-  #admit({ session }: Receiver, size: number): boolean {
-    if (!session.queue.hasRoomFor(size)) return false;
-    this.#admitted.add(session);
+  #admit({ receiver }: Subscription, size: number): boolean {
+    if (receiver.hasRoomFor?.(size) === false) return false;
+    this.#admitted.add(receiver);
     return true;
   }
 }
 
-function exceedsReader({ qos, size }: Candidate, { subscriptions }: Receivers): boolean {
-  return qos > 0 && subscriptions.some(({ session }) => session.durable?.reader?.refuses(size));
+function exceedsReader({ qos, size }: Message, { subscriptions }: Route): boolean {
+  return qos > 0 && subscriptions.some(({ receiver }) => receiver.refuses?.(size));
 }
 
 /** Whether a QoS 1 or 2 message of this publisher goes through the receiver's queue. */
-function isQueued({ qos, noLocal, parts, session }: Receiver, publisher: string): boolean {
-  if (session.durable?.reader) return false;
-  if (!noLocal || session.clientId !== publisher) return qos > 0;
+function isQueued({ qos, noLocal, parts, receiver }: Subscription, publisher: string): boolean {
+  if (!noLocal || receiver.clientId !== publisher) return qos > 0;
   return parts?.some(part => isQueued(part, publisher)) ?? false;
 }

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { writeUtf8 } from '@godwit/protocol';
 import { Metrics } from '../metrics/metrics.ts';
+import { hashBytes } from './hash-bytes.ts';
 import { Route } from './route.ts';
-import { hashBytes, RouteCache } from './route-cache.ts';
+import { RouteCache } from './route-cache.ts';
 
 function bytesOf(topic: string): Uint8Array {
   const bytes = new Uint8Array(topic.length * 3);

@@ -6,16 +6,16 @@ import fc from 'fast-check';
 import { encodeMessage } from '../message/encode-message.ts';
 import type { Message } from '../message/message.ts';
 import { Metrics } from '../metrics/metrics.ts';
-import type { Session } from '../session/session.ts';
+import type { Receiver } from './receiver.ts';
 import type { Route } from './route.ts';
 import { Router } from './router.ts';
 import { Subscription, type SubscriptionOptions } from './subscription.ts';
 
 /** A session that notes what it is offered. */
-class Listener {
+class Listener implements Receiver {
   readonly clientId: string;
   readonly isConnected: boolean = true;
-  readonly durable: null = null;
+  readonly isDurable: boolean = false;
   readonly subscriptions: Map<string, Subscription> = new Map();
   offered: Subscription[] = [];
 
@@ -29,6 +29,10 @@ class Listener {
     this.offered.push(subscription);
   }
 
+  offerRun(): boolean {
+    return false;
+  }
+
   take(_: Message, subscription: Subscription): boolean {
     this.offered.push(subscription);
     return true;
@@ -36,8 +40,8 @@ class Listener {
 
   subscribe(router: Router, filter: string, options: Partial<SubscriptionOptions> = {}): void {
     const defaults = { qos: 0, noLocal: false, retainAsPublished: false, identifier: 0 } as const;
-    const session = this as unknown as Session;
-    const subscription = new Subscription(session, filter, { ...defaults, ...options }, null);
+
+    const subscription = new Subscription(this, filter, { ...defaults, ...options }, null);
     this.subscriptions.set(filter, subscription);
     router.add(subscription);
   }
@@ -79,7 +83,7 @@ interface Shown {
 
 function shown({ plainQoS, groups, subscriptions }: Route): Shown {
   const receivers = subscriptions.map(
-    ({ session, qos, identifiers }) => `${session.clientId} ${qos} ${identifiers?.length ?? 0}`,
+    ({ receiver, qos, identifiers }) => `${receiver.clientId} ${qos} ${identifiers?.length ?? 0}`,
   );
   return {
     plainQoS,

@@ -11,12 +11,13 @@ import {
 } from '@godwit/protocol';
 import type { Message } from '../message/message.ts';
 import { Metrics } from '../metrics/metrics.ts';
-import type { Session } from '../session/session.ts';
 import type { AckLevel } from '../settings/ack-level.ts';
 import { FilterChanges } from './filter-changes.ts';
+import { hashBytes } from './hash-bytes.ts';
 import { Interest } from './interest.ts';
+import type { Receiver } from './receiver.ts';
 import { Route } from './route.ts';
-import { hashBytes, RouteCache, type RouteCacheLimits } from './route-cache.ts';
+import { RouteCache, type RouteCacheLimits } from './route-cache.ts';
 import type { SharedGroup } from './shared-group.ts';
 import type { SharedStrategy } from './shared-strategy.ts';
 import {
@@ -67,7 +68,7 @@ export class Router {
     this.#ackLevelOf = ackLevelOf;
   }
 
-  /** Enters a subscription whose filter is valid. */
+  /** Adds a subscription with a valid filter. A shared filter needs a `SharedReceiver`. */
   add(subscription: Subscription): void {
     const { filter, share } = parseTopicFilter(subscription.filter)!;
     let interest = this.#filters.get(filter);
@@ -146,11 +147,11 @@ export class Router {
     let delivered = false;
     for (let i = 0; i < subscriptions.length; i += 1) {
       const subscription = subscriptions[i];
-      if (subscription.noLocal && subscription.session.clientId === message.publisher) {
+      if (subscription.noLocal && subscription.receiver.clientId === message.publisher) {
         const rest = withoutNoLocal(subscription);
         if (rest === null) continue;
-        rest.session.offer(message, rest);
-      } else subscription.session.offer(message, subscription);
+        rest.receiver.offer(message, rest);
+      } else subscription.receiver.offer(message, subscription);
       delivered = true;
     }
     if (route.groups.length > 0) {
@@ -168,7 +169,7 @@ export class Router {
    * Gives what `from` (null: a session that is gone) cannot deliver any more to another member of its
    * shared subscription, if one takes it; else it is dropped. Each is asked once. (Section 4.8.2)
    */
-  redeliver(message: Message, share: string, from: Session | null, wallMs: number): void {
+  redeliver(message: Message, share: string, from: Receiver | null, wallMs: number): void {
     const metrics = this.#metrics;
     if (message.isExpired(wallMs)) {
       metrics.messagesDroppedExpired += 1;
@@ -210,9 +211,9 @@ export class Router {
 
 /** Those of one session that overlap become one, unless their clients tell them apart. */
 function mergeOverlapping(subscriptions: Subscription[]): Subscription[] {
-  const bySession = Map.groupBy(subscriptions, ({ session }) => session);
-  if (bySession.size === subscriptions.length) return subscriptions;
-  return [...bySession.values()].flatMap(own => {
+  const byReceiver = Map.groupBy(subscriptions, ({ receiver }) => receiver);
+  if (byReceiver.size === subscriptions.length) return subscriptions;
+  return [...byReceiver.values()].flatMap(own => {
     if (own.length === 1) return own;
     const byIdentifier = Map.groupBy(own, ({ identifier }) => identifier);
     return Array.from(byIdentifier.values(), same =>

@@ -59,7 +59,7 @@ suite('SharedGroup', () => {
 
   test('the one to be left out is not asked, whatever the strategy says', () => {
     const group = new TestGroup('ab');
-    const except = group.get('b').asSession();
+    const except = group.get('b');
     for (let i = 0; i < 3; i += 1) assert.equal(group.send('', 0, except), 'a');
     group.get('a').takes = false;
     assert.equal(group.send('', 0, except), '-');
@@ -67,7 +67,7 @@ suite('SharedGroup', () => {
     const loaded = new TestGroup('ab', new LeastInflight());
     loaded.get('b').load = 1;
     loaded.get('a').takes = false;
-    assert.equal(loaded.send('', 0, loaded.get('b').asSession()), '-');
+    assert.equal(loaded.send('', 0, loaded.get('b')), '-');
     assert.equal(loaded.get('b').offers, 0);
   });
 

@@ -4,19 +4,19 @@
  * as long as there is one that can take the message. Tells who has it, keeps no message itself.
  */
 import type { Message } from '../message/message.ts';
-import type { Session } from '../session/session.ts';
-import { hashBytes } from './route-cache.ts';
-import { RoundRobin, type SharedStrategy } from './shared-strategy.ts';
-import type { Subscription } from './subscription.ts';
+import { hashBytes } from './hash-bytes.ts';
+import type { Receiver, SharedReceiver } from './receiver.ts';
+import { type GroupState, RoundRobin, type SharedStrategy } from './shared-strategy.ts';
+import type { Member, Subscription } from './subscription.ts';
 
 /** How much a member is wanted: lower goes first. */
 const Rank = { ready: 0, busy: 1, away: 2 } as const;
 type Rank = (typeof Rank)[keyof typeof Rank];
 
-export class SharedGroup {
+export class SharedGroup implements GroupState {
   readonly name: string;
   /** In no particular order; each knows its place. */
-  readonly members: Subscription[];
+  readonly members: Member[];
   /** Hashes of the members' client identifiers, by place. */
   readonly hashes: number[];
   /** Place of the member that got the last message: the next in turn comes after it. */
@@ -42,20 +42,20 @@ export class SharedGroup {
    * @param except a session that cannot take it, or null
    * @returns false when nobody took it
    */
-  deliver(message: Message, topicHash: number, except: Session | null): boolean {
+  deliver(message: Message, topicHash: number, except: Receiver | null): boolean {
     const { members } = this;
     const at = this.#strategy.choose(this, message, topicHash);
     if (at < 0) return this.#fallBack(message, Rank.busy, null, except);
     const member = members[at];
-    if (member.session !== except && member.session.take(message, member)) {
+    if (member.receiver !== except && member.receiver.take(message, member)) {
       this.turn = at;
       return true;
     }
-    return this.#fallBack(message, Rank.ready, member.session, except);
+    return this.#fallBack(message, Rank.ready, member.receiver, except);
   }
 
-  add(member: Subscription): void {
-    const id = Buffer.from(member.session.clientId);
+  add(member: Member): void {
+    const id = Buffer.from(member.receiver.clientId);
     this.changes += 1;
     member.position = this.members.length;
     this.members.push(member);
@@ -76,7 +76,12 @@ export class SharedGroup {
   }
 
   /** Asks every member from rank `from` on, once and in turn, but for these two. */
-  #fallBack(message: Message, from: Rank, tried: Session | null, except: Session | null): boolean {
+  #fallBack(
+    message: Message,
+    from: Rank,
+    tried: Receiver | null,
+    except: Receiver | null,
+  ): boolean {
     const { members } = this;
     const count = members.length;
     for (let rank: number = from; rank <= Rank.away; rank += 1) {
@@ -84,9 +89,9 @@ export class SharedGroup {
       for (let seen = 0; seen < count; seen += 1) {
         at = at + 1 < count ? at + 1 : 0;
         const member = members[at];
-        const { session } = member;
-        if (rankOf(session) !== rank || session === tried || session === except) continue;
-        if (!session.take(message, member)) continue;
+        const { receiver } = member;
+        if (rankOf(receiver) !== rank || receiver === tried || receiver === except) continue;
+        if (!receiver.take(message, member)) continue;
         this.turn = at;
         return true;
       }
@@ -95,7 +100,7 @@ export class SharedGroup {
   }
 }
 
-function rankOf(session: Session): Rank {
-  if (!session.isConnected) return Rank.away;
-  return session.isReady ? Rank.ready : Rank.busy;
+function rankOf(receiver: SharedReceiver): Rank {
+  if (!receiver.isConnected) return Rank.away;
+  return receiver.isReady ? Rank.ready : Rank.busy;
 }

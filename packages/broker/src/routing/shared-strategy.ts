@@ -4,8 +4,8 @@
  * for the group. One strategy object belongs to one group.
  */
 import type { Message } from '../message/message.ts';
-import type { SharedGroup } from './shared-group.ts';
-import type { Subscription } from './subscription.ts';
+
+import type { Member } from './subscription.ts';
 
 /** How the messages of a shared subscription are spread over its members. */
 export const sharedStrategyNames = [
@@ -20,12 +20,23 @@ export const sharedStrategyNames = [
 ] as const;
 export type SharedStrategyName = (typeof sharedStrategyNames)[number];
 
+/** A shared group as its strategy sees it. */
+export interface GroupState {
+  readonly members: readonly Member[];
+  /** Hash of each member's client identifier. */
+  readonly hashes: readonly number[];
+  /** Index of the member that got the last message. */
+  readonly turn: number;
+  /** Counts how often a member has joined or left. */
+  readonly changes: number;
+}
+
 export interface SharedStrategy {
   /**
    * Place of a ready member in `group`, or -1 when none is ready.
    * @param topicHash of the message's topic
    */
-  choose(group: SharedGroup, message: Message, topicHash: number): number;
+  choose(group: GroupState, message: Message, topicHash: number): number;
 }
 
 /**
@@ -52,13 +63,13 @@ export function sharedStrategy(
 }
 
 export class RoundRobin implements SharedStrategy {
-  choose(group: SharedGroup): number {
+  choose(group: GroupState): number {
     return nextReady(group);
   }
 }
 
 export class LeastInflight implements SharedStrategy {
-  choose(group: SharedGroup): number {
+  choose(group: GroupState): number {
     const { members } = group;
     const count = members.length;
     let at = group.turn;
@@ -66,9 +77,9 @@ export class LeastInflight implements SharedStrategy {
     let least = Number.POSITIVE_INFINITY;
     for (let seen = 0; seen < count; seen += 1) {
       at = at + 1 < count ? at + 1 : 0;
-      const { session } = members[at];
-      const { load } = session;
-      if (load >= least || !session.isReady) continue;
+      const { receiver } = members[at];
+      const { load } = receiver;
+      if (load >= least || !receiver.isReady) continue;
       if (load === 0) return at;
       best = at;
       least = load;
@@ -80,19 +91,19 @@ export class LeastInflight implements SharedStrategy {
 export class StickyClient implements SharedStrategy {
   readonly #publishersMax: number;
   /** By the publisher's client identifier; the longest remembered is forgotten first. */
-  readonly #members: Map<string, Subscription>;
+  readonly #members: Map<string, Member>;
 
   constructor(publishersMax: number) {
     this.#publishersMax = publishersMax;
     this.#members = new Map();
   }
 
-  choose(group: SharedGroup, message: Message): number {
+  choose(group: GroupState, message: Message): number {
     const { publisher } = message;
     const member = this.#members.get(publisher);
-    if (member !== undefined && member.position >= 0 && member.session.isConnected) {
+    if (member !== undefined && member.position >= 0 && member.receiver.isConnected) {
       // One that is only busy keeps its publishers; another helps out meanwhile.
-      return member.session.isReady ? member.position : nextReady(group);
+      return member.receiver.isReady ? member.position : nextReady(group);
     }
     const at = nextReady(group);
     if (at >= 0) this.#remember(publisher, group.members[at]);
@@ -100,7 +111,7 @@ export class StickyClient implements SharedStrategy {
     return at;
   }
 
-  #remember(publisher: string, member: Subscription): void {
+  #remember(publisher: string, member: Member): void {
     const members = this.#members;
     if (members.size >= this.#publishersMax && !members.has(publisher)) {
       members.delete(members.keys().next().value!);
@@ -119,7 +130,7 @@ export class StickyTopic implements SharedStrategy {
   /** The group's changes that what is remembered belongs to. */
   #changes: number;
   /** Heaviest members by topic hash, ready or not; null while the group is small. */
-  #heaviest: (Subscription | null)[] | null;
+  #heaviest: (Member | null)[] | null;
   readonly #topics: number[];
 
   constructor() {
@@ -128,15 +139,15 @@ export class StickyTopic implements SharedStrategy {
     this.#topics = [];
   }
 
-  choose(group: SharedGroup, _: Message, topicHash: number): number {
+  choose(group: GroupState, _: Message, topicHash: number): number {
     if (group.members.length < rememberedFrom) return heaviest(group, topicHash, true);
-    const { position, session } = this.#find(group, topicHash);
-    return session.isReady ? position : heaviest(group, topicHash, true);
+    const { position, receiver } = this.#find(group, topicHash);
+    return receiver.isReady ? position : heaviest(group, topicHash, true);
   }
 
-  #find(group: SharedGroup, topicHash: number): Subscription {
+  #find(group: GroupState, topicHash: number): Member {
     if (this.#heaviest === null || this.#changes !== group.changes) {
-      this.#heaviest = new Array<Subscription | null>(topicsRemembered).fill(null);
+      this.#heaviest = new Array<Member | null>(topicsRemembered).fill(null);
       this.#changes = group.changes;
     }
     const slot = topicHash & topicMask;
@@ -149,24 +160,24 @@ export class StickyTopic implements SharedStrategy {
   }
 }
 
-function heaviest({ members, hashes }: SharedGroup, topicHash: number, isReady: boolean): number {
+function heaviest({ members, hashes }: GroupState, topicHash: number, isReady: boolean): number {
   let best = -1;
   let most = -1;
   for (let at = 0; at < members.length; at += 1) {
     const weight = weigh(topicHash, hashes[at]);
-    if (weight <= most || (isReady && !members[at].session.isReady)) continue;
+    if (weight <= most || (isReady && !members[at].receiver.isReady)) continue;
     best = at;
     most = weight;
   }
   return best;
 }
 
-function nextReady({ members, turn }: SharedGroup): number {
+function nextReady({ members, turn }: GroupState): number {
   const count = members.length;
   let at = turn;
   for (let seen = 0; seen < count; seen += 1) {
     at = at + 1 < count ? at + 1 : 0;
-    if (members[at].session.isReady) return at;
+    if (members[at].receiver.isReady) return at;
   }
   return -1;
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Session } from '../session/session.ts';
+import type { Receiver } from './receiver.ts';
 import {
   mergeSubscriptions,
   Subscription,
@@ -8,11 +8,11 @@ import {
   withoutNoLocal,
 } from './subscription.ts';
 
-const session = { clientId: 'c' } as unknown as Session;
+const receiver = { clientId: 'c' } as unknown as Receiver;
 
 function subscriptionOf(options: Partial<SubscriptionOptions> = {}): Subscription {
   const defaults = { qos: 0, noLocal: false, retainAsPublished: false, identifier: 0 } as const;
-  return new Subscription(session, 'a', { ...defaults, ...options }, null);
+  return new Subscription(receiver, 'a', { ...defaults, ...options }, null);
 }
 
 test('identifiers are encoded as the property that goes with each message', () => {

@@ -4,7 +4,7 @@
  */
 import type { QoS } from '@godwit/protocol';
 import { encodeIdentifiers } from '../message/subscription-identifiers.ts';
-import type { Session } from '../session/session.ts';
+import type { DeliveryTerms, Receiver, SharedReceiver } from './receiver.ts';
 
 /** What a client may say about a subscription. */
 export interface SubscriptionOptions {
@@ -15,8 +15,8 @@ export interface SubscriptionOptions {
   readonly identifier: number;
 }
 
-export class Subscription {
-  readonly session: Session;
+export class Subscription<Target extends Receiver = Receiver> implements DeliveryTerms {
+  readonly receiver: Target;
   /** As subscribed, with `$share/name/` where it is shared. */
   readonly filter: string;
   qos: QoS;
@@ -32,12 +32,12 @@ export class Subscription {
   position: number;
 
   constructor(
-    session: Session,
+    receiver: Target,
     filter: string,
     options: SubscriptionOptions,
     parts: readonly Subscription[] | null,
   ) {
-    this.session = session;
+    this.receiver = receiver;
     this.filter = filter;
     this.qos = options.qos;
     this.noLocal = options.noLocal;
@@ -55,7 +55,7 @@ export class Subscription {
 
   /** Its messages with QoS 1 and 2 have to be stored. */
   get isStored(): boolean {
-    return this.qos > 0 && this.session.durable !== null;
+    return this.qos > 0 && this.receiver.isDurable;
   }
 
   /** Only the router may call this: it knows who has to hear of it. */
@@ -67,6 +67,9 @@ export class Subscription {
     this.identifiers = encodeIdentifier(options.identifier);
   }
 }
+
+/** A subscription in a shared group. */
+export type Member = Subscription<SharedReceiver>;
 
 /**
  * Subscriptions of one session that overlap, as one: a single copy with the highest QoS. Only those
@@ -84,9 +87,9 @@ export function mergeSubscriptions(parts: readonly Subscription[]): Subscription
     retainAsPublished ||= part.retainAsPublished;
     identifierBytes += part.identifiers?.length ?? 0;
   }
-  const { session, filter } = parts[0];
+  const { receiver, filter } = parts[0];
   const merged = new Subscription(
-    session,
+    receiver,
     filter,
     { qos, noLocal, retainAsPublished, identifier: 0 },
     parts,

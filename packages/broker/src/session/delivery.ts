@@ -136,3 +136,17 @@ export class DeliveryQueue {
     this.#head = 0;
   }
 }
+
+/** A stored message that is in flight to a session. Only its stored queue reads the fields. */
+export class StoredDelivery {
+  readonly number: number;
+  /** Position in the accept log; 0 once the client has the message. */
+  at: number;
+  readonly place: number;
+
+  constructor(number: number, at: number, place: number) {
+    this.number = number;
+    this.at = at;
+    this.place = place;
+  }
+}

@@ -3,20 +3,19 @@
  * possible, else kept in memory. Bounded for each session, and for all together.
  */
 import { OutboundState, PacketType } from '@godwit/protocol';
-import type { Connection } from '../connection/connection.ts';
 import type { Message } from '../message/message.ts';
-import { publishHeader, writePublish } from '../output/publish-writer.ts';
+import { publishHeader } from '../message/publish-header.ts';
 import { Delivery, DeliveryQueue } from './delivery.ts';
 import { countDrop, Outcome } from './outcome.ts';
-import type { Session } from './session.ts';
-import type { SessionQueue } from './session-queue.ts';
+import type { Outlet } from './outlet.ts';
+import type { QueueOwner, SessionQueue } from './session-queue.ts';
 
 export class MemoryQueue implements SessionQueue {
-  readonly #session: Session;
+  readonly #session: QueueOwner;
   /** Null until something had to wait. */
   #waiting: DeliveryQueue | null;
 
-  constructor(session: Session) {
+  constructor(session: QueueOwner) {
     this.#session = session;
     this.#waiting = null;
   }
@@ -52,14 +51,14 @@ export class MemoryQueue implements SessionQueue {
     share: string | null,
   ): Outcome {
     const session = this.#session;
-    const { connection, outbound, context } = session;
-    if (connection !== null && session.takesMore) {
+    const { outlet, outbound, context } = session;
+    if (outlet !== null && session.takesMore) {
       const kept = this.#mustKeep(qos, share)
         ? new Delivery(message, qos, retain, identifiers, share)
         : undefined;
       const packetId = outbound.send(qos, kept);
       const header = publishHeader(qos, retain, false);
-      const isSent = this.#write(connection, message, packetId, header, identifiers);
+      const isSent = this.#write(outlet, message, packetId, header, identifiers);
       return isSent ? Outcome.taken : Outcome.tooLarge;
     }
     // What all have together is no reason to drop what this one has: it may make no room.
@@ -77,13 +76,13 @@ export class MemoryQueue implements SessionQueue {
     return this.#waiting?.dropOldest() === true;
   }
 
-  pump(connection: Connection): void {
+  pump(outlet: Outlet): void {
     const waiting = this.#waiting;
     if (waiting === null || waiting.length === 0) return;
     const session = this.#session;
     const { outbound, context } = session;
     const wallMs = context.clock.wallMs();
-    while (waiting.length > 0 && outbound.hasRoom && !connection.outbox.isFull) {
+    while (waiting.length > 0 && outbound.hasRoom && !outlet.isFull) {
       const delivery = waiting.shift()!;
       const { message, qos, retain, identifiers, share } = delivery;
       if (message.isExpired(wallMs)) {
@@ -96,18 +95,18 @@ export class MemoryQueue implements SessionQueue {
       }
       const packetId = outbound.send(qos, this.#mustKeep(qos, share) ? delivery : undefined);
       const header = publishHeader(qos, retain, false);
-      if (!this.#write(connection, message, packetId, header, identifiers)) {
+      if (!this.#write(outlet, message, packetId, header, identifiers)) {
         this.#lost(delivery, Outcome.tooLarge);
       }
     }
   }
 
-  resend(connection: Connection): true {
+  resend(outlet: Outlet): true {
     const session = this.#session;
     const { outbound } = session;
     for (let id = outbound.nextOwed(); id !== 0; id = outbound.nextOwed()) {
       if (outbound.stateOf(id) === OutboundState.awaitingPubcomp) {
-        connection.acknowledge(PacketType.pubrel, id, 0);
+        outlet.acknowledge(PacketType.pubrel, id, 0);
         continue;
       }
       const delivery = outbound.messageOf(id) as Delivery | undefined;
@@ -120,7 +119,7 @@ export class MemoryQueue implements SessionQueue {
         continue;
       }
       const header = publishHeader(qos, retain, true);
-      if (!this.#write(connection, message, id, header, identifiers)) {
+      if (!this.#write(outlet, message, id, header, identifiers)) {
         this.#lost(delivery, Outcome.tooLarge, isBegun);
       }
     }
@@ -158,13 +157,13 @@ export class MemoryQueue implements SessionQueue {
 
   /** @returns false when the message is too large for the client: it is as if acknowledged */
   #write(
-    connection: Connection,
+    outlet: Outlet,
     message: Message,
     packetId: number,
     header: number,
     identifiers: Uint8Array | null,
   ): boolean {
-    if (writePublish(connection, message, header, packetId, identifiers)) return true;
+    if (outlet.publish(message, header, packetId, identifiers)) return true;
     this.#session.outbound.release(packetId);
     return false;
   }

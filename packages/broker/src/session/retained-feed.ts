@@ -4,11 +4,46 @@
  * A stored session gets them through its queue, ahead of its client, so that they survive a restart.
  */
 import type { QoS } from '@godwit/protocol';
-import { Work } from '../load/turns.ts';
+import type { Clock } from '@godwit/runtime';
+import { type Turns, Work } from '../load/turns.ts';
 import type { Message } from '../message/message.ts';
+import type { Metrics } from '../metrics/metrics.ts';
+import type { Retained } from '../retained/retained.ts';
 import type { Subscription } from '../routing/subscription.ts';
 import { countDrop, Outcome } from './outcome.ts';
-import type { Session } from './session.ts';
+import type { Outlet } from './outlet.ts';
+import type { SessionQueue } from './session-queue.ts';
+import type { SessionStore } from './session-store.ts';
+import type { SubscriptionSet } from './subscription-set.ts';
+
+export interface FeedStorage {
+  /** The function that marks a subscription's feed as complete on disk, if it is marked as open. */
+  feedCompletion(subscription: Subscription): (() => void) | undefined;
+  /** Resolves when the disk may have room again, or when `waiter` leaves. */
+  room(waiter: object): Promise<void>;
+  leave(waiter: object): void;
+}
+
+export interface FeedContext {
+  readonly clock: Clock;
+  readonly metrics: Metrics;
+  readonly retained: Retained;
+  readonly turns: Turns;
+  readonly durability: FeedStorage | null;
+}
+
+/** A session as its feed sees it. */
+interface FeedOwner {
+  readonly context: FeedContext;
+  readonly outlet: Outlet | null;
+  readonly outbound: { readonly room: number };
+  readonly queue: SessionQueue;
+  readonly durable: SessionStore | null;
+  readonly subscriptions: SubscriptionSet;
+  readonly takesMore: boolean;
+  takeRetained(message: Message, qos: QoS, subscription: Subscription): Outcome;
+  advanceRetained(): void;
+}
 
 /** Null: nothing was found for a while. */
 export type RetainedWalk = Generator<Message | null, void, undefined>;
@@ -31,7 +66,7 @@ interface Cursor {
 }
 
 export class RetainedFeed {
-  readonly #session: Session;
+  readonly #session: FeedOwner;
   /** In the order of subscribing; bounded, since each subscription has one at most. */
   readonly #walks: Map<Subscription, Cursor>;
   /** Others have their turn. */
@@ -39,7 +74,7 @@ export class RetainedFeed {
   /** Bytes offered to the log since the last sync. */
   #unsyncedBytes: number;
 
-  constructor(session: Session) {
+  constructor(session: FeedOwner) {
     this.#session = session;
     this.#walks = new Map();
     this.#isResting = false;
@@ -58,7 +93,7 @@ export class RetainedFeed {
     queuedTopics: ReadonlySet<string> | null,
   ): void {
     this.#drop(subscription);
-    const complete = this.#session.context.durability?.records.feedCompletion(subscription);
+    const complete = this.#session.context.durability?.feedCompletion(subscription);
     this.#walks.set(subscription, { walk, queuedTopics, complete, postponed: null });
   }
 
@@ -90,8 +125,8 @@ export class RetainedFeed {
   #takesMore({ isStored }: Subscription, { queuedTopics }: Cursor): boolean {
     if (!isStored) return this.#session.takesMore;
     if (this.#unsyncedBytes >= unsyncedBytesMax) return false;
-    const { connection, queue, outbound } = this.#session;
-    const isWritable = connection !== null && !connection.outbox.isFull;
+    const { outlet, queue, outbound } = this.#session;
+    const isWritable = outlet !== null && !outlet.isFull;
     // The next message may have QoS 0, which cannot be queued. A resumed feed skips such messages.
     if (!isWritable && queuedTopics === null) return false;
     if (isWritable && queue.length < outbound.room) return true;

@@ -2,7 +2,7 @@ import { deepEqual, equal, throws } from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { type ConnackPacket, PacketType, ReasonCode } from '@godwit/protocol';
 import { Broker } from '../broker.ts';
-import type { ConnectRequest, Welcome } from '../hooks/hooks.ts';
+import type { ConnectRequest, Welcome } from '../hooks/hook-types.ts';
 import type { BrokerOptions } from '../options/broker-options.ts';
 import { type DurableWorld, durableWorld } from '../testing/durable-world.ts';
 import { subscribe, type TestBroker, testBroker } from '../testing/test-broker.ts';

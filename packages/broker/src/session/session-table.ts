@@ -2,18 +2,21 @@
  * All sessions by client identifier, and the rules by which they begin, wait and end. Knows when a
  * will is due, but not how it is published.
  */
-import type { Connection } from '../connection/connection.ts';
-import type { Context } from '../context.ts';
+import type { Outlet } from './outlet.ts';
 import { neverExpires, Session } from './session.ts';
+import type { SessionContext } from './session-context.ts';
 
 export class SessionTable {
   /** The identifiers of readers. No client may connect with them. */
   readonly reserved: Set<string> = new Set();
+  readonly #context: () => SessionContext<Session>;
   readonly #sessions: Map<string, Session>;
   /** How many sessions each user has; null until somebody asks. */
   #owned: Map<string, number> | null;
 
-  constructor() {
+  /** @param context returns the context for new sessions, which itself contains this table */
+  constructor(context: () => SessionContext<Session>) {
+    this.#context = context;
     this.#sessions = new Map();
     this.#owned = null;
   }
@@ -48,11 +51,17 @@ export class SessionTable {
   }
 
   /** A new session; none with this identifier may exist. */
-  create(context: Context, clientId: string, expirySeconds: number): Session {
+  create(clientId: string, expirySeconds: number): Session {
+    const context = this.#context();
     const session = new Session(context, clientId, expirySeconds);
     this.#sessions.set(clientId, session);
     context.metrics.sessions += 1;
     return session;
+  }
+
+  /** A session outside the table, for a restored will whose own session has ended. */
+  standIn(clientId: string): Session {
+    return new Session(this.#context(), clientId, 0);
   }
 
   /** Takes a reader's session out of the table and reserves its identifier. */
@@ -67,12 +76,12 @@ export class SessionTable {
    * The connection of `session` is over. Publishes the will now or later, or discards it, and ends
    * the session now or later. [MQTT-3.1.2-8] [MQTT-3.1.2-23] [MQTT-4.1.0-2]
    *
-   * @param connection the one that ended; when the session has another by now, nothing happens
+   * @param outlet the one that ended; when the session has another by now, nothing happens
    * @param discardWill the client said goodbye with DISCONNECT 0x00 [MQTT-3.14.4-3]
    */
-  disconnected(session: Session, connection: Connection, discardWill: boolean): void {
-    if (session.connection !== connection) return;
-    session.connection = null;
+  disconnected(session: Session, outlet: Outlet, discardWill: boolean): void {
+    if (session.outlet !== outlet) return;
+    session.outlet = null;
     if (discardWill) session.will?.discard();
     const { will, expirySeconds } = session;
     if (expirySeconds === 0) {
@@ -85,8 +94,7 @@ export class SessionTable {
       else if (will.delaySeconds < expirySeconds) will.publishIn(will.delaySeconds * 1000);
     }
     this.waitForExpiry(session, expirySeconds * 1000);
-    const { durability, clock } = session.context;
-    if (session.durable !== null) void durability!.records.putSession(session, clock.wallMs());
+    if (session.isDurable) void session.context.durability!.save(session);
   }
 
   /** The session is over in so many milliseconds, unless its client comes back before. */

@@ -10,20 +10,21 @@ import {
   type QoS,
   ReasonCode,
 } from '@godwit/protocol';
-import type { Connection } from '../connection/connection.ts';
-import type { Context } from '../context.ts';
-import { type DurableSession, storedInflightMax } from '../durable/durable-session.ts';
-import type { StoredDelivery } from '../durable/stored-delivery.ts';
 import { nearlyFullFraction, type QueueAlarm } from '../hooks/queue-alarm.ts';
 import type { Message } from '../message/message.ts';
-import { publishHeader, writePublish } from '../output/publish-writer.ts';
-import type { Subscription } from '../routing/subscription.ts';
+import { publishHeader } from '../message/publish-header.ts';
+import { type PublishRun, runPacketsMax } from '../message/publish-run.ts';
+import type { DeliveryTerms, SharedReceiver } from '../routing/receiver.ts';
+import { Subscription, type SubscriptionOptions } from '../routing/subscription.ts';
 import { Deadline } from '../time/timer-wheel.ts';
-import type { Delivery } from './delivery.ts';
+import type { Delivery, StoredDelivery } from './delivery.ts';
 import { MemoryQueue } from './memory-queue.ts';
 import { countDrop, Outcome } from './outcome.ts';
+import type { Outlet } from './outlet.ts';
 import { RetainedFeed, type RetainedWalk } from './retained-feed.ts';
-import type { SessionQueue } from './session-queue.ts';
+import type { SessionContext } from './session-context.ts';
+import type { QueueOwner, SessionQueue } from './session-queue.ts';
+import { type SessionStore, storedInflightMax } from './session-store.ts';
 import { SubscriptionSet } from './subscription-set.ts';
 import type { PendingWill } from './will.ts';
 import { Withdrawn } from './withdrawn.ts';
@@ -31,24 +32,27 @@ import { Withdrawn } from './withdrawn.ts';
 /** Seconds: the session never expires. */
 export const neverExpires = 0xffffffff;
 
+/** The packet identifiers of the run that is being sent. All sessions share this array. */
+const runIds = new Uint16Array(runPacketsMax);
+
 const none: ReadonlySet<string> = new Set();
 
-export class Session extends Deadline {
+export class Session extends Deadline implements SharedReceiver, QueueOwner {
   readonly clientId: string;
-  readonly context: Context;
+  readonly context: SessionContext<Session>;
   /** Null while the client is away. */
-  connection: Connection | null;
+  outlet: Outlet | null;
   /** User name whose it is; null: nobody's. */
   owner: string | null;
   /** Seconds that the session outlives its connection; {@link neverExpires}: for ever. */
   expirySeconds: number;
-  readonly subscriptions: SubscriptionSet;
+  readonly subscriptions: SubscriptionSet<Session>;
   /** How many of them have wildcards. */
   wildcards: number;
   /** What the client is to get with QoS 1 and 2. */
   queue: SessionQueue;
   /** What makes the session survive the broker; null when nothing does. */
-  durable: DurableSession | null;
+  durable: SessionStore | null;
   /** Messages in flight on this connection at most. */
   inflightMax: number;
   will: PendingWill | null;
@@ -68,11 +72,11 @@ export class Session extends Deadline {
   /** The last alarm since the queue was empty. */
   #alarm: QueueAlarm['level'] | null;
 
-  constructor(context: Context, clientId: string, expirySeconds: number) {
+  constructor(context: SessionContext<Session>, clientId: string, expirySeconds: number) {
     super();
     this.clientId = clientId;
     this.context = context;
-    this.connection = null;
+    this.outlet = null;
     this.owner = null;
     this.expirySeconds = expirySeconds;
     this.subscriptions = new SubscriptionSet();
@@ -91,8 +95,12 @@ export class Session extends Deadline {
     this.#alarm = null;
   }
 
+  get isDurable(): boolean {
+    return this.durable !== null;
+  }
+
   get isConnected(): boolean {
-    return this.connection !== null;
+    return this.outlet !== null;
   }
 
   /** What goes to the client with QoS 1 and 2. */
@@ -114,8 +122,8 @@ export class Session extends Deadline {
 
   /** Nothing waits, and a message of any QoS could be sent now. */
   get takesMore(): boolean {
-    const { connection } = this;
-    return connection !== null && this.room > 0 && !connection.outbox.isFull;
+    const { outlet } = this;
+    return outlet !== null && this.room > 0 && !outlet.isFull;
   }
 
   /** Messages with QoS 1 and 2 that the client takes now; 0 as long as some wait. */
@@ -126,8 +134,8 @@ export class Session extends Deadline {
 
   /** A member of a shared subscription that keeps up: connected, with room for what may come. */
   get isReady(): boolean {
-    const { connection } = this;
-    if (connection === null || connection.outbox.isFull) return false;
+    const { outlet } = this;
+    if (outlet === null || outlet.isFull) return false;
     const { length } = this.queue;
     return length === 0 || length < this.queue.messagesMax;
   }
@@ -138,21 +146,30 @@ export class Session extends Deadline {
   }
 
   /** From now on the session survives the broker. Before it has got anything. */
-  makeDurable(durable: DurableSession): void {
+  makeDurable(durable: SessionStore): void {
     this.durable = durable;
     this.queue = durable.queue;
   }
 
-  /** Adds a subscription, which is not there yet. */
-  subscribed(subscription: Subscription): void {
+  /** Adds a subscription to the session and the router. The filter must be new to the session. */
+  subscribe(filter: string, options: SubscriptionOptions): Subscription<Session> {
+    const subscription = new Subscription<Session>(this, filter, options, null);
     this.subscriptions.add(subscription);
     if (hasWildcard(subscription)) this.wildcards += 1;
-    this.#withdrawn?.subscribed(subscription.filter);
+    this.#withdrawn?.subscribed(filter);
+    this.context.router.add(subscription);
+    this.context.metrics.subscriptions += 1;
+    return subscription;
   }
 
-  unsubscribed(subscription: Subscription): void {
+  /** Ends a subscription. @returns false if it had already ended */
+  unsubscribe(subscription: Subscription<Session>): boolean {
+    if (this.subscriptions.get(subscription.filter) !== subscription) return false;
     this.subscriptions.delete(subscription);
     if (hasWildcard(subscription)) this.wildcards -= 1;
+    this.context.router.remove(subscription);
+    this.context.metrics.subscriptions -= 1;
+    return true;
   }
 
   /** A subscription has ended because it is not allowed any more: nor is what waits because of it. */
@@ -185,28 +202,41 @@ export class Session extends Deadline {
   }
 
   /** Sends `message` now, or keeps it until it can be sent, or drops it at a bound. */
-  offer(message: Message, subscription: Subscription): void {
-    const { durable } = this;
-    if (durable !== null && durable.reader !== null) {
-      durable.reader.take(message);
-      return;
-    }
-    const qos = message.qos < subscription.qos ? message.qos : subscription.qos;
-    const retain = subscription.retainAsPublished && message.retain;
-    this.offerAs(message, qos, retain, subscription.identifiers);
+  offer(message: Message, terms: DeliveryTerms): void {
+    const qos = message.qos < terms.qos ? message.qos : terms.qos;
+    const retain = terms.retainAsPublished && message.retain;
+    const outcome = this.#take(message, qos, retain, terms.identifiers, null);
+    if (outcome !== Outcome.taken) countDrop(this.context.metrics, outcome);
   }
 
-  /** As {@link offer}, with the receiver's QoS, RETAIN flag and Subscription Identifiers given. */
-  offerAs(message: Message, qos: QoS, retain: boolean, identifiers: Uint8Array | null): void {
-    const outcome = this.#take(message, qos, retain, identifiers, null);
-    if (outcome !== Outcome.taken) countDrop(this.context.metrics, outcome);
+  /** Takes a run if each packet would be sent at once and unchanged, and none has to be kept. */
+  offerRun(run: PublishRun, terms: DeliveryTerms): boolean {
+    const { outlet } = this;
+    const { qos, count } = run;
+    if (outlet === null) return qos === 0;
+    if (this.receives !== null || !outlet.understands(run)) return false;
+    if (qos === 0 && outlet.isFull) {
+      this.context.metrics.messagesDroppedSlowClient += count;
+      return true;
+    }
+    if (!outlet.hasRoomFor(run.size)) return false;
+    if (qos !== 0) {
+      if (terms.qos < qos || this.expirySeconds !== 0 || this.room < count) return false;
+      this.outbound.sendAll(qos, count, runIds);
+    }
+    outlet.publishRun(run, runIds);
+    return true;
+  }
+
+  hasRoomFor(size: number): boolean {
+    return this.queue.hasRoomFor(size);
   }
 
   /**
    * As {@link offer}, to a member of a shared subscription.
    * @returns false, with nothing counted, when the message is not sent or kept: another may get it
    */
-  take(message: Message, member: Subscription): boolean {
+  take(message: Message, member: DeliveryTerms): boolean {
     const qos = message.qos < member.qos ? message.qos : member.qos;
     const retain = member.retainAsPublished && message.retain;
     return this.#take(message, qos, retain, member.identifiers, member.filter) === Outcome.taken;
@@ -224,14 +254,14 @@ export class Session extends Deadline {
     identifiers: Uint8Array | null,
     share: string | null,
   ): Outcome {
-    const { connection } = this;
+    const { outlet } = this;
     if (this.#withdrawn !== null && this.load === 0) this.#forgetWithdrawn(this.#withdrawn);
     if (!this.mayReceive(message)) return Outcome.unauthorized;
     if (qos > 0) return this.queue.take(message, qos as 1 | 2, retain, identifiers, share);
-    if (connection === null) return Outcome.away;
-    if (connection.outbox.isFull) return Outcome.slowClient;
+    if (outlet === null) return Outcome.away;
+    if (outlet.isFull) return Outcome.slowClient;
     const header = publishHeader(0, retain, false);
-    if (!writePublish(connection, message, header, 0, identifiers)) return Outcome.tooLarge;
+    if (!outlet.publish(message, header, 0, identifiers)) return Outcome.tooLarge;
     return Outcome.taken;
   }
 
@@ -299,29 +329,29 @@ export class Session extends Deadline {
 
   /** Sends what waits, as far as the window and the connection's budget allow. */
   pump(): void {
-    const { connection } = this;
-    if (connection === null || this.#holds > 0) return;
-    this.queue.pump(connection);
+    const { outlet } = this;
+    if (outlet === null || this.#holds > 0) return;
+    this.queue.pump(outlet);
     if (this.#retained !== null) this.advanceRetained();
   }
 
   /**
-   * The client is on `connection` from now on: sends again what it had not acknowledged, in order
+   * The client is on `outlet` from now on: sends again what it had not acknowledged, in order
    * and within its Receive Maximum, then what waited. [MQTT-4.4.0-1]
    */
-  attach(connection: Connection, receiveMaximum: number): void {
+  attach(outlet: Outlet, receiveMaximum: number): void {
     const { limits } = this.context;
     const { durable } = this;
     if (this.#withdrawn !== null && this.load === 0) this.#forgetWithdrawn(this.#withdrawn);
     const ours = durable === null ? limits.inflightMax : storedInflightMax;
     this.inflightMax = Math.min(receiveMaximum, limits.inflightMax, ours);
-    this.connection = connection;
+    this.outlet = outlet;
     this.#outbound?.reset(this.inflightMax);
     // Only 5.0 has a Receive Maximum. Older clients are slowed down by their `DiskBacklog`.
-    this.#receiveMaximum = connection.withProperties ? limits.receiveMaximum : 0x3fff_ffff;
+    this.#receiveMaximum = outlet.withProperties ? limits.receiveMaximum : 0x3fff_ffff;
     this.#inbound?.reset(this.#receiveMaximum);
     if (durable !== null) {
-      durable.queue.restart();
+      durable.attached();
       if (!durable.isSettled) this.#holdUntilSettled(durable);
     }
     this.advance();
@@ -329,13 +359,13 @@ export class Session extends Deadline {
 
   /** An acknowledgement made room, or a connection is new: sends what can be sent now. */
   advance(): void {
-    const { connection } = this;
-    if (connection === null || this.#holds > 0) return;
-    if (this.inflightMessages === 0 || this.queue.resend(connection)) this.pump();
+    const { outlet } = this;
+    if (outlet === null || this.#holds > 0) return;
+    if (this.inflightMessages === 0 || this.queue.resend(outlet)) this.pump();
   }
 
   /** What an earlier connection said may be answered on this one only when it is durable. */
-  #holdUntilSettled(durable: DurableSession): void {
+  #holdUntilSettled(durable: SessionStore): void {
     this.#holds += 1;
     durable.afterSettled(() => {
       this.#holds -= 1;
@@ -354,13 +384,13 @@ export class Session extends Deadline {
 
   /** PUBREC has come: PUBREL follows, or with 0x80 and above the end of the message. */
   received(packetId: number, reasonCode: number): void {
-    const { outbound, durable, connection } = this;
+    const { outbound, durable, outlet } = this;
     const delivery = outbound.messageOf(packetId);
     const isNew = outbound.stateOf(packetId) === OutboundState.awaitingPubrec;
     if (!outbound.received(packetId, reasonCode)) {
       if (reasonCode < 0x80) {
         const notFound = ReasonCode.packetIdentifierNotFound;
-        connection!.acknowledge(PacketType.pubrel, packetId, notFound);
+        outlet!.acknowledge(PacketType.pubrel, packetId, notFound);
       }
       return;
     }
@@ -371,11 +401,11 @@ export class Session extends Deadline {
       return;
     }
     // [MQTT-4.3.3-4]
-    const release = (): void => connection!.acknowledge(PacketType.pubrel, packetId, 0);
+    const release = (): void => outlet!.acknowledge(PacketType.pubrel, packetId, 0);
     if (durable === null || (!isNew && durable.isSettled)) release();
     else {
       durable.received(delivery as StoredDelivery, () => {
-        if (this.connection === connection) release();
+        if (this.outlet === outlet) release();
       });
     }
   }

@@ -1,9 +1,51 @@
 /** Will messages: kept while a client is connected, published when it goes without a goodbye. */
 import type { Will } from '@godwit/protocol';
-import type { AccessHooks, ClientInfo } from '../hooks/hooks.ts';
-import { Deadline } from '../time/timer-wheel.ts';
-import type { Session } from './session.ts';
-import { accountName } from './session-owner.ts';
+import type { Clock } from '@godwit/runtime';
+import type { ClientInfo } from '../hooks/hook-types.ts';
+import type { AccessHooks } from '../hooks/hooks.ts';
+import { Deadline, type TimerWheel } from '../time/timer-wheel.ts';
+import { accountName, type Owned } from './session-owner.ts';
+import type { SessionStore } from './session-store.ts';
+
+export interface WillRecord {
+  readonly clientId: string;
+  /** Steady time at which the will is due; 0 while its client is connected. */
+  readonly dueAtMs: number;
+  readonly will: Will;
+  readonly origin?: WillOrigin;
+}
+
+export interface WillOrigin {
+  /** Names the will in the log entry that publishes it. Later wills have higher numbers. */
+  readonly id: number;
+  /** Number of the will's durable session; 0 if the session is not durable. */
+  readonly session: number;
+  /** Whose quota the will uses if it is retained. */
+  readonly account: string;
+}
+
+export interface WillStorage {
+  readonly wills: {
+    /** Reserves a record for a new will. @returns the will's id */
+    add(clientId: string): number;
+    put(record: Required<WillRecord>): void;
+    remove(id: number): void;
+  };
+}
+
+export interface WillContext {
+  readonly clock: Clock;
+  readonly wheel: TimerWheel;
+  readonly durability: WillStorage | null;
+}
+
+/** A session as its will sees it. */
+interface WillOwner extends Owned {
+  readonly context: WillContext;
+  readonly clientId: string;
+  readonly durable: SessionStore | null;
+  will: PendingWill | null;
+}
 
 /** The will of one session; its deadline is the end of the Will Delay Interval. */
 export class PendingWill extends Deadline {
@@ -15,11 +57,11 @@ export class PendingWill extends Deadline {
   id: number;
   /** The account from the record of a restored will; otherwise null. */
   storedAccount: string | null;
-  readonly #session: Session;
+  readonly #session: WillOwner;
   readonly #publish: (will: PendingWill) => void;
 
   constructor(
-    session: Session,
+    session: WillOwner,
     will: Will,
     client: ClientInfo,
     publish: (will: PendingWill) => void,

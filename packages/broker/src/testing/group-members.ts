@@ -1,13 +1,16 @@
 /** Shared groups of members that are no sessions: each does what its fields say. */
 import type { Message } from '../message/message.ts';
+import type { Receiver, SharedReceiver } from '../routing/receiver.ts';
 import { SharedGroup } from '../routing/shared-group.ts';
 import type { SharedStrategy } from '../routing/shared-strategy.ts';
+import type { Member } from '../routing/subscription.ts';
 import { Subscription } from '../routing/subscription.ts';
-import type { Session } from '../session/session.ts';
 
-export class GroupMember {
+export class GroupMember implements SharedReceiver {
+  readonly isDurable: boolean = false;
+  readonly inflightMessages: number = 0;
   readonly clientId: string;
-  readonly subscription: Subscription;
+  readonly subscription: Member;
   isConnected: boolean = true;
   /** Connected, and keeps up. */
   isReady: boolean = true;
@@ -20,12 +23,16 @@ export class GroupMember {
   constructor(clientId: string, taken: string[]) {
     const options = { qos: 0, noLocal: false, retainAsPublished: false, identifier: 0 } as const;
     this.clientId = clientId;
-    this.subscription = new Subscription(this.asSession(), '$share/g/a', options, null);
+    this.subscription = new Subscription(this, '$share/g/a', options, null);
     this.#taken = taken;
   }
 
-  asSession(): Session {
-    return this as unknown as Session;
+  offer(): void {
+    this.take();
+  }
+
+  offerRun(): boolean {
+    return false;
   }
 
   away(): void {
@@ -71,7 +78,7 @@ export class TestGroup {
   }
 
   /** Who takes a message of `publisher` on a topic with this hash; '-' when nobody does. */
-  send(publisher: string = '', topicHash: number = 0, except: Session | null = null): string {
+  send(publisher: string = '', topicHash: number = 0, except: Receiver | null = null): string {
     const message = { publisher } as Message;
     return this.group.deliver(message, topicHash, except) ? this.taken.at(-1)! : '-';
   }

@@ -1,7 +1,7 @@
 /** An authentication method whose answers a test writes down beforehand, or gives when it likes. */
 import { ReasonCode } from '@godwit/protocol';
 import type { AuthExchange, AuthMethod, AuthRequest, AuthStep } from '../hooks/auth-method.ts';
-import type { Awaitable } from '../hooks/hooks.ts';
+import type { Awaitable } from '../hooks/hook-types.ts';
 
 type Answer = Awaitable<AuthStep> | (() => Awaitable<AuthStep>);
 

@@ -7,10 +7,11 @@ import {
   type ProtocolVersion,
 } from '@godwit/protocol';
 import type { Connection } from '../connection/connection.ts';
+import type { PacketTap } from '../connection/sending-side.ts';
 import { hookClient } from '../hooks/hook-arguments.ts';
-import type { ClientInfo } from '../hooks/hooks.ts';
+import type { ClientInfo } from '../hooks/hook-types.ts';
 import { packetFields } from './packet-text.ts';
-import type { ObservedConnection, TracedPacket, TracedSubject } from './tracer.ts';
+import type { ObservedConnection, TracedPacket, TracedSubject } from './trace-types.ts';
 
 type Direction = TracedPacket['direction'];
 
@@ -24,7 +25,7 @@ export interface TapOwner {
 
 const packetBytesMax = 268_435_460;
 
-export class ConnectionTap implements ObservedConnection {
+export class ConnectionTap implements ObservedConnection, PacketTap {
   readonly #connection: Connection;
   readonly #owner: TapOwner;
   readonly #sent: FrameReader;

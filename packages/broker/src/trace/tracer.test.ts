@@ -1,7 +1,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { publishOf, subscribe, testBroker } from '../testing/test-broker.ts';
-import type { TracedPacket } from './tracer.ts';
+import type { TracedPacket } from './trace-types.ts';
 
 const lines = (packets: readonly TracedPacket[]): string[] =>
   packets.map(({ clientId, direction, packet }) => `${clientId} ${direction} ${packet.type}`);

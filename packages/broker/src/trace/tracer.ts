@@ -2,16 +2,12 @@
  * Shows what goes over connections, packet by packet, to whoever asked, while they do. Without
  * anybody, a connection has no tap, and all it costs is to see that.
  */
-import {
-  type FrameReader,
-  ProtocolError,
-  type ProtocolVersion,
-  topicMatchesFilter,
-} from '@godwit/protocol';
+import { type FrameReader, ProtocolError, topicMatchesFilter } from '@godwit/protocol';
 import { callGuarded, warnOnce } from '@godwit/runtime';
 import type { Connection } from '../connection/connection.ts';
-import type { ClientInfo } from '../hooks/hooks.ts';
+import type { ClientInfo } from '../hooks/hook-types.ts';
 import { ConnectionTap, type TapOwner } from './connection-tap.ts';
+import type { ObservedConnection, TracedPacket, TracedSubject } from './trace-types.ts';
 
 /** Which packets are shown: those of which all that is given holds. */
 export interface TraceFilter {
@@ -21,29 +17,6 @@ export interface TraceFilter {
   readonly address?: string | undefined;
   /** A topic filter without `$share`: only PUBLISH packets whose topics match. */
   readonly topic?: string | undefined;
-}
-
-/** Who a packet came from or went to, and its topic if it is a PUBLISH. */
-export interface TracedSubject {
-  readonly clientId: string;
-  readonly username: string | undefined;
-  readonly address: string;
-  readonly topic: string | undefined;
-}
-
-export interface TracedPacket {
-  readonly clientId: string;
-  readonly address: string;
-  readonly direction: 'received' | 'sent';
-  /** Its `type` and fields; secrets hidden, payloads cut. */
-  readonly packet: Readonly<Record<string, unknown>>;
-}
-
-/** A connection as a {@link FrameObserver} sees it; the same object as long as it is observed. */
-export interface ObservedConnection {
-  readonly client: ClientInfo;
-  /** Known once CONNECT has been handled. */
-  readonly version: ProtocolVersion;
 }
 
 /** Sees every packet undecoded, which is quick. */

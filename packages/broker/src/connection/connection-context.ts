@@ -1,0 +1,20 @@
+/** The services that connections need from the rest of the broker. */
+import type { HookRunner } from '../hooks/hook-runner.ts';
+import type { LoadMonitor } from '../load/load-monitor.ts';
+import type { Turns } from '../load/turns.ts';
+import type { OutboxContext } from '../output/outbox.ts';
+import type { WriterContext } from '../output/publish-writer.ts';
+import type { SteadyClock } from '../time/steady-clock.ts';
+import type { TimerWheel } from '../time/timer-wheel.ts';
+import type { PublishRatePolicy } from './inbound-rate.ts';
+import type { UnfinishedConnects } from './unfinished-connects.ts';
+
+export interface ConnectionContext extends OutboxContext, WriterContext {
+  readonly clock: SteadyClock;
+  readonly wheel: TimerWheel;
+  readonly turns: Turns;
+  readonly load: LoadMonitor;
+  readonly unfinished: UnfinishedConnects;
+  readonly hookRunner: HookRunner;
+  readonly publishRatePolicy: PublishRatePolicy;
+}

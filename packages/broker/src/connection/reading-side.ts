@@ -1,0 +1,286 @@
+/**
+ * The part of a connection that splits incoming bytes into packets and passes them to the handlers.
+ * It pauses for pending hooks, rate limits, the disk, and other clients' turns. Like `SendingSide`,
+ * it is a base class of `Connection`.
+ */
+import { type FrameReader, PacketType, ProtocolError } from '@godwit/protocol';
+import type { Timer } from '@godwit/runtime';
+import type { ByteStream } from '@godwit/transport';
+import { Ahead, aheadBytesMax } from './ahead.ts';
+import type { ConnectionContext } from './connection-context.ts';
+import type { ConnectionEvents } from './connection-events.ts';
+import type { DiskBacklog } from './disk-backlog.ts';
+import { InboundRate } from './inbound-rate.ts';
+import { giveReader, takeReader } from './lent-readers.ts';
+import { Phase } from './phase.ts';
+import { skipToDisconnect } from './raw-packets.ts';
+import { SendingSide } from './sending-side.ts';
+
+/** Packets between two looks at whether a client has had its turn, less one; others are looked at each. */
+const lookMask = 63;
+
+/** Between two reads of a publisher while the broker is overloaded. */
+const overloadPauseMs = 100;
+
+export abstract class ReadingSide extends SendingSide {
+  /** The largest packet that the client may send, in bytes. */
+  packetBytesMax: number;
+  /** Null where nothing bounds what a client sends in a time. */
+  readonly rate: InboundRate | null;
+  /** Null until an acknowledgement first waits for the disk. */
+  diskBacklog: DiskBacklog | null;
+  protected readonly stream: ByteStream;
+  /** Null while nothing is to be read: what comes then needs no memory of what came before. */
+  #reader: FrameReader | null;
+  #held: boolean;
+  /** Null unless a packet has to wait for room. */
+  #ahead: Ahead | null;
+  /** Ends the hold of a client that did not take our answers. */
+  #onDrained: (() => void) | null;
+  /** Runs while the client is read no further because of what it sent. */
+  #pause: Timer | null;
+  protected abstract readonly handlers: ConnectionEvents<this>;
+
+  constructor(context: ConnectionContext, stream: ByteStream) {
+    super(context, stream);
+    const { limits } = context;
+    this.packetBytesMax = limits.connectBytesMax;
+    this.rate = InboundRate.of(limits, context.publishRatePolicy, context.clock);
+    this.diskBacklog = null;
+    this.stream = stream;
+    this.#reader = null;
+    this.#held = false;
+    this.#ahead = null;
+    this.#onDrained = null;
+    this.#pause = null;
+  }
+
+  /** Ends the connection because a packet was invalid or its handler failed. */
+  protected abstract fail(error: unknown): void;
+  abstract onViolation(message: string, isTooLarge: boolean): void;
+  abstract terminate(): void;
+
+  /** Stands on the packet that is being handled; there is none at other times. */
+  get reader(): FrameReader {
+    return this.#reader!;
+  }
+
+  onData(chunk: Uint8Array): void {
+    this.context.metrics.bytesReceived += chunk.length;
+    this.context.turns.begin(this, chunk.length);
+    if (this.phase >= Phase.closing) return;
+    this.#markAlive();
+    this.#reader ??= this.#newReader();
+    if (this.#ahead?.isNew === false) this.#hear(this.#ahead, chunk);
+    this.#reader.push(chunk);
+    if (this.#held) {
+      this.#reader.detach();
+      if (this.phase === Phase.connecting) this.stream.pause();
+      if (this.#ahead !== null && this.#reader.rest.length > aheadBytesMax) this.stream.pause();
+    } else this.#readPackets();
+  }
+
+  onPart(bytes: number): void {
+    this.#markAlive();
+    if (this.phase === Phase.connecting && this.#held && bytes > 0) this.stream.pause();
+    // Its CONNECT is here, or it is in: what follows has other bounds.
+    if (this.phase !== Phase.connecting || this.#held) return;
+    const { unfinished, metrics } = this.context;
+    const size = bytes + (this.#reader?.carriedBytes ?? 0);
+    // Other packets may stand behind CONNECT, and what is kept in pieces takes more.
+    if (size <= 2 * this.packetBytesMax) unfinished.hold(this, size);
+    else {
+      metrics.connectsCut += 1;
+      this.onViolation(`more than ${2 * this.packetBytesMax} bytes before CONNACK`, true);
+      this.terminate();
+    }
+  }
+
+  /** The packet waits for room in the log: what is acknowledged behind it may make some. */
+  hearAhead(): void {
+    this.#ahead ??= new Ahead(this.reader);
+  }
+
+  onOutboxDrained(): void {
+    this.#onDrained?.();
+    this.#onDrained = null;
+  }
+
+  /** Stops reading for good. The phase must already be `closing`. */
+  protected endReading(): void {
+    this.#pause?.cancel();
+    this.context.unfinished.release(this);
+    if (this.#held) this.#hearGoodbye();
+  }
+
+  /** Restarts the keep alive if the client is silent only because the broker is not reading. */
+  protected excuseSilence(): void {
+    if (!this.#held || this.#onDrained !== null) return;
+    if (this.#ahead === null || this.#pause !== null) this.#markAlive();
+  }
+
+  /** Any byte counts as a sign of life, but none extends the time allowed for CONNECT. */
+  #markAlive(): void {
+    if (this.phase === Phase.open) this.lastSeenTick = this.context.wheel.awakeTick;
+  }
+
+  /**
+   * A DISCONNECT that was received counts, though what stands before it was not handled and never
+   * will be. [MQTT-3.14.4-3]
+   */
+  #hearGoodbye(): void {
+    try {
+      if (!skipToDisconnect(this.reader)) return;
+      this.tap?.received(this.reader);
+      void this.handlers.onPacket(this);
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+    }
+  }
+
+  #newReader(): FrameReader {
+    const isOpen = this.phase === Phase.open;
+    const otherBytesMax = isOpen ? this.context.limits.subscribeBytesMax : this.packetBytesMax;
+    return takeReader(this.version, this.packetBytesMax, otherBytesMax);
+  }
+
+  #readPackets(): void {
+    const { reader, rate, tap } = this;
+    const handlers = this.handlers;
+    const { metrics, load, turns, unfinished } = this.context;
+    const debtMs = rate === null ? 0 : rate.fill();
+    if (debtMs > 0) {
+      this.#wait(debtMs);
+      return;
+    }
+    let packets = 0;
+    let publishes = 0;
+    let waitMs = 0;
+    try {
+      while (this.phase < Phase.closing && reader.next()) {
+        packets += 1;
+        if (tap !== null) tap.received(reader);
+        const isPublish = reader.header >> 4 === PacketType.publish && this.phase === Phase.open;
+        const pending = isPublish ? this.#handlePublish(rate) : this.#handleOther();
+        if (isPublish) publishes += 1;
+        if (pending !== undefined) {
+          this.#hold(pending);
+          break;
+        }
+        if (this.diskBacklog?.isOverLimit) {
+          metrics.publishersPaused += 1;
+          this.#hold(this.diskBacklog.room());
+          break;
+        }
+        if (rate?.isOver) {
+          waitMs = rate.fill();
+          if (waitMs > 0) break;
+        }
+        if ((!isPublish || (packets & lookMask) === 0) && turns.isOver) break;
+      }
+    } catch (error) {
+      // Nothing may follow our DISCONNECT, so what came before goes out first.
+      handlers.onChunkEnd(this);
+      this.fail(error);
+    }
+    handlers.onChunkEnd(this);
+    if (packets > 0) {
+      metrics.packetsReceived += packets;
+      if (unfinished.size > 0) unfinished.release(this);
+    } else if (this.phase === Phase.connecting) unfinished.hold(this, reader.carriedBytes);
+    if (this.phase >= Phase.closing) reader.detach();
+    else if (!this.#held) {
+      if (waitMs > 0) {
+        metrics.publishersPaused += 1;
+        this.#wait(waitMs);
+      } else if (this.outbox.isOverrun) this.#hold(this.#drained());
+      else if (turns.isOver) this.#rest(go => turns.wait(go));
+      else if (publishes > 0 && load.isOverloaded) this.#wait(overloadPauseMs);
+      else {
+        this.#ahead = null;
+        if (reader.isEmpty) {
+          giveReader(reader);
+          this.#reader = null;
+        }
+      }
+    }
+  }
+
+  #handlePublish(rate: InboundRate | null): void | Promise<void> {
+    const { start, end } = this.reader;
+    if (rate === null || rate.takePublish(end - start)) return this.handlers.onPublish(this);
+    this.handlers.onPublishRefused(this);
+    return undefined;
+  }
+
+  #handleOther(): void | Promise<void> {
+    if (this.#ahead?.passes(this.reader.header)) return undefined;
+    return this.handlers.onPacket(this);
+  }
+
+  #hear(ahead: Ahead, chunk: Uint8Array): void {
+    const own = this.#reader;
+    this.#reader = ahead.reader;
+    ahead.hear(chunk, () => {
+      if (this.phase === Phase.open) void this.handlers.onPacket(this);
+    });
+    this.#reader = own;
+  }
+
+  /** Reads no further for a while. */
+  #wait(delayMs: number): void {
+    this.#rest(go => this.context.clock.after(delayMs, go));
+  }
+
+  /** Reads no further until `begin` calls what it is given. */
+  #rest(begin: (go: () => void) => Timer): void {
+    this.#stop();
+    this.#pause = begin(() => {
+      this.#pause = null;
+      this.context.turns.begin(this, 0);
+      this.#release();
+    });
+  }
+
+  /** Settles once the client has taken what it was sent, to half the budget. */
+  #drained(): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#onDrained = resolve;
+    return promise;
+  }
+
+  /** Reads no further until `pending` is settled. */
+  #hold(pending: Promise<void>): void {
+    this.#stop();
+    // Read on behind a lone CONNECT, to notice a client that gives up while it is checked.
+    if (this.phase === Phase.connecting && this.reader.rest.length === 0) this.stream.resume();
+    if (this.#ahead !== null) {
+      const { rest } = this.reader;
+      if (this.#ahead.isNew) this.#hear(this.#ahead, rest);
+      if (this.phase === Phase.open && rest.length <= aheadBytesMax) this.stream.resume();
+    }
+    pending.then(
+      () => this.#release(),
+      error => {
+        // What stands behind a fault is not looked at.
+        this.#held = false;
+        this.fail(error);
+        this.#release();
+      },
+    );
+  }
+
+  #stop(): void {
+    this.#held = true;
+    this.reader.detach();
+    this.stream.pause();
+  }
+
+  #release(): void {
+    this.#held = false;
+    if (this.phase >= Phase.closing) return;
+    this.#markAlive();
+    this.stream.resume();
+    this.#readPackets();
+  }
+}

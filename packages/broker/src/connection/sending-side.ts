@@ -1,0 +1,156 @@
+/**
+ * The part of a connection that encodes packets for its client. It is a base class of `Connection`
+ * rather than a separate object, which keeps a connection one object on the hot path.
+ */
+import {
+  type AcknowledgementPacket,
+  type ConnackPacket,
+  type DisconnectPacket,
+  encodePacket,
+  type FrameReader,
+  type OutboundAliases,
+  type Packet,
+  type PacketType,
+  type ProtocolVersion,
+} from '@godwit/protocol';
+import type { ByteStream } from '@godwit/transport';
+import type { ConnectRefusal, Explanation, Refusal } from '../hooks/hook-types.ts';
+import type { Message } from '../message/message.ts';
+import type { PublishRun } from '../message/publish-run.ts';
+import { Outbox, type OutboxOwner } from '../output/outbox.ts';
+import { type PublishTarget, writePublish, writeRun } from '../output/publish-writer.ts';
+import type { ConnectionContext } from './connection-context.ts';
+import { Phase } from './phase.ts';
+import { appendAcknowledgement } from './raw-packets.ts';
+import { SilenceDeadline } from './silence-deadline.ts';
+
+/** Bytes of a packet for a client that has set no bound. */
+export const anySize = 0x7fffffff;
+
+/** Sees the packets of a connection in both directions. */
+export interface PacketTap {
+  received(frame: FrameReader): void;
+  sent(bytes: Uint8Array): void;
+}
+
+export abstract class SendingSide extends SilenceDeadline implements OutboxOwner, PublishTarget {
+  readonly context: ConnectionContext;
+  readonly outbox: Outbox;
+  phase: Phase;
+  version: ProtocolVersion;
+  /** The largest packet that the client accepts, in bytes. */
+  peerPacketBytesMax: number;
+  /** Topic aliases that we set; null when the client takes none. */
+  outboundAliases: OutboundAliases<string> | null;
+  /** The client wants Reason Strings and User Properties. [MQTT-3.1.2-29] */
+  wantsProblemInformation: boolean;
+  /** Sees all packets; null unless somebody reads along. */
+  tap: PacketTap | null;
+
+  constructor(context: ConnectionContext, stream: ByteStream) {
+    super();
+    this.context = context;
+    this.outbox = new Outbox(context, stream, this);
+    this.phase = Phase.connecting;
+    this.version = 4;
+    this.peerPacketBytesMax = anySize;
+    this.outboundAliases = null;
+    this.wantsProblemInformation = true;
+    this.tap = null;
+  }
+
+  abstract onOutboxFull(): void;
+  abstract onOutboxDrained(): void;
+
+  /** Version 5.0: packets have properties. */
+  get withProperties(): boolean {
+    return this.version === 5;
+  }
+
+  get isFull(): boolean {
+    return this.outbox.isFull;
+  }
+
+  hasRoomFor(bytes: number): boolean {
+    return this.outbox.hasRoomFor(bytes);
+  }
+
+  publish(
+    message: Message,
+    header: number,
+    packetId: number,
+    identifiers: Uint8Array | null,
+  ): boolean {
+    return writePublish(this, message, header, packetId, identifiers);
+  }
+
+  understands(run: PublishRun): boolean {
+    return (
+      run.withProperties === this.withProperties &&
+      this.outboundAliases === null &&
+      run.largest <= this.peerPacketBytesMax
+    );
+  }
+
+  publishRun(run: PublishRun, packetIds: Uint16Array): void {
+    writeRun(this, run, packetIds);
+  }
+
+  /**
+   * Whether `packet` is within the client's Maximum Packet Size.
+   * @throws RangeError when it cannot be sent to anyone
+   */
+  takes(packet: Packet): boolean {
+    return this.#encode(packet) !== null;
+  }
+
+  /** What the client may be told in a packet of its own; it may have asked to be spared. */
+  explanation({ reasonString, userProperties }: Explanation): Explanation | undefined {
+    // [MQTT-3.1.2-29]
+    return this.wantsProblemInformation ? { reasonString, userProperties } : undefined;
+  }
+
+  /**
+   * Sends a packet that is not a PUBLISH; nothing once the connection is on its way out.
+   * @returns false when it is larger than the client takes and was not sent
+   */
+  send(packet: Packet): boolean {
+    // [MQTT-3.14.4-1]
+    if (this.phase >= Phase.closing) return true;
+    const bytes = this.#encode(packet);
+    if (bytes === null) return false;
+    this.context.metrics.controlPacketsSent += 1;
+    this.outbox.append(bytes, 0, bytes.length);
+    return true;
+  }
+
+  /** Sends PUBACK, PUBREC, PUBREL or PUBCOMP; the reason is left out where there is none. */
+  acknowledge(type: AcknowledgementPacket['type'], packetId: number, reasonCode: number): void {
+    this.context.metrics.controlPacketsSent += 1;
+    appendAcknowledgement(this.outbox, type, packetId, this.withProperties ? reasonCode : 0);
+  }
+
+  /** Refuses a PUBLISH by PUBACK or PUBREC. Before 5.0 that acknowledges it. */
+  refusePublish(
+    type: typeof PacketType.puback | typeof PacketType.pubrec,
+    packetId: number,
+    refusal: Refusal,
+  ): void {
+    const { reasonCode } = refusal;
+    this.send({ type, packetId, reasonCode, properties: this.explanation(refusal) });
+  }
+
+  /** Sends CONNACK or DISCONNECT with what fits of `details`, which also hold the reason code. */
+  protected sendLast(
+    packet: ConnackPacket | DisconnectPacket,
+    details: Partial<ConnectRefusal>,
+  ): void {
+    const { serverReference } = details;
+    const properties = { serverReference, ...this.explanation(details) };
+    if (!this.send({ ...packet, properties })) this.send(packet);
+  }
+
+  #encode(packet: Packet): Uint8Array | null {
+    return encodePacket(packet, this.version, this.peerPacketBytesMax);
+  }
+}

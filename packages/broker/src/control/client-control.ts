@@ -1,0 +1,116 @@
+/** The actions of an operator on clients. The methods of `Broker` with the same names document them. */
+import { PacketType, ReasonCode } from '@godwit/protocol';
+import type { Clock } from '@godwit/runtime';
+import type { Admission } from '../admission/admission.ts';
+import type { BanRequest } from '../admission/bans.ts';
+import { banMatcher } from '../admission/bans.ts';
+import type { AttributeTable } from '../attributes/attribute-table.ts';
+import { type AttributeChanges, Attributes } from '../attributes/attributes.ts';
+import { type Connection, connectionOf } from '../connection/connection.ts';
+import { Phase } from '../connection/phase.ts';
+import { checkedRefusal, isPending } from '../hooks/answers.ts';
+import { changedClient, hookClient } from '../hooks/hook-arguments.ts';
+import type { Awaitable, ClientInfo } from '../hooks/hook-types.ts';
+import type { DisconnectOptions } from '../options/broker-options.ts';
+import type { PermissionContext } from '../permissions/permission-context.ts';
+import { keepsAll } from '../permissions/reauthorize.ts';
+import type { Session } from '../session/session.ts';
+import type { SessionTable } from '../session/session-table.ts';
+import type { Limits } from '../settings/limits.ts';
+
+interface ControlContext extends PermissionContext {
+  readonly clock: Clock;
+  readonly limits: Limits;
+  readonly sessions: SessionTable;
+  readonly attributes: AttributeTable<Session>;
+  readonly admission: Admission;
+}
+
+/** Connections that `reauthorize` sees to before it lets other work go first. */
+const reauthorizedAtOnce = 256;
+
+export class ClientControl {
+  readonly #context: ControlContext;
+  readonly #connections: ReadonlySet<Connection>;
+
+  constructor(context: ControlContext, connections: ReadonlySet<Connection>) {
+    this.#context = context;
+    this.#connections = connections;
+  }
+
+  disconnect(clientId: string, options: DisconnectOptions = {}): boolean {
+    const { reasonCode = ReasonCode.administrativeAction } = options;
+    const refusal = checkedRefusal({ ...options, reasonCode }, PacketType.disconnect);
+    const connection = connectionOf(this.#context.sessions.get(clientId));
+    if (!connection) return false;
+    connection.disconnect(reasonCode, refusal);
+    return true;
+  }
+
+  endSession(clientId: string): boolean {
+    const { sessions } = this.#context;
+    if (sessions.get(clientId) === undefined) return false;
+    this.disconnect(clientId);
+    // The connection may have been all that held it.
+    const session = sessions.get(clientId);
+    if (session !== undefined) sessions.end(session);
+    return true;
+  }
+
+  async setAttributes(
+    clientId: string,
+    changes: AttributeChanges,
+  ): Promise<Attributes | undefined> {
+    const { sessions, attributes, limits, durability } = this.#context;
+    const session = sessions.get(clientId);
+    if (session === undefined) return undefined;
+    const before = attributes.of(session) ?? Attributes.none;
+    const changed = before.changed(changes, limits.attributeBytesMax);
+    attributes.set(session, changed);
+    const connection = connectionOf(session);
+    if (connection !== null) {
+      connection.client = changedClient(connection.client, { attributes: changed });
+    }
+    if (session.durable !== null) await durability!.save(session);
+    await this.#reauthorize(client => client.clientId === clientId);
+    return changed;
+  }
+
+  async ban(request: BanRequest, isStored: boolean): Promise<number> {
+    const { bans } = this.#context.admission;
+    const ban = bans.add(request);
+    const stored = isStored ? bans.store(ban) : undefined;
+    const isBanned = banMatcher(request);
+    let ended = 0;
+    for (const connection of this.#connections) {
+      if (!isBanned(connection.client)) continue;
+      connection.disconnect(ReasonCode.administrativeAction);
+      ended += 1;
+    }
+    await stored;
+    return ended;
+  }
+
+  reauthorize(isMeant?: (client: ClientInfo) => boolean): Promise<number> {
+    return this.#reauthorize(client => isMeant === undefined || isMeant(hookClient(client)));
+  }
+
+  async #reauthorize(isMeant: (client: ClientInfo) => Awaitable<boolean>): Promise<number> {
+    const { clock, hookRunner } = this.#context;
+    hookRunner.rulesVersion += 1;
+    let ended = 0;
+    let seen = 0;
+    for (const connection of this.#connections) {
+      seen += 1;
+      // Others get their turn in between.
+      if (seen % reauthorizedAtOnce === 0) await new Promise<void>(next => clock.defer(next));
+      if (connection.phase !== Phase.open) continue;
+      const meant = hookRunner.withinTime(isMeant(connection.client), true);
+      if (!(isPending(meant) ? await meant : meant)) continue;
+      if (await keepsAll(this.#context, connection)) continue;
+      connection.disconnect(ReasonCode.notAuthorized);
+      ended += 1;
+    }
+    return ended;
+  }
+}

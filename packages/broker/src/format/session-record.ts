@@ -1,0 +1,120 @@
+/**
+ * The records of sessions and subscriptions in the engine's tables. Little-endian.
+ *
+ *     session       number u32, expirySeconds u32, expiresAtMs u48 (0: was connected), owner (u16 and
+ *                   as many bytes), attributes in JSON
+ *     subscription  flags u8, identifier u32, [feedAfter u48]
+ *
+ * A subscription's key is its session's number, '/' and its filter. `feedAfter` is present while the
+ * subscription is owed retained messages: those queued so far lie after this log position.
+ */
+import type { QoS } from '@godwit/protocol';
+import type { SubscriptionOptions } from '../routing/subscription.ts';
+import {
+  readUint16,
+  readUint32,
+  readUint48,
+  writeUint16,
+  writeUint32,
+  writeUint48,
+} from './numbers.ts';
+
+/** The data format that has readers, arrival times and streams. */
+export const readersFormat = 3;
+
+/** The owner on record of a reader's session. No user name can contain U+0000. */
+export const readerOwner = '\0reader';
+
+export interface SessionRecord {
+  readonly number: number;
+  readonly expirySeconds: number;
+  /** 0 for a session that was connected. */
+  readonly expiresAtMs: number;
+  /** In JSON; '' for none. */
+  readonly attributes: string;
+  /** User name; null: nobody's. */
+  readonly owner: string | null;
+}
+
+const SubscriptionFlag = { qos: 3, noLocal: 4, retainAsPublished: 8, withdrawn: 16 } as const;
+
+const sessionBytes = 4 + 4 + 6 + 2;
+
+const subscriptionBytes = 1 + 4;
+
+const feedBytes = 6;
+
+const texts = new TextDecoder('utf-8', { ignoreBOM: true });
+
+export function writeSession(record: SessionRecord): Uint8Array {
+  const { number, expirySeconds, expiresAtMs, owner, attributes } = record;
+  const encoder = new TextEncoder();
+  const name = encoder.encode(owner ?? '');
+  const text = encoder.encode(attributes);
+  const bytes = new Uint8Array(sessionBytes + name.length + text.length);
+  bytes.set(name, sessionBytes);
+  bytes.set(text, sessionBytes + name.length);
+  writeUint32(bytes, 0, number);
+  writeUint32(bytes, 4, expirySeconds);
+  writeUint48(bytes, 8, expiresAtMs);
+  writeUint16(bytes, 14, name.length);
+  return bytes;
+}
+
+export function readSession(bytes: Uint8Array): SessionRecord {
+  const nameEnd = sessionBytes + readUint16(bytes, 14);
+  return {
+    number: readUint32(bytes, 0),
+    expirySeconds: readUint32(bytes, 4),
+    expiresAtMs: readUint48(bytes, 8),
+    owner: nameEnd === sessionBytes ? null : texts.decode(bytes.subarray(sessionBytes, nameEnd)),
+    attributes: texts.decode(bytes.subarray(nameEnd)),
+  };
+}
+
+/** The key of a subscription of the session `number`. */
+export function subscriptionKey(number: number, filter: string): string {
+  return `${number}/${filter}`;
+}
+
+export function writeSubscription(
+  options: SubscriptionOptions,
+  isWithdrawn: boolean,
+  feedAfter?: number,
+): Uint8Array {
+  const bytes = new Uint8Array(subscriptionBytes + (feedAfter === undefined ? 0 : feedBytes));
+  if (feedAfter !== undefined) writeUint48(bytes, subscriptionBytes, feedAfter);
+  bytes[0] =
+    options.qos |
+    (options.noLocal ? SubscriptionFlag.noLocal : 0) |
+    (options.retainAsPublished ? SubscriptionFlag.retainAsPublished : 0) |
+    (isWithdrawn ? SubscriptionFlag.withdrawn : 0);
+  writeUint32(bytes, 1, options.identifier);
+  return bytes;
+}
+
+/** What the key and the value of a subscription say. */
+export function readSubscription(
+  key: string,
+  bytes: Uint8Array,
+): {
+  number: number;
+  filter: string;
+  options: SubscriptionOptions;
+  isWithdrawn: boolean;
+  feedAfter: number | null;
+} {
+  const slash = key.indexOf('/');
+  return {
+    number: Number(key.slice(0, slash)),
+    filter: key.slice(slash + 1),
+    options: {
+      qos: (bytes[0] & SubscriptionFlag.qos) as QoS,
+      noLocal: (bytes[0] & SubscriptionFlag.noLocal) !== 0,
+      retainAsPublished: (bytes[0] & SubscriptionFlag.retainAsPublished) !== 0,
+      identifier: readUint32(bytes, 1),
+    },
+    isWithdrawn: (bytes[0] & SubscriptionFlag.withdrawn) !== 0,
+    feedAfter: bytes.length > subscriptionBytes ? readUint48(bytes, subscriptionBytes) : null,
+  };
+}

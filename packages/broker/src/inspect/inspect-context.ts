@@ -1,0 +1,19 @@
+/** The parts of a broker that an inspector reads. */
+import type { AttributeTable } from '../attributes/attribute-table.ts';
+import type { Durability } from '../durable/durability.ts';
+import type { Retained } from '../retained/retained.ts';
+import type { Router } from '../routing/router.ts';
+import type { Session } from '../session/session.ts';
+import type { SessionTable } from '../session/session-table.ts';
+import type { SteadyClock } from '../time/steady-clock.ts';
+import type { TimerWheel } from '../time/timer-wheel.ts';
+
+export interface InspectContext {
+  readonly clock: SteadyClock;
+  readonly wheel: TimerWheel;
+  readonly sessions: SessionTable;
+  readonly attributes: AttributeTable<Session>;
+  readonly router: Router;
+  readonly retained: Retained;
+  readonly durability: Durability | null;
+}

@@ -1,0 +1,109 @@
+/** The open connections of a broker: accepts streams, tracks them, and closes them all at the end. */
+import { ReasonCode } from '@godwit/protocol';
+import type { Engine } from '@godwit/storage';
+import type { ByteStream, HttpRequest } from '@godwit/transport';
+import type { Admission } from '../admission/admission.ts';
+import type { Entrance } from '../admission/entrance.ts';
+import { ConfirmedStream } from '../connection/confirmed-stream.ts';
+import {
+  Connection,
+  type ConnectionHandlers,
+  type PacketHandlers,
+} from '../connection/connection.ts';
+import type { ConnectionContext } from '../connection/connection-context.ts';
+import type { CloseOptions } from '../options/broker-options.ts';
+import { Tracer } from '../trace/tracer.ts';
+import { takeLeave } from './take-leave.ts';
+
+interface TableContext extends ConnectionContext {
+  readonly admission: Admission;
+  readonly httpRequests: WeakMap<object, HttpRequest>;
+}
+
+export class ConnectionTable {
+  readonly all: Set<Connection> = new Set();
+  /** Counts by reason code the connections that did not end with the client's DISCONNECT. */
+  readonly endings: Map<number, number> = new Map();
+  readonly tracer: Tracer;
+  readonly #context: TableContext;
+  readonly #engine: Engine | undefined;
+  readonly #handlers: ConnectionHandlers;
+  #onEmpty: (() => void) | null = null;
+
+  constructor(context: TableContext, handlers: PacketHandlers, engine: Engine | undefined) {
+    this.tracer = new Tracer(this.all, (client, error) =>
+      context.hookRunner.failed('a trace callback', client, error),
+    );
+    this.#context = context;
+    this.#engine = engine;
+    this.#handlers = { ...handlers, onClosed: connection => this.#onClosed(connection) };
+  }
+
+  /** Serves a client on `stream`, or closes the stream at a limit. */
+  accept(stream: ByteStream, entrance: Entrance): void {
+    const { metrics, limits } = this.#context;
+    if (this.all.size >= limits.connectionsMax) {
+      this.refuse(stream);
+      return;
+    }
+    const ticket = this.#context.admission.arrive(stream.remoteAddress, entrance);
+    if (ticket === null) {
+      stream.destroy();
+      return;
+    }
+    metrics.connectionsAccepted += 1;
+    metrics.connectionsOpen += 1;
+    const engine = this.#engine;
+    const input = engine?.confirm === undefined ? stream : new ConfirmedStream(stream, engine);
+    const connection = new Connection(this.#context, input, this.#handlers, ticket);
+    const http = stream.takeHttpRequest?.();
+    if (http !== undefined) this.#context.httpRequests.set(connection, http);
+    this.all.add(connection);
+    this.tracer.accepted(connection);
+    connection.start();
+  }
+
+  /** Closes a stream without an answer. */
+  refuse(stream: ByteStream): void {
+    this.#context.metrics.connectionsRefused += 1;
+    stream.destroy();
+  }
+
+  /** Disconnects all clients in an orderly way, within `limits.closeGraceMs`. */
+  async close({ serverReference, notify = true }: CloseOptions): Promise<void> {
+    // A Server Reference stands with 0x9C and 0x9D only.
+    const { serverShuttingDown, useAnotherServer } = ReasonCode;
+    const reasonCode = serverReference === undefined ? serverShuttingDown : useAnotherServer;
+    const { clock, limits } = this.#context;
+    const lastMs = clock.monotonicMs() + limits.closeGraceMs;
+    // Nobody is told that we have it, so it is published again: to another server, or to the next us.
+    this.#handlers.onPublish = () => undefined;
+    this.#handlers.onPublishRefused = () => undefined;
+    await takeLeave([...this.all], clock, limits.closeGraceMs / 2, connection =>
+      connection.disconnect(reasonCode, notify ? { serverReference } : null),
+    );
+    if (this.all.size > 0) {
+      const { promise, resolve } = Promise.withResolvers<void>();
+      this.#onEmpty = resolve;
+      const timer = clock.after(Math.max(0, lastMs - clock.monotonicMs()), resolve);
+      await promise;
+      timer.cancel();
+      this.terminate();
+    }
+  }
+
+  /** Cuts all connections at once. */
+  terminate(): void {
+    for (const connection of this.all) connection.terminate();
+  }
+
+  #onClosed(connection: Connection): void {
+    this.all.delete(connection);
+    this.tracer.closed(connection);
+    this.#context.admission.leave(connection.ticket);
+    this.#context.metrics.connectionsOpen -= 1;
+    const { reasonCode, closedByClient } = connection;
+    if (!closedByClient) this.endings.set(reasonCode, (this.endings.get(reasonCode) ?? 0) + 1);
+    if (this.all.size === 0) this.#onEmpty?.();
+  }
+}

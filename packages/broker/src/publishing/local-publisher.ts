@@ -1,0 +1,101 @@
+/** Publishes the messages that do not arrive as a PUBLISH: wills, and those of `Broker.publish`. */
+import { ReasonCode } from '@godwit/protocol';
+import { isPending } from '../hooks/answers.ts';
+import { publishedMessage } from '../hooks/hook-arguments.ts';
+import { encodeMessage, type MessageInit } from '../message/encode-message.ts';
+import type { Message } from '../message/message.ts';
+import type { PermissionContext } from '../permissions/permission-context.ts';
+import { isStillAllowed } from '../permissions/reauthorize.ts';
+import type { QueueTotal } from '../session/delivery.ts';
+import type { PendingWill } from '../session/will.ts';
+import { type DistributeContext, distribute, unstored } from './distribute.ts';
+
+interface LocalContext extends DistributeContext, PermissionContext {
+  readonly queued: QueueTotal;
+}
+
+export class LocalPublisher {
+  readonly #context: LocalContext;
+
+  constructor(context: LocalContext) {
+    this.#context = context;
+  }
+
+  /** @returns false if nobody has subscribed, or a limit refuses the message */
+  publish(init: MessageInit): boolean {
+    return this.#publish(init, null);
+  }
+
+  /** What its client may publish can have changed since it went. */
+  publishWill(will: PendingWill): void {
+    const isAllowed = isStillAllowed(will, this.#context);
+    if (isPending(isAllowed)) void isAllowed.then(answer => this.#finishWill(will, answer));
+    else this.#finishWill(will, isAllowed);
+  }
+
+  /**
+   * @param will whose message it is; null: the owner's
+   * @param onUnstored gets the message when some do not have it, for there is no room to store it
+   */
+  #publish(
+    init: MessageInit,
+    will: PendingWill | null,
+    onUnstored: (message: Message) => void = () => {
+      this.#context.metrics.messagesDroppedStorageFull += 1;
+    },
+  ): boolean {
+    const { router, clock, hooks, hookRunner, retained } = this.#context;
+    const message = encodeMessage(init, will?.client.clientId ?? '');
+    message.startExpiry(clock.wallMs());
+    message.account = retained.accounts.of(will?.account ?? '');
+    message.willId = will?.id ?? 0;
+    const route = router.route(message.bytes, message.topicStart, message.topicEnd);
+    if (will === null && this.#context.queueGate.rejects(message, route)) {
+      this.#context.metrics.messagesDroppedQueueFull += 1;
+      return false;
+    }
+    if (hooks.onPublish !== undefined) {
+      const call = (): unknown => hooks.onPublish?.(null, publishedMessage(message));
+      // The caller of `publish` gets a thrown error and can retry. Nobody can resend a will.
+      if (will === null) hookRunner.watch('onPublish', null, call());
+      else hookRunner.notify('onPublish', will.client, call);
+    }
+    router.refresh(route);
+    const distributed = distribute(this.#context, message, route, null, 0);
+    if (distributed === unstored) onUnstored(message);
+    return distributed.reasonCode === ReasonCode.success;
+  }
+
+  #finishWill(pending: PendingWill, isAllowed: boolean): void {
+    const { will, client } = pending;
+    const { durability, hookRunner } = this.#context;
+    // The will stays on record for the next start.
+    if (hookRunner.isStopped) return;
+    let isLate = false;
+    if (isAllowed) {
+      this.#context.metrics.willsPublished += 1;
+      const { willDelayInterval: _, ...properties } = will.properties ?? {};
+      try {
+        this.#publish({ ...will, properties }, pending, message => {
+          isLate = true;
+          void this.#storeWill(pending, message);
+        });
+      } catch (error) {
+        hookRunner.failed('publishing a will', client, error);
+      }
+    } else this.#context.metrics.publishesUnauthorized += 1;
+    if (!isLate) durability?.published(pending);
+  }
+
+  /** There is nobody who could be told: a will waits for room, within what may wait in memory. */
+  async #storeWill(pending: PendingWill, message: Message): Promise<void> {
+    const { queued, durability } = this.#context;
+    if (queued.hasRoomFor(message.size)) {
+      const kept = message.kept();
+      queued.add(kept);
+      await durability!.late.store(kept, () => true);
+      queued.remove(kept);
+    } else this.#context.metrics.messagesDroppedStorageFull += 1;
+    durability!.published(pending);
+  }
+}

@@ -1,0 +1,43 @@
+/** The end of a route: a client's session, a reader, or anything else that takes messages. */
+import type { QoS } from '@godwit/protocol';
+import type { Message } from '../message/message.ts';
+import type { PublishRun } from '../message/publish-run.ts';
+
+/** The parts of a subscription that decide how a message is delivered. */
+export interface DeliveryTerms {
+  /** The filter as it was subscribed, including `$share/name/`. */
+  readonly filter: string;
+  readonly qos: QoS;
+  readonly retainAsPublished: boolean;
+  /** Encoded Subscription Identifier properties, or null. */
+  readonly identifiers: Uint8Array | null;
+}
+
+export interface Receiver {
+  /** No Local compares this with the publisher's identifier. */
+  readonly clientId: string;
+  /** QoS 1 and 2 messages are stored for this receiver, so they never come as a run. */
+  readonly isDurable: boolean;
+  /** Sends, queues or drops a message. Call `message.kept()` to hold it beyond this call. */
+  offer(message: Message, terms: DeliveryTerms): void;
+  /** Takes all messages of a run or none. @returns false to get them through {@link offer} */
+  offerRun(run: PublishRun, terms: DeliveryTerms): boolean;
+  /** Whether a QoS 1 or 2 message fits. Only the policy `reject` asks. Default: true. */
+  hasRoomFor?(size: number): boolean;
+  /** Called when a publisher is refused because {@link hasRoomFor} returned false. */
+  reportFullQueue?(): void;
+  /** Whether to refuse the publisher under every policy; see `QueueGate.hasRefusingReader`. */
+  refuses?(size: number): boolean;
+}
+
+/** A receiver that can be a member of a shared subscription. */
+export interface SharedReceiver extends Receiver {
+  readonly isConnected: boolean;
+  /** The receiver is connected and keeps up. */
+  readonly isReady: boolean;
+  /** QoS 1 and 2 messages that are in flight or queued. */
+  readonly load: number;
+  readonly inflightMessages: number;
+  /** Sends or queues a message. @returns false if another member should get it instead */
+  take(message: Message, terms: DeliveryTerms): boolean;
+}

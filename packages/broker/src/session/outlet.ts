@@ -1,0 +1,31 @@
+/** The way from a session to its client. A session never sees sockets or encoded packets. */
+import type { AcknowledgementPacket } from '@godwit/protocol';
+import type { Message } from '../message/message.ts';
+import type { PublishRun } from '../message/publish-run.ts';
+
+export interface Outlet {
+  /** The client speaks MQTT 5.0. */
+  readonly withProperties: boolean;
+  /** Too much is unsent. The outlet calls `Session.pump` when it has room again. */
+  readonly isFull: boolean;
+  /**
+   * Sends one message.
+   * @param header the first byte of the PUBLISH, from `publishHeader`
+   * @param packetId 0 for QoS 0
+   * @param identifiers encoded Subscription Identifiers, or null
+   * @returns false if the packet is too large for the client and was not sent
+   */
+  publish(
+    message: Message,
+    header: number,
+    packetId: number,
+    identifiers: Uint8Array | null,
+  ): boolean;
+  /** Whether the client can read the packets of a run in their present format. */
+  understands(run: PublishRun): boolean;
+  hasRoomFor(bytes: number): boolean;
+  /** Sends a run that the client understands. `packetIds` is ignored for QoS 0. */
+  publishRun(run: PublishRun, packetIds: Uint16Array): void;
+  acknowledge(type: AcknowledgementPacket['type'], packetId: number, reasonCode: number): void;
+  disconnect(reasonCode: number): void;
+}

@@ -1,0 +1,26 @@
+/** The data that traces and observers get. */
+import type { ProtocolVersion } from '@godwit/protocol';
+import type { ClientInfo } from '../hooks/hook-types.ts';
+
+/** Who a packet came from or went to, and its topic if it is a PUBLISH. */
+export interface TracedSubject {
+  readonly clientId: string;
+  readonly username: string | undefined;
+  readonly address: string;
+  readonly topic: string | undefined;
+}
+
+export interface TracedPacket {
+  readonly clientId: string;
+  readonly address: string;
+  readonly direction: 'received' | 'sent';
+  /** Its `type` and fields; secrets hidden, payloads cut. */
+  readonly packet: Readonly<Record<string, unknown>>;
+}
+
+/** A connection as a {@link FrameObserver} sees it; the same object as long as it is observed. */
+export interface ObservedConnection {
+  readonly client: ClientInfo;
+  /** Known once CONNECT has been handled. */
+  readonly version: ProtocolVersion;
+}
