@@ -5,7 +5,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 
 /** Exists in a checkout only. */
-const brokerSources = new URL('../../../broker/src/', import.meta.url);
+const brokerSources = new URL('../../../broker/src/settings/', import.meta.url);
 
 /** The help text of each feature and limit, by its name. */
 export function brokerFieldTexts(): ReadonlyMap<string, string> {
