@@ -16,7 +16,7 @@ const traceparent = '00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01';
 
 /**
  * Starts a broker with the command line `serve`, and uses it with the command line `godwit`: a
- * message, its trace, the help texts and the dashboard.
+ * message, its trace, a flow (which runs in a worker thread), the help texts and the dashboard.
  */
 export async function checkMainJob(
   shell: Shell,
@@ -27,13 +27,15 @@ export async function checkMainJob(
     shell.run(godwit[0], ...godwit.slice(1), ...args);
   await using collector = createServer((_, response) => response.end('{}'));
   await once(collector.listen(0, '127.0.0.1'), 'listening');
-  const traced = once(collector, 'request');
+  const paths = new Set<string | undefined>();
+  collector.on('request', ({ url }) => paths.add(url));
   const endpoint = `http://127.0.0.1:${(collector.address() as AddressInfo).port}`;
   const data = mkdtempSync(join(shell.folder, 'data-'));
   await using broker = new RunningBroker(shell, [
     ...serve,
     ...['--host', '127.0.0.1', '--port', '0', '--admin', '0', '--data-dir', data],
-    ...['--set', `telemetry.endpoint=${endpoint}`],
+    ...['--set', `telemetry.endpoint=${endpoint}`, '--set', `remotes.web.url=${endpoint}`],
+    ...['name=hook', 'from=greeting', 'to=web:/hook'].flatMap(key => ['--set', `flows.0.${key}`]),
   ]);
   const url = await broker.url();
   const admin = await broker.printed(/administered at (\S+)\n/);
@@ -48,7 +50,8 @@ export async function checkMainJob(
   match(await run('ctl', 'limits', '--url', admin), /connectionsMax/);
   match(await run('ctl', 'values', '--url', admin), /telemetry\.endpoint/);
   await checkDashboard(admin);
-  equal((await traced)[0].url, '/v1/traces');
+  while (paths.size < 2) await once(collector, 'request', { signal: AbortSignal.timeout(60_000) });
+  deepEqual(paths, new Set(['/hook', '/v1/traces']));
 }
 
 /** Opens every page of the navigation, and the detail pages that it does not link to. */

@@ -68,7 +68,7 @@ suite('installed for a system', { concurrency: 2, timeout: 900_000 }, () => {
       const { dependencies, peerDependencies } = readManifest(join(root, 'node_modules', name));
       for (const needed of Object.keys({ ...dependencies, ...peerDependencies })) names.add(needed);
     }
-    ok(names.has('@godwit/telemetry'));
+    for (const name of ['@godwit/telemetry', '@godwit/cluster-nats', 'pg']) ok(names.has(name));
     const program = `for (const name of ${JSON.stringify([...names])}) await import(name);`;
     await new Shell(join(folder, 'opt')).run('node', '--eval', program);
   });
