@@ -149,7 +149,9 @@ for (const [name, setup] of [
   ['messageBytesMax', { messageBytesMax: 2_000 }],
   ['the packet limit', { limits: { packetBytesMax: 2_000 } }],
 ] as const) {
-  test(`WebSocket: ${name} is announced, and a larger message is reported`, async t => {
+  test(`WebSocket: ${name} is announced, and a larger message is reported`, {
+    skip: noCertificates,
+  }, async t => {
     const reported = Promise.withResolvers<string>();
     const { client, connack } = await connected(t, 'ws', {
       ...setup,

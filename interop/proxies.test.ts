@@ -12,7 +12,11 @@ import { Broker, type ClientInfo } from '@godwit/broker';
 import { freePort } from '@godwit/testkit/free-port';
 import type { ByteStream } from '@godwit/transport';
 import { listenTcp, listenWebSocket } from '@godwit/transport/node';
-import { type TestCertificates, testCertificates } from '@godwit/transport/test-certificates';
+import {
+  certificatesMissing,
+  type TestCertificates,
+  testCertificates,
+} from '@godwit/transport/test-certificates';
 import { connectAsync } from 'mqtt';
 import { Inbox, suiteMs } from './support/inbox.ts';
 import { mosquittoClients } from './support/mosquitto-clients.ts';
@@ -25,6 +29,7 @@ const page = new URL('../docs/operate/proxies.md', import.meta.url);
 
 const missing =
   mosquittoClients.missing ||
+  (await certificatesMissing()) ||
   (!isInstalled('haproxy', '-v') &&
     'haproxy is not on the PATH: sudo apt-get install haproxy, and add /usr/sbin') ||
   (!isInstalled('/usr/sbin/nginx', '-v') &&

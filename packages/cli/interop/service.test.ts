@@ -136,17 +136,26 @@ suite('under systemd', { timeout }, () => {
   });
 });
 
-test('what the image runs: a server, and whether it lives', { timeout }, async t => {
+test('what the image runs: a server, and whether it lives', {
+  timeout,
+  skip: process.platform !== 'linux' && 'the image is for Linux',
+}, async t => {
   const folder = await mkdtemp(join(tmpdir(), 'godwit-image-'));
   t.after(() => rm(folder, { recursive: true }));
   const text = await readFile(dockerfile, 'utf8');
   const [, start = '[]'] = /^CMD (.*)$/m.exec(text) ?? [];
-  const [, check = '[]'] = /^ {2}CMD (.*)$/m.exec(text) ?? [];
+  const [, check = 'false'] = /^ {2}CMD (.*)$/m.exec(text) ?? [];
   const args: string[] = JSON.parse(start.replace('/var/lib/godwit', folder));
-  const serving = godwit(...args, '--port', '0', '--set', 'auth.allowAnonymous=never');
+  const environment = { GODWIT_START_CLOSED: 'true', GODWIT_HEARTBEAT_FILE: join(folder, 'beat') };
+  const health = async (): Promise<number | null> =>
+    (await new Running('sh', ['-c', check], environment).outcome).code;
+  equal(await health(), 1);
+  const local = ['--host', '127.0.0.1', '--port', '0'];
+  const serving = new Running(process.execPath, [launcher, ...args, ...local], environment);
   t.after(() => serving.kill('SIGKILL'));
-  const { port } = new URL(await urlOf(serving));
-  const [, ...probe]: string[] = JSON.parse(check.replace('1883', port));
+  const probe = ['probe', await urlOf(serving), '--refused-ok', '--quiet', '--timeout', '30'];
+  await serving.says(/To add the first user/);
+  equal(await health(), 0);
   deepEqual(await godwit(...probe).outcome, { code: 0, stdout: '', stderr: '' });
   serving.kill('SIGTERM');
   equal((await serving.outcome).code, 0);

@@ -13,7 +13,9 @@ export function reportToContainer(
   { log }: Pick<Server, 'log'>,
   { config, places }: LoadedConfig,
 ): Disposable {
-  const isClosed = places.get('auth.allowAnonymous') === 'GODWIT_START_CLOSED';
+  const isClosed =
+    places.get('auth.allowAnonymous') === 'GODWIT_START_CLOSED' &&
+    config.listeners.every(({ allowAnonymous = 'never' }) => allowAnonymous === 'never');
   if (isClosed && config.authenticators.length === 0) log.warn(firstUserHint);
   return startHeartbeat(process.env.GODWIT_HEARTBEAT_FILE, systemClock, ({ message }) =>
     log.warn('cannot write GODWIT_HEARTBEAT_FILE; health checks may fail', { error: message }),
