@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { mosquittoMissing } from '@godwit/testkit/mosquitto';
+import { certificatesMissing } from '@godwit/transport/test-certificates';
 import { skipWhereMissing } from '../support/program.ts';
 import { startGodwit } from '../support/server.ts';
 import { assertVerifiesTls } from './support/certificate.ts';
@@ -14,8 +15,10 @@ import {
 import { remoteContract } from './support/remote-contract.ts';
 import { numberOf, openSource, openTarget, recordOf, removeSource } from './support/test-remote.ts';
 
+const skip = skipWhereMissing(mosquittoMissing) || (await certificatesMissing());
+
 for (const version of ['5', '3.1.1'] as const) {
-  describe(`Mosquitto with MQTT ${version}`, { skip: skipWhereMissing(mosquittoMissing) }, () => {
+  describe(`Mosquitto with MQTT ${version}`, { skip }, () => {
     let cloud: Mosquitto;
     before(async () => {
       cloud = await startMosquitto(version);

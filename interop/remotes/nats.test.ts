@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { kindOf } from '@godwit/flows';
+import { certificatesMissing } from '@godwit/transport/test-certificates';
 import { isInstalled, skipWhereMissing } from '../support/program.ts';
 import { assertVerifiesTls, makeCertificate } from './support/certificate.ts';
 import { type Nats, natsUnderTest, startNats } from './support/nats.ts';
@@ -11,7 +12,10 @@ import { openSource, openTarget, recordOf, removeSource } from './support/test-r
 
 const isPresent = ['nats-server', '/usr/sbin/nats-server'].some(path => isInstalled(path, '-v'));
 
-describe('NATS', { skip: skipWhereMissing(!isPresent && 'nats-server is not installed') }, () => {
+const skip =
+  skipWhereMissing(!isPresent && 'nats-server is not installed') || (await certificatesMissing());
+
+describe('NATS', { skip }, () => {
   let nats: Nats;
   before(async () => {
     nats = await startNats();

@@ -1,6 +1,7 @@
 /** PostgreSQL as a target, against the real server. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { certificatesMissing } from '@godwit/transport/test-certificates';
 import { skipWhereMissing } from '../support/program.ts';
 import { assertVerifiesTls } from './support/certificate.ts';
 import {
@@ -15,7 +16,9 @@ import { openTarget, password, range, recordOf } from './support/test-remote.ts'
 
 const rows = (...payloads: string[]) => payloads.map((payload, n) => recordOf('', n, payload));
 
-describe('PostgreSQL', { skip: skipWhereMissing(postgresMissing) }, () => {
+const skip = skipWhereMissing(postgresMissing) || (await certificatesMissing());
+
+describe('PostgreSQL', { skip }, () => {
   let db: Postgres;
   before(async () => {
     db = await startPostgres();

@@ -1,6 +1,7 @@
 /** Redis as a target and a source, against the real server. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { certificatesMissing } from '@godwit/transport/test-certificates';
 import { isInstalled, skipWhereMissing } from '../support/program.ts';
 import { assertVerifiesTls } from './support/certificate.ts';
 import { type Redis, redisUnderTest, startRedis } from './support/redis.ts';
@@ -8,9 +9,9 @@ import { remoteContract } from './support/remote-contract.ts';
 import { eventually } from './support/server-process.ts';
 import { openSource, openTarget, range, recordOf, removeSource } from './support/test-remote.ts';
 
-const skip = skipWhereMissing(
-  !isInstalled('redis-server', '-v') && 'redis-server is not installed',
-);
+const skip =
+  skipWhereMissing(!isInstalled('redis-server', '-v') && 'redis-server is not installed') ||
+  (await certificatesMissing());
 
 describe('Redis', { skip }, () => {
   let redis: Redis;
