@@ -8,18 +8,7 @@ import {
   PacketType,
   type PublishPacket,
 } from '@godwit/protocol';
-import type { PeerOptions } from './peer.ts';
-
-/** A message as the client's user sees it. */
-export interface Arrived {
-  readonly topic: string;
-  /** Its own copy. */
-  readonly payload: Buffer;
-  readonly qos: number;
-  readonly retain: boolean;
-  readonly packetId: number;
-  readonly messageExpiryInterval: number | undefined;
-}
+import type { PeerOptions } from './peer-options.ts';
 
 /** Bytes of a payload by which a message is known again. */
 const knownBytes = 64;

@@ -8,7 +8,7 @@ import {
   PacketType,
   type PublishProperties,
 } from '@godwit/protocol';
-import type { PeerOptions } from './peer.ts';
+import type { PeerOptions } from './peer-options.ts';
 
 export interface Outgoing {
   readonly topic: string;

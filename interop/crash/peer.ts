@@ -3,33 +3,11 @@
  * directions, outlives its connections, as that of a client on a disk of its own would. It tells
  * who uses it what was acknowledged and what came, and reports answers no broker may give.
  */
-import {
-  type Packet,
-  PacketType,
-  type ProtocolVersion,
-  type QoS,
-  ReasonCode,
-} from '@godwit/protocol';
-import type { Clock } from '@godwit/runtime';
-import type { Faults } from './faults.ts';
-import { type Arrived, InboundFlow } from './inbound-flow.ts';
+import { type Packet, PacketType, type QoS, ReasonCode } from '@godwit/protocol';
+import { InboundFlow } from './inbound-flow.ts';
 import { OutboundFlow, type Outgoing } from './outbound-flow.ts';
+import type { PeerOptions } from './peer-options.ts';
 import { Wire } from './wire.ts';
-
-export interface PeerOptions {
-  readonly clientId: string;
-  readonly version: ProtocolVersion;
-  /** 0: the session ends with each connection. */
-  readonly expirySeconds: number;
-  readonly clock: Clock;
-  readonly faults: Faults;
-  /** PUBLISHes of its own that it has unacknowledged at most. */
-  readonly window?: number;
-  /** How long acknowledgements of what it gets wait. */
-  readonly ackDelayMs?: () => number;
-  readonly onMessage?: (message: Arrived) => void;
-  readonly will?: { topic: string; payload: Uint8Array; delaySeconds: number };
-}
 
 /** A SUBSCRIBE, or an UNSUBSCRIBE when `qos` is null; sent again until it is answered. */
 interface Request {

@@ -4,7 +4,8 @@
  */
 import { topicMatchesFilter } from '@godwit/protocol';
 import { Ledger, Receiver } from './ledger.ts';
-import { endless, Peer, type PeerOptions } from './peer.ts';
+import { endless, Peer } from './peer.ts';
+import type { PeerOptions } from './peer-options.ts';
 import { type Strand, type StrandContext, waitFor } from './strand.ts';
 
 type Habit = 'present' | 'visiting' | 'toggling';

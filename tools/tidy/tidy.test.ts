@@ -2,6 +2,7 @@
 import { equal } from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { noFileCycles, noFolderCycles } from './cycle-rules.ts';
 import { liveLinks, reachablePages, realNames, shortReadme } from './document-rules.ts';
 import { browserSafe, importDirection, noDeepImports } from './import-rules.ts';
 import {
@@ -47,6 +48,9 @@ const TREE_RULES: readonly ((tree: Tree) => string[])[] = [
   shortReadme,
 ];
 
+/** Packages that still have import cycles. Entries may be removed, never added. */
+const WITH_CYCLES: readonly string[] = ['packages/client/'];
+
 const none = (faults: readonly string[]): void => equal(faults.length, 0, `\n${faults.join('\n')}`);
 
 suite('the tree is tidy', () => {
@@ -58,6 +62,10 @@ suite('the tree is tidy', () => {
   }
   for (const rule of TREE_RULES) {
     test(rule.name, () => none(rule(tree)));
+  }
+  for (const rule of [noFileCycles, noFolderCycles]) {
+    const checked = sources.filter(({ path }) => !WITH_CYCLES.some(each => path.startsWith(each)));
+    test(rule.name, () => none(rule(checked)));
   }
   test('browserSafe', () => {
     none(browserSafe(new Map(sources.map(file => [file.path, file]))));

@@ -8,7 +8,8 @@ import { run } from './runner/run.ts';
 import type { CaseResult } from './runner/run-case.ts';
 import { staleDeviations } from './runner/summary.ts';
 import { parseSut, type Sut, unknownSut } from './sut/sut.ts';
-import { type TargetTls, urlTarget } from './target/url-target.ts';
+import type { TargetTls } from './target/target-tls.ts';
+import { urlTarget } from './target/url-target.ts';
 
 const usage = `Usage: godwit-conformance [ADDRESS] [options]
 

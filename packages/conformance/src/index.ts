@@ -14,4 +14,5 @@ export { type Capabilities, type Capability, capabilityNames } from './sut/capab
 export { parseSut, type Sut, unknownSut } from './sut/sut.ts';
 export { RawWebSocket } from './target/raw-web-socket.ts';
 export type { Target } from './target/target.ts';
-export { type TargetTls, urlTarget } from './target/url-target.ts';
+export type { TargetTls } from './target/target-tls.ts';
+export { urlTarget } from './target/url-target.ts';

@@ -1,6 +1,6 @@
 /** The pages of a dashboard, from a folder of built files. */
 import { serveStatic } from '@hono/node-server/serve-static';
-import type { AdminApp } from './admin-app.ts';
+import type { AdminApp } from './app-parts.ts';
 
 const headers = {
   // Scripts, styles and connections are its own; no other page may have it in a frame.

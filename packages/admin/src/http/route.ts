@@ -2,7 +2,7 @@
 import type { z } from 'zod';
 import type { AdminSystem } from '../admin-system.ts';
 import type { Caller, Permission } from './access.ts';
-import type { AppParts, Call } from './admin-app.ts';
+import type { AppParts, Call } from './app-parts.ts';
 
 /** Below which the API is. */
 export const apiPrefix = '/api/v1';

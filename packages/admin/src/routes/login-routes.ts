@@ -1,10 +1,11 @@
 /** People sign in and out, and see who they are here. */
 import { serialize } from 'hono/utils/cookie';
 import { z } from 'zod';
-import { addressOf, type Caller, cookieName, isSameOrigin, scopes } from '../http/access.ts';
+import { addressOf, type Caller, cookieName, isSameOrigin } from '../http/access.ts';
 import { clientIdPrefix } from '../http/mqtt-door.ts';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
+import { scopes } from '../http/scope.ts';
 
 const me = z.object({
   name: z.string(),

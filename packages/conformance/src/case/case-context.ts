@@ -5,6 +5,7 @@
 import type { ConnectPacket, ProtocolVersion, QoS } from '@godwit/protocol';
 import type { ByteStream } from '@godwit/transport';
 import { type Capabilities, maximumQoSOf } from '../sut/capability.ts';
+import { ScramClient } from '../sut/scram-client.ts';
 import type { Sut } from '../sut/sut.ts';
 import type { RawWebSocket } from '../target/raw-web-socket.ts';
 import type { Target } from '../target/target.ts';
@@ -12,7 +13,6 @@ import { RecordedStream } from '../wire/recorded-stream.ts';
 import { CaseClient, type ConnectDefaults } from './case-client.ts';
 import { NotApplicable } from './not-applicable.ts';
 import { Residue } from './residue.ts';
-import { ScramClient } from './scram-client.ts';
 import { Transcript } from './transcript.ts';
 
 /** Where a case runs. */

@@ -13,7 +13,7 @@ import { bytes } from '@godwit/testkit';
 import type { CaseClient } from '../case/case-client.ts';
 import type { CaseContext } from '../case/case-context.ts';
 import type { ConformanceCase } from '../case/conformance-case.ts';
-import type { ScramClient } from '../case/scram-client.ts';
+import type { ScramClient } from '../sut/scram-client.ts';
 import { packetBytes, prefixed, propertyBlock, propertyId } from './packet-bytes.ts';
 
 const { continueAuthentication, reAuthenticate, success } = ReasonCode;

@@ -2,9 +2,9 @@
 import type { ProtocolVersion } from '@godwit/protocol';
 import { parse, TomlError } from 'smol-toml';
 import { z } from 'zod';
-import { type ScramCredentials, scramMethods } from '../case/scram-client.ts';
 import { type Standard, standardNames, statementOf } from '../statements/index.ts';
 import { type Capability, capabilityNames } from './capability.ts';
+import { type ScramCredentials, scramMethods } from './scram-client.ts';
 
 /** A system under test. */
 export interface Sut {

@@ -1,6 +1,6 @@
 /** A WebSocket to a server, frame by frame: for what a byte stream hides. */
 import { WebSocket } from 'ws';
-import type { TargetTls } from './url-target.ts';
+import type { TargetTls } from './target-tls.ts';
 
 export class RawWebSocket {
   /** The subprotocol that the server has selected; '' is none. */

@@ -1,15 +1,10 @@
 /** A broker somewhere on the network, by its address. */
 import { systemClock } from '@godwit/runtime';
 import type { ByteStream } from '@godwit/transport';
-import { checkServerUrl, connectUrl, type TlsClientOptions } from '@godwit/transport/node';
+import { checkServerUrl, connectUrl } from '@godwit/transport/node';
 import { RawWebSocket } from './raw-web-socket.ts';
 import type { Target } from './target.ts';
-
-/** How to trust a server that speaks TLS. */
-export interface TargetTls extends Pick<TlsClientOptions, 'rejectUnauthorized'> {
-  /** As of `TlsClientOptions`. */
-  readonly ca?: string;
-}
+import type { TargetTls } from './target-tls.ts';
 
 const timeoutMs = 5_000;
 

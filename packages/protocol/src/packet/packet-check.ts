@@ -2,8 +2,8 @@
  * What no packet may say although each of its fields can be written: the mistakes of whoever makes
  * packets by hand. Ranges of single values are checked as they are written.
  */
+import type { ClientPacket, ServerPacket } from './client-codec.ts';
 import { checkInteger } from './field-writer.ts';
-import type { Packet } from './packet.ts';
 import type { PacketType, ProtocolVersion } from './packet-type.ts';
 import * as packetType from './packet-types.ts';
 import type {
@@ -20,7 +20,7 @@ import { isReasonCodeOf } from './reason-list.ts';
 import { checkTopicName } from './topic-field.ts';
 
 /** @throws RangeError */
-export function checkPacket(packet: Packet, version: ProtocolVersion): void {
+export function checkPacket(packet: ClientPacket | ServerPacket, version: ProtocolVersion): void {
   const { type } = packet;
   switch (type) {
     case packetType.publish:

@@ -5,7 +5,18 @@
 import { truncated, variableByteIntegerEnd } from './field-scan.ts';
 import { PacketType } from './packet-type.ts';
 import { scanProperties } from './property-scan.ts';
-import type { PublishView } from './publish-view.ts';
+
+/** The fields of a `PublishView` that the scan fills in. */
+interface PropertyOffsets {
+  readonly bytes: Uint8Array;
+  propertiesStart: number;
+  propertiesEnd: number;
+  topicAlias: number;
+  topicAliasAt: number;
+  messageExpiryAt: number;
+  payloadFormatAt: number;
+  hasSubscriptionIdentifier: boolean;
+}
 
 /**
  * Checks the properties that begin, with their length, at `position`, and notes in `view` where
@@ -13,7 +24,11 @@ import type { PublishView } from './publish-view.ts';
  * @returns the offset after them
  * @throws ProtocolError as `scanProperties` does
  */
-export function scanPublishProperties(view: PublishView, position: number, limit: number): number {
+export function scanPublishProperties(
+  view: PropertyOffsets,
+  position: number,
+  limit: number,
+): number {
   const { bytes } = view;
   const start = variableByteIntegerEnd(bytes, position, limit);
   let length = 0;
@@ -33,7 +48,7 @@ export function scanPublishProperties(view: PublishView, position: number, limit
 }
 
 /** Notes a property that was checked, whose value begins at `at`; returns the offset after it. */
-function note(view: PublishView, id: number, at: number): number {
+function note(view: PropertyOffsets, id: number, at: number): number {
   const { bytes } = view;
   switch (id) {
     case 0x01:

@@ -3,9 +3,9 @@ import type { ConfigReport, ConfigValue } from '@godwit/admin';
 import type { Config } from './config.ts';
 import { type ConfigChange, configDiff, configLeaves } from './config-diff.ts';
 import { ConfigError } from './config-error.ts';
+import type { LoadedConfig } from './config-sources.ts';
 import { brokerFieldTexts } from './field-texts.ts';
 import { isLiveKey } from './live-keys.ts';
-import type { LoadedConfig } from './load-config.ts';
 import { nodeAt } from './schema-node.ts';
 import { shownConfig, shownValue } from './shown-config.ts';
 

@@ -1,6 +1,6 @@
 /** Compares the messages that the broker acknowledged with those it sent to the bystander. */
 import { PacketType, type PublishPacket } from '@godwit/protocol';
-import type { EdgeObserver } from '../world/edge-stream.ts';
+import type { EdgeObserver } from '../model/edge-observer.ts';
 import { bystanderId } from './unruly-hooks.ts';
 
 interface Tracked {

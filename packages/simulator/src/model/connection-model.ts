@@ -14,7 +14,7 @@ import {
   type UnsubackPacket,
   type UnsubscribePacket,
 } from '@godwit/protocol';
-import type { EdgeObserver } from '../world/edge-stream.ts';
+import type { EdgeObserver } from './edge-observer.ts';
 import { type Ledger, nameOf } from './ledger.ts';
 import { OutboundCheck } from './outbound-check.ts';
 import { never, type Published, type RetainedWrite } from './published.ts';

@@ -4,17 +4,8 @@
  */
 import { type Packet, ProtocolError } from '@godwit/protocol';
 import type { ByteStream, StreamHandlers } from '@godwit/transport';
+import type { EdgeObserver } from '../model/edge-observer.ts';
 import { PacketLane } from './packet-lane.ts';
-
-/** Hears what passes. Of a connection that is closed nothing more is heard. */
-export interface EdgeObserver {
-  received(packet: Packet): void;
-  /** @param heldMs how long it may have waited in the broker for the network */
-  sent(packet: Packet, size: number, heldMs: number): void;
-  /** What came, or went, is no MQTT. */
-  garbled(isSent: boolean, reason: string): void;
-  closed(): void;
-}
 
 export class EdgeStream implements ByteStream {
   readonly kind: string = 'memory';

@@ -1,40 +1,22 @@
 /** What the admin listener answers: health, metrics, and the API with its description. */
-import type { HttpBindings } from '@hono/node-server';
-import { type Context, Hono } from 'hono';
+import { Hono } from 'hono';
 import type { z } from 'zod';
 import type { AdminSystem } from '../admin-system.ts';
+import { addressOf, type Caller } from '../http/access.ts';
+import type { AdminApp, AppParts, Call } from '../http/app-parts.ts';
+import { addPages } from '../http/pages.ts';
+import { Problem } from '../http/problem.ts';
+import { apiPrefix, type Route, type RouteInput } from '../http/route.ts';
 import { measure } from '../metrics/measure.ts';
 import { metricText } from '../metrics/metric.ts';
-import type { ProcessWatch } from '../metrics/process-watch.ts';
 import { apiRoutes } from '../routes/api-routes.ts';
 import { clientEvents } from '../routes/client-events.ts';
 import { statsEvents } from '../routes/stats-routes.ts';
 import { type TraceQuery, traceEvents, traceQuery } from '../routes/trace-events.ts';
-import type { Stats } from '../stats/stats.ts';
-import { type Access, addressOf, type Caller } from './access.ts';
-import type { AuditLog } from './audit-log.ts';
-import type { EventStreams } from './events.ts';
 import { openApi } from './open-api.ts';
-import { addPages } from './pages.ts';
-import { Problem } from './problem.ts';
-import { apiPrefix, type Route, type RouteInput } from './route.ts';
 
 const bodyBytesMax = 1024 * 1024;
 const exposed = 'text/plain; version=0.0.4; charset=utf-8';
-
-export type AdminApp = Hono<{ Bindings: HttpBindings }>;
-export type Call = Context<{ Bindings: HttpBindings }>;
-
-export interface AppParts {
-  readonly system: AdminSystem;
-  readonly access: Access;
-  readonly auditLog: AuditLog;
-  readonly events: EventStreams;
-  readonly process: ProcessWatch;
-  readonly stats: Stats;
-  /** Folder of the dashboard; undefined for none. */
-  readonly pages: string | undefined;
-}
 
 export function adminApp(parts: AppParts): AdminApp {
   const { system, events, access } = parts;

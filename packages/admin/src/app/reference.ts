@@ -1,15 +1,15 @@
 /** Writes `docs/reference/api.md`: run as a program it replaces the page. */
 import { writeFileSync } from 'node:fs';
 import { z } from 'zod';
+import { apiPrefix, type Route } from '../http/route.ts';
 import { apiRoutes } from '../routes/api-routes.ts';
 import { permissionText } from './open-api.ts';
-import { apiPrefix, type Route } from './route.ts';
 
 export const apiPage: URL = new URL('../../../../docs/reference/api.md', import.meta.url);
 
 const introduction = `# HTTP API
 
-<!-- Generated: node --conditions=godwit-source packages/admin/src/http/reference.ts -->
+<!-- Generated: node --conditions=godwit-source packages/admin/src/app/reference.ts -->
 
 What the [admin listener](../operate/monitoring.md) answers below \`${apiPrefix}\`. The same as OpenAPI
 3.1, with the schemas of all answers, is at \`${apiPrefix}/openapi.json\`.

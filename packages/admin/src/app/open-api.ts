@@ -1,8 +1,8 @@
 /** The API described for programs: OpenAPI 3.1, made from the routes themselves. */
 import { z } from 'zod';
+import type { Permission } from '../http/access.ts';
+import { apiPrefix, type Route } from '../http/route.ts';
 import { apiRoutes } from '../routes/api-routes.ts';
-import type { Permission } from './access.ts';
-import { apiPrefix, type Route } from './route.ts';
 
 const problem = {
   description: 'What is wrong',

@@ -1,0 +1,30 @@
+/** The options of a client in the crash test. */
+import type { ProtocolVersion } from '@godwit/protocol';
+import type { Clock } from '@godwit/runtime';
+import type { Faults } from './faults.ts';
+
+export interface PeerOptions {
+  readonly clientId: string;
+  readonly version: ProtocolVersion;
+  /** 0: the session ends with each connection. */
+  readonly expirySeconds: number;
+  readonly clock: Clock;
+  readonly faults: Faults;
+  /** PUBLISHes of its own that it has unacknowledged at most. */
+  readonly window?: number;
+  /** How long acknowledgements of what it gets wait. */
+  readonly ackDelayMs?: () => number;
+  readonly onMessage?: (message: Arrived) => void;
+  readonly will?: { topic: string; payload: Uint8Array; delaySeconds: number };
+}
+
+/** A message as the client's user sees it. */
+export interface Arrived {
+  readonly topic: string;
+  /** Its own copy. */
+  readonly payload: Buffer;
+  readonly qos: number;
+  readonly retain: boolean;
+  readonly packetId: number;
+  readonly messageExpiryInterval: number | undefined;
+}

@@ -1,0 +1,24 @@
+/** The types that the admin application shares with its routes. */
+import type { HttpBindings } from '@hono/node-server';
+import type { Context, Hono } from 'hono';
+import type { AdminSystem } from '../admin-system.ts';
+import type { ProcessWatch } from '../metrics/process-watch.ts';
+import type { Stats } from '../stats/stats.ts';
+import type { Access } from './access.ts';
+import type { AuditLog } from './audit-log.ts';
+import type { EventStreams } from './events.ts';
+
+export type AdminApp = Hono<{ Bindings: HttpBindings }>;
+
+export type Call = Context<{ Bindings: HttpBindings }>;
+
+export interface AppParts {
+  readonly system: AdminSystem;
+  readonly access: Access;
+  readonly auditLog: AuditLog;
+  readonly events: EventStreams;
+  readonly process: ProcessWatch;
+  readonly stats: Stats;
+  /** Folder of the dashboard; undefined for none. */
+  readonly pages: string | undefined;
+}

@@ -1,0 +1,8 @@
+/** The TLS options for a server under test. */
+import type { TlsClientOptions } from '@godwit/transport/node';
+
+/** How to trust a server that speaks TLS. */
+export interface TargetTls extends Pick<TlsClientOptions, 'rejectUnauthorized'> {
+  /** As of `TlsClientOptions`. */
+  readonly ca?: string;
+}

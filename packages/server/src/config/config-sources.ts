@@ -1,0 +1,27 @@
+/** The input and the result of loading a configuration. */
+import type { Config, ListenerConfig } from './config.ts';
+
+export interface ConfigSources {
+  /** A TOML file. */
+  readonly file?: string;
+  /** Variables; those that begin with `GODWIT__` count. */
+  readonly environment?: Readonly<Record<string, string | undefined>>;
+  /** Each `path.to.key=value`. */
+  readonly set?: readonly string[];
+  /** Overrides what is said of the first listener; has been checked. */
+  readonly firstListener?: Partial<ListenerConfig>;
+  /** Overrides `storage.dataDir`. */
+  readonly dataDir?: string;
+}
+
+/** A configuration that knows where it came from. */
+export interface LoadedConfig {
+  readonly config: Config;
+  /**
+   * Where values that are no defaults stand, by their keys, as `limits.inflightMax`: `godwit.toml:12`,
+   * the name of a variable, or an option.
+   */
+  readonly places: ReadonlyMap<string, string>;
+  /** Reads the same sources once more. @throws ConfigError */
+  again(): Promise<LoadedConfig>;
+}

@@ -1,0 +1,16 @@
+export {
+  compactStore,
+  DamageError,
+  exportStore,
+  importStore,
+  inspectStore,
+  type QueueReport,
+  type StoreReport,
+  verifyStore,
+} from './data/store.ts';
+export {
+  type MigrationReport,
+  migrateMosquitto,
+} from './mosquitto/migrate-mosquitto.ts';
+export { mapMosquittoConf } from './mosquitto/mosquitto-conf.ts';
+export { readMosquittoConf } from './mosquitto/read-conf.ts';
