@@ -16,6 +16,7 @@ export {
   questionKinds,
 } from './explanation.ts';
 export type { FlowControl, FlowInfo } from './flow-control.ts';
-export type { AdminToken, Scope } from './http/access.ts';
+export type { AdminToken } from './http/access.ts';
 export type { AdminUser } from './http/logins.ts';
+export type { Scope } from './http/scope.ts';
 export type { Sample } from './stats/stats.ts';

@@ -8,6 +8,7 @@ export {
 } from './acl/acl-rule.ts';
 export { type AclRefusal, Authorizer } from './acl/authorizer.ts';
 export type { AclDecision, ClientAcl } from './acl/client-acl.ts';
+export { Identity, type IdentityOptions, identityOf } from './acl/identity.ts';
 export { parseMosquittoAcl } from './acl/mosquitto-acl.ts';
 export {
   CertificateAuthenticator,
@@ -27,7 +28,6 @@ export { Gate, type GateAttempt, GateFullError } from './chain/gate.ts';
 export { joinedMethod } from './chain/joined-method.ts';
 export { FileFaultError, type LineFault } from './file-fault-error.ts';
 export { HttpAuthenticator, type HttpOptions } from './http/http-authenticator.ts';
-export { Identity, type IdentityOptions, identityOf } from './identity.ts';
 export { publicKey, secretKey } from './jwt/file-key.ts';
 export { nameAttribute } from './ldap/name-attribute.ts';
 export { type Argon2Parameters, argon2Hash } from './password/argon2-hash.ts';

@@ -2,9 +2,9 @@
  * The command `godwit`: finds the subcommand and runs it. Each subcommand is loaded only when it is
  * asked for, so that none waits for what another one needs.
  */
-import { readFileSync } from 'node:fs';
 import type { CliCommand } from './cli-command.ts';
 import { ExitCode } from './exit-code.ts';
+import { version } from './version.ts';
 
 interface Entry {
   readonly summary: string;
@@ -98,12 +98,6 @@ export async function main(args: readonly string[]): Promise<number> {
   }
   const [{ runCommand }, command] = await Promise.all([import('./run-command.ts'), entry.load()]);
   return runCommand(command, rest);
-}
-
-/** The version of this package. */
-export function version(): string {
-  const manifest = readFileSync(new URL('../package.json', import.meta.url), 'utf8');
-  return JSON.parse(manifest).version;
 }
 
 function help(): string {

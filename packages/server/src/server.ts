@@ -2,7 +2,6 @@
  * A running server: a broker and the listeners that bring it clients. It does what its
  * configuration says; the process, its signals and its exit are the caller's.
  */
-
 import type { AdminServer, Explanation, Question } from '@godwit/admin';
 import type { AclRule, UserStore } from '@godwit/auth';
 import { Broker, type BrokerOptions, fixedLimits, type Limits } from '@godwit/broker';
@@ -20,8 +19,8 @@ import type {
 } from './config/config.ts';
 import { configDiff } from './config/config-diff.ts';
 import { ConfigError } from './config/config-error.ts';
+import type { LoadedConfig } from './config/config-sources.ts';
 import { type Access, hasOwnAccess, hasSecurity, isLiveKey } from './config/live-keys.ts';
-import type { LoadedConfig } from './config/load-config.ts';
 import { entranceOptions } from './entrance-options.ts';
 import type { FileWatch } from './file-watch.ts';
 import { FrontEnd } from './front-end.ts';

@@ -1,5 +1,4 @@
 /** Who asks, and what they may: tokens of programs, logins of people; and how often each may ask. */
-
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { Clock } from '@godwit/runtime';
@@ -8,10 +7,7 @@ import { parse } from 'hono/utils/cookie';
 import type { AdminUser, Login, Logins } from './logins.ts';
 import { Problem } from './problem.ts';
 import { RateWindow } from './rate-window.ts';
-
-/** `metrics` is for scraping, `read` for looking, `write` for changing; each is for itself. */
-export const scopes = ['metrics', 'read', 'write'] as const;
-export type Scope = (typeof scopes)[number];
+import { type Scope, scopes } from './scope.ts';
 
 /** What it takes: a scope, or only to be known, or nothing. */
 export type Permission = Scope | 'known' | 'none';

@@ -1,9 +1,9 @@
 /** People who are signed in: by name and password once, by a cookie from then on. */
 import { createHash } from 'node:crypto';
 import { type Clock, systemRandom } from '@godwit/runtime';
-import type { Scope } from './access.ts';
 import { Problem } from './problem.ts';
 import { RateWindow } from './rate-window.ts';
+import type { Scope } from './scope.ts';
 
 export interface AdminUser {
   readonly name: string;

@@ -1,11 +1,11 @@
 import { deepEqual, equal, throws } from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import type { ClientInfo } from '@godwit/broker';
-import { Identity, type IdentityOptions } from '../identity.ts';
 import { request } from '../testing/requests.ts';
 import { Acl } from './acl.ts';
 import { aclRule, clientRules } from './acl-rule.ts';
 import { Authorizer } from './authorizer.ts';
+import { Identity, type IdentityOptions } from './identity.ts';
 
 type Given = Readonly<Record<string, unknown>>;
 

@@ -2,11 +2,10 @@
  * Rules put in order, so that those about one client are found at once. A list of rules decides as
  * a whole: a rule that denies beats all that allow. Several lists are asked one after the other.
  */
-
 import type { ClientInfo } from '@godwit/broker';
-import { type Identity, identityOf } from '../identity.ts';
 import type { AclRule } from './acl-rule.ts';
 import { ClientAcl } from './client-acl.ts';
+import { type Identity, identityOf } from './identity.ts';
 import { type ClientFacts, RuleIndex } from './rule-index.ts';
 import { entryOf } from './rule-tree.ts';
 

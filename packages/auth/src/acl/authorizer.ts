@@ -11,10 +11,10 @@ import type {
   SubscribeRequest,
 } from '@godwit/broker';
 import { type QoS, ReasonCode } from '@godwit/protocol';
-import { identityOf } from '../identity.ts';
 import { Acl } from './acl.ts';
 import type { AclAction, AclRule } from './acl-rule.ts';
 import type { ClientAcl } from './client-acl.ts';
+import { identityOf } from './identity.ts';
 
 /** Where only some clients bring rules: these go by them, the others may do everything. */
 const ownRulesOnly = new Acl({ stages: [[]] });

@@ -2,7 +2,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import type { ConnectRequest, Welcome } from '@godwit/broker';
 import { VirtualClock } from '@godwit/testkit';
-import { Identity } from '../identity.ts';
+import { Identity } from '../acl/identity.ts';
 import { login, request } from '../testing/requests.ts';
 import type { Authenticator, Verdict } from './authenticator.ts';
 import { AuthenticatorChain, type ChainDecision } from './authenticator-chain.ts';

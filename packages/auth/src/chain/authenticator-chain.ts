@@ -12,7 +12,7 @@ import type {
 } from '@godwit/broker';
 import { ReasonCode } from '@godwit/protocol';
 import { type Clock, isThenable, systemClock, type Timer, timeoutAfter } from '@godwit/runtime';
-import { Identity } from '../identity.ts';
+import { Identity } from '../acl/identity.ts';
 import type { Allowed, Authenticator, Verdict } from './authenticator.ts';
 import { GateFullError } from './gate.ts';
 

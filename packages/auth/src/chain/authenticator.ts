@@ -1,7 +1,6 @@
 /** One way to find out who a client is, as a chain asks it; and what it may answer. */
-
 import type { AuthMethod, Awaitable, ConnectRequest, RefusalCode } from '@godwit/broker';
-import type { IdentityOptions } from '../identity.ts';
+import type { IdentityOptions } from '../acl/identity.ts';
 import type { GateAttempt } from './gate.ts';
 
 /** The client is who it says, or who its proof says. */

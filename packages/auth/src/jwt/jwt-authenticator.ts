@@ -2,7 +2,6 @@
  * Knows clients by a token (JWT) in CONNECT, or in AUTH, where a client may renew it: user name,
  * groups, attributes, rules and an end are what its claims say. Issues none.
  */
-
 import type { AuthExchange, AuthMethod, AuthStep, ConnectRequest } from '@godwit/broker';
 import { ReasonCode } from '@godwit/protocol';
 import { type Clock, systemClock } from '@godwit/runtime';
@@ -15,8 +14,8 @@ import {
   jwtVerify,
 } from 'jose';
 import { AclRuleError, clientRules } from '../acl/acl-rule.ts';
+import { Identity } from '../acl/identity.ts';
 import type { Allowed, Authenticator, Denied, Verdict } from '../chain/authenticator.ts';
-import { Identity } from '../identity.ts';
 import { passwordText } from '../password/password-text.ts';
 import { publicAlgorithms } from './file-key.ts';
 import { fileKey, type JwtKey, type JwtKeySource } from './jwt-key.ts';

@@ -5,9 +5,9 @@
 import { createHash } from 'node:crypto';
 import { type AuthMethod, type ConnectRequest, customerOf } from '@godwit/broker';
 import { type Random, systemRandom } from '@godwit/runtime';
+import { Identity } from '../acl/identity.ts';
 import type { Allowed, Authenticator, Verdict } from '../chain/authenticator.ts';
 import type { Gate, GateAttempt } from '../chain/gate.ts';
-import { Identity } from '../identity.ts';
 import { type ScramCredential, type ScramHash, scramHashes } from '../scram/scram-credential.ts';
 import { type ScramOptions, scramMethod } from '../scram/scram-method.ts';
 import type { User } from './user-file.ts';

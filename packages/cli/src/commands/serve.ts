@@ -1,5 +1,4 @@
 /** `godwit serve`: runs a server until it is told to stop. */
-
 import { systemClock } from '@godwit/runtime';
 import { type ConfigSources, defaultConfig, portMax, readConfig, Server } from '@godwit/server';
 import { Command } from 'commander';
@@ -8,9 +7,9 @@ import { integer } from '../arguments/numbers.ts';
 import type { CliCommand } from '../cli-command.ts';
 import { reportToContainer } from '../container.ts';
 import { ExitCode } from '../exit-code.ts';
-import { version } from '../main.ts';
 import { ServiceManager } from '../service-manager.ts';
 import { onStopSignals } from '../stop-signals.ts';
+import { version } from '../version.ts';
 
 interface Values {
   readonly host?: string;

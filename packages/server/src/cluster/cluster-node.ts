@@ -10,7 +10,7 @@ import { type Clock, systemClock } from '@godwit/runtime';
 import { pemFiles } from '../config/cluster-config.ts';
 import type { Config } from '../config/config.ts';
 import { configDiff } from '../config/config-diff.ts';
-import type { LoadedConfig } from '../config/load-config.ts';
+import type { LoadedConfig } from '../config/config-sources.ts';
 import { Log, type LogStream } from '../log/log.ts';
 import type { AdminPort } from './admin-port.ts';
 import { CopyFolder } from './copy-folder.ts';

@@ -1,7 +1,7 @@
 /** The parts of a cluster node that outlive its roles. */
 import type { ClusterView } from '@godwit/admin';
 import type { Config } from '../config/config.ts';
-import type { LoadedConfig } from '../config/load-config.ts';
+import type { LoadedConfig } from '../config/config-sources.ts';
 import type { CopyFolder } from './copy-folder.ts';
 import type { Door } from './door.ts';
 import type { HomeWatch } from './home-watch.ts';

@@ -6,7 +6,8 @@ import { after, before, suite, test } from 'node:test';
 import { certificatesMissing, sharedCertificates } from '@godwit/transport/test-certificates';
 import { type Config, defaultConfig } from './config.ts';
 import { ConfigError } from './config-error.ts';
-import { type ConfigSources, loadConfig } from './load-config.ts';
+import type { ConfigSources } from './config-sources.ts';
+import { loadConfig } from './load-config.ts';
 import { configSchema } from './schema.ts';
 
 const skip = await certificatesMissing();

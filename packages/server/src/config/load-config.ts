@@ -3,43 +3,12 @@
  * defaults, file, environment, `--set`, flags. Without file, environment and `--set` the schema is
  * not even loaded, because that takes longer than starting the server.
  */
-
 import { readFile } from 'node:fs/promises';
 import { decodeText, whyUnreadable } from '@godwit/runtime/text-file';
-import {
-  type Config,
-  defaultConfig,
-  defaultListener,
-  environmentPrefix,
-  type ListenerConfig,
-} from './config.ts';
+import { type Config, defaultConfig, defaultListener, environmentPrefix } from './config.ts';
 import { ConfigError } from './config-error.ts';
+import type { ConfigSources, LoadedConfig } from './config-sources.ts';
 import { applyStartClosed } from './start-closed.ts';
-
-export interface ConfigSources {
-  /** A TOML file. */
-  readonly file?: string;
-  /** Variables; those that begin with `GODWIT__` count. */
-  readonly environment?: Readonly<Record<string, string | undefined>>;
-  /** Each `path.to.key=value`. */
-  readonly set?: readonly string[];
-  /** Overrides what is said of the first listener; has been checked. */
-  readonly firstListener?: Partial<ListenerConfig>;
-  /** Overrides `storage.dataDir`. */
-  readonly dataDir?: string;
-}
-
-/** A configuration that knows where it came from. */
-export interface LoadedConfig {
-  readonly config: Config;
-  /**
-   * Where values that are no defaults stand, by their keys, as `limits.inflightMax`: `godwit.toml:12`,
-   * the name of a variable, or an option.
-   */
-  readonly places: ReadonlyMap<string, string>;
-  /** Reads the same sources once more. @throws ConfigError */
-  again(): Promise<LoadedConfig>;
-}
 
 /** @throws ConfigError with everything that is wrong */
 export async function loadConfig(sources: ConfigSources): Promise<Config> {

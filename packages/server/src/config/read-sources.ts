@@ -1,9 +1,9 @@
 /** Lays the sources of a configuration over each other, in their order, and checks the result. */
 import { checkConfig, unknownKey } from './check.ts';
 import { environmentPrefix } from './config.ts';
+import type { ConfigSources, LoadedConfig } from './config-sources.ts';
 import { environmentPath, nearestVariable } from './environment.ts';
 import { Layers } from './layers.ts';
-import type { ConfigSources, LoadedConfig } from './load-config.ts';
 import { nodeAt, type Path, valueOfText } from './schema-node.ts';
 import { shownValue } from './shown-config.ts';
 
