@@ -24,6 +24,7 @@ const unrestricted: AclDecision = { isAllowed: true, rule: null, qosMax: 2 };
 const nobody: AclDecision = { isAllowed: false, rule: null, qosMax: 0 };
 /** Answers that are remembered for each client; all are forgotten at the bound. */
 const answersMax = 256;
+const filledFiltersMax = 16;
 /** Of longer topics nothing is remembered: 256 of 65,535 bytes would be 16 MB for one client. */
 const rememberedLengthMax = 512;
 
@@ -31,6 +32,8 @@ export class ClientAcl {
   readonly #stages: readonly Stage[];
   readonly #values: Values;
   readonly #isMosquitto: boolean;
+  /** The filters with variables that the client has used lately, filled in. */
+  #filledFilters: Map<RuleFilter, Levels | null> | undefined;
   readonly #published: Map<string, AclDecision>;
   readonly #received: Map<string, boolean>;
 
@@ -121,14 +124,27 @@ export class ClientAcl {
     for (const { trees, isDeny } of stage) {
       trees[action]?.search({ levels, values: this.#values, findsOverlaps: isDeny, found });
     }
-    const matches = (filter: RuleFilter): boolean => {
-      const filled = filter.levels ?? this.#filled(filter);
-      return filled !== null && (filter.rule.isDeny ? overlaps : covers)(filled, levels);
-    };
-    return found
-      .filter(matches)
-      .sort((a, b) => a.rank - b.rank)
-      .map(({ rule }) => rule);
+    if (found.length > 1) found.sort((a, b) => a.rank - b.rank);
+    const rules: AclRule[] = [];
+    for (const filter of found) {
+      const filled = filter.levels ?? this.#cachedFilled(filter);
+      if (filled === null) continue;
+      if (filter.rule.isDeny ? overlaps(filled, levels) : covers(filled, levels)) {
+        rules.push(filter.rule);
+      }
+    }
+    return rules;
+  }
+
+  #cachedFilled(filter: RuleFilter): Levels | null {
+    this.#filledFilters ??= new Map();
+    let filled = this.#filledFilters.get(filter);
+    if (filled === undefined) {
+      if (this.#filledFilters.size >= filledFiltersMax) this.#filledFilters.clear();
+      filled = this.#filled(filter);
+      this.#filledFilters.set(filter, filled);
+    }
+    return filled;
   }
 
   /**

@@ -69,15 +69,18 @@ export class RuleTree {
       if (level !== '#') this.#children?.get(level)?.search(search, at + 1);
       if (level !== '+') this.#children?.get('+')?.search(search, at + 1);
     }
-    for (const template of this.#templates?.values() ?? []) RuleTree.#follow(template, search, at);
+    if (this.#templates === undefined) return;
+    for (const template of this.#templates.values()) RuleTree.#follow(template, search, at);
   }
 
   static #follow(template: Template, search: RuleSearch, at: number): void {
     const { prefixLength, core, suffixLength, children } = template;
-    const filled = placeholders(core, name => search.values(name) ?? '');
+    const valueFor = (name: string): string => search.values(name) ?? '';
+    const filled = core === '%c' || core === '%u' ? valueFor(core) : placeholders(core, valueFor);
     // A value with a slash spans several levels.
-    const end = at + filled.split('/').length;
-    const text = search.levels.slice(at, end).join('/');
+    const end = at + (filled.includes('/') ? filled.split('/').length : 1);
+    const text =
+      end === at + 1 ? (search.levels[at] ?? '') : search.levels.slice(at, end).join('/');
     if (/[+#]/.test(filled) || (search.findsOverlaps && /[+#]/.test(text))) {
       for (const child of children.values()) child.#collect(search.found);
     } else if (text.slice(prefixLength, text.length - suffixLength) === filled) {
