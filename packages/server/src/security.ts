@@ -100,8 +100,8 @@ export class Security {
   }
 
   /**
-   * Goes by other authenticators from now on, and by rules of other files from the next
-   * {@link reload} on. An authenticator that stays as it was keeps what it knows.
+   * Switches to other authenticators, rules and listeners, all in one step.
+   * An authenticator that stays as it was keeps what it knows.
    *
    * @throws Error when one cannot be used; then all stay
    */
@@ -110,11 +110,21 @@ export class Security {
     if (listeners.some(one => one.name === undefined && hasOwnAccess(one))) {
       throw new Error('a listener with allowAnonymous or its own rules needs a name');
     }
+    const unnamed = (all: readonly ListenerConfig[] = []): number =>
+      all.filter(({ name }) => name === undefined).length;
+    const hasNewName = listeners.some(({ name }) => !this.#policies.has(name));
+    if (hasNewName && unnamed(listeners) < unnamed(this.#access.listeners)) {
+      // Its connected clients carry no name, so they would escape the listener's rules.
+      throw new Error('giving a running listener a name needs a restart');
+    }
     const opened = await Promise.all(access.authenticators.map(one => this.#open(one)));
     const rules = listeners
       .filter(one => one.aclFile ?? one.mosquittoAclFile)
       .map(one => [one, this.#newAuthorizer(aclOf(one))] as const);
     await this.#readUsers(access);
+    if (!isDeepStrictEqual(access.acl, this.#access.acl)) {
+      this.authorizer.replace(readAcl(access.acl));
+    }
     this.#access = { ...access, listeners };
     this.#listenerRules = new Map(rules);
     this.#install(opened);
