@@ -1,5 +1,5 @@
 /**
- * Compiles `packages/transport-linux/native/epoll.c` for this machine, with the C compiler that is
+ * Compiles `packages/transport-linux/native` for this machine, with the C compiler that is
  * there (`npm run build:native`). Like `ensure.mjs`, which calls it, it is plain JavaScript for any
  * Node.
  */
@@ -18,23 +18,54 @@ const headers = [
   '/usr/include/node',
 ];
 
-const flags = ['-std=gnu11', '-O2', '-fPIC', '-shared', '-fvisibility=hidden', '-s'];
+const flags = ['-std=gnu11', '-O2', '-fPIC', '-shared', '-fvisibility=hidden'];
 const warnings = ['-Wall', '-Wextra', '-Werror'];
+
+/** TLS is an add-on of its own, so that TCP still loads in a Node that lacks a symbol of OpenSSL. */
+const addOns = [
+  { prefix: '', files: ['epoll.c'], linking: [] },
+  {
+    prefix: 'tls-',
+    files: ['tls.c', 'tls-credentials.c', 'tls-credentials.h'],
+    // A missing symbol fails the load, not a later call. OpenSSL keeps pointers into the code.
+    linking: ['-Wl,-z,now,-z,nodelete'],
+  },
+];
 
 /**
  * Compiles, unless that is done, or there is nothing for this system.
  *
+ * @param {string} into the folder for the compiled files
+ * @param {string[]} options further options of the compiler
  * @returns {string | null} why it could not be; null when all is well
  */
-export function buildNative() {
+export function buildNative(into = folder, options = ['-s']) {
   if (process.platform !== 'linux') return null;
-  const source = join(folder, 'epoll.c');
-  const target = join(folder, `${process.platform}-${process.arch}.node`);
-  if (existsSync(target) && statSync(target).mtimeMs >= statSync(source).mtimeMs) return null;
+  for (const { prefix, files, linking } of addOns) {
+    const target = join(into, `${prefix}${process.platform}-${process.arch}.node`);
+    const fault = compile(
+      files.map(file => join(folder, file)),
+      target,
+      [...options, ...linking],
+    );
+    if (fault !== null) return fault;
+  }
+  return null;
+}
+
+/**
+ * @param {string[]} files
+ * @param {string} target
+ * @param {string[]} options
+ */
+function compile(files, target, options) {
+  const builtMs = existsSync(target) ? statSync(target).mtimeMs : -1;
+  if (files.every(file => statSync(file).mtimeMs <= builtMs)) return null;
+  const sources = files.filter(file => file.endsWith('.c'));
   const include = headers.find(path => existsSync(join(path, 'node_api.h')));
   if (include === undefined) return 'there are no headers of Node';
   const made = `${target}.${process.pid}`;
-  const args = [...flags, ...warnings, '-I', include, source, '-o', made];
+  const args = [...flags, ...warnings, ...options, '-I', include, ...sources, '-o', made];
   const { status, error, stderr } = spawnSync('gcc', args, { encoding: 'utf8' });
   if (status !== 0) return error?.message ?? stderr;
   // A process that has the old file loaded keeps it.
@@ -43,9 +74,10 @@ export function buildNative() {
 }
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
-  const fault = buildNative();
+  const [into, ...options] = process.argv.slice(2);
+  const fault = into === undefined ? buildNative() : buildNative(into, options);
   if (fault !== null) {
-    process.stderr.write(`Could not compile epoll.c: ${fault}\n`);
+    process.stderr.write(`Could not compile the native sockets: ${fault}\n`);
     process.exit(1);
   }
 }

@@ -6,10 +6,13 @@ import { equal, ok } from 'node:assert/strict';
 import { readdir } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { test } from 'node:test';
+import { connect as connectSecure } from 'node:tls';
 import { systemClock } from '@godwit/runtime';
 import { SeededRandom } from '@godwit/testkit';
 import type { ByteStream, StreamHandlers } from '@godwit/transport';
+import { sharedCertificates } from '@godwit/transport/test-certificates';
 import { listenNative, nativeMissing } from '@godwit/transport-linux';
+import { listenNativeTls, nativeTlsMissing } from '@godwit/transport-linux/tls';
 
 const connections = 300;
 const bytesMax = 400_000;
@@ -78,9 +81,15 @@ class Echo implements StreamHandlers {
 }
 
 /** Sends its bytes in pieces, and checks the echo. @returns whether all of it came back */
-async function exchange(port: number, client: number, random: SeededRandom): Promise<boolean> {
+async function exchange(
+  port: number,
+  client: number,
+  random: SeededRandom,
+  ca?: string,
+): Promise<boolean> {
   const size = random.int(1, bytesMax);
-  const socket = connect({ host: '127.0.0.1', port, allowHalfOpen: true });
+  const options = { host: '127.0.0.1', port, allowHalfOpen: true };
+  const socket = ca === undefined ? connect(options) : connectSecure({ ...options, ca });
   // A cut shows in what is missing.
   socket.on('error', () => {});
   let received = 0;
@@ -93,7 +102,9 @@ async function exchange(port: number, client: number, random: SeededRandom): Pro
       socket.pause();
       systemClock.defer(() => socket.resume());
     }
-    if (random.chance(1 / 3_000)) socket.resetAndDestroy();
+    if (!random.chance(1 / 3_000)) return;
+    if (ca === undefined) socket.resetAndDestroy();
+    else socket.destroy();
   });
   const closed = new Promise<void>(resolve => socket.once('close', () => resolve()));
   await send(socket, client, size, random);
@@ -119,18 +130,29 @@ async function send(
   socket.end();
 }
 
-for (const seed of [1, 2, 3]) {
-  test(`random traffic, seed ${seed}`, { skip: nativeMissing() ?? false }, async () => {
+for (const seed of [1, 2, 3, 4]) {
+  const isTls = seed === 4;
+  const skip = (isTls ? nativeTlsMissing() : nativeMissing()) ?? false;
+  test(`random traffic over ${isTls ? 'TLS' : 'TCP'}, seed ${seed}`, { skip }, async () => {
+    const keys = isTls ? await sharedCertificates() : undefined;
+    const options = {
+      host: '127.0.0.1',
+      port: 0,
+      handshakeTimeoutMs: 120_000,
+      tls: { certificates: keys ? [keys.server] : [] },
+    };
     const before = (await readdir('/proc/self/fd')).length;
     const random = new SeededRandom(seed);
     const echoes: Echo[] = [];
-    const listener = await listenNative({ host: '127.0.0.1', port: 0 }, stream => {
+    const listener = await (isTls ? listenNativeTls : listenNative)(options, stream => {
       const echo = new Echo(stream, random, echoes);
       echoes.push(echo);
       stream.open(echo);
     });
     const whole = await Promise.all(
-      Array.from({ length: connections }, (_, client) => exchange(listener.port, client, random)),
+      Array.from({ length: connections }, (_, client) =>
+        exchange(listener.port, client, random, keys?.ca),
+      ),
     );
     await listener.close();
     while (echoes.some(({ closes }) => closes === 0)) await new Promise<void>(systemClock.defer);

@@ -1,5 +1,5 @@
 /** What a stream has written and the system has not taken, or is held back; first in, first out. */
-import type { NativeSockets } from './sockets.ts';
+import type { SocketCalls } from './sockets.ts';
 
 export class Backlog {
   /** Not taken yet. */
@@ -29,7 +29,7 @@ export class Backlog {
   }
 
   /** @returns how many bytes the system has taken, or its error */
-  write(native: NativeSockets, fd: number): number {
+  write(native: SocketCalls, fd: number): number {
     const blocks = this.#blocks;
     if (blocks.length === 1) return native.write(fd, blocks[0], this.#from);
     return native.writeAll(fd, blocks, this.#from);

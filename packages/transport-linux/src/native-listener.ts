@@ -34,14 +34,24 @@ export function listenNative(
   options: ListenNativeOptions,
   onStream: (stream: ByteStream) => void,
 ): Promise<Listener> {
+  const serve = guardOnStream(onStream);
+  return acceptSockets(options, (fd, address, port) =>
+    serve(new NativeStream(loadSockets(), fd, address, port)),
+  );
+}
+
+type OnSocket = AcceptOwner['accepted'];
+
+/** Binds and listens. `onSocket` takes over the file descriptor of each connection. */
+export function acceptSockets(options: ListenNativeOptions, onSocket: OnSocket): Promise<Listener> {
   return listenOnEveryAddress(options, (host, port) =>
-    listenOnAddress({ ...options, host, port }, onStream),
+    listenOnAddress({ ...options, host, port }, onSocket),
   );
 }
 
 async function listenOnAddress(
   { host, port, fd, reusePort = false, backlog = 1024, ...options }: ListenNativeOptions,
-  onStream: (stream: ByteStream) => void,
+  onSocket: OnSocket,
 ): Promise<Listener> {
   const sockets = loadSockets();
   // Node binds, for it knows names, both kinds of address, and what may go wrong.
@@ -54,7 +64,7 @@ async function listenOnAddress(
   const adopted = sockets.native.adopt(bound);
   server.close();
   if (adopted < 0) throw systemError(adopted, 'listen');
-  const acceptor = new Acceptor(sockets, adopted, onStream, options);
+  const acceptor = new Acceptor(sockets, adopted, onSocket, options);
   return {
     address: address.includes(':') ? `[${address}]:${boundPort}` : `${address}:${boundPort}`,
     port: boundPort,
@@ -65,7 +75,7 @@ async function listenOnAddress(
 class Acceptor implements AcceptOwner {
   readonly #sockets: Sockets;
   readonly #fd: number;
-  readonly #onStream: (stream: ByteStream) => void;
+  readonly #onSocket: OnSocket;
   readonly #onAcceptError: ((error: Error) => void) | undefined;
   readonly #clock: Clock;
   #retry: Timer | null;
@@ -76,12 +86,12 @@ class Acceptor implements AcceptOwner {
   constructor(
     sockets: Sockets,
     fd: number,
-    onStream: (stream: ByteStream) => void,
+    onSocket: OnSocket,
     { onAcceptError, clock = systemClock }: Pick<ListenNativeOptions, 'onAcceptError' | 'clock'>,
   ) {
     this.#sockets = sockets;
     this.#fd = fd;
-    this.#onStream = guardOnStream(onStream);
+    this.#onSocket = onSocket;
     this.#onAcceptError = onAcceptError;
     this.#clock = clock;
     this.#retry = null;
@@ -92,7 +102,7 @@ class Acceptor implements AcceptOwner {
 
   accepted(fd: number, address: string, port: number): void {
     this.#isStuck = false;
-    this.#onStream(new NativeStream(this.#sockets, fd, address, port));
+    this.#onSocket(fd, address, port);
   }
 
   refused(code: number): void {

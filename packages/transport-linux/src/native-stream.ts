@@ -5,7 +5,7 @@
 import { constants } from 'node:os';
 import type { ByteStream, StreamHandlers } from '@godwit/transport';
 import { Backlog } from './backlog.ts';
-import { type SocketOwner, type Sockets, Watch } from './sockets.ts';
+import { type SocketHost, type SocketOwner, Watch } from './sockets.ts';
 import { systemError } from './system-error.ts';
 
 /** Flags of a stream; the lowest two are what it is watched for, as {@link Watch} has them. */
@@ -29,7 +29,7 @@ const unwritable = 1024;
 export class NativeStream implements ByteStream, SocketOwner {
   readonly remoteAddress: string;
   readonly remotePort: number;
-  readonly #sockets: Sockets;
+  readonly #sockets: SocketHost;
   readonly #fd: number;
   #flags: number;
   #handlers: StreamHandlers | null;
@@ -40,7 +40,7 @@ export class NativeStream implements ByteStream, SocketOwner {
   #error: Error | null;
 
   /** @param fd of a connection that was accepted; the stream's from now on */
-  constructor(sockets: Sockets, fd: number, remoteAddress: string, remotePort: number) {
+  constructor(sockets: SocketHost, fd: number, remoteAddress: string, remotePort: number) {
     this.remoteAddress = remoteAddress;
     this.remotePort = remotePort;
     this.#sockets = sockets;
@@ -266,7 +266,7 @@ export class NativeStream implements ByteStream, SocketOwner {
     this.#error = error;
     this.#held = null;
     this.#sockets.own(this.#fd, null);
-    this.#sockets.native.close(this.#fd);
+    this.#sockets.native.close(this.#fd, this.#is(finished));
     this.#later(0);
   }
 }

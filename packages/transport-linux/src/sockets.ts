@@ -5,10 +5,8 @@
 /** What a socket is watched for; to be added up. */
 export const Watch = { nothing: 0, read: 1, write: 2, accept: 4 } as const;
 
-/** The compiled part. Where it says so, a negative number is the system's error. */
-export interface NativeSockets {
-  /** Watches a duplicate of a socket that listens. @returns its file descriptor, or the error */
-  adopt(fd: number): number;
+/** System calls on a connection. Where it says so, a negative number is the system's error. */
+export interface SocketCalls {
   /** @returns 0 or the error */
   watch(fd: number, what: number): number;
   /** @returns how many bytes the system has taken of `bytes` from `from` on, or the error */
@@ -19,7 +17,21 @@ export interface NativeSockets {
   finish(fd: number): number;
   /** Turns on TCP keep-alive. Missing in an add-on that was compiled from older source. */
   probe?(fd: number, idleSeconds: number): void;
-  close(fd: number): void;
+  /** @param isOrderly everything was written, which TLS tells the peer */
+  close(fd: number, isOrderly?: boolean): void;
+}
+
+/** The compiled part. */
+interface NativeSockets extends SocketCalls {
+  /** Watches a duplicate of a socket that listens. @returns its file descriptor, or the error */
+  adopt(fd: number): number;
+}
+
+/** The layer below a stream: {@link Sockets} itself, or TLS on top of it. */
+export interface SocketHost {
+  readonly native: SocketCalls;
+  own(fd: number, owner: SocketOwner | null): void;
+  later(owner: SocketOwner): void;
 }
 
 /** What the compiled file exports. */
@@ -50,7 +62,7 @@ const recordsMax = 1024;
 /** Four reads of the largest size, or hundreds of small ones. */
 const readBytes = 256 * 1024;
 
-export class Sockets {
+export class Sockets implements SocketHost {
   readonly native: NativeSockets;
   readonly #bytes: Buffer;
   /** The same memory; what a peer in this process keeps of it has to be a copy, as of no Buffer. */

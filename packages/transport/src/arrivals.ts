@@ -42,8 +42,8 @@ type ReadHeader = (
   },
 ) => void;
 
-const handshakeMsDefault = 10_000;
-const handshakesMaxDefault = 4096;
+export const handshakeMsDefault = 10_000;
+export const handshakesMaxDefault = 4096;
 
 export class Arrivals {
   readonly #options: ArrivalOptions;
