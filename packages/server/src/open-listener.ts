@@ -2,7 +2,6 @@
 import { resolve } from 'node:path';
 import type { ByteStream } from '@godwit/transport';
 import {
-  listenTls,
   listenUnix,
   listenWebSocket,
   type TlsListener,
@@ -12,6 +11,7 @@ import { defaultWebSocketPath, type ListenerConfig } from './config/config.ts';
 import { FrequentLog } from './log/frequent-log.ts';
 import type { Log } from './log/log.ts';
 import { openTcp } from './open-tcp.ts';
+import { openTls } from './open-tls.ts';
 import { allowsOrigin } from './origins.ts';
 import type { ServerMetrics } from './server-metrics.ts';
 
@@ -70,8 +70,9 @@ export async function openListener(
     }
     case 'mqtts': {
       const tls = await tlsOptions(config);
-      const listener = await listenTls({ ...options, tls }, onStream);
-      return await secured(`mqtts://${listener.address}`, listener, config);
+      const listener = await openTls(config.driver, { ...options, tls }, log, onStream);
+      const { address, isNative } = listener;
+      return { ...(await secured(`mqtts://${address}`, listener, config)), isNative };
     }
     default: {
       const { path = defaultWebSocketPath, origins = [], messageBytesMax, forwardedFor } = config;

@@ -9,6 +9,12 @@ interface TcpListener extends Listener {
   readonly isNative: boolean;
 }
 
+/** Whether to try the compiled sockets. They support neither the PROXY protocol nor `ipv6Only`. */
+export function wantsNative(driver: TcpDriver, options: ListenPortOptions): boolean {
+  if (driver === 'node' || options.proxyProtocol !== undefined || options.ipv6Only) return false;
+  return driver === 'native' || process.platform === 'linux';
+}
+
 /** @throws Error of the system; without a `code` where `native` is asked for and cannot be had */
 export async function openTcp(
   driver: TcpDriver = 'auto',
@@ -16,9 +22,7 @@ export async function openTcp(
   log: Log,
   onStream: (stream: ByteStream) => void,
 ): Promise<TcpListener> {
-  // A PROXY header is read by what reads it for TLS, too.
-  const isWanted = driver !== 'node' && options.proxyProtocol === undefined && !options.ipv6Only;
-  if (isWanted && (driver === 'native' || process.platform === 'linux')) {
+  if (wantsNative(driver, options)) {
     const { listenNative, nativeMissing } = await import('@godwit/transport-linux');
     const missing = nativeMissing();
     if (missing === null) return { ...(await listenNative(options, onStream)), isNative: true };

@@ -1,4 +1,5 @@
 /** Reads from a TLS connection who its peer is. */
+import type { X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
 import type { PeerCertificate } from './byte-stream.ts';
 
@@ -8,11 +9,16 @@ const altName = /(?:[^,"]|"(?:[^"\\]|\\.)*")+/g;
 /** Undefined where the peer has shown no certificate, or none that is trusted. */
 export function peerCertificateOf(socket: TLSSocket): PeerCertificate | undefined {
   if (!socket.authorized) return undefined;
-  const { subject = {}, subjectaltname = '', fingerprint256 } = socket.getPeerCertificate();
-  if (fingerprint256 === undefined) return undefined;
+  const certificate = socket.getPeerX509Certificate();
+  return certificate && describeCertificate(certificate);
+}
+
+/** The names and the fingerprint of a certificate that the caller has verified. */
+export function describeCertificate(certificate: X509Certificate): PeerCertificate {
+  const { subject = {}, subjectaltname = '', fingerprint256 } = certificate.toLegacyObject();
   const commonName: unknown = subject.CN;
   return {
-    subject: distinguishedName(socket.getPeerX509Certificate()?.subject ?? ''),
+    subject: distinguishedName(certificate.subject ?? ''),
     commonName: typeof commonName === 'string' ? commonName : undefined,
     subjectAltNames: (subjectaltname.match(altName) ?? []).map(name => name.trim()),
     fingerprint256,

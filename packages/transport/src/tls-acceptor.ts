@@ -70,7 +70,7 @@ export interface TlsServerOptions extends TlsCredentials {
 const begunAtOnce = 4;
 
 /** Type of the record that a ClientHello is in. */
-const handshakeRecord = 22;
+export const handshakeRecord = 22;
 
 interface NamedContext {
   readonly certificate: X509Certificate;
@@ -104,7 +104,7 @@ export class TlsAcceptor {
     this.#turns = new Portions(systemClock, begunAtOnce, begin => begin());
     this.#contexts = this.#contextsOf(options);
     this.#server = createServer({
-      ...this.#contextOptions(options)[0],
+      ...secureContextOptions(this.#options, options)[0],
       // Devices built for a cloud offer its name for MQTT, such as `x-amzn-mqtt-ca`.
       ALPNCallback: ({ protocols }) =>
         protocols.includes(protocol) ? protocol : (protocols.find(name => name !== 'h2') ?? 'h2'),
@@ -167,7 +167,7 @@ export class TlsAcceptor {
    */
   update(credentials: TlsCredentials): void {
     const contexts = this.#contextsOf(credentials);
-    this.#server.setSecureContext(this.#contextOptions(credentials)[0]);
+    this.#server.setSecureContext(secureContextOptions(this.#options, credentials)[0]);
     this.#contexts = contexts;
   }
 
@@ -182,9 +182,7 @@ export class TlsAcceptor {
   }
 
   #requiresTrust(socket: TLSSocket): boolean {
-    const { requestClientCert = false, rejectUnauthorized = true } = this.#options;
-    if (requestClientCert !== 'optional') return requestClientCert && rejectUnauthorized;
-    return socket.getPeerCertificate().fingerprint256 !== undefined;
+    return requiresTrust(this.#options, socket.getPeerCertificate().fingerprint256 !== undefined);
   }
 
   #failed(error: Error, socket: TLSSocket): void {
@@ -200,31 +198,13 @@ export class TlsAcceptor {
   }
 
   #contextsOf(credentials: TlsCredentials): NamedContext[] {
-    const contexts = this.#contextOptions(credentials).map((options, at) => ({
+    const contexts = secureContextOptions(this.#options, credentials).map((options, at) => ({
       certificate: new X509Certificate(options.cert as string),
       context: createSecureContext(options),
       ocspResponse: credentials.certificates[at].ocspResponse ?? null,
     }));
     if (contexts.length === 0) throw new RangeError('no certificate; expected at least one');
     return contexts;
-  }
-
-  #contextOptions({ certificates, ca, crl }: TlsCredentials): SecureContextOptions[] {
-    const { minVersion = 'TLSv1.2', ciphers, curves } = this.#options;
-    return certificates.map(({ cert, key, passphrase }) => ({
-      cert,
-      key,
-      passphrase,
-      ca,
-      crl: crl?.flatMap(revocationLists),
-      minVersion,
-      ciphers,
-      ecdhCurve: curves,
-      // It costs the server much more than the client, and MQTT has no use for it.
-      secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
-      // Without it OpenSSL lets nobody with a certificate resume a session.
-      sessionIdContext: 'mqtt',
-    }));
   }
 
   #contextFor(name: string): SecureContext {
@@ -234,13 +214,43 @@ export class TlsAcceptor {
   }
 }
 
+/** Whether a client without a trusted certificate is refused. */
+export function requiresTrust(options: TlsServerOptions, hasCertificate: boolean): boolean {
+  const { requestClientCert = false, rejectUnauthorized = true } = options;
+  return requestClientCert === 'optional'
+    ? hasCertificate
+    : requestClientCert && rejectUnauthorized;
+}
+
+/** The arguments of `createSecureContext` for each certificate of a listener. */
+export function secureContextOptions(
+  options: TlsServerOptions,
+  { certificates, ca, crl }: TlsCredentials,
+): SecureContextOptions[] {
+  const { minVersion = 'TLSv1.2', ciphers, curves } = options;
+  return certificates.map(({ cert, key, passphrase }) => ({
+    cert,
+    key,
+    passphrase,
+    ca,
+    crl: crl?.flatMap(revocationLists),
+    minVersion,
+    ciphers,
+    ecdhCurve: curves,
+    // It costs the server much more than the client, and MQTT has no use for it.
+    secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
+    // Without it OpenSSL lets nobody with a certificate resume a session.
+    sessionIdContext: 'mqtt',
+  }));
+}
+
 /** Splits a PEM text into its CRLs: Node reads only the first list of each text. */
 function revocationLists(pem: string): string[] {
   return pem.match(/-----BEGIN X509 CRL-----.*?-----END X509 CRL-----/gs) ?? [pem];
 }
 
 /** RFC 8446, section 5.1: type, version, and the length of the rest, which is 16 KiB at most. */
-function isRecordWhole(bytes: Buffer): boolean {
+export function isRecordWhole(bytes: Buffer): boolean {
   return bytes.length >= 5 && bytes.length >= 5 + Math.min(bytes.readUInt16BE(3), 16_384);
 }
 

@@ -40,7 +40,7 @@ const typesOf: Readonly<Record<keyof ListenerConfig, readonly ListenerType[]>> =
   port: portTypes,
   ipv6Only: portTypes,
   fd: portTypes,
-  driver: ['mqtt'],
+  driver: ['mqtt', 'mqtts'],
   path: ['ws', 'wss', 'unix'],
   mode: ['unix'],
   origins: webSocketTypes,

@@ -126,7 +126,7 @@ export const listener: z.ZodType<ListenerConfig> = z
       .enum(tcpDrivers)
       .optional()
       .describe(
-        'For `mqtt`: what carries TCP. `native` costs less for each connection and message, and ' +
+        'For `mqtt` and `mqtts`: `native` costs less for each connection and message, and ' +
           'needs `@godwit/transport-linux` with what is compiled for this system; `node` works ' +
           'everywhere; `auto`, if not given, is `native` where that is possible.',
       ),
