@@ -64,6 +64,7 @@ class HookRun {
     const broker = { limits: { hookTimeoutMs }, hooks: fault(this.#hooks.hooks) };
     this.life = new Life({
       clock,
+      calendar: { errorMs: 0 },
       random,
       disk,
       broker,
