@@ -36,7 +36,12 @@ function bytesOf(payload: unknown): Uint8Array {
   if (ArrayBuffer.isView(payload)) {
     return new Uint8Array(payload.buffer, payload.byteOffset, payload.byteLength);
   }
+  if (Array.isArray(payload) && payload.every(isByte)) return Uint8Array.from(payload);
   throw wrongType('payload', payload, 'a string or a Uint8Array');
+}
+
+function isByte(value: unknown): boolean {
+  return typeof value === 'number' && (value & 0xff) === value;
 }
 
 function wrongType(name: string, value: unknown, expected: string): TypeError {
