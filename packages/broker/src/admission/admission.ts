@@ -1,7 +1,7 @@
 /**
- * Who may come in, before anybody is asked who they are: bounds of connections and of their rate by
- * address, listener, user name and in all, bans, flapping, and how busy the broker is. It decides
- * and counts; the connection answers.
+ * Admits or refuses connections, apart from authentication. It checks connection counts and rates
+ * (per address, listener, user name and in total), bans, flapping and load. It only decides and
+ * counts; the connection sends the answer.
  */
 import { ReasonCode } from '@godwit/protocol';
 import type { Clock } from '@godwit/runtime';
@@ -33,14 +33,14 @@ export class Admission {
   readonly #context: AdmissionContext;
   readonly #rate: TokenBucket | null;
   readonly #addressRates: Recent<TokenBucket>;
-  /** Open connections by address, where that is bounded. */
+  /** Open connections per address; empty unless they are limited. */
   readonly #addresses: Map<string, number>;
-  /** Connected clients by user name, where that is bounded. */
+  /** Connected clients per user name; empty unless they are limited. */
   readonly #usernames: Map<string, number>;
   /** CONNECTs of each client in its current window. */
   readonly #connects: Recent<Connects>;
 
-  /** @param bans where bans survive the broker, if they do */
+  /** @param bans the table that stores bans; null without an engine */
   constructor(context: AdmissionContext, bans: Table | null) {
     const { clock, limits } = context;
     this.bans = new Bans(clock, limits.bansMax, bans);
@@ -52,7 +52,7 @@ export class Admission {
     this.#connects = new Recent(limits.flappingClientsMax);
   }
 
-  /** A connection has come; null when it is to be closed without a word. */
+  /** Counts a new connection. @returns null if it must be closed without an answer */
   arrive(remoteAddress: string, entrance: Entrance): Ticket | null {
     const { limits, metrics } = this.#context;
     const { connectionsPerAddressMax, connectsPerSecondPerAddress } = limits;
@@ -77,7 +77,7 @@ export class Admission {
     return { entrance, addressKey, refusal };
   }
 
-  /** The connection is closed. */
+  /** Stops counting a closed connection. */
   leave({ entrance, addressKey }: Ticket): void {
     entrance.connections -= 1;
     release(this.#addresses, addressKey);
@@ -95,13 +95,13 @@ export class Admission {
   }
 
   /**
-   * A client that was let in is about to be connected.
-   * @param isTakeover another connection of the same client and user ends for it
-   * @returns the reason code to refuse it with; 0: it is counted until {@link exit}
+   * Makes the last checks on an authenticated client, and counts it until {@link exit}.
+   * @param isTakeover the client replaces a connection with the same identifier and user
+   * @returns the reason code of the refusal; 0 if the client may connect
    */
   enter(client: ClientInfo, isTakeover: boolean): number {
     const { limits, metrics } = this.#context;
-    // The name it was let in with may be another than it gave.
+    // Authentication may have changed the user name.
     if (client.username !== undefined && this.bans.hasName('username', client.username)) {
       metrics.connectsRefusedBanned += 1;
       return ReasonCode.banned;
@@ -118,7 +118,7 @@ export class Admission {
     return 0;
   }
 
-  /** The client is not connected any more. */
+  /** Stops counting a client that has disconnected. */
   exit({ username }: ClientInfo): void {
     if (username !== undefined) release(this.#usernames, username);
   }
@@ -134,7 +134,7 @@ export class Admission {
       return ReasonCode.serverBusy;
     }
     const nowMs = this.#context.clock.monotonicMs();
-    // The address first: what one of them is refused costs the others nothing.
+    // Check the address first, so that its refused attempts do not use up the shared rates.
     const isWithin =
       this.#takeOfAddress(addressKey, nowMs) &&
       (rate === null || rate.tryTake(nowMs)) &&
@@ -152,7 +152,7 @@ export class Admission {
     return this.#addressRates.of(addressKey, create).tryTake(nowMs);
   }
 
-  /** Whether this is one CONNECT too many; then the client is banned for a while. */
+  /** Counts a CONNECT, and bans the client for a while if it connects too often. */
   #isFlapping(clientId: string): boolean {
     const { clock, limits, metrics } = this.#context;
     const { flappingConnectsMax, flappingWindowSeconds, flappingBanSeconds } = limits;

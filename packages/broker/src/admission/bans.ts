@@ -1,31 +1,31 @@
 /**
- * Who is not let in: client identifiers, user names, addresses and networks, for a time or for
- * good. All are in memory, where looking up costs the same however many there are; those that are
- * to survive the broker are in a table as well.
+ * Temporary and permanent bans of client identifiers, user names, addresses and networks. All bans
+ * are in memory, where the cost of a lookup does not grow with their number. Bans that survive a
+ * restart are also in a table of the engine.
  */
 import type { Clock } from '@godwit/runtime';
 import type { Table } from '@godwit/storage';
 import type { ClientInfo } from '../hooks/hook-types.ts';
 import { liesIn, networkKey, parseAddress, parseNetwork } from './ip-network.ts';
 
-/** What a ban names. */
+/** The properties by which a client can be banned. */
 export const banKinds = ['clientId', 'username', 'address'] as const;
 export type BanKind = (typeof banKinds)[number];
 
 export interface BanRequest {
   readonly kind: BanKind;
-  /** For `address` an address, or a network as `10.0.0.0/8`. */
+  /** The banned name or address. An address may be a network, such as `10.0.0.0/8`. */
   readonly value: string;
-  /** Seconds until it is over; absent: never. */
+  /** Duration of the ban. Default: permanent. */
   readonly seconds?: number | undefined;
-  /** For people; clients are not told. */
+  /** A note for operators. Clients never see it. */
   readonly reason?: string | undefined;
 }
 
 export interface Ban {
   readonly kind: BanKind;
   readonly value: string;
-  /** Wall time in milliseconds; null: never. */
+  /** The end of the ban in wall time; null for a permanent ban. */
   readonly expiresAtMs: number | null;
   readonly reason: string;
 }
@@ -38,14 +38,14 @@ export class Bans {
   readonly #clock: Clock;
   readonly #max: number;
   readonly #bans: Map<string, Ban>;
-  /** Null where nothing survives the broker. */
+  /** Null without a storage engine. */
   readonly #table: Table | null;
-  /** Keys of those that the table has. */
+  /** Keys of the bans that are in the table. */
   readonly #stored: Set<string>;
-  /** How many bans of networks there are by family and prefix, as `32/24`. */
+  /** Number of network bans per address size and prefix length, with keys such as `32/24`. */
   readonly #prefixes: Map<string, number>;
 
-  /** @param max as many bans at most */
+  /** @param max upper bound on the number of bans */
   constructor(clock: Clock, max: number, table: Table | null = null) {
     this.#clock = clock;
     this.#max = max;
@@ -56,8 +56,8 @@ export class Bans {
   }
 
   /**
-   * Adds a ban, in place of one of the same kind and value.
-   * @throws RangeError for a field out of its range, and when there is no room for one more
+   * Adds a ban, or replaces the ban with the same kind and value.
+   * @throws RangeError if a field is out of range or the list is full
    */
   add({ kind, value, seconds, reason = '' }: BanRequest): Ban {
     if (!banKinds.includes(kind)) throw new RangeError(`kind: expected ${banKinds.join(' or ')}`);
@@ -79,7 +79,7 @@ export class Bans {
     return ban;
   }
 
-  /** Has a ban survive the broker, if anything does. Rejects with `EngineError`. */
+  /** Stores a ban if there is an engine. Rejects with `EngineError`. */
   async store({ kind, value, expiresAtMs, reason }: Ban): Promise<void> {
     if (this.#table === null) return;
     const key = keyOf(kind, value);
@@ -114,7 +114,7 @@ export class Bans {
     return this.#bans.size >= this.#max;
   }
 
-  /** Resolves when it is gone for good; with false when there is no such ban. */
+  /** Lifts a ban and resolves once that is durable. @returns false if there is no such ban */
   async remove(kind: BanKind, value: string): Promise<boolean> {
     const key = keyOf(kind, value);
     const isThere = this.#bans.has(key);
@@ -122,7 +122,7 @@ export class Bans {
     return isThere;
   }
 
-  /** Those that are not over, the oldest first. */
+  /** The active bans, oldest first. */
   list(): Ban[] {
     this.#sweep();
     return [...this.#bans.values()];
@@ -166,7 +166,7 @@ export class Bans {
     if (ban.kind === 'address') this.#countPrefix(ban.value, 1);
   }
 
-  /** Not in force any more at once; null where nothing has to be waited for. */
+  /** Lifts a ban at once. @returns the pending write, or null if the ban was not stored */
   #remove(key: string): Promise<void> | null {
     const ban = this.#bans.get(key);
     if (ban === undefined) return null;
@@ -174,7 +174,7 @@ export class Bans {
     if (ban.kind === 'address') this.#countPrefix(ban.value, -1);
     if (!this.#stored.delete(key)) return null;
     const removed = this.#table!.put(key, null);
-    // Who does not wait for it hears of a failure from the engine.
+    // Not every caller awaits the write. The engine reports its own failures.
     removed.catch(() => {});
     return removed;
   }
@@ -189,8 +189,8 @@ export class Bans {
 }
 
 /**
- * Whether a client is one that a ban is for.
- * @throws RangeError for an address that is none
+ * Returns a function that tests whether the ban applies to a client.
+ * @throws RangeError for an invalid address
  */
 export function banMatcher({ kind, value }: BanRequest | Ban): (client: ClientInfo) => boolean {
   if (kind !== 'address') return client => client[kind] === value;
@@ -198,7 +198,7 @@ export function banMatcher({ kind, value }: BanRequest | Ban): (client: ClientIn
   return client => liesIn(client.remoteAddress, network);
 }
 
-/** @throws RangeError for an address that is none */
+/** @throws RangeError for an invalid address */
 function keyOf(kind: BanKind, value: string): string {
   return `${kind} ${kind === 'address' ? parseNetwork(value).key : value}`;
 }

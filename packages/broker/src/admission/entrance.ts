@@ -1,4 +1,4 @@
-/** A way in: one listener's own bounds, who decides about its clients, and what has come by it. */
+/** The limits, access hooks and connection count of one listener. */
 import type { Clock } from '@godwit/runtime';
 import type { AccessHooks } from '../hooks/hooks.ts';
 import type { AckLevel } from '../settings/ack-level.ts';
@@ -9,48 +9,50 @@ import type { ConnectRules } from './connect-rules.ts';
 export interface EntranceOptions extends ConnectRules {
   /** Hooks see this name as `client.listener`. */
   readonly name?: string | undefined;
-  /** What acknowledgements promise; the broker's by default. */
+  /** The acknowledgement level. Default: the broker's level. */
   readonly ack?: AckLevel | undefined;
-  /** Open connections; one more is closed unanswered (`connectionsRefusedListener`). */
+  /**
+   * Limit on open connections. Further ones are closed unanswered (`connectionsRefusedListener`).
+   */
   readonly connectionsMax?: number | undefined;
-  /** Connections a second; those above are refused with 0x9F (`connectsRefusedRate`). */
+  /** Limit on new connections per second. Further ones get 0x9F (`connectsRefusedRate`). */
   readonly connectsPerSecond?: number | undefined;
   /**
-   * Decides about clients that come by it, in place of the broker's own hooks: what is not given here
-   * is allowed. By default it is the broker's hooks that decide.
+   * Replaces the broker's access hooks for this listener. A hook that is missing here allows
+   * everything. Default: the broker's hooks.
    */
   readonly access?: AccessHooks | undefined;
 }
 
-/** What a broker has for entrances that say nothing of their own. */
+/** The broker's settings, for options that an entrance leaves out. */
 export interface EntranceDefaults {
   readonly ack: AckLevel;
   readonly access: AccessHooks;
   readonly burstMs: number;
 }
 
-/** A connection that has a place, to be given back with {@link Admission.leave}. */
+/** Shows that a connection was counted. Return it with {@link Admission.leave}. */
 export interface Ticket {
   readonly entrance: Entrance;
-  /** Under which its address is counted; '' when it is not. */
+  /** The key under which the address is counted; '' if it is not counted. */
   readonly addressKey: string;
-  /** Reason code to refuse its CONNECT with; 0 for none. */
+  /** The reason code with which to refuse the CONNECT; 0 for none. */
   readonly refusal: number;
 }
 
 export class Entrance {
-  /** Of all who are welcome and whose addresses are not counted. */
+  /** The ticket shared by all admitted connections whose address is not counted. */
   readonly plainTicket: Ticket;
   readonly name: string | undefined;
   readonly rules: ConnectRules;
   readonly ack: AckLevel;
   readonly access: AccessHooks;
   readonly connectionsMax: number;
-  /** Null where the rate is not bounded. */
+  /** Null if the connection rate is unlimited. */
   readonly rate: TokenBucket | null;
   connections: number;
 
-  /** @throws RangeError for a bound that is no whole number above 0 */
+  /** @throws RangeError if a limit is not a positive integer */
   constructor(options: EntranceOptions, defaults: EntranceDefaults, clock: Clock) {
     const { connectionsMax = Number.POSITIVE_INFINITY, connectsPerSecond } = options;
     for (const name of ['connectionsMax', 'connectsPerSecond'] as const) {

@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 
 export interface IpAddress {
   readonly value: bigint;
-  /** 32 or 128. */
+  /** 32 for IPv4, 128 for IPv6. */
   readonly bits: number;
 }
 
@@ -14,10 +14,10 @@ export interface IpNetwork {
   readonly prefix: number;
 }
 
-/** Of IPv6 a customer commonly gets this much, so it counts as one address. */
+/** An IPv6 customer usually gets a network of this size, so it counts as one address. */
 const customerPrefix = 64;
 
-/** Null for what is no IP address: a Unix socket, a peer in this process. */
+/** Returns null if `text` is not an IP address, as with a Unix socket or an in-process client. */
 export function parseAddress(text: string): IpAddress | null {
   const [plain] = text.split('%');
   const version = isIP(plain);
@@ -27,7 +27,7 @@ export function parseAddress(text: string): IpAddress | null {
     : { value: ipv6Value(plain), bits: 128 };
 }
 
-/** @throws RangeError when `text` is neither an address nor a network, as `10.0.0.0/8` */
+/** @throws RangeError if `text` is neither an address nor a network such as `10.0.0.0/8` */
 export function parseNetwork(text: string): IpNetwork {
   const [host, length, ...more] = text.split('/');
   const address = host.includes('%') ? null : parseAddress(host);
@@ -41,7 +41,7 @@ export function parseNetwork(text: string): IpNetwork {
   return { key: networkKey(address, prefix), bits: address.bits, prefix };
 }
 
-/** The key of the network with this prefix in which an address lies. */
+/** The key of the network that contains the address and has this prefix length. */
 export function networkKey({ value, bits }: IpAddress, prefix: number): string {
   return `${bits}/${prefix}/${(value >> BigInt(bits - prefix)).toString(36)}`;
 }
@@ -52,12 +52,12 @@ export function liesIn(text: string, { bits, prefix, key }: IpNetwork): boolean 
   return address !== null && address.bits === bits && networkKey(address, prefix) === key;
 }
 
-/** What counts as one address where connections are counted by address. */
+/** The key for per-address limits: an IPv4 address, or an IPv6 /64. */
 export function customerKey(address: IpAddress): string {
   return networkKey(address, Math.min(address.bits, customerPrefix));
 }
 
-/** As {@link customerKey}, of an address as text; what is no IP address is itself. */
+/** The {@link customerKey} of an address in text form. Any other text is returned unchanged. */
 export function customerOf(text: string): string {
   const address = parseAddress(text);
   return address === null ? text : customerKey(address);
@@ -76,7 +76,7 @@ function ipv6Value(text: string): bigint {
   return [...before, ...zeros, ...after].reduce((value, group) => (value << 16n) | group, 0n);
 }
 
-/** The last may be written as IPv4. */
+/** Parses 16-bit groups. The last part may be in IPv4 notation. */
 function groups(text: string): bigint[] {
   if (text === '') return [];
   return text.split(':').flatMap(group => {

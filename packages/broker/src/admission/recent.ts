@@ -1,7 +1,4 @@
-/**
- * What is remembered of those who were here lately, by name: as many as there is room for, the
- * longest known forgotten first.
- */
+/** A map of bounded size that evicts its oldest entry. */
 export class Recent<Value> {
   readonly #entries: Map<string, Value>;
   readonly #max: number;
@@ -11,7 +8,7 @@ export class Recent<Value> {
     this.#max = max;
   }
 
-  /** What is remembered, made by `create` where there is nothing. */
+  /** Returns the value for `name`, and creates it if it is missing. */
   of(name: string, create: () => Value): Value {
     const known = this.#entries.get(name);
     if (known !== undefined) return known;

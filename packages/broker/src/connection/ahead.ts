@@ -1,20 +1,20 @@
 /**
- * Hears acknowledgements and PINGREQ ahead of their turn, behind a packet that waits for room: they
- * may be what makes it. When their turn comes they are passed over.
+ * Looks ahead for acknowledgements and PINGREQ while an earlier packet waits for room, because an
+ * acknowledgement may free that room. The normal reader later skips the packets handled here.
  */
 import { FrameReader, PacketType } from '@godwit/protocol';
 
-/** Read of such a client before its turn. */
+/** How far a connection reads beyond a waiting packet, in bytes. */
 export const aheadBytesMax = 262_144;
 
 export class Ahead {
-  /** Gets the same bytes as the connection's own. */
+  /** A second reader, which gets the same bytes as the connection's reader. */
   readonly reader: FrameReader;
-  /** What the connection had read already has not been heard. */
+  /** The bytes that the connection had already buffered are not scanned yet. */
   isNew: boolean;
-  /** Something is wrong with what comes next: that is for its turn. */
+  /** The scan has hit an error. The normal reader will report it. */
   #isOver: boolean;
-  /** Whose turn has not come. */
+  /** Packets handled early that the normal reader has not reached yet. */
   #heard: number;
 
   constructor({ version, maximumPacketSize, maximumOtherSize }: FrameReader) {
@@ -26,7 +26,7 @@ export class Ahead {
     this.#heard = 0;
   }
 
-  /** Calls `handle` for each packet that need not wait; the reader stands on it. */
+  /** Scans a chunk and calls `handle` with the reader at each urgent packet. */
   hear(chunk: Uint8Array, handle: () => void): void {
     this.isNew = false;
     if (this.#isOver) return;
@@ -43,7 +43,7 @@ export class Ahead {
     }
   }
 
-  /** Whether the packet with this first byte, whose turn it is, was handled before. */
+  /** Whether the normal reader must skip its current packet because it was handled early. */
   passes(header: number): boolean {
     if (this.#heard === 0 || !isUrgent(header)) return false;
     this.#heard -= 1;

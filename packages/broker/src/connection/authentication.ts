@@ -1,14 +1,14 @@
-/** Where a connection with an Authentication Method stands. Knows nothing of packets' meaning. */
+/** The state of a connection's enhanced authentication. */
 import type { ConnectPacket } from '@godwit/protocol';
 import type { AuthExchange, AuthMethod } from '../hooks/auth-method.ts';
 
 export class Authentication {
   readonly method: AuthMethod;
-  /** Null while none is under way: that is, after success. */
+  /** The running exchange; null after it has succeeded. */
   exchange: AuthExchange | null;
-  /** Challenges of the exchange under way. */
+  /** Number of challenges sent in the running exchange. */
   challenges: number;
-  /** What is to be gone on with after success; null once that is so. */
+  /** The CONNECT that waits for the first exchange; null after that has succeeded. */
   connect: ConnectPacket | null;
 
   constructor(method: AuthMethod, connect: ConnectPacket) {

@@ -37,18 +37,18 @@ export function connectionOf(session: Session | undefined): Connection | null {
 
 export class Connection extends ReadingSide implements StreamHandlers, Outlet {
   session: Session | null;
-  /** Route of the last PUBLISH: publishers repeat topics. */
+  /** The route of the last PUBLISH. Publishers tend to repeat their topic. */
   route: Route | null;
-  /** Route that the client was last allowed to publish to, with this first byte but for DUP. */
+  /** The last permission to publish: its route, and the packet's first byte without DUP. */
   allowedRoute: Route | null;
   allowedHeader: number;
-  /** Topics by the aliases that the client set; null until the first. */
+  /** The client's Topic Aliases; null until it sets one. */
   aliases: InboundAliases<Route> | null;
   readonly ticket: Ticket;
   /** Null when CONNECT has no Authentication Method. */
   authentication: Authentication | null;
   client: ClientInfo;
-  /** Monotonic time at which it was accepted, in whole milliseconds. */
+  /** Monotonic time at which the connection was accepted, in whole milliseconds. */
   readonly acceptedMs: number;
   /** The client is another broker's bridge that speaks 3.1 or 3.1.1. */
   isBridge: boolean;
@@ -56,10 +56,10 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
   reasonCode: number;
   /** The client sent DISCONNECT. */
   closedByClient: boolean;
-  /** Null while the client may stay as long as it likes. */
+  /** Null unless the client's credentials expire. */
   #permissionEnd: PermissionEnd | null;
   protected readonly handlers: ConnectionHandlers;
-  /** Null until the client was slow for the first time. */
+  /** Null until the outbox is full for the first time. */
   #slow: SlowClient | null;
 
   constructor(
@@ -94,12 +94,12 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
     this.#slow = null;
   }
 
-  /** Who decides what the client may do. */
+  /** The access hooks of the client's listener. */
   get access(): AccessHooks {
     return this.ticket.entrance.access;
   }
 
-  /** What our acknowledgements promise, unless there is a rule for the topic. */
+  /** The acknowledgement level for topics that have no rule of their own. */
   get ackLevel(): AckLevel {
     return this.ticket.entrance.ack;
   }
@@ -108,7 +108,7 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
     return true;
   }
 
-  /** Begins to read. The stream may turn out to be gone already: then `onClosed` comes at once. */
+  /** Starts reading. If the stream is already closed, `onClosed` is called at once. */
   start(): void {
     this.allowSilenceMs(this.context.wheel, this.context.limits.connectTimeoutMs);
     this.stream.open(this);
@@ -146,7 +146,7 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
     super.onOutboxDrained();
   }
 
-  /** CONNECT timeout, keep-alive, or the end of the grace for closing, by phase. */
+  /** Handles the CONNECT timeout, the keep alive or the closing timeout, depending on the phase. */
   onDeadline(): void {
     this.excuseSilence();
     if (this.phase === Phase.closing) this.stream.destroy();
@@ -159,12 +159,12 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
     return this.stream.allowMessageBytes?.(packetBytesMax) ?? packetBytesMax;
   }
 
-  /** Starts counting silence; 0 seconds: any length of it is fine. [MQTT-3.1.2-22] */
+  /** Starts the keep alive; 0 seconds turns it off. [MQTT-3.1.2-22] */
   startKeepAlive(seconds: number): void {
     watchSilence(this, this.stream, seconds);
   }
 
-  /** Until when the client may stay, in wall time; undefined: for ever. Replaces what was set. */
+  /** Sets the wall time at which the client's credentials expire; undefined: never. */
   permitUntil(expiresAtMs: number | undefined): void {
     if (expiresAtMs === undefined) {
       if (this.#permissionEnd !== null) this.context.wheel.clear(this.#permissionEnd);
@@ -193,7 +193,7 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
     this.answer(type, packetId, reasonCode);
   }
 
-  /** Refuses a CONNECT: CONNACK, then the end. Only before CONNACK. */
+  /** Sends a negative CONNACK and closes. Does nothing if CONNACK was already sent. */
   refuse(reasonCode: number, details: Partial<ConnectRefusal> = {}): void {
     if (this.phase !== Phase.connecting) return;
     this.sendLast({ type: PacketType.connack, sessionPresent: false, reasonCode }, details);
@@ -214,14 +214,14 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
     this.#close();
   }
 
-  /** Ends the connection after the client's DISCONNECT: sends what is written and closes. */
+  /** Flushes and closes after the client's DISCONNECT. */
   finish(reasonCode: number): void {
     this.reasonCode = reasonCode;
     this.closedByClient = true;
     this.#close();
   }
 
-  /** Ends the connection without a word. */
+  /** Closes at once, without sending anything. */
   terminate(): void {
     if (this.phase === Phase.closed) return;
     this.#leave();
@@ -232,7 +232,7 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
     endWithFault(this, error, this.context.hookRunner);
   }
 
-  /** Sends what is written, then closes; a client that does not take it is cut after a grace. */
+  /** Flushes and closes. A client that does not read is cut off after `closeGraceMs`. */
   #close(): void {
     if (this.phase >= Phase.closing) return;
     this.#leave();

@@ -1,31 +1,31 @@
 /**
- * How much one client may send in a time: messages, their bytes, and filters to subscribe. Counts
- * only; the connection waits, or the message is refused.
+ * One client's rate limits for messages, bytes and subscribed filters. This class only counts; the
+ * connection pauses or refuses.
  */
 import type { Clock } from '@godwit/runtime';
 import type { Limits } from '../settings/limits.ts';
 import { bucketOf, type TokenBucket } from '../time/token-bucket.ts';
 
-/** What happens to a client that publishes faster than it may. */
+/** The ways to treat a client that exceeds its publish rate. */
 export const publishRatePolicies = ['delay', 'refuse'] as const;
 export type PublishRatePolicy = (typeof publishRatePolicies)[number];
 
-/** Shorter waits cost more than they smooth. */
+/** The shortest pause. A shorter one is not worth its timer. */
 const waitMsMin = 10;
-/** Longer debts are waited for in parts. */
+/** The longest pause. A larger debt takes several pauses. */
 const waitMsMax = 60_000;
 
 export class InboundRate {
-  /** Messages above the rate are refused; else the client is read no faster than it may send. */
+  /** Excess messages are refused. If false, reading is slowed down instead. */
   readonly refuses: boolean;
-  /** Nothing more may be read from the client for now. */
+  /** The client has exceeded a rate, so reading must pause. */
   isOver: boolean;
   readonly #clock: Clock;
   readonly #messages: TokenBucket | null;
   readonly #bytes: TokenBucket | null;
   readonly #subscribes: TokenBucket | null;
 
-  /** Null where no rate is bounded. */
+  /** Returns null if no rate is limited. */
   static of(limits: Limits, policy: PublishRatePolicy, clock: Clock): InboundRate | null {
     const { publishMessagesPerSecond, publishBytesPerSecond, subscribesPerSecond } = limits;
     const isBounded = publishMessagesPerSecond + publishBytesPerSecond + subscribesPerSecond > 0;
@@ -44,8 +44,8 @@ export class InboundRate {
   }
 
   /**
-   * Looks at the time: once per chunk, since that costs more than all else here.
-   * @returns milliseconds that nothing more may be read from the client; 0 when it may go on
+   * Refills the buckets. Call it once per chunk: reading the clock is the expensive part.
+   * @returns how long reading must pause, in milliseconds; 0 to continue
    */
   fill(): number {
     const nowMs = this.#clock.monotonicMs();
@@ -60,7 +60,7 @@ export class InboundRate {
     return waitMs === 0 ? 0 : Math.min(Math.max(waitMs, waitMsMin), waitMsMax);
   }
 
-  /** @returns false when the message is to be refused; then it is not counted */
+  /** Counts a PUBLISH. @returns false, without counting, if it must be refused */
   takePublish(bytes: number): boolean {
     const messages = this.#messages;
     const perByte = this.#bytes;

@@ -1,16 +1,16 @@
 /**
- * Readers for connections that have something to be read. Between two packets a connection needs
- * none, and most connections are between two packets most of the time.
+ * A pool of frame readers. A connection needs no reader between packets, and most connections are
+ * idle most of the time.
  */
 import { FrameReader, type ProtocolVersion } from '@godwit/protocol';
 import { ReadMemory } from './read-memory.ts';
 
-/** As many as may hold half a packet, or wait, in an ordinary moment. */
+/** Pool size: enough for the connections that are usually paused or in the middle of a packet. */
 const freeMax = 256;
 
 const nothing = new Uint8Array(0);
 
-/** Of all brokers of this thread: an empty reader knows nothing of its last user. */
+/** All brokers of a thread share the pool, because an empty reader has no state. */
 const free: FrameReader[] = [];
 const memory = new ReadMemory();
 
@@ -27,7 +27,7 @@ export function takeReader(
   return reader;
 }
 
-/** Takes back a reader, which must be empty. */
+/** Returns an empty reader to the pool. */
 export function giveReader(reader: FrameReader): void {
   reader.release();
   reader.bytes = nothing;

@@ -1,4 +1,4 @@
-/** Ends a connection when what let its client in, such as a token, is over. Never extends itself. */
+/** Disconnects a client when its credentials, such as a token, expire. */
 import { ReasonCode } from '@godwit/protocol';
 import { Deadline } from '../time/timer-wheel.ts';
 import type { ConnectionContext } from './connection-context.ts';
@@ -8,7 +8,7 @@ interface ExpiringConnection {
   disconnect(reasonCode: number): void;
 }
 
-/** A thousand years: what a token says may be any number. */
+/** Caps the delay at a thousand years, because a token may contain any number. */
 const delayMsMax = 1000 * 365 * 86_400_000;
 
 export class PermissionEnd extends Deadline {

@@ -1,18 +1,18 @@
 /**
- * Memory for packets that come in pieces. Made anew for each of them it would have the collector
- * run all the time, and everybody wait for it, while one client sends large ones.
+ * A pool of blocks for packets that arrive in pieces. Without it, one client that sends large
+ * packets would keep the garbage collector busy and delay all others.
  */
 import type { FrameMemory } from '@godwit/protocol';
 import { newBlock } from '../output/slab-pool.ts';
 
-/** Smaller and larger blocks are not kept: exponents of 2. */
+/** The range of pooled block sizes, as exponents of 2. */
 const smallest = 12;
 const largest = 20;
-/** Of all blocks that are kept, in bytes. */
+/** Upper bound on pooled blocks, in bytes. */
 const keptBytesMax = 8 * 1024 * 1024;
 
 export class ReadMemory implements FrameMemory {
-  /** By the exponent of their size. */
+  /** Free blocks, indexed by the exponent of their size. */
   readonly #free: readonly Uint8Array[][];
   #keptBytes: number;
 

@@ -16,28 +16,28 @@ import { Phase } from './phase.ts';
 import { skipToDisconnect } from './raw-packets.ts';
 import { SendingSide } from './sending-side.ts';
 
-/** Packets between two looks at whether a client has had its turn, less one; others are looked at each. */
+/** The end of a turn is checked at every 64th packet, and at every packet that is not a PUBLISH. */
 const lookMask = 63;
 
-/** Between two reads of a publisher while the broker is overloaded. */
+/** The pause after each read from a publisher while the broker is overloaded. */
 const overloadPauseMs = 100;
 
 export abstract class ReadingSide extends SendingSide {
   /** The largest packet that the client may send, in bytes. */
   packetBytesMax: number;
-  /** Null where nothing bounds what a client sends in a time. */
+  /** Null if no rate limit is set. */
   readonly rate: InboundRate | null;
   /** Null until an acknowledgement first waits for the disk. */
   diskBacklog: DiskBacklog | null;
   protected readonly stream: ByteStream;
-  /** Null while nothing is to be read: what comes then needs no memory of what came before. */
+  /** Borrowed from the pool while there are unread bytes; otherwise null. */
   #reader: FrameReader | null;
   #held: boolean;
   /** Null unless a packet has to wait for room. */
   #ahead: Ahead | null;
-  /** Ends the hold of a client that did not take our answers. */
+  /** Resumes reading after a pause for unsent answers. */
   #onDrained: (() => void) | null;
-  /** Runs while the client is read no further because of what it sent. */
+  /** The timer of a pause for a rate limit, overload or other clients' turns. */
   #pause: Timer | null;
   protected abstract readonly handlers: ConnectionEvents<this>;
 
@@ -60,7 +60,7 @@ export abstract class ReadingSide extends SendingSide {
   abstract onViolation(message: string, isTooLarge: boolean): void;
   abstract terminate(): void;
 
-  /** Stands on the packet that is being handled; there is none at other times. */
+  /** The reader, positioned at the current packet. Valid only while a packet is being handled. */
   get reader(): FrameReader {
     return this.#reader!;
   }
@@ -83,11 +83,11 @@ export abstract class ReadingSide extends SendingSide {
   onPart(bytes: number): void {
     this.#markAlive();
     if (this.phase === Phase.connecting && this.#held && bytes > 0) this.stream.pause();
-    // Its CONNECT is here, or it is in: what follows has other bounds.
+    // Other limits apply once the CONNECT is complete.
     if (this.phase !== Phase.connecting || this.#held) return;
     const { unfinished, metrics } = this.context;
     const size = bytes + (this.#reader?.carriedBytes ?? 0);
-    // Other packets may stand behind CONNECT, and what is kept in pieces takes more.
+    // Allow twice the limit: packets may follow the CONNECT, and fragments have overhead.
     if (size <= 2 * this.packetBytesMax) unfinished.hold(this, size);
     else {
       metrics.connectsCut += 1;
@@ -96,7 +96,7 @@ export abstract class ReadingSide extends SendingSide {
     }
   }
 
-  /** The packet waits for room in the log: what is acknowledged behind it may make some. */
+  /** Handles later acknowledgements while the current packet waits for room that they may free. */
   hearAhead(): void {
     this.#ahead ??= new Ahead(this.reader);
   }
@@ -124,10 +124,7 @@ export abstract class ReadingSide extends SendingSide {
     if (this.phase === Phase.open) this.lastSeenTick = this.context.wheel.awakeTick;
   }
 
-  /**
-   * A DISCONNECT that was received counts, though what stands before it was not handled and never
-   * will be. [MQTT-3.14.4-3]
-   */
+  /** Handles a buffered DISCONNECT, although the packets before it are dropped. [MQTT-3.14.4-3] */
   #hearGoodbye(): void {
     try {
       if (!skipToDisconnect(this.reader)) return;
@@ -179,7 +176,7 @@ export abstract class ReadingSide extends SendingSide {
         if ((!isPublish || (packets & lookMask) === 0) && turns.isOver) break;
       }
     } catch (error) {
-      // Nothing may follow our DISCONNECT, so what came before goes out first.
+      // Nothing may follow our DISCONNECT, so flush the pending run first.
       handlers.onChunkEnd(this);
       this.fail(error);
     }
@@ -227,12 +224,12 @@ export abstract class ReadingSide extends SendingSide {
     this.#reader = own;
   }
 
-  /** Reads no further for a while. */
+  /** Pauses reading for `delayMs`. */
   #wait(delayMs: number): void {
     this.#rest(go => this.context.clock.after(delayMs, go));
   }
 
-  /** Reads no further until `begin` calls what it is given. */
+  /** Pauses reading until the timer that `begin` starts calls `go`. */
   #rest(begin: (go: () => void) => Timer): void {
     this.#stop();
     this.#pause = begin(() => {
@@ -242,14 +239,14 @@ export abstract class ReadingSide extends SendingSide {
     });
   }
 
-  /** Settles once the client has taken what it was sent, to half the budget. */
+  /** Resolves when the outbox has drained to half its budget. */
   #drained(): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#onDrained = resolve;
     return promise;
   }
 
-  /** Reads no further until `pending` is settled. */
+  /** Pauses reading until `pending` settles. */
   #hold(pending: Promise<void>): void {
     this.#stop();
     // Read on behind a lone CONNECT, to notice a client that gives up while it is checked.
@@ -262,7 +259,7 @@ export abstract class ReadingSide extends SendingSide {
     pending.then(
       () => this.#release(),
       error => {
-        // What stands behind a fault is not looked at.
+        // Ignore all packets after a fault, even a DISCONNECT.
         this.#held = false;
         this.fail(error);
         this.#release();

@@ -24,7 +24,7 @@ import { Phase } from './phase.ts';
 import { appendAcknowledgement } from './raw-packets.ts';
 import { SilenceDeadline } from './silence-deadline.ts';
 
-/** Bytes of a packet for a client that has set no bound. */
+/** The packet size limit of a client that has not set one. */
 export const anySize = 0x7fffffff;
 
 /** Sees the packets of a connection in both directions. */
@@ -40,11 +40,11 @@ export abstract class SendingSide extends SilenceDeadline implements OutboxOwner
   version: ProtocolVersion;
   /** The largest packet that the client accepts, in bytes. */
   peerPacketBytesMax: number;
-  /** Topic aliases that we set; null when the client takes none. */
+  /** The broker's Topic Aliases; null if the client accepts none. */
   outboundAliases: OutboundAliases<string> | null;
   /** The client wants Reason Strings and User Properties. [MQTT-3.1.2-29] */
   wantsProblemInformation: boolean;
-  /** Sees all packets; null unless somebody reads along. */
+  /** Null unless the connection is being traced. */
   tap: PacketTap | null;
 
   constructor(context: ConnectionContext, stream: ByteStream) {
@@ -98,21 +98,21 @@ export abstract class SendingSide extends SilenceDeadline implements OutboxOwner
 
   /**
    * Whether `packet` is within the client's Maximum Packet Size.
-   * @throws RangeError when it cannot be sent to anyone
+   * @throws RangeError if the packet cannot be encoded at all
    */
   takes(packet: Packet): boolean {
     return this.#encode(packet) !== null;
   }
 
-  /** What the client may be told in a packet of its own; it may have asked to be spared. */
+  /** The Reason String and User Properties, unless the client has turned them off. */
   explanation({ reasonString, userProperties }: Explanation): Explanation | undefined {
     // [MQTT-3.1.2-29]
     return this.wantsProblemInformation ? { reasonString, userProperties } : undefined;
   }
 
   /**
-   * Sends a packet that is not a PUBLISH; nothing once the connection is on its way out.
-   * @returns false when it is larger than the client takes and was not sent
+   * Sends a packet other than PUBLISH. Does nothing once the connection is closing.
+   * @returns false if the packet is too large for the client
    */
   send(packet: Packet): boolean {
     // [MQTT-3.14.4-1]
@@ -124,13 +124,13 @@ export abstract class SendingSide extends SilenceDeadline implements OutboxOwner
     return true;
   }
 
-  /** Sends PUBACK, PUBREC, PUBREL or PUBCOMP; the reason is left out where there is none. */
+  /** Sends PUBACK, PUBREC, PUBREL or PUBCOMP. Only MQTT 5.0 gets the reason code. */
   acknowledge(type: AcknowledgementPacket['type'], packetId: number, reasonCode: number): void {
     this.context.metrics.controlPacketsSent += 1;
     appendAcknowledgement(this.outbox, type, packetId, this.withProperties ? reasonCode : 0);
   }
 
-  /** Refuses a PUBLISH by PUBACK or PUBREC. Before 5.0 that acknowledges it. */
+  /** Refuses a PUBLISH with PUBACK or PUBREC. Before 5.0 the client sees this as success. */
   refusePublish(
     type: typeof PacketType.puback | typeof PacketType.pubrec,
     packetId: number,
@@ -140,7 +140,7 @@ export abstract class SendingSide extends SilenceDeadline implements OutboxOwner
     this.send({ type, packetId, reasonCode, properties: this.explanation(refusal) });
   }
 
-  /** Sends CONNACK or DISCONNECT with what fits of `details`, which also hold the reason code. */
+  /** Sends the final CONNACK or DISCONNECT with as much of `details` as fits. */
   protected sendLast(
     packet: ConnackPacket | DisconnectPacket,
     details: Partial<ConnectRefusal>,

@@ -1,6 +1,6 @@
 /**
- * Cuts a client that has more waiting than it may and takes none of it. What it has not
- * acknowledged stays in its session.
+ * Disconnects a client whose outbox is full and who reads nothing. Unacknowledged messages stay in
+ * its session.
  */
 import { ReasonCode } from '@godwit/protocol';
 import type { Outbox } from '../output/outbox.ts';
@@ -15,7 +15,7 @@ interface SlowConnection {
 
 export class SlowClient extends SilenceDeadline {
   readonly #connection: SlowConnection;
-  /** What it had taken when the time began. */
+  /** The outbox's `takenBytes` when the timeout started. */
   #takenBytes: number;
 
   constructor(connection: SlowConnection) {
@@ -24,7 +24,7 @@ export class SlowClient extends SilenceDeadline {
     this.#takenBytes = 0;
   }
 
-  /** The outbox is full: the time begins, unless it is running. */
+  /** Starts the timeout unless it is already running. */
   begin(): void {
     if (this.dueTick === 0) this.#wait();
   }

@@ -1,7 +1,6 @@
 /**
- * The memory of all CONNECTs together that are not whole yet. Whoever sends it need not have said who it
- * is: when there is too much, the client goes that has been at it longest, for an honest one is done in
- * no time.
+ * Limits the total memory of incomplete CONNECTs, whose senders are not authenticated yet. At the
+ * limit the oldest connection is closed, because an honest client finishes quickly.
  */
 import type { Metrics } from '../metrics/metrics.ts';
 
@@ -13,11 +12,11 @@ interface Connecting {
 export class UnfinishedConnects {
   readonly #bytesMax: number;
   readonly #metrics: Metrics;
-  /** Of each connection its bytes; who began first comes first. */
+  /** Buffered bytes per connection, oldest connection first. */
   readonly #connections: Map<Connecting, number>;
   #bytes: number;
 
-  /** @param bytesMax of all of them; one alone may have more */
+  /** @param bytesMax the total limit; a single connection may exceed it */
   constructor(bytesMax: number, metrics: Metrics) {
     this.#bytesMax = bytesMax;
     this.#metrics = metrics;
@@ -41,7 +40,7 @@ export class UnfinishedConnects {
     }
   }
 
-  /** Its packet is whole, or never will be. */
+  /** Stops counting a connection that has completed its packet or has closed. */
   release(connection: Connecting): void {
     this.#bytes -= this.#connections.get(connection) ?? 0;
     this.#connections.delete(connection);

@@ -1,9 +1,9 @@
-/** PUBACK, PUBREC, PUBREL and PUBCOMP from a client. */
+/** Handles PUBACK, PUBREC, PUBREL and PUBCOMP from a client. */
 import { type AcknowledgementPacket, decodePacket, PacketType, ReasonCode } from '@godwit/protocol';
 import type { Connection } from '../connection/connection.ts';
 import type { Session } from '../session/session.ts';
 
-/** The connection's reader stands on an acknowledgement of `type`. */
+/** Handles the connection's current packet, an acknowledgement of `type`. */
 export function onAcknowledgement(
   connection: Connection,
   type: AcknowledgementPacket['type'],
@@ -13,7 +13,7 @@ export function onAcknowledgement(
   let packetId = 0;
   let reasonCode = 0;
   if (end - bodyStart === 2) packetId = (bytes[bodyStart] << 8) | bytes[bodyStart + 1];
-  // Anything but the short form, and what the short form may not hold, goes through the codec.
+  // The codec decodes the long form, and rejects a packet identifier of 0.
   if (packetId === 0) {
     const packet = decodePacket(bytes, reader.header, bodyStart, end, version);
     ({ packetId, reasonCode } = packet as AcknowledgementPacket);
@@ -34,7 +34,7 @@ export function onAcknowledgement(
   }
 }
 
-/** [MQTT-4.3.3-11] also for an identifier that is not known, saying so */
+/** Answers with PUBCOMP, which reports an unknown packet identifier. [MQTT-4.3.3-11] */
 function onPubrel(connection: Connection, session: Session, packetId: number): void {
   const { durable } = session;
   const isKnown = session.inbound.release(packetId);
@@ -42,7 +42,7 @@ function onPubrel(connection: Connection, session: Session, packetId: number): v
   const complete = (): void => connection.acknowledge(PacketType.pubcomp, packetId, reasonCode);
   if (durable === null || !durable.inboundReleased(packetId)) complete();
   else {
-    // Sent before that, a message with the same identifier could be taken for this one.
+    // PUBCOMP waits for the disk, or a new message with this identifier could pass for a duplicate.
     durable.settle(() => {
       if (session.outlet === connection) complete();
     });

@@ -1,6 +1,6 @@
 /**
- * Enhanced authentication (section 4.12): carries data between a client and the method it chose,
- * before CONNACK and again whenever the client wishes. What the data means is the method's.
+ * Enhanced authentication (section 4.12). It carries data between a client and its chosen method,
+ * before CONNACK and at each re-authentication. Only the method interprets the data.
  */
 import {
   type AuthPacket,
@@ -27,10 +27,10 @@ interface AuthContext extends PermissionContext {
   readonly limits: Limits;
 }
 
-/** Of the method that was asked. */
+/** The refusal for a method that times out. */
 const noAnswer: ConnectRefusal = { reasonCode: ReasonCode.serverUnavailable };
 
-/** Goes on with a CONNECT whose client has proved who it is. */
+/** Continues a CONNECT after successful authentication. */
 type Admit = (
   connection: Connection,
   packet: ConnectPacket,
@@ -50,7 +50,7 @@ export class AuthHandler {
     this.#admit = admit;
   }
 
-  /** CONNECT names `methodName`. */
+  /** Starts authentication for a CONNECT that names a method. */
   onConnect(
     connection: Connection,
     packet: ConnectPacket,
@@ -70,7 +70,7 @@ export class AuthHandler {
     return this.#begin(connection, authentication, request, authenticationData);
   }
 
-  /** The connection's reader stands on an AUTH, before CONNACK or after. */
+  /** Handles an AUTH, before or after CONNACK. */
   onAuth(connection: Connection): void | Promise<void> {
     const { bytes, header, bodyStart, end } = connection.reader;
     const packet = decodePacket(bytes, header, bodyStart, end, connection.version) as AuthPacket;
@@ -83,7 +83,7 @@ export class AuthHandler {
     if (packet.properties?.authenticationMethod !== authentication.method.name) {
       throw new ProtocolError(ReasonCode.protocolError, 'AUTH is not of the method of CONNECT');
     }
-    // [MQTT-4.12.0-3] [MQTT-4.12.1-1] a second re-authentication has to wait for the first
+    // A second re-authentication must wait for the first. [MQTT-4.12.0-3] [MQTT-4.12.1-1]
     const isBegun = authentication.exchange !== null;
     const due = isBegun ? ReasonCode.continueAuthentication : ReasonCode.reAuthenticate;
     if (packet.reasonCode !== due) {
@@ -121,7 +121,7 @@ export class AuthHandler {
   ): void | Promise<void> {
     const step = this.#context.hookRunner.withinTime(authentication.exchange!.next(data), noAnswer);
     const answered = (answer: AuthStep): void | Promise<void> =>
-      // The client may have gone while we asked.
+      // The client may have left while the method was running.
       connection.phase < Phase.closing
         ? this.#answer(connection, authentication, answer)
         : undefined;
@@ -160,11 +160,11 @@ export class AuthHandler {
     authentication.exchange = null;
     authentication.connect = null;
     if (connect !== null) return this.#admit(connection, connect, success);
-    // What it may do, and what it has subscribed to, is another's.
+    // The permissions and subscriptions belong to the original user.
     if (success.username !== connection.client.username) {
       return this.#refuse(connection, { reasonCode: ReasonCode.notAuthorized });
     }
-    // Who proves anew who it is may have been given or denied permissions.
+    // The new credentials may carry different permissions.
     const { client } = connection;
     connection.client = changedClient(client, { identity: success.identity });
     connection.permitUntil(success.expiresAtMs);
@@ -193,7 +193,7 @@ export class AuthHandler {
     if (!isSent) this.#refuse(connection, { reasonCode: ReasonCode.packetTooLarge });
   }
 
-  /** [MQTT-4.12.0-4] before CONNACK, [MQTT-4.12.1-2] after it */
+  /** Refuses with CONNACK [MQTT-4.12.0-4], or later with DISCONNECT [MQTT-4.12.1-2]. */
   #refuse(connection: Connection, refusal: ConnectRefusal): void {
     this.#context.metrics.authenticationsRefused += 1;
     const { reasonCode } = refusal;

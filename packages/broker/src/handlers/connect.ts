@@ -1,4 +1,4 @@
-/** CONNECT: who it is, whether they are welcome, which session is theirs, what we agree on. */
+/** Handles CONNECT: authenticates the client, finds its session and negotiates the limits. */
 import {
   type ConnackPacket,
   type ConnackProperties,
@@ -45,25 +45,25 @@ export interface ConnectContext extends ChecksContext, WillRules {
   readonly httpRequests: WeakMap<object, HttpRequest>;
 }
 
-/** Absent Receive Maximum means this. */
+/** The Receive Maximum that applies if the property is absent. */
 const receiveMaximumDefault = 65_535;
 const assignedIdBytes = 16;
 
-/** What CONNACK says beside what was agreed on. */
+/** The result of a successful authentication. */
 type Acceptance = Welcome & Pick<AuthSuccess, 'data'>;
 
-/** A hook has not answered. */
+/** The refusal for a hook that times out. */
 const unavailable: ConnectRefusal = { reasonCode: ReasonCode.serverUnavailable };
 
 const plainWelcome: Acceptance = { reasonCode: ReasonCode.success };
-/** Nobody was asked. */
+/** The result when there is no `authenticate` hook. */
 const unproved: Acceptance = { reasonCode: ReasonCode.success, isAnonymous: true };
 
 const foreignSession: Partial<ConnectRefusal> = {
   reasonString: 'the session of this client identifier is of another user',
 };
 
-/** Handles the packets of each connection up to CONNACK, and its authentication ever after. */
+/** Handles all packets before CONNACK, and AUTH packets after it. */
 export class ConnectHandler {
   readonly #context: ConnectContext;
   readonly #publishWill: (will: PendingWill) => void;
@@ -83,7 +83,7 @@ export class ConnectHandler {
     );
   }
 
-  /** The connection's reader stands on a packet that came before CONNACK went. */
+  /** Handles a packet that arrives before CONNACK is sent. */
   onConnecting(connection: Connection): void | Promise<void> {
     if (connection.authentication === null) return this.#onConnect(connection);
     switch (connection.reader.header >> 4) {
@@ -98,7 +98,7 @@ export class ConnectHandler {
     }
   }
 
-  /** The reader of an open connection stands on an AUTH. */
+  /** Handles an AUTH on an open connection. */
   onAuth(connection: Connection): void | Promise<void> {
     return this.#auth.onAuth(connection);
   }
@@ -126,7 +126,7 @@ export class ConnectHandler {
       : this.#auth.onConnect(connection, packet, method, http);
   }
 
-  /** Takes over from CONNECT what holds for the connection whatever comes of it. */
+  /** Copies the settings from CONNECT that apply even if the client is refused. */
   #adopt(connection: Connection, packet: ConnectPacket): void {
     const { protocolVersion, properties } = packet;
     const { remoteAddress, remotePort, peerCertificate, claimedAddress } = connection.client;
@@ -274,7 +274,7 @@ export class ConnectHandler {
       };
       keepAlive = imposed ?? keepAlive;
     }
-    // [MQTT-3.1.2-24] found out before anything is changed for the sake of this client
+    // Check the size of CONNACK before any state changes. [MQTT-3.1.2-24]
     if (!connection.takes(connack)) {
       connection.refuse(ReasonCode.packetTooLarge);
       return;
@@ -306,7 +306,7 @@ export class ConnectHandler {
     latencies.connect.observe((clock.monotonicMs() - connection.acceptedMs) / 1000);
     connection.startKeepAlive(keepAlive);
     connection.permitUntil(admission.expiresAtMs);
-    // What a session has subscribed to may have been allowed at another time, or to another user.
+    // The session's subscriptions may have been allowed under older rules, or for another user.
     checks.applyPermissions(session);
     session.attach(connection, packet.properties?.receiveMaximum ?? receiveMaximumDefault);
     if (session.durable !== null) void durability!.save(session);
@@ -314,7 +314,7 @@ export class ConnectHandler {
     this.#context.hookRunner.watch('onConnect', connection.client, result);
   }
 
-  /** Whether a session for this client is there and its own, or may be made; refuses it otherwise. */
+  /** Whether the client may resume or create its session. If not, it is refused. */
   #mayHaveSession(connection: Connection, owner: string | null, expirySeconds: number): boolean {
     const { sessions, sessionTakeover, metrics } = this.#context;
     const { clientId } = connection.client;
@@ -332,14 +332,14 @@ export class ConnectHandler {
     return false;
   }
 
-  /** The reason code to refuse a client with that would be welcome, 0 for none. */
+  /** Makes the last admission checks. @returns the reason code of a refusal, or 0 */
   #enter({ client }: Connection): number {
     const { sessions, admission } = this.#context;
     const other = connectionOf(sessions.get(client.clientId))?.client;
     return admission.enter(client, other !== undefined && other.username === client.username);
   }
 
-  /** Whether a session for this client is there or may be made. */
+  /** Whether the client's session exists or the limits allow a new one. */
   #hasRoom({ client }: Connection, owner: string | null, expirySeconds: number): boolean {
     const { sessions, limits, durability } = this.#context;
     const session = sessions.get(client.clientId);
@@ -350,7 +350,7 @@ export class ConnectHandler {
     return sessions.size < sessionsMax && (!hasOwn || sessions.ownedBy(owner) < ownMax);
   }
 
-  /** Seconds that the session is to outlive its connection. [MQTT-3.1.2-23] */
+  /** The granted Session Expiry Interval. [MQTT-3.1.2-23] */
   #expirySeconds(packet: ConnectPacket): number {
     const { sessionExpiryMaxSeconds } = this.#context.limits;
     let wanted = packet.properties?.sessionExpiryInterval ?? 0;
@@ -358,7 +358,7 @@ export class ConnectHandler {
     return Math.min(wanted, sessionExpiryMaxSeconds);
   }
 
-  /** Finds or makes the session, ending whatever connection it has. [MQTT-3.1.4-3] */
+  /** Resumes or creates the session, and ends its previous connection. [MQTT-3.1.4-3] */
   #session(
     connection: Connection,
     packet: ConnectPacket,
@@ -370,7 +370,7 @@ export class ConnectHandler {
     const current = sessions.get(clientId);
     if (current !== undefined && current.outlet !== null) {
       metrics.takeovers += 1;
-      // May end the session, and publishes its will if that is due without waiting.
+      // This may end the session, and publishes a will that has no delay.
       current.outlet.disconnect(ReasonCode.sessionTakenOver);
     }
     const stored = sessions.get(clientId);
@@ -387,7 +387,7 @@ export class ConnectHandler {
     return { session, isResumed: false };
   }
 
-  /** What CONNACK states: only what differs from what the client asked for or may assume. */
+  /** The CONNACK properties that differ from the client's request or from the defaults. */
   #agreement(
     connection: Connection,
     packet: ConnectPacket,
@@ -412,7 +412,7 @@ export class ConnectHandler {
     return properties;
   }
 
-  /** What CONNACK says on behalf of whoever let the client in. */
+  /** The CONNACK properties that come from authentication. */
   #addition(
     connection: Connection,
     packet: ConnectPacket,

@@ -1,8 +1,7 @@
-/** DISCONNECT from a client: its goodbye, or its reason for going without one. */
+/** Handles DISCONNECT from a client. */
 import { type DisconnectPacket, decodePacket, ProtocolError, ReasonCode } from '@godwit/protocol';
 import type { Connection } from '../connection/connection.ts';
 
-/** The connection's reader stands on a DISCONNECT. */
 export function onDisconnect(connection: Connection): void {
   const { reader, version, context } = connection;
   const { bytes, header, bodyStart, end } = reader;
@@ -15,9 +14,9 @@ export function onDisconnect(connection: Connection): void {
       'DISCONNECT of a client has a Server Reference',
     );
   }
-  // There is no session yet where a client gives up in the midst of proving who it is.
+  // A client that gives up during authentication has no session yet.
   if (sessionExpiryInterval !== undefined && session !== null) {
-    // Section 3.14.2.2.2: what CONNECT, not our limit, set to 0 stays 0
+    // If CONNECT (rather than our limit) set the expiry to 0, it must stay 0. (Section 3.14.2.2.2)
     const { sessionExpiryMaxSeconds } = context.limits;
     const wasZero = session.expirySeconds === 0 && sessionExpiryMaxSeconds !== 0;
     if (wasZero && sessionExpiryInterval !== 0) {

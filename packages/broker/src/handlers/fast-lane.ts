@@ -1,15 +1,13 @@
 /**
- * Forwards a run of adjacent PUBLISH packets as one range of bytes.
+ * Forwards a run of adjacent PUBLISH packets as one range of bytes. The packets of a run:
+ * - lie side by side in one buffer of one connection;
+ * - have the same QoS, and no DUP, RETAIN or Topic Alias;
+ * - share an up-to-date route without groups, identifiers, No Local or storage;
+ * - are authorized and within the client's limits.
  *
- * Invariants: a run is packets of one connection that lie side by side in one buffer, all with the
- * same QoS, without DUP, RETAIN and Topic Alias, on one route that is up to date, whose receivers
- * take them as they come (no group, no identifiers, no No Local, nothing to be stored), and all
- * allowed to the client and within what it may send. Each receiver decides whether it takes the
- * run whole.
- *
- * The others get them one by one, each in full before the next. The publisher's acknowledgements
- * follow the run, unless it is among the receivers: then each has its place after its message. A run
- * ends before anything else of its connection is handled and before its buffer is used again.
+ * A receiver that declines the run gets the messages one by one. The publisher's acknowledgements
+ * follow the run; if the publisher is also a receiver, each follows its message. A run ends before
+ * any other packet of its connection is handled, and before its buffer is reused.
  */
 import { FrameReader, PacketType, PublishView, ReasonCode } from '@godwit/protocol';
 import type { Connection } from '../connection/connection.ts';
@@ -47,7 +45,7 @@ export class FastLane {
   readonly #reader: FrameReader;
   readonly #view: PublishView;
   readonly #message: Message;
-  /** For what is kept of the packets that are sent one by one. */
+  /** Memory for the messages that receivers keep. */
   readonly #room: KeepRoom;
 
   constructor(context: LaneContext) {
@@ -62,10 +60,7 @@ export class FastLane {
     this.#message = new Message('live', this.#room);
   }
 
-  /**
-   * Adds the packet on which the connection's reader stands and `view` looks, which must fit the
-   * invariants.
-   */
+  /** Adds the connection's current packet, which must meet the conditions for a run. */
   add(connection: Connection, route: Route, view: PublishView): void {
     const { reader } = connection;
     if (this.#from === connection && this.#route === route && this.#run.extend(reader, view))
@@ -110,7 +105,7 @@ export class FastLane {
     if (qos > 0 && !isEcho) acknowledge(run, from, subscriptions.length > 0);
   }
 
-  /** For all who cannot take the run as it is: each packet is encoded once for all of them. */
+  /** Offers each message to the receivers that declined the run. They share its encoding. */
   #sendOneByOne(run: PublishRun, from: Connection, isEcho: boolean): void {
     const reader = this.#reader;
     const view = this.#view;

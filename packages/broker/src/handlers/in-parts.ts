@@ -5,8 +5,8 @@ import { Phase } from '../connection/phase.ts';
 const itemsAtOnce = 100;
 
 /**
- * Has `handle` see all `items`, and calls `done` after that, unless the connection ended meanwhile.
- * A promise holds the connection.
+ * Passes `items` to `handle` in parts, then calls `done` unless the connection has ended. A
+ * returned promise pauses the connection.
  */
 export function inParts<Item>(
   connection: Connection,

@@ -1,4 +1,4 @@
-/** What each packet of a connection leads to: the one place that knows all handlers. */
+/** Dispatches each packet to its handler. Only this file knows all handlers. */
 import { decodePacket, PacketType, ProtocolError, ReasonCode } from '@godwit/protocol';
 import { Portions } from '@godwit/runtime';
 import type { Connection, PacketHandlers } from '../connection/connection.ts';
@@ -14,7 +14,7 @@ import { onSubscribe, onUnsubscribe, type SubscribeContext } from './subscribe.t
 
 interface HandlerContext extends ConnectContext, PublishContext, SubscribeContext {}
 
-/** Sessions ended in one turn of the event loop, in one or two milliseconds. */
+/** Closed connections that are cleaned up per turn of the event loop; 1 to 2 ms of work. */
 const endedAtOnce = 64;
 
 const pingresp = new Uint8Array([PacketType.pingresp << 4, 0]);
@@ -73,7 +73,7 @@ function onOpenPacket(
     case PacketType.auth:
       return connect.onAuth(connection);
     default:
-      // [MQTT-3.1.0-2] a second CONNECT; what only a server sends
+      // A second CONNECT, or a packet that only servers send. [MQTT-3.1.0-2]
       throw new ProtocolError(ReasonCode.protocolError, `packet type ${type} is out of place`);
   }
 }
@@ -86,7 +86,7 @@ function onPing(connection: Connection): void {
   connection.outbox.append(pingresp, 0, pingresp.length);
 }
 
-/** [MQTT-3.14.4-3] only DISCONNECT with 0x00 takes the will back */
+/** Detaches the session. Only a DISCONNECT with 0x00 discards the will. [MQTT-3.14.4-3] */
 function onGone(context: HandlerContext, connection: Connection): void {
   const { session, reasonCode, closedByClient } = connection;
   if (session === null) return;

@@ -1,4 +1,4 @@
-/** PUBLISH from a client: checked, allowed, retained, delivered, acknowledged. */
+/** Handles PUBLISH from a client: validates, authorizes, distributes and acknowledges it. */
 import { isUtf8 } from 'node:buffer';
 import {
   InboundAliases,
@@ -46,25 +46,25 @@ export interface PublishContext extends DistributeContext, LaneContext {
   readonly turns: Turns;
 }
 
-/** Of the hook that was asked. */
+/** The refusal for a hook that times out. */
 const noAnswer: Refusal = { reasonCode: ReasonCode.implementationSpecificError };
 
 /** DUP and RETAIN in the first byte of a PUBLISH. */
 const flagBits = 0x09;
-/** Larger packets with QoS 1 and 2 are not for the lane: many receivers can share their payload. */
+/** Larger QoS 1 and 2 packets skip the fast lane, so that their receivers can share the payload. */
 const numberedBytesMax = 16_384;
-/** First byte of a PUBLISH without DUP: what a permission depends on besides the topic. */
+/** Masks DUP out of a PUBLISH's first byte. A permission depends on the rest and on the topic. */
 const permittedBits = 0xf7;
 
-/** Bytes of properties that are not worth counting. */
+/** Properties up to this size do not count against the client's turn. */
 const propertyBytesFew = 256;
 
 export class PublishHandler {
   readonly #context: PublishContext;
   readonly #lane: FastLane;
-  /** Walks from a packet to its receivers; one is enough, since that is synchronous. */
+  /** Reused for every PUBLISH, which is safe because routing is synchronous. */
   readonly #live: Message;
-  /** Reads every PUBLISH; it too is done with before the next one. */
+  /** Reused to parse every PUBLISH. */
   readonly #view: PublishView;
   /** For each session, the message that waits for the answer of `authorizePublish`. */
   readonly #undecided: WeakMap<Session, Message>;
@@ -82,7 +82,7 @@ export class PublishHandler {
     this.#undecided.delete(session);
   }
 
-  /** The connection's reader stands on a PUBLISH. */
+  /** Handles the connection's current packet, a PUBLISH. */
   onPublish(connection: Connection): void | Promise<void> {
     const { reader } = connection;
     const view = this.#view;
@@ -108,18 +108,18 @@ export class PublishHandler {
     return this.#general(connection, view, route);
   }
 
-  /** Whether a message with QoS 1 or 2 is new, and one that is taken whatever becomes of it. */
+  /** Whether a QoS 1 or 2 message may use the fast lane: it is new and cannot be refused. */
   #isNumberedPlain({ reader, session }: Connection, { qos, packetId }: PublishView): boolean {
     const { limits, queueFullPolicy } = this.#context;
     const { inbound } = session!;
     if (qos > limits.maximumQoS || queueFullPolicy === 'reject') return false;
     if (reader.end - reader.start > numberedBytesMax || !inbound.hasRoom) return false;
-    // One with QoS 1 is acknowledged before anything else can come: it takes no place. With QoS 2, to
-    // ask twice whether it is new changes nothing.
+    // QoS 1 is acknowledged before any other packet, so it needs no slot in the window. For a QoS 2
+    // duplicate, the general path can safely call `received` again.
     return qos === 1 || inbound.received(2, packetId);
   }
 
-  /** The connection's reader stands on a PUBLISH that is one too many for its client's rate. */
+  /** Handles a PUBLISH that exceeds the client's rate limit. */
   onRefused(connection: Connection): void {
     const { reader, withProperties, session } = connection;
     const { metrics } = this.#context;
@@ -128,12 +128,12 @@ export class PublishHandler {
     view.read(reader.bytes, reader.header, reader.bodyStart, reader.end, connection.version);
     const { qos, packetId } = view;
     metrics.publishesRefusedRate += 1;
-    // 0x96 stands in DISCONNECT only; without it nothing else can tell a publisher.
+    // No acknowledgement can carry a refusal here, so disconnect with 0x96.
     if (qos === 0 || !withProperties) {
       connection.disconnect(ReasonCode.messageRateTooHigh);
       return;
     }
-    // What the topic alias stands for is true for the messages that follow.
+    // A Topic Alias that this packet sets still applies to later messages.
     const route = this.#route(connection, view);
     if (!session!.inbound.received(qos, packetId)) void this.#answerAgain(connection, packetId);
     else {
@@ -165,7 +165,7 @@ export class PublishHandler {
       if (!inbound.isKnown(packetId)) checkUnreleased(inbound.size, inflightMax);
     }
     if (qos !== 0 && !connection.session!.inbound.received(qos, packetId)) {
-      // [MQTT-4.3.3-10] sent again: answered again, not passed on again
+      // Acknowledge a duplicate, but do not deliver it again. [MQTT-4.3.3-10]
       return this.#answerAgain(connection, packetId);
     }
     if (view.retain) this.#context.turns.add(Work.retain);
@@ -231,7 +231,7 @@ export class PublishHandler {
     }
     if (hookRunner.isStopped || (!isCurrent && message.qos > 0)) return;
     if (refusal === noAnswer && message.qos > 0 && !connection.withProperties) {
-      // An acknowledgement would say that the message was taken.
+      // Before 5.0, any acknowledgement means success.
       connection.disconnect(refusal.reasonCode);
       return;
     }
@@ -248,7 +248,7 @@ export class PublishHandler {
     return this.#decided(connection, message, route, packetId, refusal);
   }
 
-  /** The payload says that it is UTF-8, and the owner wants to know. (Section 3.3.2.3.2) */
+  /** The payload is declared as UTF-8, and `checkPayloadFormat` is on. (Section 3.3.2.3.2) */
   #mustCheckPayload({ payloadFormatAt, bytes }: PublishView): boolean {
     return this.#context.checkPayloadFormat && payloadFormatAt >= 0 && bytes[payloadFormatAt] === 1;
   }
@@ -262,7 +262,7 @@ export class PublishHandler {
     this.#acknowledge(connection, message, packetId, ReasonCode.quotaExceeded);
   }
 
-  /** QoS 0 has no other answer than the end of the connection. */
+  /** Refuses a payload that is not UTF-8. QoS 0 has no acknowledgement, so the connection ends. */
   #refusePayload(connection: Connection, message: Message, packetId: number): void {
     this.#context.metrics.payloadsInvalid += 1;
     if (message.qos === 0) {
@@ -271,7 +271,7 @@ export class PublishHandler {
     this.#acknowledge(connection, message, packetId, ReasonCode.payloadFormatInvalid);
   }
 
-  /** Whether the client need not be asked about: no hook, or it was asked for the same just now. */
+  /** Whether the client may publish without asking: there is no hook, or its answer is cached. */
   #isAllowed(connection: Connection, route: Route): boolean {
     const { access, allowedRoute, allowedHeader, reader } = connection;
     if (access.authorizePublish === undefined) return !route.isReserved;
@@ -294,7 +294,7 @@ export class PublishHandler {
     return undefined;
   }
 
-  /** A promise holds the connection until there is room for the message. */
+  /** Distributes an authorized message. A promise pauses the connection until there is room. */
   #accept(
     connection: Connection,
     message: Message,
@@ -303,9 +303,9 @@ export class PublishHandler {
   ): void | Promise<void> {
     const { metrics, received, hooks, durability, load } = this.#context;
     if (durability?.isFull && needsStorage(message, route)) {
-      // Before 5.0 a publisher cannot be told: it has to wait.
+      // Before 5.0 a PUBLISH cannot be refused, so the publisher has to wait.
       if (!connection.withProperties && message.qos > 0) {
-        // Should the client go meanwhile, it sends this again, and that must not pass for taken.
+        // If the client reconnects meanwhile, its resend must not pass for a duplicate.
         if (message.qos === 2) connection.session!.inbound.release(packetId);
         return this.#wait(durability.room(connection), connection, message.kept(), route, packetId);
       }
@@ -382,8 +382,8 @@ export class PublishHandler {
   }
 
   /**
-   * For the sessions that could not get the message yet: the others have it. Its publisher, of a
-   * version before 5.0, cannot be told, and has no acknowledgement until all is stored.
+   * Retries storing a message that the receivers in memory already have. Its publisher is older
+   * than 5.0 and cannot be refused, so the acknowledgement waits until the message is stored.
    */
   async #storeLater(
     connection: Connection,
@@ -400,13 +400,15 @@ export class PublishHandler {
       publisher === null
         ? await late.store(kept, () => connection.phase === Phase.open)
         : await late.storeOf(publisher, packetId, kept);
-    // A publisher that has gone asks again.
+    // A publisher that has left will resend the message.
     if (!isStored || connection.phase !== Phase.open) return;
     if (ackLevel(connection, route) !== 'memory') this.#answer(connection, qos, packetId, 0);
     else this.#acknowledge(connection, kept, packetId, ReasonCode.success);
   }
 
-  /** What was taken before may not be durable yet, or not even stored: that holds the connection. */
+  /**
+   * Acknowledges a QoS 2 duplicate once the original is durable. A full log pauses the connection.
+   */
   #answerAgain(connection: Connection, packetId: number): void | Promise<void> {
     const { durability } = this.#context;
     if (durability === null) {
@@ -425,7 +427,7 @@ export class PublishHandler {
     return undefined;
   }
 
-  /** Acknowledges what is in the log, once it is durable. */
+  /** Acknowledges a stored message once it is durable. */
   #answer(connection: Connection, qos: QoS, packetId: number, reasonCode: number): void {
     if (qos === 0) return;
     const type = qos === 1 ? PacketType.puback : PacketType.pubrec;
@@ -440,7 +442,7 @@ export class PublishHandler {
     refusal: Refusal | null = null,
   ): void {
     const session = connection.session!;
-    // The client may have gone while its permission was asked for.
+    // The client may have left while the hook was running.
     const isHere = session.outlet === connection;
     if (message.qos === 1 && isHere) {
       session.inbound.acknowledge();
@@ -477,7 +479,7 @@ export class PublishHandler {
 
   #checked(bytes: Uint8Array, start: number, end: number): Route {
     const { topicBytesMax, topicLevelsMax } = this.#context.limits;
-    // Section 3.3.2.3.4: only an alias may stand for the topic
+    // The topic may be empty only with a Topic Alias. (Section 3.3.2.3.4)
     if (start === end) throw new ProtocolError(ReasonCode.protocolError, 'PUBLISH has no topic');
     if (end - start > topicBytesMax) {
       throw new ProtocolError(ReasonCode.topicNameInvalid, 'topic is too long');
@@ -522,12 +524,12 @@ function cachePermission(connection: Connection, { qos, retain }: Message, route
   connection.allowedHeader = publishHeader(qos, retain, false);
 }
 
-/** U+0000 is fine here, unlike in MQTT's own strings. */
+/** Whether the payload is valid UTF-8. Unlike MQTT's own strings, it may contain U+0000. */
 function hasTextPayload({ bytes, payloadStart, payloadEnd }: PublishView): boolean {
   return isUtf8(bytes.subarray(payloadStart, payloadEnd));
 }
 
-/** Whether a PUBLISH is acknowledged before it is on the disk. */
+/** The topic's acknowledgement level, or else the listener's. */
 function ackLevel(connection: Connection, route: Route): AckLevel {
   return route.ackLevel ?? connection.ackLevel;
 }

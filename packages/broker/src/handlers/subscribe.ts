@@ -1,4 +1,4 @@
-/** SUBSCRIBE and UNSUBSCRIBE from a client. */
+/** Handles SUBSCRIBE and UNSUBSCRIBE from a client. */
 import { isDeepStrictEqual } from 'node:util';
 import {
   decodePacket,
@@ -45,26 +45,25 @@ export interface SubscribeContext {
   readonly durability: Durability | null;
 }
 
-/** Of the hook that was asked. */
+/** The reason code for a hook that times out. */
 const noAnswer = ReasonCode.implementationSpecificError;
 
-/** A request of a SUBSCRIBE with what became of it. */
+/** A filter of a SUBSCRIBE that was granted. */
 interface Granted {
   readonly request: SubscriptionRequest;
   readonly subscription: Subscription<Session>;
   readonly parsed: ParsedFilter;
-  /** What the subscription was before; null when the filter was not subscribed. */
+  /** The subscription's previous options; null if it is new. */
   readonly before: SubscriptionOptions | null;
 }
 
-/** What became of the filters of a SUBSCRIBE, as far as it was handled. */
+/** The results for the filters of a SUBSCRIBE that were handled so far. */
 interface Answers {
   readonly reasonCodes: number[];
   /** Null for a filter that was refused. */
   readonly granted: (Granted | null)[];
 }
 
-/** The connection's reader stands on a SUBSCRIBE. */
 export function onSubscribe(
   context: SubscribeContext,
   connection: Connection,
@@ -103,7 +102,7 @@ function handle(
   const { hookRunner } = context;
   const { rulesVersion } = hookRunner;
   context.turns.add(requests.length * Work.subscribe);
-  // All of them before anyone is asked: what is no filter may end the connection.
+  // Validate all filters before calling a hook, because an invalid one may end the connection.
   const refusals = requests.map(({ filter }) => refusal(context, connection, filter));
   const verdicts = requests.map((request, i) => refusals[i] ?? ask(context, connection, request));
   if (verdicts.some(verdict => typeof verdict !== 'number')) {
@@ -119,7 +118,6 @@ function handle(
   return subscribe(context, connection, requests, identifier, verdicts as number[], answers);
 }
 
-/** The connection's reader stands on an UNSUBSCRIBE. */
 export function onUnsubscribe(
   context: SubscribeContext,
   connection: Connection,
@@ -164,7 +162,7 @@ function unsubscribe(
   return removals.length > 0 ? Promise.all(removals).then(() => {}) : undefined;
 }
 
-/** [MQTT-3.1.2-24] a client that cannot be answered is told so before anything has changed */
+/** Throws before any change if the answer is too large for the client. [MQTT-3.1.2-24] */
 function requireRoom(connection: Connection, answer: Packet): void {
   if (connection.takes(answer)) return;
   throw new ProtocolError(ReasonCode.packetTooLarge, 'the answer exceeds Maximum Packet Size');
@@ -175,7 +173,7 @@ function decode(connection: Connection): Packet {
   return decodePacket(bytes, header, bodyStart, end, connection.version);
 }
 
-/** The reason code by which SUBACK refuses a filter for its form, if it does. */
+/** The SUBACK reason code for an invalid, unsupported or oversized filter; otherwise undefined. */
 function refusal(
   context: SubscribeContext,
   connection: Connection,
@@ -196,14 +194,14 @@ function refusal(
   return ReasonCode.topicFilterInvalid;
 }
 
-/** The reason code that SUBACK has for `request`, as far as that is clear before subscribing. */
+/** Authorizes a filter. @returns the granted QoS, or the reason code of a refusal */
 function ask(
   context: SubscribeContext,
   connection: Connection,
   { filter, qos }: SubscriptionRequest,
 ): number | Promise<number> {
   const { access } = connection;
-  // [MQTT-3.2.2-10] any QoS may be asked for; granted is what messages can come with
+  // A client may request any QoS, but gets at most `maximumQoS`. [MQTT-3.2.2-10]
   const granted = Math.min(qos, context.limits.maximumQoS) as QoS;
   if (access.authorizeSubscribe === undefined) return granted;
   const code = (answer: SubscribeAnswer): number => subackCode(answer, granted);
@@ -212,18 +210,18 @@ function ask(
     const answer = context.hookRunner.withinTime(asked, noAnswer);
     return isPending(answer) ? answer.then(code) : code(answer);
   } catch (error) {
-    // Answers to other filters may be under way: they and this one are waited for together.
+    // Reject instead of throwing, so that the pending answers for other filters are handled too.
     return Promise.reject(error);
   }
 }
 
-/** Before 5.0 there is no way to refuse a filter for its form. */
+/** Refuses an invalid filter. Before 5.0 that ends the connection. */
 function invalidFilter(connection: Connection): number {
   if (connection.withProperties) return ReasonCode.topicFilterInvalid;
   throw new ProtocolError(ReasonCode.topicFilterInvalid, 'topic filter is not valid');
 }
 
-/** [MQTT-3.8.4-5] the filters one after the other, with one SUBACK */
+/** Subscribes to the filters in order, and collects the results for one SUBACK. [MQTT-3.8.4-5] */
 function subscribe(
   context: SubscribeContext,
   connection: Connection,
@@ -233,12 +231,12 @@ function subscribe(
   answers: Answers,
 ): void | Promise<void> {
   const { session } = connection;
-  // The client may have gone while its permission was asked for, and its session with it.
+  // The client and its session may have gone while the hook was running.
   if (session === null || session.outlet !== connection) return undefined;
   const granted: (Granted | null)[] = [];
   const reasonCodes = codes.map((code, i) => {
     granted.push(null);
-    // A hook that hears of one filter may end the connection, and the session with it.
+    // The `onSubscribe` hook of an earlier filter may have ended the connection and the session.
     if (code >= 0x80 || session.outlet !== connection) return code;
     const request = requests[i];
     const { filter } = request;
@@ -272,7 +270,7 @@ function subscribe(
   return undefined;
 }
 
-/** Whether the bounds allow a session one more subscription. */
+/** Whether the limits allow the session another subscription. */
 function hasRoom(
   context: SubscribeContext,
   { subscriptions, wildcards }: Session,
@@ -287,8 +285,8 @@ function hasRoom(
 }
 
 /**
- * Puts subscriptions of a durable session on record. Where there is no room for one, all is as it was
- * before, and it is null in `granted`.
+ * Stores the subscriptions of a durable session. A subscription that finds no room is rolled back
+ * and set to null in `granted`.
  */
 async function record(
   context: SubscribeContext,
@@ -329,14 +327,14 @@ function confirm(
   { reasonCodes, granted }: Answers,
 ): void {
   const { session } = connection;
-  // The client may have gone while its permission was asked for, and its session with it.
+  // The client and its session may have gone while the hook was running.
   if (session === null || session.outlet !== connection) return;
   connection.send({ type: PacketType.suback, packetId, reasonCodes });
   if (session.outlet !== connection) return;
   for (const one of granted) if (one !== null) sendRetained(context, session, one);
 }
 
-/** [MQTT-3.8.4-3] a filter that was subscribed before gets the new options */
+/** Adds a subscription, or replaces the options of an existing one. [MQTT-3.8.4-3] */
 function enter(
   context: SubscribeContext,
   session: Session,
@@ -362,7 +360,10 @@ function optionsOf({
   return { qos, noLocal, retainAsPublished, identifier };
 }
 
-/** [MQTT-3.3.1-9] [MQTT-3.3.1-10] [MQTT-3.3.1-11]; a shared subscription gets none (4.8.2) */
+/**
+ * Applies Retain Handling. A shared subscription gets no retained messages (section 4.8.2).
+ * [MQTT-3.3.1-9] [MQTT-3.3.1-10] [MQTT-3.3.1-11]
+ */
 function wantsRetained({ request, parsed, before }: Granted): boolean {
   if (parsed.share !== null || request.retainHandling === 2) return false;
   return request.retainHandling === 0 || before === null;

@@ -1,4 +1,4 @@
-/** Which wills a broker does not take: the same that it would not take as a PUBLISH. */
+/** Checks a will against the same rules as a PUBLISH. */
 import { isUtf8 } from 'node:buffer';
 import { ReasonCode, type Will } from '@godwit/protocol';
 import { isReserved } from '../routing/reserved-topic.ts';
@@ -11,7 +11,7 @@ export interface WillRules {
   readonly checkPayloadFormat: boolean;
 }
 
-/** The reason code to refuse a CONNECT with this will with, 0 for none. */
+/** The CONNACK reason code that refuses this will; 0 if the will is acceptable. */
 export function willRefusal(will: Will, context: WillRules): number {
   const { limits, features, checkPayloadFormat } = context;
   // [MQTT-3.2.2-12]

@@ -1,6 +1,6 @@
 /**
- * One deferred call per tick that writes out every connection with something to say, so that all
- * reads of a turn of the event loop are answered by one write each.
+ * Flushes all outboxes with new data at the end of an event loop turn, so that each connection gets
+ * one write per turn.
  */
 import type { Clock } from '@godwit/runtime';
 import type { Histogram } from '../metrics/histogram.ts';
@@ -9,15 +9,15 @@ interface Flushable {
   flush(): void;
 }
 
-/** One turn in so many is timed. A power of 2. */
+/** One in this many turns is timed. Must be a power of 2. */
 const timedTurns = 8;
 
 export class Flusher {
   readonly #clock: Clock;
-  /** Seconds that a turn took, from its first answer on. */
+  /** Seconds from a turn's first output to the end of its flush. */
   readonly #durations: Histogram;
   #turns: number;
-  /** Monotonic time of the first answer; 0 while the turn is not timed. */
+  /** Monotonic time of the turn's first output; 0 if the turn is not timed. */
   #sinceMs: number;
   #dirty: Flushable[];
   #spare: Flushable[];
@@ -35,7 +35,7 @@ export class Flusher {
     this.#run = () => this.#flush();
   }
 
-  /** Has `outbox` flushed at the end of this tick; the outbox calls it once per tick. */
+  /** Schedules a flush for the end of this turn. Each outbox calls this once per turn at most. */
   add(outbox: Flushable): void {
     this.#dirty.push(outbox);
     if (!this.#scheduled) {

@@ -1,15 +1,15 @@
 /**
- * The memory of all connections together for what their clients have not taken. Counts by blocks,
- * so it costs nothing per message; a block that several connections share counts once.
+ * Limits the total memory of unsent data over all connections. It counts blocks, so it costs
+ * nothing per message. A shared block counts once.
  */
 
-/** A client may always have this much waiting. */
+/** The smallest budget of a connection, in bytes. */
 const fairShareMin = 65_536;
 
 export class OutboundBudget {
-  /** Bytes that one connection may have waiting, now. */
+  /** The current budget of each connection. */
   bytesMax: number;
-  /** Connections have their fair share only, because all of them together have too much. */
+  /** The total limit was exceeded, so each connection gets only its fair share. */
   isTight: boolean;
   readonly #ownMax: number;
   readonly #totalMax: number;
@@ -17,9 +17,9 @@ export class OutboundBudget {
   #total: number;
 
   /**
-   * @param ownMax bytes for one connection while there is enough for all
-   * @param totalMax bytes above which each gets its fair share only, until half of them are left
-   * @param connections how many there are
+   * @param ownMax the normal budget of one connection, in bytes
+   * @param totalMax above this total, fair shares apply until the total has fallen to half of it
+   * @param connections returns the number of connections
    */
   constructor(ownMax: number, totalMax: number, connections: () => number) {
     this.bytesMax = ownMax;

@@ -1,6 +1,6 @@
 /**
- * What one connection is about to send: bytes are appended all through a tick and leave in one
- * write at its end. While a write is pending the next one fills. Knows bytes only, no packets.
+ * The unsent bytes of one connection. They collect during an event loop turn and leave in one write
+ * at its end. While a write is pending, the next one fills. An outbox knows nothing of packets.
  */
 import { copyBytes } from '@godwit/protocol';
 import type { ByteStream } from '@godwit/transport';
@@ -20,53 +20,53 @@ export interface OutboxContext {
 }
 
 const none = new Uint8Array(0);
-/** Written at once: the client's progress shows in steps of this size. */
+/** Bytes per write. A slow client's progress shows in steps of this size. */
 const writtenBytesMax = 262_144;
 
-/** Told when an outbox is over its budget, and when it has room again. */
+/** Is notified when its outbox exceeds the budget, and when it has room again. */
 export interface OutboxOwner {
-  /** Sees what is written; null: nobody does. */
+  /** Sees all written bytes; null unless the connection is being traced. */
   readonly tap: { sent(bytes: Uint8Array): void } | null;
   onOutboxFull(): void;
   onOutboxDrained(): void;
 }
 
-/** A part of what is to be written, and what to give back after it. */
+/** Bytes to write, and the memory to release afterwards. */
 interface Block {
   readonly bytes: Uint8Array;
-  /** Null: not ours. */
+  /** The slab to return to the pool, or null. */
   readonly slab: Uint8Array | null;
   readonly shared: SharedBlock | null;
-  /** Of the budget; a shared block sees to that itself. */
+  /** Bytes counted against the budget. A shared block does its own counting. */
   readonly ownBytes: number;
 }
 
 /**
- * Until the owner has no more to say, then until all of that is written, to a peer that may go on or
- * has said goodbye; and after that.
+ * In `ending` the last bytes are being written; `endingAlone` is the same for a peer that has said
+ * goodbye. In `ended` the stream was told to end, and in `closed` it is gone.
  */
 const Phase = { open: 0, ending: 1, endingAlone: 2, ended: 3, closed: 4 } as const;
 
 export class Outbox {
-  /** The block being filled; write at what {@link claim} returned. */
+  /** The block being filled. Write at the offset that {@link claim} returns. */
   bytes: Uint8Array;
   /** Bytes appended and not yet taken by the operating system. */
   queuedBytes: number;
-  /** Of all that was appended, what the operating system has taken. */
+  /** Total bytes that the operating system has taken. */
   takenBytes: number;
   /** `queuedBytes` is above the budget: send nothing that can wait or be dropped. */
   isFull: boolean;
   readonly #stream: ByteStream;
   readonly #context: OutboxContext;
   readonly #owner: OutboxOwner;
-  /** Of {@link bytes}, what is filled. */
+  /** The used length of {@link bytes}. */
   #length: number;
-  /** It is to be flushed, or will be after the writes under way. */
+  /** A flush is scheduled, or will follow the pending writes. */
   #isDirty: boolean;
   #phase: (typeof Phase)[keyof typeof Phase];
-  /** Filled before `bytes`; null when there are none, as mostly. */
+  /** Full blocks that precede `bytes`; usually null. */
   #blocks: Block[] | null;
-  /** Writes under way. */
+  /** The number of pending writes. */
   #writing: number;
 
   constructor(context: OutboxContext, stream: ByteStream, owner: OutboxOwner) {
@@ -85,19 +85,19 @@ export class Outbox {
   }
 
   /**
-   * What is sent regardless of the budget has reached twice of it: a client that takes no answers
-   * is to be asked for nothing more.
+   * Answers, which ignore the budget, have filled the outbox to twice its limit. The connection
+   * must stop reading requests.
    */
   get isOverrun(): boolean {
     return this.queuedBytes > 2 * this.#context.limits.outboundBytesMax;
   }
 
-  /** Whether `size` bytes more leave the connection within its budget. */
+  /** Whether `size` more bytes fit into the budget. */
   hasRoomFor(size: number): boolean {
     return !this.isFull && this.queuedBytes + size <= this.#context.outbound.bytesMax;
   }
 
-  /** Makes room for `size` bytes at once in {@link bytes} and returns the offset to write them at. */
+  /** Reserves `size` contiguous bytes in {@link bytes}. @returns their offset */
   claim(size: number): number {
     let at = this.#length;
     if (at + size > this.bytes.length) {
@@ -114,7 +114,7 @@ export class Outbox {
     const rest = this.bytes.length - this.#length;
     let split = start;
     if (rest > 0 && rest < end - start && this.bytes.length === largeSlabBytes) {
-      // What a slow client has waiting would else take a quarter more memory than it counts for.
+      // Fill the slab, or a slow client would use a quarter more memory than is counted.
       split += rest;
       copyBytes(from, start, split, this.bytes, this.claim(rest));
     }
@@ -122,7 +122,7 @@ export class Outbox {
     copyBytes(from, split, end, this.bytes, at);
   }
 
-  /** Appends the bytes of `block` without copying them: nobody may change them any more. */
+  /** Appends a block without copying it. Its bytes must not change afterwards. */
   appendShared(block: SharedBlock): void {
     if (this.#length > 0) this.#closeBlock();
     block.hold(this.#context.outbound);
@@ -130,7 +130,7 @@ export class Outbox {
     this.#grew(block.bytes.length);
   }
 
-  /** Hands everything to the stream, unless a write is under way: its end calls this again. */
+  /** Writes the buffered data. If a write is pending, the flush follows when it completes. */
   flush(): void {
     if (this.#writing > 0 || this.#phase === Phase.closed) return;
     this.#isDirty = false;
@@ -142,7 +142,7 @@ export class Outbox {
     }
     if (this.#length > 0) this.#closeBlock();
     const blocks = this.#nextBlocks(this.#blocks);
-    // All of them from the start: the first may be taken over before the next is written.
+    // Count all writes first, because one may complete before the next is issued.
     this.#writing = blocks.length;
     this.#stream.cork();
     for (const block of blocks) this.#write(block);
@@ -150,8 +150,8 @@ export class Outbox {
   }
 
   /**
-   * Sends what was appended, then ends the stream. Nothing may be appended any more.
-   * @param isPeerDone as of {@link ByteStream.end}
+   * Sends the buffered data, then ends the stream. Nothing may be appended afterwards.
+   * @param isPeerDone see {@link ByteStream.end}
    */
   end(isPeerDone: boolean): void {
     this.#phase = isPeerDone ? Phase.endingAlone : Phase.ending;
@@ -159,7 +159,7 @@ export class Outbox {
     this.#endIfWritten();
   }
 
-  /** Forgets what was not handed to the stream; nothing is sent from here on. */
+  /** Discards unsent data. Nothing is sent after this. */
   close(): void {
     this.#phase = Phase.closed;
     if (this.bytes !== none) this.#context.slabs.give(this.bytes);
@@ -199,7 +199,7 @@ export class Outbox {
     this.bytes = size <= largeSlabBytes ? slabs.takeLarge() : newBlock(size);
   }
 
-  /** What is filled of {@link bytes}, which is empty after that. */
+  /** Detaches the used part of {@link bytes} as a block. */
   #takeBlock(): Block {
     const slab = this.bytes;
     const ownBytes = this.#length;
@@ -214,7 +214,7 @@ export class Outbox {
     this.#addBlock(bytes, slab, null);
   }
 
-  /** A large block becomes several, with the last of which it is given back. */
+  /** Queues a block. A large one is split, and its last part releases the memory. */
   #addBlock(bytes: Uint8Array, slab: Uint8Array | null, shared: SharedBlock | null): void {
     this.#blocks ??= [];
     let at = 0;
@@ -227,7 +227,7 @@ export class Outbox {
     this.#blocks.push({ bytes: rest, slab, shared, ownBytes: slab === null ? 0 : rest.length });
   }
 
-  /** Takes what is to be written next from `blocks`, which are {@link #blocks}. */
+  /** Removes the blocks for the next write from `blocks`, which must be {@link #blocks}. */
   #nextBlocks(blocks: Block[]): Block[] {
     let count = 0;
     for (let size = 0; count < blocks.length && size < writtenBytesMax; count += 1) {
@@ -245,7 +245,7 @@ export class Outbox {
     const { bytes } = block;
     this.#context.metrics.bytesSent += bytes.length;
     this.#owner.tap?.sent(bytes);
-    // Made for each write: kept, it would be a tenth of what an idle client costs.
+    // A closure per write: a lasting one would add a tenth to an idle client's memory.
     this.#stream.write(bytes, () => this.#written(block));
   }
 

@@ -1,6 +1,6 @@
 /**
- * Writes application messages to one connection: from the frame that all receivers of a layout
- * share where that is possible, else part by part.
+ * Encodes messages into one outbox. It copies a cached frame if it can, and otherwise writes the
+ * packet part by part.
  */
 import {
   copyBytes,
@@ -38,13 +38,12 @@ export interface PublishTarget {
 const topicAliasId = 0x23;
 
 /**
- * Appends a PUBLISH to the connection's outbox, and counts it.
+ * Appends a PUBLISH to the target's outbox, and counts it.
  *
- * @param header as {@link publishHeader} makes it
+ * @param header the result of `publishHeader`
  * @param packetId 0 for QoS 0
  * @param identifiers encoded Subscription Identifiers, or null; left out before 5.0
- * @returns false when the packet is larger than the client takes: nothing was written
- *   [MQTT-3.1.2-24]
+ * @returns false if the packet is too large for the client and was not written [MQTT-3.1.2-24]
  */
 export function writePublish(
   target: PublishTarget,
@@ -120,7 +119,7 @@ function write(
   return true;
 }
 
-/** A client that takes Topic Aliases gets one for a topic that comes again. [MQTT-3.1.2-26] */
+/** Uses a Topic Alias for a repeated topic, if the client accepts aliases. [MQTT-3.1.2-26] */
 function writeAliased(
   target: PublishTarget,
   aliases: OutboundAliases<string>,
@@ -138,7 +137,7 @@ function writeAliased(
   return isWritten;
 }
 
-/** Room for a Topic Alias property that stands alone: written out before the next is made. */
+/** A reused buffer for a Topic Alias property without Subscription Identifiers. */
 const loneAlias = new Uint8Array(3);
 
 function aliasProperty(alias: number, identifiers: Uint8Array | null): Uint8Array {

@@ -1,22 +1,22 @@
 /**
- * Blocks of memory for what is about to be written. A connection holds one only while it has
- * something to say, so that an idle connection costs no buffer.
+ * A pool of output buffers. A connection holds one only while it has unsent data, so an idle
+ * connection needs none.
  */
 
-/** First block of a tick: enough for acknowledgements and a few messages. */
+/** The first slab of a turn: enough for acknowledgements and a few messages. */
 export const smallSlabBytes = 2048;
-/** Block that a connection gets once it has more to say. */
+/** The slab for a connection that outgrows a small one. */
 export const largeSlabBytes = 65_536;
 
 /**
- * Memory of any size, not cleared. No Buffer: a peer in this process gets views of it, and those
- * would not be copied by `slice`.
+ * Allocates uninitialized memory. It is not a Buffer, because in-process peers get views of it and
+ * `Buffer.slice` would not copy.
  */
 export function newBlock(size: number): Uint8Array {
   return new Uint8Array(Buffer.allocUnsafeSlow(size).buffer);
 }
 
-/** Free blocks of the two sizes, last in, first out; bounded, the rest is left to the collector. */
+/** Bounded stacks of free slabs in both sizes. Surplus slabs are left to the garbage collector. */
 export class SlabPool {
   readonly #small: Uint8Array[];
   readonly #large: Uint8Array[];

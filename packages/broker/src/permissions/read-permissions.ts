@@ -89,13 +89,13 @@ function revoke(
 ): void {
   const { metrics, hooks, hookRunner, durability } = context;
   const { receiver: session, filter } = subscription;
-  // The client may have ended it while its permission was asked for.
+  // The client may have unsubscribed while the hook was running.
   if (!session.unsubscribe(subscription)) return;
   const isAwaited = session.load > 0;
   if (isAwaited) session.withdraw(filter);
   metrics.subscriptionsRevoked += 1;
   if (session.durable !== null) {
-    // What else ends a write ends the engine, which says so to everybody.
+    // A write that fails for any reason but a full disk stops the engine, which reports it.
     durability!.records.withdrawSubscription(subscription, isAwaited).catch(() => {});
   }
   hookRunner.notify('onUnsubscribe', client, () =>

@@ -1,6 +1,6 @@
 /**
- * Asks the hooks once more about what a client was allowed some time ago: its subscriptions, its
- * will, what it may receive. What is refused now ends; whether the client has to go is the caller's.
+ * Asks the hooks again about a client's subscriptions, will and receive filter. Refused
+ * subscriptions and wills end. The caller decides whether to disconnect the client.
  */
 import type { Connection } from '../connection/connection.ts';
 import { Phase } from '../connection/phase.ts';
