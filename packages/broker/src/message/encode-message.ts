@@ -1,4 +1,6 @@
-/** Messages that did not arrive as a PUBLISH: wills, and what the broker's owner publishes. */
+/**
+ * Builds the messages that do not arrive as a PUBLISH: wills, and those of the embedding program.
+ */
 import {
   encodePacket,
   FrameReader,
@@ -10,7 +12,7 @@ import {
 } from '@godwit/protocol';
 import { Message } from './message.ts';
 
-/** A message from its fields. */
+/** The fields of a message. */
 export interface MessageInit {
   readonly topic: string;
   readonly payload: Uint8Array;
@@ -22,8 +24,8 @@ export interface MessageInit {
 const anyPacketId = 1;
 
 /**
- * Encodes a message once, as 5.0, for whoever gets it.
- * @throws RangeError when a field is out of its range
+ * Encodes a message once, in the format of MQTT 5.0, for all its receivers.
+ * @throws RangeError if a field is out of range
  */
 export function encodeMessage(init: MessageInit, publisher: string): Message {
   const packet: PublishPacket = {

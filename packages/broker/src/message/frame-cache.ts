@@ -1,7 +1,7 @@
 /**
- * The frames of one live message, each encoded at most once: a layout is the version (with or
- * without properties) and whether there is a packet identifier. The packet as it arrived is one of
- * them already. First byte and identifier are patched in the receiver's copy.
+ * Caches the encoded packets of one live message. There are four layouts: with or without
+ * properties, and with or without a packet identifier. The incoming packet supplies one of them.
+ * The first byte and the identifier are patched in each receiver's copy.
  */
 import {
   copyBytes,
@@ -12,7 +12,7 @@ import {
 } from '@godwit/protocol';
 
 const layouts = 4;
-/** Stands in the frame where a receiver's packet identifier goes. */
+/** A placeholder for the receiver's packet identifier. */
 const anyPacketId = 0xffff;
 
 /** Index of a layout. */
@@ -21,7 +21,7 @@ export function layoutOf(withProperties: boolean, withPacketId: boolean): number
 }
 
 export class FrameCache {
-  /** By layout; null when it was not needed yet. */
+  /** The frame of each layout; null until it is needed. */
   readonly bytes: (Uint8Array | null)[];
   readonly start: number[];
   readonly end: number[];
@@ -43,7 +43,7 @@ export class FrameCache {
     bytes[3] = null;
   }
 
-  /** Enters the packet as it arrived, which must have no topic alias. */
+  /** Caches the incoming packet, which must have no Topic Alias. */
   adopt(
     bytes: Uint8Array,
     start: number,
@@ -58,7 +58,7 @@ export class FrameCache {
     if (withPacketId) this.packetIdAt[layout] = packetIdOffset(bytes, start);
   }
 
-  /** Makes sure that the frame of `layout` is there. */
+  /** Encodes the frame of `layout` unless it is cached. */
   require(layout: number, parts: PublishParts): void {
     if (this.bytes[layout] !== null) return;
     const withProperties = (layout & 2) !== 0;

@@ -1,17 +1,17 @@
 /**
- * Memory for the messages of one run that are kept: they go to the same sessions, so they are given
- * up at about the same time. Several small ones share a block, for a piece of memory costs more than
- * the copy that goes into it.
+ * Allocates memory for the kept messages of one run. Small messages share a block, because an
+ * allocation costs more than the copy. They go to the same sessions, so they are freed at about the
+ * same time.
  */
 
-/** A message that is left over holds no more than this. */
+/** The size of a shared block, and so the most memory that one small message can keep alive. */
 const blockBytes = 4096;
 const none = new Uint8Array(0);
 
 export class KeepRoom {
-  /** The block that {@link claim} has found room in. */
+  /** The block of the last {@link claim}. */
   bytes: Uint8Array;
-  /** Bytes of the run from the message on that is copied next. */
+  /** Bytes left in the run, including the next message to be copied. */
   left: number;
   #used: number;
 
@@ -21,7 +21,7 @@ export class KeepRoom {
     this.#used = 0;
   }
 
-  /** @returns where in {@link bytes} there is room for `size` bytes */
+  /** Reserves `size` bytes. @returns their offset in {@link bytes} */
   claim(size: number): number {
     if (this.#used + size > this.bytes.length) {
       this.bytes = new Uint8Array(Math.max(size, Math.min(blockBytes, this.left)));
@@ -32,7 +32,7 @@ export class KeepRoom {
     return at;
   }
 
-  /** The run is over: the next one has memory of its own. */
+  /** Ends the run, so that the next one starts a new block. */
   close(): void {
     this.bytes = none;
     this.#used = 0;

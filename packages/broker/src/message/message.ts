@@ -1,8 +1,8 @@
 /**
- * An application message on its way: where its parts are in bytes that are never decoded, and what
- * a broker has to know of them. One reusable *live* message walks from a PUBLISH to all its
- * receivers, others from the retained messages to one; whoever must keep such a passing message asks
- * for {@link Message.kept}, which copies it once for all.
+ * An application message, as offsets into bytes that are never decoded. There are three kinds:
+ * - `live`: one reused object that carries a PUBLISH to all its receivers;
+ * - `passing`: a reused object that carries a retained message to one receiver;
+ * - `kept`: a lasting copy. {@link Message.kept} makes one, which all receivers share.
  */
 import {
   copyBytes,
@@ -19,7 +19,7 @@ const none = new Uint8Array(0);
 /** A Topic Alias property: identifier and two bytes. */
 const aliasBytes = 3;
 
-/** What {@link Message.withoutTopic} gives. */
+/** The reused result of {@link Message.withoutTopic}. */
 const topicless = {
   bytes: none as Uint8Array,
   topicStart: 0,
@@ -46,26 +46,25 @@ export class Message implements PublishParts {
   publisher: string;
   /** Wall time at which the message expires; 0 when it never does. */
   expiresAtMs: number;
-  /** Wall time in whole seconds at which it became its topic's retained message; 0: not known. */
+  /** The wall time at which the message was retained; 0 if unknown. */
   retainedAtSeconds: number;
-  /** Of a message that is to be retained: whose that will be, as `RetainedAccounts` has it. */
+  /** The account in `RetainedAccounts` that the message counts against if it is retained. */
   account: number;
   /** Id of the stored will that this message publishes; 0 for other messages. */
   willId: number;
   /** Frames encoded for the receivers of a live message; null for any other. */
   readonly frames: FrameCache | null;
-  /** Queues in which a kept message waits. */
+  /** The number of queues that hold this kept message. */
   holders: number;
-  /** Where copies for {@link kept} go; null: each has memory of its own. */
+  /** The allocator for {@link kept}; null gives each copy its own memory. */
   readonly #room: KeepRoom | null;
-  /** Its bytes are somebody's who soon has others in their place. */
+  /** The bytes are borrowed and will be overwritten. */
   readonly #isPassing: boolean;
-  /** Null until someone asks. */
+  /** Decoded on first use. */
   #topic: string | null;
   #kept: Message | null;
   #payload: SharedBlock | null;
 
-  /** @param kind `passing` as `live`, but made for one receiver */
   constructor(kind: 'live' | 'passing' | 'kept', room: KeepRoom | null = null) {
     this.bytes = none;
     this.topicStart = 0;
@@ -96,7 +95,7 @@ export class Message implements PublishParts {
     return this.#topic;
   }
 
-  /** Bytes that keeping the message takes, about. */
+  /** Approximate size of a kept copy, in bytes. */
   get size(): number {
     return this.payloadEnd - this.topicStart;
   }
@@ -106,11 +105,11 @@ export class Message implements PublishParts {
   }
 
   /**
-   * Takes over what `view` shows, valid as long as the view's bytes are. A topic alias must have
-   * been resolved: then {@link setWithoutAlias} is for it.
+   * Points the message at the packet in `view`, without copying. For a packet with a Topic Alias,
+   * use {@link setWithoutAlias}.
    *
-   * @param frameStart offset of the packet's first byte, its end being the payload's
-   * @param withProperties the packet is of version 5.0
+   * @param frameStart offset of the packet's first byte; the packet ends with its payload
+   * @param withProperties the packet is in the format of MQTT 5.0
    */
   setView(
     view: PublishView,
@@ -129,8 +128,8 @@ export class Message implements PublishParts {
   }
 
   /**
-   * As {@link setView}, for a PUBLISH with a topic alias: copies it with its topic and without the
-   * alias, which means nothing to others.
+   * Copies a PUBLISH and replaces its Topic Alias, which is valid on one connection only, with the
+   * topic.
    */
   setWithoutAlias(
     view: PublishView,
@@ -170,8 +169,8 @@ export class Message implements PublishParts {
   }
 
   /**
-   * Takes over what `view` shows of a stored PUBLISH, whose bytes stay as they are. For a message
-   * that is not live; `expiresAtMs` is left as it is.
+   * Points a message that is not live at a stored PUBLISH, whose bytes never change. It does not
+   * set `expiresAtMs`.
    */
   setStored(view: PublishView): void {
     this.#topic = null;
@@ -192,13 +191,13 @@ export class Message implements PublishParts {
     this.retain = view.retain;
   }
 
-  /** For a passing message that is about to be another: nothing is left of what was made of it. */
+  /** Clears the cached topic and copy before a passing message is reused. */
   forget(): void {
     this.#topic = null;
     this.#kept = null;
   }
 
-  /** The same parts with an empty topic, for which an alias stands; valid until the next call. */
+  /** The message's parts with an empty topic, for use with an alias. Valid until the next call. */
   withoutTopic(): PublishParts {
     topicless.bytes = this.bytes;
     topicless.propertiesStart = this.propertiesStart;
@@ -214,35 +213,35 @@ export class Message implements PublishParts {
     this.expiresAtMs = wallMs + readUint32(this.bytes, this.messageExpiryAt) * 1000;
   }
 
-  /** Whether its delivery may no longer begin. [MQTT-3.3.2-5] */
+  /** Whether it is too late to start delivering the message. [MQTT-3.3.2-5] */
   isExpired(wallMs: number): boolean {
     return this.expiresAtMs !== 0 && this.expiresAtMs <= wallMs;
   }
 
   /**
-   * Message Expiry Interval to send, for a message that has one: what was received less the time
-   * that it waited here, whatever the wall clock does. [MQTT-3.3.2-6]
+   * The Message Expiry Interval to send: the received interval minus the time spent waiting, and
+   * never more than was received. The message must have an expiry. [MQTT-3.3.2-6]
    */
   remainingSeconds(wallMs: number): number {
     const seconds = Math.max(0, Math.ceil((this.expiresAtMs - wallMs) / 1000));
     return Math.min(seconds, readUint32(this.bytes, this.messageExpiryAt));
   }
 
-  /** The same message with bytes that stay, made once however many ask for it. */
+  /** A lasting copy of the message. All callers get the same copy. */
   kept(): Message {
     if (!this.#isPassing) return this;
     this.#kept ??= this.#copy(this.#room);
     return this.#kept;
   }
 
-  /** The payload of the {@link kept} message, for all who write it without copying. */
+  /** The payload of the {@link kept} copy, which outboxes can write without copying. */
   sharedPayload(): SharedBlock {
     const kept = this.kept();
     kept.#payload ??= new SharedBlock(kept.bytes.subarray(kept.payloadStart, kept.payloadEnd));
     return kept.#payload;
   }
 
-  /** A message with bytes of its own, which is not live. */
+  /** A new lasting copy with its own memory. */
   copy(): Message {
     return this.#copy(null);
   }

@@ -5,7 +5,7 @@
 import type { FrameReader, PublishView, QoS } from '@godwit/protocol';
 import type { SharedBlock } from './shared-block.ts';
 
-/** Packets of one run; with packet identifiers, for these are remembered. */
+/** Upper bound on the packets in a run, because the offsets of their identifiers are recorded. */
 export const runPacketsMax = 1024;
 
 const none = new Uint8Array(0);
@@ -19,13 +19,13 @@ export class PublishRun {
   bytes: Uint8Array;
   start: number;
   end: number;
-  /** Packets. */
+  /** The number of packets. */
   count: number;
   /** Bytes of all payloads. */
   payloadBytes: number;
   /** Bytes of the largest packet. */
   largest: number;
-  /** With QoS 1 and 2, where each packet's identifier is in {@link bytes}. */
+  /** The offset of each packet identifier in {@link bytes}; unused for QoS 0. */
   readonly idsAt: Uint32Array;
 
   constructor() {

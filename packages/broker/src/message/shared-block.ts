@@ -1,6 +1,6 @@
-/** Bytes that are written to several connections and never changed; its memory counts once. */
+/** Immutable bytes that several connections send. Their memory is counted once. */
 
-/** From this many payload bytes on the payload is not copied for each receiver. */
+/** Payloads of at least this size are shared instead of copied for each receiver. */
 export const sharedPayloadBytes = 16_384;
 
 /** Counts the memory that blocks take. */
@@ -11,7 +11,7 @@ interface Budget {
 
 export class SharedBlock {
   readonly bytes: Uint8Array;
-  /** Outboxes that hold it. */
+  /** The number of outboxes that hold the block. */
   #holders: number;
 
   constructor(bytes: Uint8Array) {

@@ -1,4 +1,4 @@
-/** Subscription Identifiers as the properties of a PUBLISH that go with a message. */
+/** Encodes and decodes the Subscription Identifier properties of a PUBLISH. */
 import { variableByteIntegerLength, writeVariableByteInteger } from '@godwit/protocol';
 
 const propertyId = 0x0b;
@@ -17,7 +17,7 @@ export function encodeIdentifiers(identifiers: readonly number[]): Uint8Array | 
   return bytes;
 }
 
-/** The identifiers in what {@link encodeIdentifiers} gave. */
+/** The inverse of {@link encodeIdentifiers}. */
 export function decodeIdentifiers(bytes: Uint8Array | null): number[] {
   const identifiers: number[] = [];
   if (bytes === null) return identifiers;

@@ -1,6 +1,6 @@
 /**
- * Gives one message to everybody that is to have it: at once to those for whom nothing has to be
- * stored, to the others by way of the accept log, and to the retained messages.
+ * Distributes one message: directly to receivers in memory, through the accept log to durable
+ * receivers, and to the retained store.
  */
 import { ReasonCode } from '@godwit/protocol';
 import { Accepted } from '../durable/acceptor.ts';
@@ -23,28 +23,28 @@ export interface DistributeContext {
   readonly durability: Durability | null;
 }
 
-/** What became of a message. */
+/** The result of distributing a message. */
 export interface Distributed {
-  /** For the publisher. */
+  /** The reason code for the publisher. */
   readonly reasonCode:
     | typeof ReasonCode.success
     | typeof ReasonCode.noMatchingSubscribers
     | typeof ReasonCode.quotaExceeded;
-  /** It is in the log: what the reason code says is true once that is durable. */
+  /** The message is in the log, so the reason code holds only once the entry is durable. */
   readonly isStored: boolean;
 }
 
 const delivered: Distributed = { reasonCode: ReasonCode.success, isStored: false };
 const unrouted: Distributed = { reasonCode: ReasonCode.noMatchingSubscribers, isStored: false };
 const refused: Distributed = { reasonCode: ReasonCode.quotaExceeded, isStored: false };
-/** There is no room for what had to be stored; those for whom that is not needed have the message. */
+/** The log was full. Receivers that need no storage already have the message. */
 export const unstored: Distributed = { reasonCode: ReasonCode.quotaExceeded, isStored: false };
 const stored: Distributed = { reasonCode: ReasonCode.success, isStored: true };
 const retainedOnly: Distributed = { reasonCode: ReasonCode.noMatchingSubscribers, isStored: true };
 
 /**
  * @param publisher the durable session that published `message` with QoS 2, or null
- * @param packetId the publisher's
+ * @param packetId the publisher's packet identifier
  */
 export function distribute(
   context: DistributeContext,
@@ -54,7 +54,7 @@ export function distribute(
   packetId: number,
 ): Distributed {
   const { durability, retained, router, metrics, clock } = context;
-  // What cannot be retained as asked is refused whole.
+  // A message that cannot be retained is not delivered either.
   if (message.retain && !retained.admits(message)) {
     context.queueGate.reset();
     return refused;
@@ -73,7 +73,7 @@ export function distribute(
   return isWanted ? delivered : unrouted;
 }
 
-/** Whether something of the message would have to be stored, as far as that is clear beforehand. */
+/** Predicts whether the message has to be stored. */
 export function needsStorage(message: Message, route: Route): boolean {
   if (message.retain) return true;
   if (message.qos === 0) return false;

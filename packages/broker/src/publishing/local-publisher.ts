@@ -26,7 +26,7 @@ export class LocalPublisher {
     return this.#publish(init, null);
   }
 
-  /** What its client may publish can have changed since it went. */
+  /** Publishes a will, unless its client has lost the permission since it disconnected. */
   publishWill(will: PendingWill): void {
     const isAllowed = isStillAllowed(will, this.#context);
     if (isPending(isAllowed)) void isAllowed.then(answer => this.#finishWill(will, answer));
@@ -34,8 +34,8 @@ export class LocalPublisher {
   }
 
   /**
-   * @param will whose message it is; null: the owner's
-   * @param onUnstored gets the message when some do not have it, for there is no room to store it
+   * @param will the will being published; null for a message of the embedding program
+   * @param onUnstored gets the message if the log had no room for it
    */
   #publish(
     init: MessageInit,
@@ -87,7 +87,9 @@ export class LocalPublisher {
     if (!isLate) durability?.published(pending);
   }
 
-  /** There is nobody who could be told: a will waits for room, within what may wait in memory. */
+  /**
+   * A will cannot be refused, so it waits for room in the log, within the memory limits of queues.
+   */
   async #storeWill(pending: PendingWill, message: Message): Promise<void> {
     const { queued, durability } = this.#context;
     if (queued.hasRoomFor(message.size)) {

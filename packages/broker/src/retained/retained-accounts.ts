@@ -1,26 +1,26 @@
 /**
- * How much of what is retained each publisher has. Who has much does not get the last of the room, so
- * that others always find some. A publisher is known by a number that fits beside each message: two may
- * have the same one, which neither notices as long as both have little.
+ * Tracks each publisher's share of the retained store. A heavy user cannot take the last free
+ * space, so others always find room. Publishers are hashed to small account numbers that fit beside
+ * each message. A collision is harmless while both publishers use little.
  */
 
 /** Account without a quota: the embedding program, and messages stored without an account. */
 export const uncounted = 0;
 
 const accounts = 1 << 14;
-/** A publisher may have so many times what is left for all: nine tenths when it is alone. */
+/** An account may use this multiple of the free space: nine tenths of the store if it is alone. */
 const timesLeft = 9;
 
 export class RetainedAccounts {
   #hashSeed: number;
-  /** By account. */
+  /** Retained messages per account. */
   readonly #messages: Uint32Array;
   readonly #bytes: Float64Array;
-  /** The publisher that was asked for last: mostly it is the next message's, too. */
+  /** Caches the last lookup, because consecutive messages tend to have the same publisher. */
   #name: string;
   #account: number;
 
-  /** @param hashSeed random, so that nobody can choose whose number theirs is */
+  /** @param hashSeed random, so that no client can choose to share another's account */
   constructor(hashSeed: number) {
     this.#hashSeed = hashSeed;
     this.#messages = new Uint32Array(accounts);
@@ -53,18 +53,18 @@ export class RetainedAccounts {
     return this.#account;
   }
 
-  /** Counts messages and their bytes, or with numbers below 0 that they are gone. */
+  /** Adds to an account's usage. Negative numbers subtract. */
   add(account: number, messages: number, bytes: number): void {
     this.#messages[account] += messages;
     this.#bytes[account] += bytes;
   }
 
-  /** Whether one more message may be the publisher's while so many more fit in all. */
+  /** Whether the account may add a message, given the free slots in the store. */
   mayAdd(account: number, messagesLeft: number): boolean {
     return account === uncounted || this.#messages[account] < timesLeft * messagesLeft;
   }
 
-  /** Whether its messages may grow while so many bytes more fit in all. */
+  /** Whether the account may use more bytes, given the free bytes in the store. */
   mayGrow(account: number, bytesLeft: number): boolean {
     return account === uncounted || this.#bytes[account] < timesLeft * bytesLeft;
   }

@@ -1,6 +1,7 @@
 /**
- * A small retained message as the content of a node: five words (seven with an expiry), the message
- * from its topic to the end of its payload, the publisher's name. The topic's last level is the key.
+ * The layout of a small retained message in a tree node: five words (seven with an expiry), the
+ * message from its topic to the end of its payload, and the publisher's name. The topic's last
+ * level is the node's key.
  *
  *     word 0   ends: of the topic u16; begin of the properties u16
  *     word 1   end of the properties u16, begin of the payload u16
@@ -22,7 +23,7 @@ const two32 = 2 ** 32;
 
 export class RetainedRecords {
   readonly #table: ByteTable;
-  /** The publisher that was met last: mostly it is the next message's, too. */
+  /** Caches the last name, because consecutive messages tend to have the same publisher. */
   #publisher: string;
   #name: Uint8Array;
 
@@ -63,14 +64,14 @@ export class RetainedRecords {
     return table.words[(table.start >> 2) + 2] & 0xffff;
   }
 
-  /** Whose a node's message is. */
+  /** The account of a node's message. */
   account(node: number): number {
     const table = this.#table;
     table.open(node);
     return table.words[(table.start >> 2) + 3] >>> 18;
   }
 
-  /** Makes `message`, a passing one, that of a node: copied to its bytes, which grow as needed. */
+  /** Copies a node's message into the passing `message`, whose buffer grows as needed. */
   read(node: number, message: Message): void {
     const table = this.#table;
     table.open(node);

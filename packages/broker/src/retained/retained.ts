@@ -1,7 +1,7 @@
 /**
- * The retained messages: at most one per topic, found by filter, bounded in number and bytes. Small
- * ones are no objects but bytes in a table, so that a million of them is no work for the garbage
- * collector; whoever asks gets a copy. Large ones, which are few, are given out as they are.
+ * The retained store: at most one message per topic, searchable by filter, and limited in count and
+ * bytes. Small messages are bytes in a table, so millions of them do not burden the garbage
+ * collector; callers get copies. The few large messages are objects and are shared.
  */
 import { decodeUtf8 } from '@godwit/protocol';
 import type { Clock } from '@godwit/runtime';
@@ -15,40 +15,40 @@ import { RetainedRecords } from './retained-record.ts';
 import { root, TopicNodes } from './topic-nodes.ts';
 import { TopicWalk } from './topic-walk.ts';
 
-/** What a node holds. */
+/** The kinds of message that a node can hold. */
 const small = 1;
 const large = 2;
-/** From this size on: so a payload that is written without a copy has one place in memory. */
+/** Messages of at least this size stay objects, so that a shared payload exists only once. */
 const largeBytes = sharedPayloadBytes;
-/** Copies that are kept share blocks of this size, which one alone may hold. */
+/** Kept copies share blocks of this size. A single copy can keep its whole block alive. */
 const blockBytes = 1024;
-/** Passing messages that are left for the next walks. */
+/** Upper bound on pooled passing messages. */
 const passingMax = 16;
 const textBytes = 256;
 const encoder = new TextEncoder();
 
-/** What stands right below some place in the tree of topics. */
+/** One child of a level in the topic tree. */
 export interface RetainedBelow {
-  /** Its text alone, which may be empty. */
+  /** The name of this level, which may be empty. */
   readonly name: string;
-  /** Of the topic that ends here. */
+  /** The retained message of the topic that ends at this level. */
   readonly message: Message | undefined;
-  /** Topics further down that have one, counted to 1,000. */
+  /** Retained messages below this level, counted up to 1,000. */
   readonly below: number;
 }
 
 export class Retained {
   readonly #nodes: TopicNodes;
   readonly #records: RetainedRecords;
-  /** By node. */
+  /** Large messages by node. */
   readonly #large: Map<number, Message>;
-  /** For copies that are kept. */
+  /** The allocator for kept copies. */
   readonly #room: KeepRoom;
-  /** Each walk gives out one message again and again; these are for the next ones. */
+  /** A pool of passing messages. Each walk reuses one for all its results. */
   readonly #passing: Message[];
-  /** For what is kept at once. */
+  /** The scratch message for single lookups, which copy it at once. */
   readonly #single: Message;
-  /** For short topics that are looked for. */
+  /** The scratch buffer for looking up short topics. */
   readonly #text: Uint8Array;
   readonly accounts: RetainedAccounts;
   readonly #limits: Limits;
@@ -69,16 +69,16 @@ export class Retained {
     this.#metrics = metrics;
   }
 
-  /** Whether the bounds allow {@link put} of `message`; counts when they do not. */
+  /** Whether the limits allow {@link put} for `message`. A refusal is counted. */
   admits(message: Message): boolean {
     return message.payloadSize === 0 || this.#hasRoomFor(message, this.#nodeOf(message));
   }
 
   /**
-   * Stores `message`, replacing what its topic had; an empty payload only removes that.
-   * [MQTT-3.3.1-5] [MQTT-3.3.1-6] [MQTT-3.3.1-7]
-   * @param atSeconds wall time; 0 where it is not known
-   * @returns false when a bound does not allow it; what the topic had is then left
+   * Replaces the retained message of a topic. An empty payload only removes it. [MQTT-3.3.1-5]
+   * [MQTT-3.3.1-6] [MQTT-3.3.1-7]
+   * @param atSeconds the wall time; 0 if unknown
+   * @returns false if a limit refuses the message; the old one then stays
    */
   put(message: Message, atSeconds: number = 0): boolean {
     return this.#put(message, atSeconds, message.account);
@@ -124,9 +124,8 @@ export class Retained {
   }
 
   /**
-   * The levels right below `path`, the newest first, `limit` of them after the first `offset`;
-   * expired messages are still there.
-   * @param path null: the topmost ones
+   * One page of the levels directly below `path`, newest first. Expired messages are included.
+   * @param path null for the top level
    */
   levels(path: string | null, offset: number, limit: number): readonly RetainedBelow[] {
     const nodes = this.#nodes;
@@ -149,9 +148,9 @@ export class Retained {
   }
 
   /**
-   * The messages of all topics that `filter` (without `$share`) matches, found as they are asked
-   * for, each valid until the next is; expired ones are removed instead. [MQTT-3.3.2-5] A walk not
-   * run to its end is to be closed. It answers null where it has found nothing for long.
+   * Yields the messages that match `filter`, which has no `$share`. Each is valid until the next is
+   * requested. It yields null after many steps without a match. Close the generator if you stop
+   * early. Expired messages are removed instead of yielded. [MQTT-3.3.2-5]
    */
   *match(filter: string, clock: Clock): Generator<Message | null, void, undefined> {
     const passing = this.#passing.pop() ?? new Message('passing', this.#room);
@@ -214,14 +213,14 @@ export class Retained {
     return this.#nodes.find(bytes, 0, end);
   }
 
-  /** @param passing becomes the message if that is small */
+  /** @param passing is filled and returned if the message is small */
   #messageAt(node: number, passing: Message): Message | undefined {
     if (this.#nodes.held(node) !== small) return this.#large.get(node);
     this.#records.read(node, passing);
     return passing;
   }
 
-  /** As {@link #messageAt}; one that has expired is removed instead. */
+  /** Like {@link #messageAt}, but removes an expired message. */
   #currentAt(node: number, passing: Message, clock: Clock): Message | undefined {
     const message = this.#messageAt(node, passing);
     if (!message?.isExpired(clock.wallMs())) return message;
@@ -240,7 +239,7 @@ export class Retained {
     return held === small ? this.#records.size(node) : this.#large.get(node)!.size;
   }
 
-  /** The node's message is about to go. */
+  /** Subtracts a node's message from the metrics and from its account. */
   #discount(node: number): void {
     const size = this.#sizeAt(node);
     const isSmall = this.#nodes.held(node) === small;

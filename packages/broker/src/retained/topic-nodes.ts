@@ -1,27 +1,29 @@
 /**
- * A tree of topic levels in a table of bytes, made for millions of topics: its nodes are numbers, not
- * objects. Knows which nodes hold something, but not what.
+ * A tree of topic levels in a byte table, built for millions of topics: nodes are numbers, not
+ * objects. It knows which nodes have content, but does not interpret it.
  */
 import { ByteTable } from '@godwit/runtime/byte-table';
 
-/** The place above the topmost levels; as the answer to a search, nothing. */
+/** The parent of the top level. As a search result it means "not found". */
 export const root = 0;
 
-/** The numbers of a node. Its scope in the table is its parent, its key the text of its level. */
+/**
+ * The indexes of a node's numbers. In the table, its scope is its parent and its key is its level.
+ */
 const firstNumber = 0;
 const nextNumber = 1;
 const previousNumber = 2;
-/** What it holds, and above that how many walks rest on it, which keep it from being removed. */
+/** The low bits are the kind of content. The other bits count the walks that pin the node. */
 const stateNumber = 3;
 const heldBits = 3;
 const onePin = 4;
 
 const slash = 0x2f;
-/** Nodes that hold something are counted no further. */
+/** {@link TopicNodes.countBelow} stops at this count. */
 const belowMax = 1_000;
 
 export class TopicNodes {
-  /** Whose keys are the nodes' own; whoever writes content keeps them. */
+  /** The nodes' storage. Code that writes a node's content must preserve its key. */
   readonly table: ByteTable;
 
   /** @param hashSeed random, so that no client can choose topics that collide */
@@ -42,7 +44,7 @@ export class TopicNodes {
     return node;
   }
 
-  /** As {@link find}, making what is not there. The caller sees to it that it {@link hold}s. */
+  /** Finds or creates a topic's node. The caller must then call {@link hold}. */
   reach(bytes: Uint8Array, start: number, end: number): number {
     const { table } = this;
     let node: number = root;
@@ -55,24 +57,24 @@ export class TopicNodes {
     return node;
   }
 
-  /** What the node holds, as {@link hold} was told; 0: nothing. */
+  /** The kind of content that {@link hold} has set; 0 for none. */
   held(node: number): number {
     return this.table.number(node, stateNumber) & heldBits;
   }
 
-  /** @param what 1 to 3 */
+  /** Marks a node as having content. @param what the kind of content, 1 to 3 */
   hold(node: number, what: number): void {
     const { table } = this;
     table.setNumber(node, stateNumber, (table.number(node, stateNumber) & ~heldBits) | what);
   }
 
-  /** The node holds nothing any more: it goes, and what is above it, as far as nothing needs it. */
+  /** Marks a node as empty, and removes it and its ancestors unless they are still needed. */
   release(node: number): void {
     this.hold(node, 0);
     this.#prune(node);
   }
 
-  /** A walk rests on the node: it stays, whatever is released. */
+  /** Keeps a node from being removed while a walk is paused on it. */
   pin(node: number): void {
     const { table } = this;
     if (node !== root) table.setNumber(node, stateNumber, table.number(node, stateNumber) + onePin);
@@ -99,7 +101,7 @@ export class TopicNodes {
     return this.table.number(node, nextNumber);
   }
 
-  /** How many nodes below `top` hold something, counted to 1,000. */
+  /** Counts the nodes with content below `top`, up to 1,000. */
   countBelow(top: number): number {
     let count = 0;
     let node = this.first(top);

@@ -1,6 +1,6 @@
 /**
- * A walk through the topics that a filter matches. The tree may change between its steps: topics
- * that are there all the time are visited exactly once, in no particular order.
+ * Visits the topics that match a filter, in no particular order. The tree may change between steps.
+ * A topic that exists throughout is visited exactly once.
  */
 import { utf8Length, writeUtf8 } from '@godwit/protocol';
 import { root, type TopicNodes } from './topic-nodes.ts';
@@ -9,26 +9,26 @@ const plus = 0x2b;
 const hash = 0x23;
 const slash = 0x2f;
 const dollar = 0x24;
-/** Steps without a match after which a walk answers all the same. */
+/** A walk returns to its caller after this many steps without a match. */
 const barrenSteps = 1024;
 
 /**
- * Depth first through the nodes that match; needs no stack, since nodes know their way up. Between
- * its steps it rests on a node, which then stays: one not run to its end is to be closed.
+ * A depth-first walk that needs no stack, because nodes know their parents. It pins its current
+ * node between steps, so close a walk that you stop early.
  */
 export class TopicWalk {
-  /** The node that it rests on. */
+  /** The current node. */
   node: number;
   readonly #nodes: TopicNodes;
-  /** The filter, and where each of its levels begins; a final '#' is not one of them. */
+  /** The filter's bytes. `#starts` has the offset of each level; a final '#' is not a level. */
   readonly #filter: Uint8Array;
   readonly #starts: number[];
   readonly #subtree: boolean;
   #depth: number;
-  /** [MQTT-4.7.2-1] the node begins with '$', which a leading wildcard does not match. */
+  /** The current node begins with '$', which a leading wildcard does not match. [MQTT-4.7.2-1] */
   #isHidden: boolean;
 
-  /** @param filter a valid one, without `$share/…/` */
+  /** @param filter a valid filter without `$share/…/` */
   constructor(nodes: TopicNodes, filter: string) {
     const bytes = new Uint8Array(utf8Length(filter));
     writeUtf8(bytes, 0, filter);
@@ -45,8 +45,8 @@ export class TopicWalk {
   }
 
   /**
-   * Goes on to the next topic that matches and has something.
-   * @returns false where it has found none for long, and for good at the end: then {@link node} is
+   * Moves to the next matching topic that has content.
+   * @returns false after many steps without a match, and at the end, where {@link node} is
    *   {@link root}
    */
   advance(): boolean {
@@ -67,12 +67,12 @@ export class TopicWalk {
     this.node = root;
   }
 
-  /** How many levels a topic has at least. */
+  /** The minimum number of levels in a matching topic. */
   get #levels(): number {
     return this.#starts.length - 1;
   }
 
-  /** Goes to the next node that may match, or have one below that does. */
+  /** Moves to the next node that may match or may have a matching descendant. */
   #step(): boolean {
     const nodes = this.#nodes;
     let depth = this.#depth + 1;

@@ -1,31 +1,32 @@
 /**
- * Tells whose subscribers may have changed, so that one who subscribes costs only the topics in
- * question. Counts changes by what a filter has before its first wildcard; forgets the filters.
+ * Tracks which routes may be stale, so that a new subscription invalidates only the topics it can
+ * match. It counts changes by a hash of each filter's prefix before the first wildcard, and keeps
+ * no filters.
  */
 
 const slash = 0x2f;
 const plus = 0x2b;
 const numberSign = 0x23;
 const offsetBasis = 0x811c9dc5;
-/** Counters. A power of 2: more of them make it rarer that two beginnings share one. */
+/** There are 2 ** placeBits counters. More counters make collisions rarer. */
 const placeBits = 12;
 
 export class FilterChanges {
-  /** Float64, so that none ever goes round. */
+  /** Float64, so that no counter wraps around. */
   readonly #counts: Float64Array;
 
   constructor() {
     this.#counts = new Float64Array(1 << placeBits);
   }
 
-  /** Something of `filter`, which is valid and without `$share/name/`, has changed. */
+  /** Counts a change to the subscriptions of a valid filter without `$share/name/`. */
   note(filter: string): void {
     this.#counts[placeOf(filter)] += 1;
   }
 
   /**
-   * Grows with each change of a filter that matches the topic, and rarely with others.
-   * @param places the topic's, see {@link placesOf}
+   * A sum that grows with each change of a filter that matches the topic, and rarely otherwise.
+   * @param places the result of {@link placesOf} for the topic
    */
   countOf(places: readonly number[]): number {
     const counts = this.#counts;
@@ -36,8 +37,8 @@ export class FilterChanges {
 }
 
 /**
- * Where changes of all filters that match `topic` are counted: one place for the wildcards after
- * none, one, … all of its levels, and one for the filter that equals it. Two more than it has levels.
+ * The counters of all filters that can match `topic`: one for each prefix of whole levels,
+ * including the empty prefix, and one for the exact topic. That is the number of levels plus two.
  */
 export function placesOf(topic: string): readonly number[] {
   const places = [place(offsetBasis)];
@@ -56,7 +57,7 @@ function placeOf(filter: string): number {
   let beforeLevel = offsetBasis;
   for (let i = 0; i < filter.length; i += 1) {
     const code = filter.charCodeAt(i);
-    // In valid filters they stand alone in their level.
+    // In a valid filter, a wildcard fills its whole level.
     if (code === plus || code === numberSign) return place(beforeLevel);
     if (code === slash) beforeLevel = hash;
     hash = Math.imul(hash ^ code, 0x01000193);

@@ -1,4 +1,4 @@
-/** All that is subscribed with one filter: plain subscriptions, and shared groups by name. */
+/** The subscribers of one filter: plain subscriptions, and shared groups by name. */
 import { SharedGroup } from './shared-group.ts';
 import type { SharedStrategy } from './shared-strategy.ts';
 import type { Member, Subscription } from './subscription.ts';
@@ -7,15 +7,15 @@ export type PlainQoS = -1 | 0 | 2;
 
 export class Interest {
   /**
-   * The plain subscriptions, in no particular order; each knows its place, so that one leaves at
-   * once. Routes of topics that match no other filter walk this very list.
+   * The plain subscriptions, unordered. Each knows its index, so removal takes constant time. A
+   * route that matches only this filter uses this array directly.
    */
   members: Subscription[];
-  /** By share name; null when there is none. */
+  /** The shared groups by share name; null if there are none. */
   groups: Map<string, SharedGroup> | null;
-  /** Members with No Local or an identifier. */
+  /** The number of members with No Local or a Subscription Identifier. */
   #special: number;
-  /** Members for whom messages are stored. */
+  /** The number of members whose messages are stored. */
   #stored: number;
 
   constructor() {
@@ -30,22 +30,22 @@ export class Interest {
   }
 
   /**
-   * Highest QoS with which every receiver takes messages as they come: without a group, identifiers,
-   * No Local, or, above 0, storage. -1: none.
+   * The highest QoS that may use the fast lane. It is -1 with a group, identifiers or No Local, and
+   * 0 if any member needs storage.
    */
   get plainQoS(): PlainQoS {
     if (this.#special > 0 || this.groups !== null) return -1;
     return this.#stored > 0 ? 0 : 2;
   }
 
-  /** @param newStrategy for the group that a first member founds */
+  /** @param newStrategy creates the strategy of a new group */
   add(subscription: Subscription, share: string | null, newStrategy?: () => SharedStrategy): void {
     if (share !== null) {
       this.#group(share, newStrategy).add(subscription as Member);
       return;
     }
     subscription.position = this.members.length;
-    // A list of its own size: an empty one would make room for many.
+    // A literal has the exact size; pushing to an empty array would reserve spare room.
     if (this.members.length === 0) this.members = [subscription];
     else this.members.push(subscription);
     this.#special += subscription.isSpecial ? 1 : 0;

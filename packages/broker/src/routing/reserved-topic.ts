@@ -1,11 +1,9 @@
-/**
- * Topics in which the broker speaks of itself: clients may read them, not write there. (Section 4.7.2)
- */
+/** The broker's own topics. Clients may subscribe to them, but not publish. (Section 4.7.2) */
 
-/** What bridges of Mosquitto say of themselves, to both brokers. */
+/** Mosquitto's bridges publish their state to this topic on both brokers. */
 const bridgeState = /^\$SYS\/broker\/connection\/[^/]+\/state$/;
 
-/** Whether no client may publish to `topic`, whatever else it may. */
+/** Whether `topic` is closed to all publishing clients, regardless of their permissions. */
 export function isReserved(topic: string): boolean {
   if (!topic.startsWith('$SYS')) return false;
   return (topic.length === 4 || topic[4] === '/') && !bridgeState.test(topic);

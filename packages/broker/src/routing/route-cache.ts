@@ -1,7 +1,7 @@
 /**
- * Topic bytes → route, bounded in entries and in bytes: a set-associative table with second chance,
- * so that a flood of topics that are published once pushes out only what is not used. It is small
- * until there are topics for more.
+ * A cache from topic bytes to routes, limited in entries and bytes. It is set-associative with
+ * second-chance eviction, so a flood of one-off topics evicts only unused routes. It starts small
+ * and grows on demand.
  */
 import type { Metrics } from '../metrics/metrics.ts';
 import type { Limits } from '../settings/limits.ts';
@@ -9,7 +9,7 @@ import type { Route } from './route.ts';
 
 const ways = 4;
 
-/** Of a new table. */
+/** The initial number of sets. */
 const setsMin = 256;
 
 export type RouteCacheLimits = Pick<Limits, 'routeCacheEntries' | 'routeCacheBytesMax'>;
@@ -17,23 +17,23 @@ export type RouteCacheLimits = Pick<Limits, 'routeCacheEntries' | 'routeCacheByt
 export class RouteCache {
   #slots: (Route | undefined)[];
   /**
-   * Of each slot, in tables of their own, so that a search touches no other route's memory: its
-   * route's hash, the bytes counted for it, and whether it was used lately.
+   * Each slot's hash, counted size and recently-used flag are in separate arrays, so that a lookup
+   * does not touch other routes.
    */
   #hashes: Int32Array;
   #sizes: Float64Array;
   #recent: Uint8Array;
-  /** For each set, hashes of the last topics that came without a route here, the latest first. */
+  /** For each set, the hashes of the last topics that missed, newest first. */
   #met: Int32Array;
   #setMask: number;
   readonly #setsMax: number;
-  /** Since the table has this size. */
+  /** Routes offered since the table last grew. */
   #offers: number;
   readonly #bytesMax: number;
   readonly #metrics: Metrics;
-  /** Where in a set the next one is replaced where all are as good. */
+  /** The slot of a set to evict next if all its routes were used recently. */
   #turn: number;
-  /** Slot at which the search for routes to give up goes on when they take too many bytes. */
+  /** The clock hand: the next slot to consider for eviction at the byte limit. */
   #hand: number;
 
   /** `routeCacheEntries` is rounded up to a power of two, at least 16. */
@@ -68,10 +68,7 @@ export class RouteCache {
     return undefined;
   }
 
-  /**
-   * Keeps a route that {@link find} has not found, if it is offered for the second time: what is
-   * published once costs no more than the moment.
-   */
+  /** Caches a route at its second miss, so that a topic published only once takes no memory. */
   offer(route: Route): void {
     this.#offers += 1;
     if (this.#offers > this.#slots.length / 2 && this.#setMask + 1 < this.#setsMax) this.#grow();
@@ -99,7 +96,7 @@ export class RouteCache {
     this.#weigh(route, victim);
   }
 
-  /** Tells that a route takes more or less memory than before, if it is here at all. */
+  /** Updates the counted size of a route, if it is cached. */
   resized(route: Route): void {
     const first = this.#firstOf(route.hash);
     for (let at = first; at < first + ways; at += 1) {
@@ -115,7 +112,7 @@ export class RouteCache {
     return false;
   }
 
-  /** Makes two sets of each. */
+  /** Doubles the number of sets. */
   #grow(): void {
     const [slots, hashes, sizes, recent, met] = [
       this.#slots,
@@ -155,7 +152,7 @@ export class RouteCache {
     while (metrics.routeCacheBytes > this.#bytesMax) this.#giveUpOne();
   }
 
-  /** One that was not used since the hand came by, or after a whole turn any. */
+  /** Evicts the next route that has not been used since the hand last passed it. */
   #giveUpOne(): void {
     const slots = this.#slots;
     for (;;) {

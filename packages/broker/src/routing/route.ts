@@ -1,6 +1,6 @@
 /**
- * All that the broker knows of one topic, resolved once: its checked name and who wants its
- * messages. Right as long as its generation is the router's; else the router has to look at it.
+ * A resolved topic: its validated name and its subscribers. A route is current while its generation
+ * equals the router's; otherwise it needs `Router.refresh`.
  */
 import type { AckLevel } from '../settings/ack-level.ts';
 import { placesOf } from './filter-changes.ts';
@@ -9,34 +9,34 @@ import { isReserved } from './reserved-topic.ts';
 import type { SharedGroup } from './shared-group.ts';
 import type { Subscription } from './subscription.ts';
 
-/** Bytes of a route without its topic and lists, and of each topic level, about. */
+/** Estimated bytes of a route without its topic and lists, and of each topic level. */
 const plainBytes = 450;
 const levelBytes = 8;
-/** The topic's bytes, and its characters. */
+/** A route holds its topic twice: as bytes and as a string. */
 const copies = 2;
 
 export class Route {
   readonly topic: string;
   readonly topicBytes: Uint8Array;
   readonly hash: number;
-  /** Topic levels. */
+  /** The number of topic levels. */
   readonly levels: number;
-  /** It is the broker's own: clients do not publish to it. */
+  /** Only the broker may publish to this topic. */
   readonly isReserved: boolean;
-  /** What an acknowledgement promises on this topic; null: what it does on the listener. */
+  /** The topic's acknowledgement level; null if the listener's level applies. */
   readonly ackLevel: AckLevel | null;
-  /** Where the router counts changes that concern the topic. */
+  /** The counters in `FilterChanges` that concern this topic. */
   readonly places: readonly number[];
-  /** What it had counted there when the lists below were made; -1 before. */
+  /** The sum of the topic's change counters when the subscribers were resolved; -1: not yet. */
   changes: number;
-  /** Router generation in which they were last known to be right; -1 before. */
+  /** The router's generation at the last refresh; -1: not refreshed yet. */
   generation: number;
-  /** One for each session that wants the messages; may be the list of the one filter that matches. */
+  /** The matching subscriptions, merged per receiver. May be the array of a single `Interest`. */
   subscriptions: readonly Subscription[];
   groups: readonly SharedGroup[];
-  /** Highest QoS with which every receiver takes messages as they come; -1: none. */
+  /** The highest QoS that may use the fast lane; -1 for none. */
   plainQoS: PlainQoS;
-  /** Of the lists, as far as they are the route's own. */
+  /** Memory of the subscriber lists that this route does not share. */
   listBytes: number;
 
   constructor(
@@ -60,7 +60,7 @@ export class Route {
     this.listBytes = 0;
   }
 
-  /** Memory that it takes, about. */
+  /** The route's estimated memory. */
   get bytes(): number {
     const { topicBytes, levels, listBytes } = this;
     return plainBytes + copies * topicBytes.length + levelBytes * levels + listBytes;
@@ -70,7 +70,7 @@ export class Route {
   isOf(bytes: Uint8Array, start: number, end: number): boolean {
     const own = this.topicBytes;
     if (own.length !== end - start) return false;
-    // From the end: topics of one publisher tend to differ there.
+    // Compare from the end, where the topics of one publisher tend to differ.
     for (let i = end - 1, j = own.length - 1; j >= 0; i -= 1, j -= 1) {
       if (bytes[i] !== own[j]) return false;
     }

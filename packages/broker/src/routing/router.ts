@@ -1,6 +1,6 @@
 /**
- * Who gets a message: subscriptions by filter, routes by topic. Matching is done once per topic
- * and subscription change; a message only walks its route's list.
+ * Finds the receivers of messages. It matches filters once per topic and subscription change, so a
+ * message only walks the list of its route.
  */
 import {
   copyBytes,
@@ -28,11 +28,11 @@ import {
 } from './subscription.ts';
 
 const none: readonly never[] = [];
-/** Of a subscription that stands for several, about. */
+/** Estimated memory of a merged subscription. */
 const mergedBytes = 250;
 
 export class Router {
-  /** Moves on with every change that can alter a route: those of an older one need {@link refresh}. */
+  /** Grows with every subscription change. A route of an older generation needs {@link refresh}. */
   generation: number;
   /** The shared subscriptions that have members, by filter with `$share/name/`. */
   readonly groups: Map<string, SharedGroup>;
@@ -47,8 +47,8 @@ export class Router {
 
   /**
    * @param hashSeed random, so that no client can choose topics that collide
-   * @param newStrategy asked once for each shared group; round robin by default
-   * @param ackLevelOf asked once for each route
+   * @param newStrategy called once for each shared group; round robin by default
+   * @param ackLevelOf called once for each route
    */
   constructor(
     limits: RouteCacheLimits,
@@ -81,7 +81,6 @@ export class Router {
     this.#changed(filter);
   }
 
-  /** Takes out a subscription that {@link add} entered. */
   remove(subscription: Subscription): void {
     const { filter, share } = parseTopicFilter(subscription.filter)!;
     const interest = this.#filters.get(filter);
@@ -92,10 +91,10 @@ export class Router {
     this.#changed(filter);
   }
 
-  /** Gives a subscription that was entered other options, with no gap. [MQTT-3.8.4-3] */
+  /** Changes a subscription's options without interrupting its messages. [MQTT-3.8.4-3] */
   replace(subscription: Subscription, options: SubscriptionOptions): void {
     const { filter, share } = parseTopicFilter(subscription.filter)!;
-    // A group asks its members for their options each time; the others are counted by theirs.
+    // An interest counts plain members by their options. A group reads them at each delivery.
     const interest = share === null ? this.#filters.get(filter) : undefined;
     interest?.remove(subscription, null);
     subscription.replace(options);
@@ -109,8 +108,8 @@ export class Router {
   }
 
   /**
-   * The route of the topic at `bytes[start..end)`, up to date.
-   * @throws ProtocolError when the bytes are no topic name
+   * The current route of the topic at `bytes[start..end)`.
+   * @throws ProtocolError if the bytes are not a valid topic name
    */
   route(bytes: Uint8Array, start: number, end: number): Route {
     const hash = hashBytes(bytes, start, end);
@@ -127,7 +126,7 @@ export class Router {
     return route;
   }
 
-  /** Brings a route that is held on to up to date. */
+  /** Updates a route after subscriptions have changed. */
   refresh(route: Route): void {
     if (route.generation === this.generation) return;
     const changes = this.#changes.countOf(route.places);
@@ -138,10 +137,7 @@ export class Router {
     route.generation = this.generation;
   }
 
-  /**
-   * Offers `message` to every session on `route` that wants it.
-   * @returns false when there was none
-   */
+  /** Offers `message` to every receiver on `route`. @returns false if there is none */
   deliver(message: Message, route: Route): boolean {
     const subscriptions = route.subscriptions;
     let delivered = false;
@@ -166,8 +162,9 @@ export class Router {
   }
 
   /**
-   * Gives what `from` (null: a session that is gone) cannot deliver any more to another member of its
-   * shared subscription, if one takes it; else it is dropped. Each is asked once. (Section 4.8.2)
+   * Passes a message that `from` cannot deliver to another member of its shared subscription. Each
+   * member is tried once; if none takes the message, it is dropped. `from` is null if the receiver
+   * no longer exists. (Section 4.8.2)
    */
   redeliver(message: Message, share: string, from: Receiver | null, wallMs: number): void {
     const metrics = this.#metrics;
@@ -198,7 +195,7 @@ export class Router {
     if (found.length === 1) route.subscriptions = found[0].members;
     else if (found.length === 0) route.subscriptions = none;
     else {
-      // One filter never has two subscriptions of one session; only several can overlap.
+      // A receiver has one subscription per filter, so overlaps need several filters.
       const all = found.flatMap(({ members }) => members);
       const merged = mergeOverlapping(all);
       route.subscriptions = merged;
@@ -209,7 +206,7 @@ export class Router {
   }
 }
 
-/** Those of one session that overlap become one, unless their clients tell them apart. */
+/** Merges each receiver's overlapping subscriptions that have the same Subscription Identifier. */
 function mergeOverlapping(subscriptions: Subscription[]): Subscription[] {
   const byReceiver = Map.groupBy(subscriptions, ({ receiver }) => receiver);
   if (byReceiver.size === subscriptions.length) return subscriptions;

@@ -1,7 +1,7 @@
 /**
- * The members of one shared subscription (`$share/name/filter`): each message goes to one of them,
- * as its own subscription says. [MQTT-4.8.2-3] A strategy proposes one; the group goes on to others
- * as long as there is one that can take the message. Tells who has it, keeps no message itself.
+ * The members of one shared subscription (`$share/name/filter`). A strategy proposes a member, and
+ * the group tries the others if that one declines. The group stores no messages. Each message goes
+ * to one member, with that member's own options. [MQTT-4.8.2-3]
  */
 import type { Message } from '../message/message.ts';
 import { hashBytes } from './hash-bytes.ts';
@@ -9,19 +9,16 @@ import type { Receiver, SharedReceiver } from './receiver.ts';
 import { type GroupState, RoundRobin, type SharedStrategy } from './shared-strategy.ts';
 import type { Member, Subscription } from './subscription.ts';
 
-/** How much a member is wanted: lower goes first. */
+/** The order in which members are tried, lowest first. */
 const Rank = { ready: 0, busy: 1, away: 2 } as const;
 type Rank = (typeof Rank)[keyof typeof Rank];
 
 export class SharedGroup implements GroupState {
   readonly name: string;
-  /** In no particular order; each knows its place. */
+  /** The members, unordered. Each knows its index. */
   readonly members: Member[];
-  /** Hashes of the members' client identifiers, by place. */
   readonly hashes: number[];
-  /** Place of the member that got the last message: the next in turn comes after it. */
   turn: number;
-  /** Moves on whenever a member joins or leaves. */
   changes: number;
   readonly #strategy: SharedStrategy;
 
@@ -35,12 +32,11 @@ export class SharedGroup implements GroupState {
   }
 
   /**
-   * Has one member take `message`: a connected one that keeps up, else a connected one in whose
-   * session it can wait, else one that is away and in whose session it can wait.
+   * Gives `message` to one member. It prefers a member that keeps up, then a connected member that
+   * can queue it, then an offline member that can queue it.
    *
-   * @param topicHash of the message's topic
-   * @param except a session that cannot take it, or null
-   * @returns false when nobody took it
+   * @param except a receiver to skip, or null
+   * @returns false if no member took the message
    */
   deliver(message: Message, topicHash: number, except: Receiver | null): boolean {
     const { members } = this;
@@ -75,7 +71,7 @@ export class SharedGroup implements GroupState {
     this.hashes[at] = hash;
   }
 
-  /** Asks every member from rank `from` on, once and in turn, but for these two. */
+  /** Tries each member once, starting with rank `from`. Skips `tried` and `except`. */
   #fallBack(
     message: Message,
     from: Rank,

@@ -1,7 +1,6 @@
 /**
- * Which member of a shared subscription a message is offered to first. A strategy looks at ready
- * members only; what happens when none is, or the chosen one cannot take the message after all, is
- * for the group. One strategy object belongs to one group.
+ * Strategies that choose the first member to try for a shared message. A strategy considers only
+ * ready members; the group handles every fallback. Each group has its own strategy object.
  */
 import type { Message } from '../message/message.ts';
 
@@ -11,11 +10,11 @@ import type { Member } from './subscription.ts';
 export const sharedStrategyNames = [
   /** Each member in turn. */
   'round-robin',
-  /** Whoever has the fewest messages unacknowledged and waiting; in turn among equals. */
+  /** The member with the fewest messages in flight and queued. Equal members take turns. */
   'least-inflight',
-  /** All messages of one publisher to one member, as long as that is connected. */
+  /** All messages of a publisher go to one member while that member is connected. */
   'sticky-client',
-  /** All messages of one topic to one member; of a member that leaves, only its topics move. */
+  /** All messages of a topic go to one member. If a member leaves, only its topics move. */
   'sticky-topic',
 ] as const;
 export type SharedStrategyName = (typeof sharedStrategyNames)[number];
@@ -32,17 +31,14 @@ export interface GroupState {
 }
 
 export interface SharedStrategy {
-  /**
-   * Place of a ready member in `group`, or -1 when none is ready.
-   * @param topicHash of the message's topic
-   */
+  /** The index of a ready member of `group`; -1 if none is ready. */
   choose(group: GroupState, message: Message, topicHash: number): number;
 }
 
 /**
- * A maker of strategies, one for each group.
- * @param publishersMax what one group remembers with 'sticky-client'
- * @throws RangeError for a name that is none
+ * Returns a factory that creates one strategy per group.
+ * @param publishersMax the number of publishers that a group remembers with 'sticky-client'
+ * @throws RangeError for an unknown name
  */
 export function sharedStrategy(
   name: SharedStrategyName,
@@ -90,7 +86,7 @@ export class LeastInflight implements SharedStrategy {
 
 export class StickyClient implements SharedStrategy {
   readonly #publishersMax: number;
-  /** By the publisher's client identifier; the longest remembered is forgotten first. */
+  /** The member for each publisher's client identifier. The oldest entry is evicted first. */
   readonly #members: Map<string, Member>;
 
   constructor(publishersMax: number) {
@@ -102,7 +98,7 @@ export class StickyClient implements SharedStrategy {
     const { publisher } = message;
     const member = this.#members.get(publisher);
     if (member !== undefined && member.position >= 0 && member.receiver.isConnected) {
-      // One that is only busy keeps its publishers; another helps out meanwhile.
+      // A busy member keeps its publishers, and another member stands in meanwhile.
       return member.receiver.isReady ? member.position : nextReady(group);
     }
     const at = nextReady(group);
@@ -120,14 +116,14 @@ export class StickyClient implements SharedStrategy {
   }
 }
 
-/** From this many members on it pays to remember which is the heaviest for a topic. */
+/** Groups of at least this size cache the chosen member per topic. */
 const rememberedFrom = 16;
 const topicsRemembered = 256;
 const topicMask = topicsRemembered - 1;
 
-/** Rendezvous hashing: the member whose hash and the topic's together weigh most. */
+/** Rendezvous hashing: picks the member with the highest combined hash of member and topic. */
 export class StickyTopic implements SharedStrategy {
-  /** The group's changes that what is remembered belongs to. */
+  /** The group's change counter when the cache was created. */
   #changes: number;
   /** Heaviest members by topic hash, ready or not; null while the group is small. */
   #heaviest: (Member | null)[] | null;

@@ -1,12 +1,9 @@
-/**
- * One filter of one session, or several of one session and identifier that match the same topic merged
- * into one.
- */
+/** One filter of one receiver, or several overlapping filters merged into one subscription. */
 import type { QoS } from '@godwit/protocol';
 import { encodeIdentifiers } from '../message/subscription-identifiers.ts';
 import type { DeliveryTerms, Receiver, SharedReceiver } from './receiver.ts';
 
-/** What a client may say about a subscription. */
+/** The options that a client sets for a subscription. */
 export interface SubscriptionOptions {
   readonly qos: QoS;
   readonly noLocal: boolean;
@@ -17,18 +14,18 @@ export interface SubscriptionOptions {
 
 export class Subscription<Target extends Receiver = Receiver> implements DeliveryTerms {
   readonly receiver: Target;
-  /** As subscribed, with `$share/name/` where it is shared. */
+  /** The filter, including `$share/name/` if it is shared. */
   readonly filter: string;
   qos: QoS;
   noLocal: boolean;
   retainAsPublished: boolean;
-  /** Subscription Identifier; 0 when there is none, and in a merged one. */
+  /** The Subscription Identifier; 0 if there is none or the subscription is merged. */
   identifier: number;
   /** Encoded Subscription Identifier properties that go with each message, or null. */
   identifiers: Uint8Array | null;
   /** The subscriptions this one was merged from, or null. */
   readonly parts: readonly Subscription[] | null;
-  /** Place among the members of its filter or shared group; -1 while in none. */
+  /** The index among the members of its filter or shared group; -1 while it is not routed. */
   position: number;
 
   constructor(
@@ -48,17 +45,17 @@ export class Subscription<Target extends Receiver = Receiver> implements Deliver
     this.position = -1;
   }
 
-  /** Its messages are not just as they came: they bear identifiers, or are kept from their sender. */
+  /** Messages need individual handling, because of Subscription Identifiers or No Local. */
   get isSpecial(): boolean {
     return this.identifiers !== null || this.noLocal;
   }
 
-  /** Its messages with QoS 1 and 2 have to be stored. */
+  /** The subscription's QoS 1 and 2 messages have to be stored. */
   get isStored(): boolean {
     return this.qos > 0 && this.receiver.isDurable;
   }
 
-  /** Only the router may call this: it knows who has to hear of it. */
+  /** Only the router may call this, because it must invalidate the affected routes. */
   replace(options: SubscriptionOptions): void {
     this.qos = options.qos;
     this.noLocal = options.noLocal;
@@ -72,9 +69,9 @@ export class Subscription<Target extends Receiver = Receiver> implements Deliver
 export type Member = Subscription<SharedReceiver>;
 
 /**
- * Subscriptions of one session that overlap, as one: a single copy with the highest QoS. Only those
- * with the same identifier, or none, are: programs that look up by it who is meant, such as Node-RED,
- * do not expect several. [MQTT-3.3.4-2] [MQTT-3.3.4-4]
+ * Merges a receiver's overlapping subscriptions, so that it gets one copy with the highest QoS.
+ * Only subscriptions with the same identifier, or none, are merged: programs that dispatch by
+ * identifier, such as Node-RED, do not expect several. [MQTT-3.3.4-2] [MQTT-3.3.4-4]
  */
 export function mergeSubscriptions(parts: readonly Subscription[]): Subscription {
   let qos: QoS = 0;
@@ -108,8 +105,8 @@ export function mergeSubscriptions(parts: readonly Subscription[]): Subscription
 }
 
 /**
- * What `subscription` is for a message of its own client: null when No Local keeps it away.
- * [MQTT-3.8.3-3]
+ * The part of `subscription` that applies to its client's own messages; null if No Local excludes
+ * them. [MQTT-3.8.3-3]
  */
 export function withoutNoLocal(subscription: Subscription): Subscription | null {
   if (subscription.parts === null) return subscription.noLocal ? null : subscription;

@@ -1,15 +1,15 @@
-/** A message on its way to one session, once it has to wait or may have to be sent again. */
+/** Messages that a session holds, because they are queued or may have to be resent. */
 import type { Message } from '../message/message.ts';
 import type { Metrics } from '../metrics/metrics.ts';
 
 export class Delivery {
-  /** With bytes of its own. */
+  /** A lasting copy of the message. */
   readonly message: Message;
   readonly qos: 1 | 2;
   readonly retain: boolean;
   /** Encoded Subscription Identifier properties, or null. */
   readonly identifiers: Uint8Array | null;
-  /** The shared filter it came by, `$share/` and all: other members may get it. Null for none. */
+  /** The shared filter that matched, including `$share/`, for passing the message on; or null. */
   readonly share: string | null;
 
   constructor(
@@ -27,7 +27,7 @@ export class Delivery {
   }
 }
 
-/** What waits in memory in all queues together; a message in several of them counts once. */
+/** The total of all queues in memory. The bytes of a message in several queues count once. */
 export class QueueTotal {
   readonly #metrics: Metrics;
   readonly #messagesMax: number;
@@ -39,7 +39,7 @@ export class QueueTotal {
     this.#bytesMax = bytesMax;
   }
 
-  /** Whether one more message may wait. */
+  /** Whether the total limits allow another message. */
   hasRoomFor(size: number): boolean {
     const { queuedMessages, queuedBytes } = this.#metrics;
     return queuedMessages < this.#messagesMax && queuedBytes + size <= this.#bytesMax;
@@ -58,7 +58,7 @@ export class QueueTotal {
   }
 }
 
-/** First in, first out; grows by doubling and knows the bytes of what waits. */
+/** A first-in, first-out ring that doubles when it is full. */
 export class DeliveryQueue {
   /** Sum of the messages' sizes, each counted in full though they may be shared. */
   bytes: number;
@@ -87,7 +87,7 @@ export class DeliveryQueue {
     this.#total.add(delivery.message);
   }
 
-  /** The oldest ones, at most `count`, which stay. */
+  /** Returns up to `count` of the oldest deliveries without removing them. */
   first(count: number): Delivery[] {
     const { length } = this;
     return Array.from(
@@ -96,7 +96,7 @@ export class DeliveryQueue {
     );
   }
 
-  /** The oldest, which stays. */
+  /** Returns the oldest delivery without removing it. */
   peek(): Delivery | undefined {
     return this.#length === 0 ? undefined : this.#ring[this.#head];
   }
@@ -114,7 +114,7 @@ export class DeliveryQueue {
     return delivery;
   }
 
-  /** Gives up the oldest. @returns false when there is none */
+  /** @returns false if the queue is empty */
   dropOldest(): boolean {
     return this.shift() !== undefined;
   }

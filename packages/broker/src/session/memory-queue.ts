@@ -1,6 +1,6 @@
 /**
- * The messages with QoS 1 and 2 for a session that ends with the broker: sent at once if that is
- * possible, else kept in memory. Bounded for each session, and for all together.
+ * The QoS 1 and 2 queue of a session that is not stored. A message is sent at once if possible, and
+ * otherwise kept in memory. Limits apply per session and in total.
  */
 import { OutboundState, PacketType } from '@godwit/protocol';
 import type { Message } from '../message/message.ts';
@@ -12,7 +12,7 @@ import type { QueueOwner, SessionQueue } from './session-queue.ts';
 
 export class MemoryQueue implements SessionQueue {
   readonly #session: QueueOwner;
-  /** Null until something had to wait. */
+  /** Null until the first message is queued. */
   #waiting: DeliveryQueue | null;
 
   constructor(session: QueueOwner) {
@@ -61,7 +61,7 @@ export class MemoryQueue implements SessionQueue {
       const isSent = this.#write(outlet, message, packetId, header, identifiers);
       return isSent ? Outcome.taken : Outcome.tooLarge;
     }
-    // What all have together is no reason to drop what this one has: it may make no room.
+    // At the total limit, dropping this session's older messages might not free any memory.
     if (!context.queued.hasRoomFor(message.size) && !context.queueGate.hasAdmitted(session)) {
       session.reportFullQueue();
       return Outcome.queueFull;
@@ -126,22 +126,22 @@ export class MemoryQueue implements SessionQueue {
     return true;
   }
 
-  /** The oldest messages that wait, at most `count`, which stay. */
+  /** Returns up to `count` of the oldest queued messages without removing them. */
   first(count: number): Delivery[] {
     return this.#waiting === null ? [] : this.#waiting.first(count);
   }
 
   /**
-   * The session has ended: forgets all.
-   * @returns what came by shared subscriptions and another member may still get, oldest first: sent
-   *   with QoS 1 and not acknowledged, or not sent yet
+   * Empties the queue of an ended session.
+   * @returns the shared messages that another member may still get, oldest first: those in flight
+   *   with QoS 1, and those not sent yet
    */
   clear(): Delivery[] {
     const shared: Delivery[] = [];
     if (this.#session.load === 0) return shared;
     this.#session.outbound.inOrder((_, state, kept) => {
       const delivery = kept as Delivery | undefined;
-      // [MQTT-4.8.2-5] what was begun with QoS 2 is for this client only
+      // A QoS 2 delivery that has begun must not go to another member. [MQTT-4.8.2-5]
       if (state !== OutboundState.awaitingPuback) return;
       if (delivery !== undefined && delivery.share !== null) shared.push(delivery);
     });
@@ -150,12 +150,14 @@ export class MemoryQueue implements SessionQueue {
     return shared;
   }
 
-  /** Whether what is sent may have to be sent again: on a later connection, or to another member. */
+  /** Whether a sent message may be needed again, for a later connection or another member. */
   #mustKeep(qos: 1 | 2, share: string | null): boolean {
     return this.#session.expirySeconds !== 0 || (share !== null && qos === 1);
   }
 
-  /** @returns false when the message is too large for the client: it is as if acknowledged */
+  /**
+   * @returns false if the message is too large for the client; its packet identifier is then freed
+   */
   #write(
     outlet: Outlet,
     message: Message,
@@ -168,7 +170,10 @@ export class MemoryQueue implements SessionQueue {
     return false;
   }
 
-  /** [MQTT-3.1.2-25] as if it had been delivered; but another member may get what was not begun */
+  /**
+   * Drops an undeliverable message. Another member may get it, unless QoS 2 has begun.
+   * [MQTT-3.1.2-25]
+   */
   #lost({ message, share }: Delivery, outcome: Outcome, isBegun = false): void {
     const { router, clock, metrics } = this.#session.context;
     if (share === null || isBegun) countDrop(metrics, outcome);

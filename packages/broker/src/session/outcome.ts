@@ -1,8 +1,8 @@
-/** What became of a message that one session was offered. */
+/** The result of offering a message to one session. */
 import type { Metrics } from '../metrics/metrics.ts';
 
 export const Outcome = {
-  /** Sent, or kept until it can be. */
+  /** Sent or queued. */
   taken: 0,
   away: 1,
   slowClient: 2,
@@ -13,7 +13,7 @@ export const Outcome = {
 } as const;
 export type Outcome = (typeof Outcome)[keyof typeof Outcome];
 
-/** Counts a message that is given up; one for a client that is away is no loss. */
+/** Counts a dropped message. QoS 0 for an offline client does not count as a drop. */
 export function countDrop(metrics: Metrics, outcome: Outcome): void {
   if (outcome === Outcome.slowClient) metrics.messagesDroppedSlowClient += 1;
   else if (outcome === Outcome.tooLarge) metrics.messagesDroppedTooLarge += 1;

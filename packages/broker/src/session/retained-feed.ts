@@ -45,10 +45,12 @@ interface FeedOwner {
   advanceRetained(): void;
 }
 
-/** Null: nothing was found for a while. */
+/** Yields retained messages, and null after many steps without a match. */
 export type RetainedWalk = Generator<Message | null, void, undefined>;
 
-/** Messages that are looked up before others get their turn; finding none for a while counts, too. */
+/**
+ * Lookups before other clients get their turn. A stretch without a match counts as `barrenSteps`.
+ */
 const stepsAtOnce = 256;
 const barrenSteps = 64;
 /** Bytes that a feed offers to the log before it waits for the disk. */
@@ -67,9 +69,9 @@ interface Cursor {
 
 export class RetainedFeed {
   readonly #session: FeedOwner;
-  /** In the order of subscribing; bounded, since each subscription has one at most. */
+  /** At most one cursor per subscription, in the order of subscribing. */
   readonly #walks: Map<Subscription, Cursor>;
-  /** Others have their turn. */
+  /** The feed waits for its next turn. */
   #isResting: boolean;
   /** Bytes offered to the log since the last sync. */
   #unsyncedBytes: number;
@@ -86,7 +88,7 @@ export class RetainedFeed {
     return this.#walks.size === 0;
   }
 
-  /** Adds the messages of a subscription, all over again if it has some to come already. */
+  /** Starts the feed of a subscription, or restarts it if it is running. */
   add(
     subscription: Subscription,
     walk: RetainedWalk,
@@ -103,7 +105,7 @@ export class RetainedFeed {
     const { subscriptions } = this.#session;
     let steps = 0;
     for (const [subscription, cursor] of this.#walks) {
-      // [MQTT-3.10.4-2] none for a subscription that ended meanwhile
+      // Stop if the subscription has ended. [MQTT-3.10.4-2]
       while (subscriptions.get(subscription.filter) === subscription) {
         if (!this.#takesMore(subscription, cursor)) return;
         if (steps >= stepsAtOnce) {
@@ -193,13 +195,13 @@ export class RetainedFeed {
     });
   }
 
-  /** Gives up what has not been sent. */
+  /** Cancels all feeds. */
   clear(): void {
     this.#session.context.durability?.leave(this);
     for (const subscription of this.#walks.keys()) this.#drop(subscription);
   }
 
-  /** A walk that is not closed would hold on to the topic it rests on. */
+  /** Closes the walk, which would otherwise keep its current topic pinned. */
   #drop(subscription: Subscription): void {
     this.#walks.get(subscription)?.walk.return();
     this.#walks.delete(subscription);

@@ -1,4 +1,4 @@
-/** Whose a session is: the user who began it, as far as somebody vouched for that user's name. */
+/** Session ownership. A session belongs to the authenticated user who created it. */
 import type { ClientInfo, Welcome } from '../hooks/hook-types.ts';
 
 export interface Owned {
@@ -6,11 +6,11 @@ export interface Owned {
   readonly owner: string | null;
 }
 
-/** Who may go on with the session of a client identifier, or begin it anew. */
+/** The policies for who may resume or replace an existing session. */
 export const sessionTakeovers = ['same-user', 'any-user'] as const;
 export type SessionTakeover = (typeof sessionTakeovers)[number];
 
-/** The user name that was proved; null where none was. */
+/** The authenticated user name; null for an anonymous client. */
 export function provedName(
   { username = '' }: ClientInfo,
   { isAnonymous = false }: Pick<Welcome, 'isAnonymous'>,
@@ -19,14 +19,16 @@ export function provedName(
 }
 
 /**
- * For whom counts what the client of a session leaves with the broker: a name that it cannot change by
- * connecting again.
+ * The name under which a client's retained messages are counted. The client cannot change it by
+ * reconnecting.
  */
 export function accountName({ owner }: Owned, { remoteAddress }: ClientInfo): string {
   return owner ?? remoteAddress;
 }
 
-/** What nobody proved to be theirs is anybody's, so that who proves a name keeps the session. */
+/**
+ * Anybody may take over an anonymous session, so a client that starts to log in keeps its session.
+ */
 export function mayTakeOver(
   session: Owned | undefined,
   username: string | null,

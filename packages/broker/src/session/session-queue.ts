@@ -1,6 +1,6 @@
 /**
- * What one session is to get with QoS 1 and 2, until its client has it. There are two kinds:
- * `MemoryQueue`, and `StoredQueue` for what outlives the broker.
+ * The queue of a session's QoS 1 and 2 messages. `MemoryQueue` implements it in memory, and
+ * `StoredQueue` on disk.
  */
 import type { OutboundWindow } from '@godwit/protocol';
 import type { Clock } from '@godwit/runtime';
@@ -38,18 +38,18 @@ export interface QueueOwner extends SharedReceiver {
 }
 
 export interface SessionQueue {
-  /** Messages that wait to be sent, and their bytes. */
+  /** The number of messages that are not sent yet. */
   readonly length: number;
   readonly bytes: number;
   /** Current upper bounds on `length` and `bytes`. */
   readonly messagesMax: number;
   readonly bytesMax: number;
-  /** Whether a message of this size could be sent or wait. */
+  /** Whether a message of this size can be sent or queued. */
   hasRoomFor(size: number): boolean;
   /**
-   * Sends `message` now, or keeps it until it can be sent, or tells why not: nothing is counted.
+   * Sends or queues `message`, or returns the reason why not. The caller counts a drop.
    * @param identifiers encoded Subscription Identifiers, or null
-   * @param share the shared filter it comes by, or null
+   * @param share the shared filter that matched, or null
    */
   take(
     message: Message,
@@ -58,10 +58,13 @@ export interface SessionQueue {
     identifiers: Uint8Array | null,
     share: string | null,
   ): Outcome;
-  /** Gives up the oldest message that waits. @returns false when none does that could be given up */
+  /** Drops the oldest queued message. @returns false if there is none to drop */
   dropOldest(): boolean;
-  /** Sends what waits, as far as the client takes it. */
+  /** Sends queued messages while the client has room. */
   pump(outlet: Outlet): void;
-  /** Sends again what an earlier connection left in flight. @returns false while it has to wait */
+  /**
+   * Resends the messages that an earlier connection left in flight.
+   * @returns false if it must wait
+   */
   resend(outlet: Outlet): boolean;
 }

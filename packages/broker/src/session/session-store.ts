@@ -2,7 +2,7 @@
 import type { StoredDelivery } from './delivery.ts';
 import type { SessionQueue } from './session-queue.ts';
 
-/** Messages in flight to one durable session at most: what its mark has room for. */
+/** Upper bound on the messages in flight to a durable session, so that its mark fits. */
 export const storedInflightMax = 4096;
 
 export interface SessionStore {

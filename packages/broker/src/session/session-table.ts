@@ -1,6 +1,6 @@
 /**
- * All sessions by client identifier, and the rules by which they begin, wait and end. Knows when a
- * will is due, but not how it is published.
+ * All sessions by client identifier, with the rules for their creation, expiry and end. The table
+ * decides when a will is due, but does not publish it.
  */
 import type { Outlet } from './outlet.ts';
 import { neverExpires, Session } from './session.ts';
@@ -11,7 +11,7 @@ export class SessionTable {
   readonly reserved: Set<string> = new Set();
   readonly #context: () => SessionContext<Session>;
   readonly #sessions: Map<string, Session>;
-  /** How many sessions each user has; null until somebody asks. */
+  /** Sessions per user; null until {@link ownedBy} is first called. */
   #owned: Map<string, number> | null;
 
   /** @param context returns the context for new sessions, which itself contains this table */
@@ -33,7 +33,7 @@ export class SessionTable {
     return this.#sessions.values();
   }
 
-  /** How many sessions are those of a user. */
+  /** The number of sessions that a user owns. */
   ownedBy(username: string): number {
     if (this.#owned === null) {
       this.#owned = new Map();
@@ -42,7 +42,7 @@ export class SessionTable {
     return this.#owned.get(username) ?? 0;
   }
 
-  /** @param owner whose the session is from now on; null: nobody's */
+  /** Sets a session's owner; null makes it anonymous. */
   give(session: Session, owner: string | null): void {
     if (session.owner === owner) return;
     this.#count(session.owner, -1);
@@ -50,7 +50,7 @@ export class SessionTable {
     session.owner = owner;
   }
 
-  /** A new session; none with this identifier may exist. */
+  /** Creates a session. The client identifier must be unused. */
   create(clientId: string, expirySeconds: number): Session {
     const context = this.#context();
     const session = new Session(context, clientId, expirySeconds);
@@ -73,11 +73,11 @@ export class SessionTable {
   }
 
   /**
-   * The connection of `session` is over. Publishes the will now or later, or discards it, and ends
-   * the session now or later. [MQTT-3.1.2-8] [MQTT-3.1.2-23] [MQTT-4.1.0-2]
+   * Detaches a session from its outlet. The will is published, delayed or discarded, and the
+   * session ends or starts to expire. [MQTT-3.1.2-8] [MQTT-3.1.2-23] [MQTT-4.1.0-2]
    *
-   * @param outlet the one that ended; when the session has another by now, nothing happens
-   * @param discardWill the client said goodbye with DISCONNECT 0x00 [MQTT-3.14.4-3]
+   * @param outlet the outlet that ended; ignored if the session already has another
+   * @param discardWill the client sent DISCONNECT with 0x00 [MQTT-3.14.4-3]
    */
   disconnected(session: Session, outlet: Outlet, discardWill: boolean): void {
     if (session.outlet !== outlet) return;
@@ -90,21 +90,24 @@ export class SessionTable {
     }
     if (will !== null) {
       if (will.delaySeconds === 0) will.publish();
-      // Past the session's own end the will goes out with it.
+      // A will with a longer delay is published when the session ends.
       else if (will.delaySeconds < expirySeconds) will.publishIn(will.delaySeconds * 1000);
     }
     this.waitForExpiry(session, expirySeconds * 1000);
     if (session.isDurable) void session.context.durability!.save(session);
   }
 
-  /** The session is over in so many milliseconds, unless its client comes back before. */
+  /** Ends the session after `delayMs`, unless its client reconnects. */
   waitForExpiry(session: Session, delayMs: number): void {
     if (session.expirySeconds === neverExpires) return;
     if (delayMs <= 0) this.end(session);
     else session.context.wheel.set(session, delayMs);
   }
 
-  /** The client is back in time: its session goes on, its old will is off. [MQTT-3.1.3-9] */
+  /**
+   * Cancels the expiry and the pending will of a session whose client has reconnected.
+   * [MQTT-3.1.3-9]
+   */
   resumed(session: Session): void {
     const { wheel } = session.context;
     wheel.clear(session);
@@ -112,7 +115,7 @@ export class SessionTable {
   }
 
   /**
-   * Ends a session for good: will, subscriptions and messages.
+   * Ends a session: removes its subscriptions and messages, and publishes its will.
    * @param isReplaced a new session of the client follows at once
    */
   end(session: Session, isReplaced = false): void {
@@ -132,7 +135,7 @@ export class SessionTable {
     for (const { message, share } of shared) {
       context.router.redeliver(message, share!, session, wallMs);
     }
-    // Last, so that no subscription of the session itself takes it.
+    // Publish the will last, so that the session's own subscriptions do not get it.
     session.will?.publish();
   }
 

@@ -1,6 +1,6 @@
 /**
- * What the broker keeps for one client identifier: subscriptions, messages in flight and waiting,
- * the will. Outlives connections as long as its expiry says; decides what is sent when.
+ * The state of one client identifier: subscriptions, messages in flight, queue and will. A session
+ * outlives its connection until it expires, and decides when each message is sent.
  */
 import {
   InboundWindow,
@@ -29,7 +29,7 @@ import { SubscriptionSet } from './subscription-set.ts';
 import type { PendingWill } from './will.ts';
 import { Withdrawn } from './withdrawn.ts';
 
-/** Seconds: the session never expires. */
+/** The Session Expiry Interval of a session that never expires. */
 export const neverExpires = 0xffffffff;
 
 /** The packet identifiers of the run that is being sent. All sessions share this array. */
@@ -40,34 +40,34 @@ const none: ReadonlySet<string> = new Set();
 export class Session extends Deadline implements SharedReceiver, QueueOwner {
   readonly clientId: string;
   readonly context: SessionContext<Session>;
-  /** Null while the client is away. */
+  /** Null while the client is offline. */
   outlet: Outlet | null;
-  /** User name whose it is; null: nobody's. */
+  /** The user who owns the session; null for an anonymous session. */
   owner: string | null;
   /** Seconds that the session outlives its connection; {@link neverExpires}: for ever. */
   expirySeconds: number;
   readonly subscriptions: SubscriptionSet<Session>;
-  /** How many of them have wildcards. */
+  /** The number of subscriptions with wildcards. */
   wildcards: number;
-  /** What the client is to get with QoS 1 and 2. */
+  /** The client's QoS 1 and 2 messages. */
   queue: SessionQueue;
-  /** What makes the session survive the broker; null when nothing does. */
+  /** Null if the session exists only in memory. */
   durable: SessionStore | null;
-  /** Messages in flight on this connection at most. */
+  /** Upper bound on messages in flight through the current outlet. */
   inflightMax: number;
   will: PendingWill | null;
-  /** Whether the client may get messages of a topic; null: of all that it has subscribed to. */
+  /** The receive filter from `authorizeReceive`; null allows every topic. */
   receives: ((topic: string) => boolean) | null;
-  /** What was revoked while messages waited; null: nothing. */
+  /** Subscriptions that were revoked while messages were queued; null if there are none. */
   #withdrawn: Withdrawn | null;
-  /** Null until the first message with QoS 1 or 2 goes to the client, or comes from it. */
+  /** Both windows are created at their first QoS 1 or 2 message. */
   #outbound: OutboundWindow<Delivery | StoredDelivery> | null;
   #inbound: InboundWindow | null;
-  /** Ours, as the client was told. */
+  /** The broker's Receive Maximum, as announced to the client. */
   #receiveMaximum: number;
-  /** Null while no subscription has retained messages to come. */
+  /** Null while no subscription is owed retained messages. */
   #retained: RetainedFeed | null;
-  /** Above 0, nothing is sent that follows from what is not durable yet. */
+  /** While this is above 0, sending waits for the session's state to become durable. */
   #holds: number;
   /** The last alarm since the queue was empty. */
   #alarm: QueueAlarm['level'] | null;
@@ -103,13 +103,13 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     return this.outlet !== null;
   }
 
-  /** What goes to the client with QoS 1 and 2. */
+  /** The window of QoS 1 and 2 messages to the client. */
   get outbound(): OutboundWindow<Delivery | StoredDelivery> {
     this.#outbound ??= new OutboundWindow<Delivery | StoredDelivery>(this.inflightMax);
     return this.#outbound;
   }
 
-  /** What comes from the client with QoS 1 and 2. */
+  /** The window of QoS 1 and 2 messages from the client. */
   get inbound(): InboundWindow {
     this.#inbound ??= new InboundWindow(this.#receiveMaximum);
     return this.#inbound;
@@ -120,19 +120,19 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     return this.#outbound === null ? 0 : this.#outbound.size;
   }
 
-  /** Nothing waits, and a message of any QoS could be sent now. */
+  /** The queue is empty, and a message of any QoS could be sent now. */
   get takesMore(): boolean {
     const { outlet } = this;
     return outlet !== null && this.room > 0 && !outlet.isFull;
   }
 
-  /** Messages with QoS 1 and 2 that the client takes now; 0 as long as some wait. */
+  /** Free slots in the outbound window; 0 while messages are queued. */
   get room(): number {
     if (this.queue.length > 0) return 0;
     return this.#outbound === null ? this.inflightMax : this.#outbound.room;
   }
 
-  /** A member of a shared subscription that keeps up: connected, with room for what may come. */
+  /** The client is connected, and neither its outlet nor its queue is full. */
   get isReady(): boolean {
     const { outlet } = this;
     if (outlet === null || outlet.isFull) return false;
@@ -140,12 +140,12 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     return length === 0 || length < this.queue.messagesMax;
   }
 
-  /** Messages of QoS 1 and 2 that the client has not acknowledged or not even been sent. */
+  /** QoS 1 and 2 messages that are in flight or queued. */
   get load(): number {
     return this.inflightMessages + this.queue.length;
   }
 
-  /** From now on the session survives the broker. Before it has got anything. */
+  /** Attaches the session's store. Call it before the session gets any message. */
   makeDurable(durable: SessionStore): void {
     this.durable = durable;
     this.queue = durable.queue;
@@ -172,18 +172,18 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     return true;
   }
 
-  /** A subscription has ended because it is not allowed any more: nor is what waits because of it. */
+  /** Blocks the queued messages of a revoked subscription. */
   withdraw(filter: string): void {
     this.#withdrawn ??= new Withdrawn(this.subscriptions, this.context.random.uint32());
     this.#withdrawn.add(filter);
   }
 
-  /** Subscriptions that have ended in that way, as long as something waits. */
+  /** The filters of revoked subscriptions that may still have queued messages. */
   get withdrawn(): ReadonlySet<string> {
     return this.#withdrawn === null ? none : this.#withdrawn.filters;
   }
 
-  /** Nothing waits any more that could have come by subscriptions that are withdrawn. */
+  /** Forgets revoked subscriptions once no message is queued or in flight. */
   #forgetWithdrawn({ filters }: Withdrawn): void {
     this.#withdrawn = null;
     if (this.durable !== null) this.context.durability!.forgetWithdrawn(this, filters);
@@ -195,13 +195,13 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.context.sessions.end(this);
   }
 
-  /** Whether the client may get this message, as far as its topic goes. */
+  /** Whether the client is allowed to receive the message's topic. */
   mayReceive(message: Message): boolean {
     if (this.#withdrawn !== null && !this.#withdrawn.allows(message.topic)) return false;
     return this.receives === null || this.receives(message.topic);
   }
 
-  /** Sends `message` now, or keeps it until it can be sent, or drops it at a bound. */
+  /** Sends or queues a message, or drops it at a limit. */
   offer(message: Message, terms: DeliveryTerms): void {
     const qos = message.qos < terms.qos ? message.qos : terms.qos;
     const retain = terms.retainAsPublished && message.retain;
@@ -232,10 +232,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     return this.queue.hasRoomFor(size);
   }
 
-  /**
-   * As {@link offer}, to a member of a shared subscription.
-   * @returns false, with nothing counted, when the message is not sent or kept: another may get it
-   */
+  /** Sends or queues a shared message. @returns false, without counting a drop, to decline it */
   take(message: Message, member: DeliveryTerms): boolean {
     const qos = message.qos < member.qos ? message.qos : member.qos;
     const retain = member.retainAsPublished && message.retain;
@@ -266,8 +263,8 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   }
 
   /**
-   * Makes room for one more message by the policy, dropping others if that is it.
-   * @returns false when it has to be dropped itself
+   * Applies the queue-full policy, which may drop older messages.
+   * @returns false if the new message must be dropped
    */
   makeRoom(size: number): boolean {
     const { queueFullPolicy, queueGate, metrics } = this.context;
@@ -327,7 +324,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     if (this.#retained?.isDone) this.#retained = null;
   }
 
-  /** Sends what waits, as far as the window and the connection's budget allow. */
+  /** Sends queued messages while the window and the outlet have room. */
   pump(): void {
     const { outlet } = this;
     if (outlet === null || this.#holds > 0) return;
@@ -336,8 +333,8 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   }
 
   /**
-   * The client is on `outlet` from now on: sends again what it had not acknowledged, in order
-   * and within its Receive Maximum, then what waited. [MQTT-4.4.0-1]
+   * Connects the session to an outlet. It resends unacknowledged messages in order and within the
+   * client's Receive Maximum, then sends the queue. [MQTT-4.4.0-1]
    */
   attach(outlet: Outlet, receiveMaximum: number): void {
     const { limits } = this.context;
@@ -357,14 +354,14 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.advance();
   }
 
-  /** An acknowledgement made room, or a connection is new: sends what can be sent now. */
+  /** Continues resending and sending, after an acknowledgement or a reconnect. */
   advance(): void {
     const { outlet } = this;
     if (outlet === null || this.#holds > 0) return;
     if (this.inflightMessages === 0 || this.queue.resend(outlet)) this.pump();
   }
 
-  /** What an earlier connection said may be answered on this one only when it is durable. */
+  /** Delays sending until the acknowledgements of the previous connection are durable. */
   #holdUntilSettled(durable: SessionStore): void {
     this.#holds += 1;
     durable.afterSettled(() => {
@@ -373,7 +370,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     });
   }
 
-  /** PUBACK has come. */
+  /** Handles PUBACK. */
   acknowledged(packetId: number): void {
     const { outbound, durable } = this;
     const delivery = outbound.messageOf(packetId);
@@ -382,7 +379,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.advance();
   }
 
-  /** PUBREC has come: PUBREL follows, or with 0x80 and above the end of the message. */
+  /** Handles PUBREC: sends PUBREL, or ends the delivery if the code is 0x80 or above. */
   received(packetId: number, reasonCode: number): void {
     const { outbound, durable, outlet } = this;
     const delivery = outbound.messageOf(packetId);
@@ -410,7 +407,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     }
   }
 
-  /** PUBCOMP has come. */
+  /** Handles PUBCOMP. */
   completed(packetId: number): void {
     const { outbound, durable } = this;
     const delivery = outbound.messageOf(packetId);
@@ -420,8 +417,8 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   }
 
   /**
-   * The session has ended: forgets all that was sent or waits.
-   * @returns what came by shared subscriptions and another member may still get, unless it is stored
+   * Empties an ended session.
+   * @returns the shared messages in memory that another member may still get
    */
   clear(): Delivery[] {
     const shared = this.queue instanceof MemoryQueue ? this.queue.clear() : [];
@@ -433,7 +430,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   }
 }
 
-/** Valid filters have these characters as wildcards only; ShareNames have none of them. */
+/** In a valid filter, including its share name, `+` and `#` occur only as wildcards. */
 function hasWildcard({ filter }: Subscription): boolean {
   return filter.includes('+') || filter.includes('#');
 }

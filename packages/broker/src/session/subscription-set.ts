@@ -1,11 +1,11 @@
-/** The subscriptions of one session by filter. Most sessions have one, for which it needs no table. */
+/** A session's subscriptions by filter. Most sessions have only one, which needs no map. */
 import type { Receiver } from '../routing/receiver.ts';
 import type { Subscription } from '../routing/subscription.ts';
 
 export class SubscriptionSet<Target extends Receiver = Receiver> {
-  /** While there is no table. */
+  /** The single subscription while `#table` is null. */
   #only: Subscription<Target> | null;
-  /** All of them, from the second one on. */
+  /** Holds all subscriptions once a second one is added. */
   #table: Map<string, Subscription<Target>> | null;
 
   constructor() {
@@ -23,7 +23,7 @@ export class SubscriptionSet<Target extends Receiver = Receiver> {
     return this.#only?.filter === filter ? this.#only : undefined;
   }
 
-  /** Adds one whose filter is not there yet. */
+  /** Adds a subscription with a new filter. */
   add(subscription: Subscription<Target>): void {
     if (this.#table === null) {
       if (this.#only === null) {
@@ -41,7 +41,7 @@ export class SubscriptionSet<Target extends Receiver = Receiver> {
     else if (this.#only?.filter === filter) this.#only = null;
   }
 
-  /** In the order of subscribing. */
+  /** The subscriptions, oldest first. */
   values(): Iterable<Subscription<Target>> {
     if (this.#table !== null) return this.#table.values();
     return this.#only === null ? [] : [this.#only];

@@ -1,4 +1,4 @@
-/** Will messages: kept while a client is connected, published when it goes without a goodbye. */
+/** A will is kept while its client is connected, and published unless the client ends normally. */
 import type { Will } from '@godwit/protocol';
 import type { Clock } from '@godwit/runtime';
 import type { ClientInfo } from '../hooks/hook-types.ts';
@@ -51,7 +51,7 @@ interface WillOwner extends Owned {
 export class PendingWill extends Deadline {
   readonly will: Will;
   readonly client: ClientInfo;
-  /** Who has allowed it, to be asked again; null where that is not known. */
+  /** The hooks that allowed the will, for asking again; null for a restored will. */
   readonly access: AccessHooks | null;
   /** Names the will on disk; 0 while it has no record. */
   id: number;
@@ -82,12 +82,12 @@ export class PendingWill extends Deadline {
     return this.will.properties?.willDelayInterval ?? 0;
   }
 
-  /** For whom it counts should it be retained. */
+  /** The account that the will counts against if it is retained. */
   get account(): string {
     return this.storedAccount ?? accountName(this.#session, this.client);
   }
 
-  /** Puts the will on record, so that it is published even if the broker is gone by then. */
+  /** Stores the will, so that it is published even after a restart. */
   record(dueAtMs: number): void {
     const { clientId, durable, context } = this.#session;
     if (context.durability === null) return;
@@ -97,20 +97,20 @@ export class PendingWill extends Deadline {
     wills.put({ clientId, dueAtMs, will: this.will, origin });
   }
 
-  /** The connection is over: publishes the message after a while, unless the client is back. */
+  /** Publishes the will after a delay, unless the client reconnects. */
   publishIn(delayMs: number): void {
     const { wheel, clock } = this.#session.context;
     wheel.set(this, delayMs);
     this.record(clock.wallMs() + delayMs);
   }
 
-  /** The message shall not be published. */
+  /** Cancels the will. */
   discard(): void {
     this.#drop();
     this.#session.context.durability?.wills.remove(this.id);
   }
 
-  /** Publishes the message; the session has no will from then on. [MQTT-3.1.2-10] */
+  /** Publishes the will and removes it from its session. [MQTT-3.1.2-10] */
   publish(): void {
     this.#drop();
     this.#publish(this);

@@ -1,21 +1,21 @@
 /**
- * What a session was subscribed to and may not be any more: holds back what still waits because of
- * that, unless another of its subscriptions wants it as well.
+ * The revoked subscriptions of a session. Their queued messages are blocked, unless another
+ * subscription of the session matches them too.
  */
 import { FilterTree, parseTopicFilter } from '@godwit/protocol';
 import type { SubscriptionSet } from './subscription-set.ts';
 
 export class Withdrawn {
-  /** As they were subscribed; without those that the session has subscribed to again. */
+  /** The revoked filters, except those that the session has subscribed to again. */
   readonly filters: Set<string>;
   readonly #subscriptions: SubscriptionSet;
   readonly #hashSeed: number;
   readonly #gone: FilterTree<string>;
-  /** Filters that the session has; null until somebody asks. Those that it gives up itself stay. */
+  /** The session's remaining filters, built on first use. UNSUBSCRIBE does not remove any. */
   #kept: FilterTree<string> | null;
 
   /**
-   * @param subscriptions of the session, as they are at any time
+   * @param subscriptions the session's live set of subscriptions
    * @param hashSeed random, so that no client can choose filters that collide
    */
   constructor(subscriptions: SubscriptionSet, hashSeed: number) {
@@ -26,7 +26,7 @@ export class Withdrawn {
     this.#kept = null;
   }
 
-  /** `filter` is not among the subscriptions any more. */
+  /** Adds a filter that the session has just lost. */
   add(filter: string): void {
     this.filters.add(filter);
     put(this.#gone, filter);
