@@ -1,7 +1,7 @@
 /**
- * Reads an engine's whole content as records, one at a time: what a broker would find if it
- * started now. Changes nothing; keeps in memory a line's worth of each session and the positions
- * of what waits.
+ * Reads an engine's content as a sequence of records: the state that a broker would find if it
+ * started now. It changes nothing. Only a summary of each session and the positions of queued
+ * messages stay in memory.
  */
 import type { PublishPacket } from '@godwit/protocol';
 import type { Engine } from '@godwit/storage';
@@ -25,17 +25,17 @@ interface Found {
   readonly owner: string | null;
   readonly expirySeconds: number;
   readonly expiresAtMs: number;
-  /** In JSON; '' for none. */
+  /** The attributes as JSON; '' for none. */
   readonly attributes: string;
   mark: ProgressMark;
   received: ReadonlySet<number>;
-  /** Of its own QoS 2 messages in the log: packet identifier and position. */
+  /** The QoS 2 messages in the log that the session's client has published. */
   readonly inbound: [packetId: number, at: number][];
 }
 
 /**
- * The records of an engine that is started, and not loaded yet. Sessions come before all that names
- * their clients. Throws `EngineError`.
+ * Yields the records of an engine that is started but not yet loaded. A session comes before every
+ * record that names its client. Throws `EngineError`.
  *
  * @example
  * await engine.start();
@@ -59,7 +59,7 @@ class ArchiveReader {
   readonly #engine: Engine;
   readonly #found: Map<number, Found>;
   readonly #view: EntryView;
-  /** Positions of entries that sessions hold, and of those that are to be retained messages. */
+  /** Positions of the log entries that sessions hold. */
   readonly #held: number[];
   #toRetain: number[];
   readonly #publishedWills = new Set<number>();
@@ -147,7 +147,7 @@ class ArchiveReader {
     }
   }
 
-  /** What the table has, but for topics of which the log has something newer. */
+  /** Yields the retained messages. A newer message in the log overrides the table. */
   async *retained(): AsyncGenerator<ArchivedRetained> {
     const newer = new Map<string, number>();
     for (const at of this.#toRetain) {
@@ -200,7 +200,7 @@ class ArchiveReader {
       view.readMessage();
       this.#found.get(view.inbound)?.inbound.push([view.packetId, at]);
     }
-    // Nothing is let go of: that is for the broker.
+    // Keep one holder: only a broker may release entries.
     return 1;
   }
 
@@ -230,7 +230,7 @@ class ArchiveReader {
     return { kind: 'retained', ...this.#content(publishOf(bytes)) };
   }
 
-  /** Of the entry that was read last. */
+  /** The content of the entry that was read last. */
   #content({ topic, payload, qos, properties = {} }: PublishPacket): ArchivedContent {
     const { expiresAtMs } = this.#view.message;
     return { topic, payload, qos, expiresAtMs: this.#dateOf(expiresAtMs), properties };

@@ -1,44 +1,44 @@
 /**
- * What a broker keeps in its engine, as plain objects: the whole of it can be written down as a
- * sequence of these records and be made again from them. They name sessions by client identifier,
- * so that a sequence means the same in any broker.
+ * A broker's stored data as plain objects. All of it can be exported as a sequence of these records
+ * and rebuilt from them. Records name sessions by client identifier, so they mean the same in any
+ * broker.
  */
 import type { PublishProperties, QoS, WillProperties } from '@godwit/protocol';
 
-/** A session, before everything that names its client. */
+/** A session. It comes before every record that names its client. */
 export interface ArchivedSession {
   readonly kind: 'session';
   readonly clientId: string;
-  /** User name whose session it is; null: nobody's. */
+  /** The user who owns the session; null for an anonymous session. */
   readonly owner: string | null;
-  /** 1 to 0xFFFFFFFF; the last: for ever. */
+  /** 1 to 0xFFFFFFFF. The highest value means that the session never expires. */
   readonly expirySeconds: number;
-  /** When it ends; null when it never does, or its time has not begun since its client was there. */
+  /** The expiry time; null if the session never expires or its client was connected. */
   readonly expiresAtMs: number | null;
   /**
-   * Number of the last message that was sent to it. Messages up to it are in flight; the packet
-   * identifier of number `n` is `(n - 1) % 65535 + 1`.
+   * Number of the last message sent to the client. Messages up to this number are in flight.
+   * Message `n` has the packet identifier `(n - 1) % 65535 + 1`.
    */
   readonly sentUpTo: number;
-  /** Numbers of QoS 2 messages that the client has: PUBREL is owed. */
+  /** Numbers of the QoS 2 messages for which the client has sent PUBREC and awaits PUBREL. */
   readonly received: readonly number[];
   /** Packet identifiers of the client's own QoS 2 messages that wait for its PUBREL. */
   readonly inbound: readonly number[];
-  /** What is known of the client, in JSON; absent where that is nothing. */
+  /** The client's attributes as JSON; absent if it has none. */
   readonly attributes?: string | undefined;
 }
 
 export interface ArchivedSubscription {
   readonly kind: 'subscription';
   readonly clientId: string;
-  /** With `$share/name/` where it is shared. */
+  /** The filter, including `$share/name/` if it is shared. */
   readonly filter: string;
   readonly qos: QoS;
   readonly noLocal: boolean;
   readonly retainAsPublished: boolean;
   /** Subscription Identifier; 0 for none. */
   readonly identifier: number;
-  /** It is not allowed any more, and only keeps back what waits because of it. Absent: false. */
+  /** The subscription was revoked and only blocks the messages it had queued. Default: false. */
   readonly withdrawn?: boolean | undefined;
 }
 
@@ -46,22 +46,22 @@ export interface ArchivedSubscription {
 export interface ArchivedContent {
   readonly topic: string;
   readonly payload: Uint8Array;
-  /** As published. */
+  /** The QoS with which the message was published. */
   readonly qos: QoS;
-  /** Wall time; only with `properties.messageExpiryInterval`, and always with it. */
+  /** The expiry in wall time. It is set exactly if `properties.messageExpiryInterval` is. */
   readonly expiresAtMs: number | null;
   readonly properties: Omit<PublishProperties, 'topicAlias' | 'subscriptionIdentifiers'>;
 }
 
-/** Who is to get a message. */
+/** One receiver of a message. */
 export interface ArchivedTarget {
   readonly clientId: string;
-  /** Of the message among those for this session: 1 and up, growing from record to record. */
+  /** The message's number in this session. Numbers start at 1 and grow from record to record. */
   readonly number: number;
   readonly qos: 1 | 2;
   readonly retain: boolean;
   readonly identifiers: readonly number[];
-  /** The shared filter that it came by; null for none. */
+  /** The shared filter that matched the message, or null. */
   readonly share: string | null;
 }
 
@@ -81,7 +81,7 @@ export interface ArchivedRetained extends ArchivedContent {
 export interface ArchivedWill {
   readonly kind: 'will';
   readonly clientId: string;
-  /** When it is to be published; null: its connection is over, and its delay begins anew. */
+  /** The time to publish the will; null if its delay starts when the broker does. */
   readonly dueAtMs: number | null;
   readonly topic: string;
   readonly payload: Uint8Array;
@@ -90,11 +90,11 @@ export interface ArchivedWill {
   readonly properties: WillProperties;
 }
 
-/** As the table of bans, or of users, has it. */
+/** A row from the table of bans or the table of users. */
 export interface ArchivedRow {
   readonly kind: 'ban' | 'user';
   readonly key: string;
-  /** JSON. */
+  /** The row's value as JSON. */
   readonly value: string;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Makes an engine's content from records: what a broker that starts on it will find. Only what a
- * broker could have written itself is taken; the rest is refused, with the reason.
+ * Fills an engine from records, so that a broker can start on it. A record that no broker could
+ * have written is refused with the reason.
  */
 import { isValidTopicName, parseTopicFilter } from '@godwit/protocol';
 import { type Engine, EngineError } from '@godwit/storage';
@@ -31,7 +31,7 @@ import type {
 import { ArchivedProgress } from './archived-progress.ts';
 import { type ArchivedChunk, writeChunk } from './stream-archive.ts';
 
-/** Bytes that may wait for the disk; and records, since each costs more than its bytes. */
+/** Limits on data that waits for the disk. Records are counted too, because each has overhead. */
 const pendingBytesMax = 8 * 1024 * 1024;
 const pendingRecordsMax = 4096;
 const identifierMax = 268_435_455;
@@ -49,7 +49,7 @@ export class ArchiveWriter {
   #pendingBytes: number;
   #pendingRecords: number;
 
-  /** @param engine is not started, and has no content */
+  /** @param engine an empty engine that has not been started */
   constructor(engine: Engine) {
     const { promise, reject } = Promise.withResolvers<never>();
     promise.catch(() => {});
@@ -67,15 +67,15 @@ export class ArchiveWriter {
     });
   }
 
-  /** Rejects with `EngineError`. */
+  /** Starts the engine. Rejects with `EngineError`. */
   async start(): Promise<void> {
     await this.#engine.start();
     await this.#engine.accepts.load({ entry: () => 1, mark: () => {} });
   }
 
   /**
-   * Takes a record; may wait for the disk. Rejects with RangeError for what no broker could have
-   * written, then nothing of the record is taken; with `EngineError` when it cannot be stored.
+   * Adds a record, and may wait for the disk. Rejects with RangeError for a record that no broker
+   * could have written, and then stores no part of it. Rejects with `EngineError` if storing fails.
    */
   async add(record: ArchiveRecord | ArchivedChunk): Promise<void> {
     switch (record.kind) {
@@ -107,7 +107,7 @@ export class ArchiveWriter {
     }
   }
 
-  /** All has been given: resolves when it is durable. The engine is the caller's to stop. */
+  /** Resolves when all records are durable. The caller stops the engine. */
   async finish(): Promise<void> {
     for (const [number, progress] of this.#byNumber) {
       if (progress.isFresh) continue;

@@ -1,4 +1,4 @@
-/** How far a session has come, while its messages are read from an archive: becomes its mark. */
+/** Builds a session's progress mark while its messages are read from an archive. */
 import { writeProgress } from '../format/progress-mark.ts';
 import { storedInflightMax } from '../session/session-store.ts';
 import type { ArchivedSession } from './archive-record.ts';
@@ -7,16 +7,16 @@ const packetIdMax = 65_535;
 const numberMax = 2 ** 48 - 1;
 
 export class ArchivedProgress {
-  /** Of the session. */
+  /** The session's number. */
   readonly number: number;
   readonly #sentUpTo: number;
   readonly #received: readonly number[];
   readonly #inbound: readonly number[];
-  /** Numbers of the messages in flight, PUBREL being owed or not. */
+  /** Numbers of the messages in flight, including those that wait for PUBREL. */
   readonly #flight: Set<number>;
   #lastNumber: number;
 
-  /** @throws RangeError for a session that cannot be */
+  /** @throws RangeError if the session's record is inconsistent */
   constructor(number: number, { sentUpTo, received, inbound }: ArchivedSession) {
     this.number = number;
     this.#sentUpTo = sentUpTo;
@@ -39,7 +39,7 @@ export class ArchivedProgress {
     }
   }
 
-  /** There is nothing that a mark would say. */
+  /** The session has no progress to store. */
   get isFresh(): boolean {
     return this.#sentUpTo === 0 && this.#inbound.length === 0;
   }
@@ -55,7 +55,7 @@ export class ArchivedProgress {
     if (number <= this.#sentUpTo) this.#checkFlight(number, 'number');
   }
 
-  /** Takes over a message that {@link check} let pass. */
+  /** Adds a message that has passed {@link check}. */
   add(number: number): void {
     this.check(number);
     this.#lastNumber = number;
@@ -86,7 +86,7 @@ export class ArchivedProgress {
   }
 
   #checkFlight(number: number, field: string): void {
-    // Within this window no two have the same packet identifier.
+    // Packet identifiers are unique only within this window.
     if (!Number.isInteger(number) || number < 1 || number <= this.#sentUpTo - packetIdMax) {
       throw new RangeError(`${field}: ${number} cannot be in flight with ${this.#sentUpTo}`);
     }

@@ -1,7 +1,7 @@
 /**
- * The way of a message into the accept log and out of it again: collects the durable sessions that
- * are to get it, offers it once for all of them, and when it is durable answers its publisher and
- * hands it to the sessions. What needs no log never comes here.
+ * Writes messages to the accept log. It collects a message's durable receivers and writes one entry
+ * for all of them. Once the entry is durable, it hands the message to the receivers and
+ * acknowledges the publisher.
  */
 import assert from 'node:assert/strict';
 import type { AcceptLog } from '@godwit/storage';
@@ -18,18 +18,18 @@ export interface AcceptorContext {
   readonly latencies: Latencies;
 }
 
-/** What {@link Acceptor.commit} came to. */
+/** The result of {@link Acceptor.commit}. */
 export const Accepted = {
-  /** Nothing of the message has to be stored. */
+  /** The message does not have to be stored. */
   notNeeded: 0,
-  /** It is in the log and will be durable. */
+  /** The message is in the log and will become durable. */
   offered: 1,
-  /** The log has no room for it. */
+  /** The log is full. */
   refused: 2,
 } as const;
 export type Accepted = (typeof Accepted)[keyof typeof Accepted];
 
-/** A session's share of the message that is being collected; used again and again. */
+/** One receiver of the current message. Instances are reused. */
 class Target implements TargetInit {
   durable: DurableSession | null = null;
   session = 0;
@@ -40,23 +40,23 @@ class Target implements TargetInit {
   share: string | null = null;
 }
 
-/** What an acceptor does not decide itself. */
+/** The events that an acceptor passes on. */
 export interface AcceptorHandlers {
-  /** The entry at a position is durable, and is to become a retained message. */
+  /** The entry at position `at` is durable and holds a retained message. */
   onRetained(at: number, view: EntryView): void;
-  /** A session has ended before it got what came to it by a shared subscription. */
+  /** A session has ended before it got a message of a shared subscription. */
   onOrphan(view: EntryView): void;
   /** The entry just offered at `at` publishes a stored will. The handler must release it once. */
   onWill(id: number, at: number): void;
 }
 
-/** Targets kept for the next message. */
+/** Upper bound on the targets that are kept for reuse. */
 const targetsKept = 1024;
 
 export class Acceptor {
   /** All durable sessions by their number. */
   readonly sessions: Map<number, DurableSession>;
-  /** The last offer found no room; whoever hears that there is some again says so here. */
+  /** The log refused the last entry. `Durability` resets this when there is room again. */
   isFull: boolean;
   readonly #log: AcceptLog;
   readonly #handlers: AcceptorHandlers;
@@ -67,12 +67,12 @@ export class Acceptor {
   #count: number;
   /** A reader is among the collected targets. */
   #hasReader: boolean;
-  /** What is being collected for; null between messages. */
+  /** The message whose receivers are being collected; null between messages. */
   #message: Message | null;
   /** Position of the newest entry, also if an earlier run wrote it. */
   lastAt: number;
   readonly #context: AcceptorContext;
-  /** Position of the offer that is being timed; 0: none is. */
+  /** Position of the entry whose latency is being measured; 0 for none. */
   #timedAt: number;
   #timedSinceMs: number;
 
@@ -95,7 +95,7 @@ export class Acceptor {
     log.onAccepted(upTo => this.#accepted(upTo));
   }
 
-  /** From now to {@link commit}, what durable sessions take is this message. */
+  /** Starts collecting the receivers of `message`, until {@link commit}. */
   begin(message: Message): void {
     this.#message = message;
     this.#count = 0;
@@ -103,10 +103,9 @@ export class Acceptor {
   }
 
   /**
-   * Notes that `durable` is to get `message`. Outside of `begin` and `commit` it is
-   * offered for that session alone.
-   *
-   * @returns false when the log has no room for it
+   * Adds a receiver of `message`. Outside `begin` and `commit`, it writes an entry for this
+   * receiver alone.
+   * @returns false if the log is full
    */
   add(
     durable: DurableSession,
@@ -136,11 +135,11 @@ export class Acceptor {
   }
 
   /**
-   * Offers `message` for all that were added since {@link begin}.
+   * Writes one entry for all receivers that were added since {@link begin}.
    *
-   * @param retained it is to become its topic's retained message
+   * @param retained the message becomes its topic's retained message
    * @param publisher the durable session that published it with QoS 2, or null
-   * @param packetId the publisher's
+   * @param packetId the publisher's packet identifier
    * @param willId the stored will that the entry publishes; 0 for none
    */
   commit(
@@ -181,8 +180,9 @@ export class Acceptor {
   }
 
   /**
-   * What {@link commit} has just refused, with the same arguments.
-   * @returns offers it again for the same sessions; false when there still is no room
+   * Prepares a retry of the {@link commit} that was just refused. Pass the same arguments.
+   * @returns a function that retries for the same sessions, and returns false if the log is still
+   *   full
    */
   refused(
     message: Message,
@@ -202,8 +202,7 @@ export class Acceptor {
   }
 
   /**
-   * Acknowledges a PUBLISH of `publisher` once all that was offered up to now is durable: at once
-   * when it is. `reasonCode` is below 0x80.
+   * Acknowledges a PUBLISH as soon as all entries so far are durable. `reasonCode` is below 0x80.
    */
   acknowledge(publisher: Publisher, type: AnswerType, packetId: number, reasonCode: number): void {
     if (this.#pending.length === 0) publisher.answer(type, packetId, reasonCode);
@@ -213,7 +212,7 @@ export class Acceptor {
     }
   }
 
-  /** Whether something that was offered is not durable yet. */
+  /** Whether any entry is not durable yet. */
   get isPending(): boolean {
     return this.#pending.length > 0;
   }
@@ -238,7 +237,7 @@ export class Acceptor {
     assert.ok(bytes instanceof Uint8Array, 'an entry that was just accepted is in memory');
     const view = this.#view;
     view.read(bytes);
-    // Before anyone lets go of the entry, which may be all that says it.
+    // Note the packet identifier before the entry is released: it may be the only record of it.
     if (view.inbound !== 0) {
       view.readMessage();
       this.sessions.get(view.inbound)?.inboundAccepted(view.packetId, at);

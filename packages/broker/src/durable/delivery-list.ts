@@ -1,17 +1,17 @@
 /**
- * Deliveries that wait in the accept log for one session, oldest first: where each is, in pages of
- * plain numbers, so that a queue of a million costs 20 bytes a message and is never copied.
+ * The log positions of one session's queued messages, oldest first. They are kept in pages of
+ * numbers, so a long queue costs 20 bytes per message and is never copied.
  */
 
-/** Rows of a page; the first page of a queue begins with fewer and grows. */
+/** Rows per page. A queue's first page starts smaller and grows. */
 const rowsMax = 512;
 const rowsMin = 8;
-/** Numbers in a row beside the position: delivery number from the page's first, place, size. */
+/** Cells per row: the delivery number relative to the page's base, the place, and the size. */
 const width = 3;
 const deltaMax = 0xffff_ffff;
 
 interface Page {
-  /** Delivery number of its first row. */
+  /** Delivery number of the page's first row. */
   readonly base: number;
   ats: Float64Array;
   cells: Uint32Array;
@@ -23,7 +23,7 @@ export class DeliveryList {
   bytes: number;
   length: number;
   #pages: Page[];
-  /** The page of the oldest row, and that row in it. */
+  /** The oldest row is row `#row` of page `#page`. */
   #page: number;
   #row: number;
   readonly #total: { length: number };
@@ -54,7 +54,7 @@ export class DeliveryList {
     return this.#pages[this.#page].cells[this.#row * width + 1];
   }
 
-  /** Adds a row at the end; see {@link sort} where its number is not the greatest. */
+  /** Appends a row. Call {@link sort} afterwards if rows were added out of order. */
   push(number: number, at: number, place: number, size: number): void {
     const page = this.#pageFor(number);
     const row = page.length;
@@ -80,7 +80,7 @@ export class DeliveryList {
     else if (this.#row === page.length) this.#leavePage();
   }
 
-  /** Shows every row, oldest first. */
+  /** Visits every row, oldest first. */
   forEach(visit: (number: number, at: number, place: number, size: number) => void): void {
     let row = this.#row;
     for (let i = this.#page; i < this.#pages.length; i += 1) {
@@ -93,7 +93,7 @@ export class DeliveryList {
     }
   }
 
-  /** Puts rows that were added out of order in the order of their numbers. */
+  /** Sorts the rows by delivery number. */
   sort(): void {
     // Typed arrays: an object for each of millions of rows could exhaust the heap.
     const rows = new Float64Array(4 * this.length);
@@ -116,7 +116,7 @@ export class DeliveryList {
     this.#reset();
   }
 
-  /** The last page, if `number` has room in it, else a new one. */
+  /** Returns the last page if `number` fits into it, otherwise a new page. */
   #pageFor(number: number): Page {
     const last = this.#pages.at(-1);
     if (last !== undefined && number >= last.base && number - last.base <= deltaMax) {
@@ -137,7 +137,7 @@ export class DeliveryList {
   #leavePage(): void {
     this.#page += 1;
     this.#row = 0;
-    // Not one by one: that would move all the others each time.
+    // Drop used pages in batches, because each removal moves all other pages.
     if (this.#page < 32 || this.#page * 2 < this.#pages.length) return;
     this.#pages = this.#pages.slice(this.#page);
     this.#page = 0;
@@ -150,7 +150,7 @@ export class DeliveryList {
   }
 }
 
-/** The page with room for more rows. */
+/** Enlarges a page in place. */
 function grown(page: Page): Page {
   const rows = Math.min(rowsMax, 2 * page.ats.length);
   const ats = new Float64Array(rows);

@@ -1,6 +1,6 @@
 /**
- * What a broker with a storage engine has beside one without: the log that answers for messages,
- * the records of what must survive, and how both come back when it starts.
+ * Connects a broker to its storage engine: the accept log for messages, the records of sessions and
+ * wills, and recovery at start.
  */
 import { ReasonCode } from '@godwit/protocol';
 import type { Engine, EngineHealth } from '@godwit/storage';
@@ -44,13 +44,13 @@ export class Durability implements SessionStorage<Session> {
   readonly heldWills: HeldWills;
   readonly #retained: RetainedSaver;
   readonly #context: DurabilityContext;
-  /** Of the next session that is to be durable. */
+  /** The number for the next durable session. */
   #nextNumber: number;
   #health: EngineHealth;
-  /** Marks of sessions that have ended and are still on record. */
+  /** Marks of ended sessions whose records are not removed yet. */
   readonly #ending: Map<number, Uint8Array>;
   readonly #scratch: Uint8Array;
-  /** Wait for room in the log. */
+  /** The callbacks that wait for room in the log, by waiter. */
   #waiting: Map<object, () => void>;
 
   constructor(engine: Engine, context: DurabilityContext) {
@@ -88,7 +88,7 @@ export class Durability implements SessionStorage<Session> {
     });
   }
 
-  /** How the engine is; `full` also while the log alone takes nothing. */
+  /** The engine's health. It is also `full` if only the accept log is full. */
   get health(): EngineHealth {
     return this.#health === 'ready' && this.acceptor.isFull ? 'full' : this.#health;
   }
@@ -99,8 +99,8 @@ export class Durability implements SessionStorage<Session> {
   }
 
   /**
-   * Opens the engine's data and takes over what it holds. Rejects with `EngineError`.
-   * @param publishWill for wills whose connections ended with the broker
+   * Starts the engine and loads its data. Rejects with `EngineError`.
+   * @param publishWill publishes the restored wills
    * @param onRecovered runs when the data is loaded, before anything is published
    */
   async start(
@@ -112,7 +112,7 @@ export class Durability implements SessionStorage<Session> {
     this.#nextNumber = await recovery.run(this.#nextNumber);
     await onRecovered();
     await recovery.loadWills();
-    // What was offered before now had no log to go to; that tells nothing of its room.
+    // Entries offered before the start were refused, but not because the log is full.
     this.acceptor.isFull = false;
     this.#time.start();
     recovery.resume();
@@ -164,7 +164,7 @@ export class Durability implements SessionStorage<Session> {
     this.#nextNumber += 1;
   }
 
-  /** Makes a session durable that had its number in an earlier run. */
+  /** Makes a session durable under a given number, such as one from an earlier run. */
   adopt(session: Session, number: number): DurableSession {
     const durable = new DurableSession(
       session,
@@ -179,8 +179,8 @@ export class Durability implements SessionStorage<Session> {
   }
 
   /**
-   * The session has ended: nothing of it is kept.
-   * @param isReplaced another session of the client takes its place on record
+   * Removes the stored data of a session that has ended.
+   * @param isReplaced a new session of the client takes over the record
    */
   end(session: Session, isReplaced: boolean): void {
     const durable = durableOf(session);
@@ -195,7 +195,7 @@ export class Durability implements SessionStorage<Session> {
       this.#remove(session, filters, isReplaced);
       return;
     }
-    // As long as others do not have it, the session is on record: so a crash loses nothing.
+    // Keep the record until other members have the messages, so that a crash loses none.
     this.#ending.set(durable.number, mark);
     void this.#redeliver(session, shared).then(isDone => {
       if (!isDone) return;
@@ -205,9 +205,9 @@ export class Durability implements SessionStorage<Session> {
     });
   }
 
-  /** Nothing waits any more that came by `filters`, which were withdrawn. */
+  /** Removes the records of revoked subscriptions after the session's queue has emptied. */
   forgetWithdrawn(session: Session, filters: Iterable<string>): void {
-    // Not before it is durable that nothing waits.
+    // Wait until the empty queue is durable.
     this.engine.accepts.settle(() => {
       for (const filter of filters) {
         if (session.subscriptions.get(filter) !== undefined) continue;
@@ -222,15 +222,15 @@ export class Durability implements SessionStorage<Session> {
     this.engine.accepts.forget(session.durable!.number);
   }
 
-  /** The session's mark as it is now. */
+  /** A copy of the session's current mark. */
   #markOf(durable: DurableSession): Uint8Array {
     const length = durable.writeMark(this.#scratch);
     return this.#scratch.slice(0, length);
   }
 
   /**
-   * Gives what the session did not get to other members of its shared subscriptions.
-   * @returns false when the engine failed meanwhile
+   * Passes an ended session's shared messages to other members of their groups.
+   * @returns false if the engine failed meanwhile
    */
   async #redeliver(
     session: Session,
@@ -252,21 +252,21 @@ export class Durability implements SessionStorage<Session> {
     return true;
   }
 
-  /** Gives the message to another member of the shared subscription that `view`'s target is of. */
+  /** Passes the message to another member of the current target's shared subscription. */
   #passOn(view: EntryView, from: Session | null): void {
     const { router, clock } = this.#context;
     view.readMessage();
     router.redeliver(view.message.copy(), view.share!, from, clock.wallMs());
   }
 
-  /** A will was published, or is not to be: it is not needed on record once that is durable. */
+  /** Removes the record of a will that was published or refused. */
   published(will: PendingWill): void {
     this.wills.remove(will.id);
   }
 
   /**
-   * Resolves when the log may have room again.
-   * @param waiter waits for one thing at a time, until {@link leave} names it
+   * Resolves when the log may have room again, or when {@link leave} is called.
+   * @param waiter identifies the caller, which may have only one wait at a time
    */
   room(waiter: object): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
@@ -274,7 +274,7 @@ export class Durability implements SessionStorage<Session> {
     return promise;
   }
 
-  /** `waiter` is gone: what it waits with need not be kept until there is room. */
+  /** Ends a wait early, so that the message of a waiter that has gone is not kept in memory. */
   leave(waiter: object): void {
     this.#waiting.get(waiter)?.();
     this.#waiting.delete(waiter);

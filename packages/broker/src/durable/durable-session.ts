@@ -1,6 +1,6 @@
 /**
- * The durable side of one session: its number, what it is to get, and which of its own QoS 2
- * messages the broker has. All of it is in the session's mark, so that it survives the broker.
+ * The durable side of one session: its number, its queue, and its inbound QoS 2 state. The
+ * session's mark in the accept log carries that state over a restart.
  */
 import type { AcceptLog } from '@godwit/storage';
 import { type ProgressMark, writeProgress } from '../format/progress-mark.ts';
@@ -30,14 +30,14 @@ export function durableOf({ durable }: Session): DurableSession | null {
 }
 
 export class DurableSession implements SessionStore, QueueLedger {
-  /** Names the session in the log; never used for another one. */
+  /** Identifies the session in the log. Numbers are never reused. */
   readonly number: number;
   readonly queue: StoredQueue;
   /** Gets the messages in place of the queue; null for the session of a client. */
   reader: SessionReader | null;
   /** The number up to which all deliveries were done when the broker started. */
   restoredUpTo: number;
-  /** The engine has a record of it, though perhaps not the latest. */
+  /** The engine has a record of the session, though perhaps not the latest. */
   isRecorded: boolean;
   /** The session has ended. */
   isOver: boolean;
@@ -46,9 +46,9 @@ export class DurableSession implements SessionStore, QueueLedger {
   readonly #session: Session;
   /** Packet identifiers of the client's own messages that are in the log and wait for PUBREL. */
   readonly #inbound: Set<number>;
-  /** Position of the last of them. */
+  /** Log position of the newest inbound QoS 2 message. */
   #inboundAt: number;
-  /** Changes that are not durable yet and must be before what follows from them is said. */
+  /** Number of pending {@link settle} calls. */
   #unsettled: number;
 
   constructor(
@@ -77,7 +77,6 @@ export class DurableSession implements SessionStore, QueueLedger {
     return this.reader ?? this.queue;
   }
 
-  /** All that the client said is durable, as far as that matters for what it may be told. */
   get isSettled(): boolean {
     return this.#unsettled === 0;
   }
@@ -100,7 +99,6 @@ export class DurableSession implements SessionStore, QueueLedger {
     this.queue.restart();
   }
 
-  /** Calls `then` when the session as it is now will survive. */
   settle(then: () => void): void {
     this.#unsettled += 1;
     this.#log.touch(this.number);
@@ -110,34 +108,31 @@ export class DurableSession implements SessionStore, QueueLedger {
     });
   }
 
-  /** Calls `then` when everything that waits to {@link settle} has. */
   afterSettled(then: () => void): void {
     this.#log.settle(then);
   }
 
-  /** The client has a message, or does not want it. */
   done(delivery: StoredDelivery): void {
-    // First: an entry does not vanish before the marks that were touched before it was let go of.
+    // Touch first: the log removes an entry only after the marks touched before its release are
+    // saved.
     this.#log.touch(this.number);
     this.queue.release(delivery);
   }
 
-  /** The client has a QoS 2 message; `then` is called when that will not be forgotten. */
   received(delivery: StoredDelivery, then: () => void): void {
     this.settle(then);
     this.queue.release(delivery);
   }
 
-  /** A QoS 2 message of the client's own is durable. */
+  /** Notes that a QoS 2 message from this client is durable. */
   inboundAccepted(packetId: number, at: number): void {
-    // The client may have released it already, where its PUBREC did not wait for the disk.
+    // If PUBREC did not wait for the disk, the client may already have sent PUBREL.
     if (!this.#session.inbound.isKnown(packetId)) return;
     this.#inbound.add(packetId);
     this.#inboundAt = at;
     this.#log.touch(this.number);
   }
 
-  /** PUBREL has come for one. @returns whether {@link settle} has to come before PUBCOMP */
   inboundReleased(packetId: number): boolean {
     return this.#inbound.delete(packetId);
   }
@@ -148,7 +143,7 @@ export class DurableSession implements SessionStore, QueueLedger {
     return writeProgress(into, { ...this.consumer.progress(), ...inbound });
   }
 
-  /** Takes over the client's own messages as recovery found them. */
+  /** Restores the inbound QoS 2 state from the mark and from newer log entries. */
   restoreInbound(mark: ProgressMark, found: readonly (readonly [number, number])[]): void {
     this.#inboundAt = mark.inboundAt;
     for (const packetId of mark.inbound) this.#inbound.add(packetId);
@@ -161,8 +156,8 @@ export class DurableSession implements SessionStore, QueueLedger {
   }
 
   /**
-   * The session has ended: lets go of everything but what came by shared subscriptions and another
-   * member may still get. `onShared` has to release that.
+   * Releases the entries of an ended session. Entries that another member of a shared subscription
+   * may still get go to `onShared`, which must release them.
    */
   clear(onShared: (at: number, offset: number) => void): void {
     this.isOver = true;

@@ -1,6 +1,6 @@
 /**
- * Messages for which the log had no room when some of their receivers had them already, and whose
- * publishers cannot be told: those before 5.0, and wills. Each is offered again until it is stored.
+ * Retries messages that found the log full after some receivers already had them. This is for
+ * publishers that cannot be refused: clients before MQTT 5.0, and wills.
  */
 import type { Message } from '../message/message.ts';
 import type { Retained } from '../retained/retained.ts';
@@ -17,7 +17,7 @@ export class LateMessages {
   readonly #context: LateContext;
   readonly #acceptor: Acceptor;
   readonly #room: (waiter: object) => Promise<void>;
-  /** Those with QoS 2 whose publishers may come again with them, and wait for this then. */
+  /** Pending QoS 2 messages by session and packet identifier. A resend waits for the promise. */
   readonly #coming: Map<string, Promise<boolean>>;
 
   /** @param room resolves when the log may have room again */
@@ -29,17 +29,17 @@ export class LateMessages {
   }
 
   /**
-   * Stores the message that the acceptor has just refused, for the same sessions.
-   * @param isWanted asked before each try
-   * @returns false when it is not any more
+   * Retries the message that the acceptor has just refused, for the same sessions.
+   * @param isWanted is called before each attempt
+   * @returns false if `isWanted` did
    */
   store(message: Message, isWanted: () => boolean): Promise<boolean> {
     return this.#store(message, isWanted, null, 0);
   }
 
   /**
-   * The same for a QoS 2 message, as long as its publisher's session lasts: passed on anew when the
-   * client comes again with it, it would go twice to those who have it.
+   * Retries a refused QoS 2 message while its publisher's session lasts. Routing the client's
+   * resend instead would deliver the message twice to some receivers.
    */
   storeOf(publisher: DurableSession, packetId: number, message: Message): Promise<boolean> {
     const key = keyOf(publisher, packetId);
@@ -51,7 +51,7 @@ export class LateMessages {
     return stored;
   }
 
-  /** Settles when that message is stored or given up; undefined for any other. */
+  /** The pending retry of a QoS 2 message, if there is one. */
   coming(publisher: DurableSession, packetId: number): Promise<boolean> | undefined {
     return this.#coming.get(keyOf(publisher, packetId));
   }

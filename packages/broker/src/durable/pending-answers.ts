@@ -1,6 +1,6 @@
 /**
- * What waits for the accept log, oldest first: entries, and acknowledgements behind the entry that
- * they wait for. Plain arrays in a ring: a row each, no objects.
+ * A queue of log entries that are not durable yet, each followed by the acknowledgements that wait
+ * for it. It is a ring of parallel arrays, so a row allocates nothing.
  */
 import type { Publisher } from './publisher.ts';
 
@@ -9,7 +9,7 @@ const capacityMin = 64;
 export class PendingAnswers {
   length: number;
   #ats: Float64Array;
-  /** Null for an entry. */
+  /** The publisher to acknowledge; null in the row of a log entry. */
   #publishers: (Publisher | null)[];
   #packetIds: Uint16Array;
   #types: Uint8Array;

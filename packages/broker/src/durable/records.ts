@@ -25,7 +25,7 @@ export class Records {
   /** Sessions whose record is out of date, since there was no room. */
   readonly #unsaved: Set<Session>;
 
-  /** @param onRefused there is no room for the record of this session */
+  /** @param onRefused is called if the first record of a session finds no room */
   constructor(engine: Engine, context: RecordsContext, onRefused: (session: Session) => void) {
     this.#engine = engine;
     this.#context = context;
@@ -35,13 +35,13 @@ export class Records {
     this.#unsaved = new Set();
   }
 
-  /** Writes the session as it is now: connected, or away until its expiry. Never rejects. */
+  /** Writes a session's current state. Never rejects. */
   putSession(session: Session): Promise<void> {
     const context = this.#context;
     const durable = durableOf(session)!;
     const { expirySeconds, outlet, dueTick, owner } = session;
     const isEndless = outlet !== null || expirySeconds === neverExpires;
-    // It may have been away for a while.
+    // Part of the expiry interval may already have passed.
     const leftMs = Math.min(expirySeconds * 1000, (dueTick - context.wheel.tick) * tickMs);
     const expiresAtMs = isEndless ? 0 : context.clock.wallMs() + leftMs;
     const attributes = context.attributes.of(session)?.toString() ?? '';
@@ -53,14 +53,14 @@ export class Records {
       },
       error => {
         if (!isFull(error) || durable.isOver) return;
-        // What an earlier record promised is kept; only its end is not known for now.
+        // A session with an earlier record lives on. Only its stored expiry is out of date.
         if (durable.isRecorded) this.#unsaved.add(session);
         else this.#onRefused(session);
       },
     );
   }
 
-  /** There is room again: writes the sessions that there was none for. */
+  /** Writes the records that found no room earlier. */
   retry(): void {
     const unsaved = [...this.#unsaved];
     this.#unsaved.clear();
@@ -70,9 +70,9 @@ export class Records {
   }
 
   /**
-   * Removes what is on record of a session that has ended.
-   * @param filters those that it was subscribed to
-   * @param isReplaced another session of the client has taken its place on record
+   * Removes the records of a session that has ended.
+   * @param filters the session's subscriptions
+   * @param isReplaced a new session of the client has taken over the session record
    */
   removeSession(session: Session, filters: readonly string[], isReplaced: boolean): void {
     const { subscriptions, sessions } = this.#engine;
@@ -83,7 +83,7 @@ export class Records {
     if (!isReplaced) ignoreEnd(sessions.put(session.clientId, null));
   }
 
-  /** Resolves when the subscription is durable, with whether there was room for it. */
+  /** Resolves when the subscription is durable, or with false if there is no room. */
   async putSubscription(subscription: Subscription<Session>): Promise<boolean> {
     const { receiver: session, filter } = subscription;
     const key = subscriptionKey(session.durable!.number, filter);
@@ -97,15 +97,15 @@ export class Records {
     }
   }
 
-  /** Resolves when the subscription is gone for good. */
+  /** Resolves when the removal is durable. */
   removeSubscription(session: Session, filter: string): Promise<void> {
     return this.#engine.subscriptions.put(subscriptionKey(session.durable!.number, filter), null);
   }
 
   /**
-   * Removes a subscription that is not allowed any more.
-   * @param isAwaited messages wait that may have come by it: until they are gone it stays on record as
-   *   withdrawn, so that the session does not get them in a later run
+   * Removes a revoked subscription.
+   * @param isAwaited the subscription may still have queued messages. Its record then stays, marked
+   *   as withdrawn, so that they are not delivered after a restart.
    */
   async withdrawSubscription(
     subscription: Subscription<Session>,
@@ -147,7 +147,7 @@ function isFull(error: unknown): boolean {
   return error instanceof EngineError && error.code === 'full';
 }
 
-/** Whatever else ends a write ends the engine, which says so to everybody. */
+/** Ignores a failed write. Such a failure stops the engine, which reports it. */
 function ignoreEnd(written: Promise<void>): void {
   written.catch(() => {});
 }

@@ -1,6 +1,6 @@
 /**
- * How a broker finds what it had: sessions and their subscriptions, retained messages, wills, and
- * from the accept log what each session is still to get. Runs once, before anyone connects.
+ * Restores sessions, subscriptions, retained messages, wills and queues from the engine. It runs
+ * once, before any client connects.
  */
 import { topicMatchesFilter } from '@godwit/protocol';
 import type { AcceptLog, Engine } from '@godwit/storage';
@@ -44,7 +44,7 @@ interface RecoveryTarget {
   adopt(session: Session, number: number): DurableSession;
 }
 
-/** A client that is not there any more. */
+/** Stands in for the client of a restored will. */
 const nobody: ClientInfo = {
   clientId: '',
   username: undefined,
@@ -61,14 +61,14 @@ interface OpenFeed {
   readonly queuedTopics: Set<string>;
 }
 
-/** A session while it is put together. */
+/** A session that is being restored. */
 interface Found {
   readonly session: Session;
   readonly durable: DurableSession;
   readonly record: SessionRecord;
   mark: ProgressMark;
   readonly feeds: OpenFeed[];
-  /** Its own QoS 2 messages: packet identifier and position. */
+  /** The QoS 2 messages in the log that the session's client has published. */
   readonly inbound: [packetId: number, at: number][];
   /** Deliveries did not come in the order of their numbers. */
   isUnsorted: boolean;
@@ -81,7 +81,7 @@ export class Recovery {
   readonly #retained: RetainedSaver;
   readonly #log: AcceptLog;
   readonly #found: Map<number, Found>;
-  /** Positions of entries that are to be retained messages. */
+  /** Positions of the entries that hold retained messages. */
   readonly #toRetain: number[];
   readonly #view: EntryView;
   readonly #publishWill: (will: PendingWill) => void;
@@ -92,7 +92,7 @@ export class Recovery {
   /** Keys of subscriptions whose sessions had ended; the process died before they were removed. */
   readonly #orphans: string[];
   #brokerMark: BrokerMark;
-  /** Highest number of a session that anything names. */
+  /** The highest session number anywhere in the stored data. */
   #lastNumber: number;
 
   constructor(
@@ -137,7 +137,7 @@ export class Recovery {
     return this.#lastNumber + 1;
   }
 
-  /** Lets time go on: ends what is over by now, publishes the wills that are due. */
+  /** Starts expiry timers, publishes due wills and continues interrupted retained feeds. */
   resume(): void {
     for (const { session, record } of this.#found.values()) this.#await(session, record);
     for (const will of this.#dueWills) will.publish();
@@ -274,7 +274,9 @@ export class Recovery {
     else this.#log.forget(key);
   }
 
-  /** Parts what waits from what is in flight and what is over, and counts on from there. */
+  /**
+   * Sorts a session's deliveries into done, in flight and queued, and continues their numbering.
+   */
   #restore({ durable, mark, inbound, isUnsorted, lastNumber }: Found): void {
     const { waiting } = durable.queue;
     if (isUnsorted) waiting.sort();
@@ -292,7 +294,7 @@ export class Recovery {
     durable.restoreInbound(mark, inbound);
   }
 
-  /** A session that was connected is away from now on. */
+  /** Starts a session's expiry. A session that was connected gets its full interval. */
   #await(session: Session, { expiresAtMs }: SessionRecord): void {
     const { sessions, clock } = this.#context;
     const wallMs = clock.wallMs();

@@ -1,7 +1,6 @@
 /**
- * Keeps the engine's table of retained messages what the broker's is: a message is in the accept
- * log first, and its entry stays until the table has it. Without room the table is brought up to
- * date when there is some again.
+ * Copies retained messages from the accept log to the engine's table. A log entry stays until the
+ * table has its message. Writes that find the disk full are retried.
  */
 import type { AcceptLog, Table } from '@godwit/storage';
 import { brokerMark } from '../format/broker-mark.ts';
@@ -28,7 +27,7 @@ export class RetainedSaver {
     this.#unsaved = new Map();
   }
 
-  /** Saves the retained message of the entry at a position, then lets go of the entry. */
+  /** Saves the retained message of the entry at position `at`, then releases the entry. */
   save(message: Message, at: number): void {
     const { topic } = message;
     const waiting = this.#unsaved.get(topic);
@@ -42,7 +41,7 @@ export class RetainedSaver {
     );
   }
 
-  /** There is room again: saves what the topics have by now. */
+  /** Saves the current message of each topic that found no room earlier. */
   retry(): void {
     for (const [topic, ats] of this.#unsaved) {
       this.#unsaved.delete(topic);
@@ -60,7 +59,7 @@ export class RetainedSaver {
     return this.#savedUpTo;
   }
 
-  /** Takes over the table, and from the log what did not get into it. */
+  /** Loads the table, then applies the log entries that had not reached it. */
   async restore(savedUpTo: number, found: readonly number[]): Promise<void> {
     this.#savedUpTo = savedUpTo;
     for await (const { bytes } of this.#table.load()) this.#retained.restore(messageOf(bytes));

@@ -1,16 +1,16 @@
-/** A message of the accept log that is in flight to one durable session. */
+/** The numbers that describe a stored delivery: its packet identifier and its place in an entry. */
 
 const packetIds = 65_535;
 
 /**
- * The packet identifier of a session's delivery `number`. It follows from the number, so that a
- * message sent again after a crash has the one that the client knows it by. [MQTT-4.4.0-1]
+ * The packet identifier of delivery `number`. It is derived from the number, so a message keeps its
+ * identifier when it is resent after a crash. [MQTT-4.4.0-1]
  */
 export function packetIdOf(number: number): number {
   return ((number - 1) % packetIds) + 1;
 }
 
-/** Where a session's target is in its entry, with its QoS and whether it is shared: one number. */
+/** Packs a target's offset in its entry, its QoS and its shared flag into one number. */
 export function placeOf(offset: number, qos: 1 | 2, isShared: boolean): number {
   return offset * 4 + (isShared ? 2 : 0) + (qos - 1);
 }

@@ -1,6 +1,6 @@
 /**
- * What a durable session is to get with QoS 1 and 2: the messages are in the accept log, here is
- * only where. Sends them in order within the session's window, knows which ones are over.
+ * The QoS 1 and 2 queue of a durable session. The messages are in the accept log, and the queue
+ * holds their positions. It sends them in order within the session's window and tracks progress.
  */
 import { OutboundState, PacketType, ReasonCode } from '@godwit/protocol';
 import type { AcceptLog } from '@godwit/storage';
@@ -30,30 +30,30 @@ export interface QueueLedger {
   progressed(): void;
 }
 
-/** Reads the entries of all queues: one is done with before the next is read. */
+/** All queues share this view, because entries are read one at a time. */
 const view = new EntryView();
 
 export class StoredQueue implements SessionQueue {
   /** Deliveries that are durable and not sent yet. */
   readonly waiting: DeliveryList;
-  /** Of the next message that is to be offered to the log for the session. */
+  /** The delivery number for the session's next message. */
   nextNumber: number;
   readonly #session: QueueOwner;
   readonly #log: AcceptLog;
   readonly #shares: QueueShares;
   readonly #ledger: QueueLedger;
-  /** Offered and not durable yet: they count as waiting. */
+  /** Messages that are in the log but not durable yet. They count as queued. */
   #offered: number;
   #offeredBytes: number;
-  /** Number of the last delivery that became durable, and of the last that was sent. */
+  /** Number of the last delivery that became durable. */
   #arrivedUpTo: number;
   #sentUpTo: number;
-  /** An entry is being read from the disk: nothing is sent until it is there. */
+  /** Sending is paused while an entry is read from the disk. */
   #isReading: boolean;
-  /** The entry that was read last in that way, until it is sent. */
+  /** Position of the entry that was read from the disk and is not sent yet. */
   #readAt: number;
   #readBytes: Uint8Array | null;
-  /** What is to be sent again and is being read; 0 for none. */
+  /** Packet identifier of the resend that waits for the disk; 0 for none. */
   #stalledId: number;
 
   constructor(session: QueueOwner, log: AcceptLog, shares: QueueShares, ledger: QueueLedger) {
@@ -73,12 +73,12 @@ export class StoredQueue implements SessionQueue {
     this.#stalledId = 0;
   }
 
-  /** Messages that wait, those not durable yet included. */
+  /** Queued messages, including those that are not durable yet. */
   get length(): number {
     return this.waiting.length + this.#offered;
   }
 
-  /** Their bytes. */
+  /** Total size of the queued messages. */
   get bytes(): number {
     return this.waiting.bytes + this.#offeredBytes;
   }
@@ -96,14 +96,14 @@ export class StoredQueue implements SessionQueue {
     const { length, messagesMax } = this;
     const fits = this.bytes + size <= this.#shares.bytesMax(length + 1, this.bytes + size);
     if (fits && length < messagesMax) return true;
-    // What is on its way to the disk and can be sent at once then does not count as waiting.
+    // Messages that will be sent as soon as they are durable do not count against the limit.
     const isFlowing = outlet !== null && this.waiting.length === 0;
     const sendable = isFlowing ? inflightMax - outbound.size : 0;
     if (length < sendable) return true;
     return sendable > 0 && length - sendable < messagesMax && fits;
   }
 
-  /** Has the log take a message for the session; it is sent once it is durable. */
+  /** Writes a message to the log. It is sent once it is durable. */
   take(
     message: Message,
     qos: 1 | 2,
@@ -116,13 +116,13 @@ export class StoredQueue implements SessionQueue {
     return isTaken ? Outcome.taken : Outcome.storageFull;
   }
 
-  /** A message was offered to the log, with what was {@link nextNumber}. */
+  /** Counts a message that is on its way to the disk. */
   offered(size: number): void {
     this.#offered += 1;
     this.#offeredBytes += size;
   }
 
-  /** It is durable: `entry` stands on this session's target. Sent now if that is possible. */
+  /** Sends or queues a message that has become durable. `entry` is at this session's target. */
   arrived(entry: EntryView, at: number): void {
     const { number, size } = entry;
     const place = placeOf(entry.offset, entry.qos, entry.isShared);
@@ -135,7 +135,6 @@ export class StoredQueue implements SessionQueue {
     } else this.waiting.push(number, at, place, size);
   }
 
-  /** Gives up the oldest message that waits. @returns false when none does that could be given up */
   dropOldest(): boolean {
     const { waiting } = this;
     if (waiting.length === 0) return false;
@@ -145,7 +144,6 @@ export class StoredQueue implements SessionQueue {
     return true;
   }
 
-  /** Sends what waits, as far as the client takes it. */
   pump(outlet: Outlet): void {
     const { waiting } = this;
     while (waiting.length > 0 && this.#canSend(outlet, waiting.number)) {
@@ -157,12 +155,11 @@ export class StoredQueue implements SessionQueue {
     }
   }
 
-  /** A connection is new: what was about to be sent again is owed once more. */
+  /** Forgets a stalled resend, because a new connection resends from the beginning. */
   restart(): void {
     this.#stalledId = 0;
   }
 
-  /** Sends again what an earlier connection left in flight. @returns false while it has to wait */
   resend(outlet: Outlet): boolean {
     const { outbound } = this.#session;
     while (!this.#isReading) {
@@ -181,7 +178,7 @@ export class StoredQueue implements SessionQueue {
     return false;
   }
 
-  /** The client has the message, or does not want it: its entry is not needed any more. */
+  /** Releases the log entry of a message that the client has acknowledged or refused. */
   release(delivery: StoredDelivery): void {
     if (delivery.at === 0) return;
     this.#log.release(delivery.at);
@@ -189,14 +186,14 @@ export class StoredQueue implements SessionQueue {
   }
 
   /**
-   * The session has ended: lets go of all entries but those that came by shared subscriptions and
-   * another member may get. `onShared` has to release these.
+   * Releases the entries of an ended session. Entries that another member of a shared subscription
+   * may still get go to `onShared`, which must release them.
    */
   clear(onShared: (at: number, offset: number) => void): void {
     this.#session.outbound.inOrder((_, state, kept) => {
       const delivery = kept as StoredDelivery;
       const { at, place } = delivery;
-      // [MQTT-4.8.2-5] what was begun with QoS 2 is for this client only
+      // A QoS 2 delivery that has begun must not go to another member. [MQTT-4.8.2-5]
       if (state === OutboundState.awaitingPuback && isSharedPlace(place)) {
         onShared(at, offsetOf(place));
       } else this.release(delivery);
@@ -208,7 +205,7 @@ export class StoredQueue implements SessionQueue {
     this.waiting.clear();
   }
 
-  /** Which deliveries are over, and which only wait for PUBCOMP. */
+  /** Lists the deliveries that are done and those that wait only for PUBCOMP. */
   progress(): OutboundProgress {
     const { outbound } = this.#session;
     const oldest = outbound.oldest as StoredDelivery | undefined;
@@ -230,7 +227,7 @@ export class StoredQueue implements SessionQueue {
     return { doneUpTo, sentUpTo: Math.max(sentUpTo, doneUpTo), droppedUpTo, done, received };
   }
 
-  /** Takes over what recovery found: in flight, in the order of sending, and what is known of all. */
+  /** Restores the queue's progress and its messages in flight, given in the order of sending. */
   restore(flight: readonly StoredDelivery[], progress: OutboundProgress, upTo: number): void {
     const received = new Set(progress.received);
     for (const delivery of flight) {
@@ -280,7 +277,8 @@ export class StoredQueue implements SessionQueue {
     const header = publishHeader(qos, retain, isAgain);
     const isAllowed = this.#session.mayReceive(message);
     if (isAllowed && outlet.publish(message, header, id, identifiers)) return;
-    // [MQTT-3.1.2-25] as if it had been delivered; but another member may get what was not begun
+    // Treat the message as delivered. Another member may get it, unless QoS 2 has begun.
+    // [MQTT-3.1.2-25]
     this.#session.outbound.release(id);
     if (share === null || (isAgain && qos === 2)) {
       if (isAllowed) metrics.messagesDroppedTooLarge += 1;
@@ -290,7 +288,7 @@ export class StoredQueue implements SessionQueue {
     this.#ledger.progressed();
   }
 
-  /** Has {@link view} read an entry. @returns false when it is not there yet: then it goes on later */
+  /** Loads an entry into {@link view}. @returns false if sending resumes after a disk read */
   #read(at: number): boolean {
     const bytes = at === this.#readAt ? this.#readBytes! : this.#log.read(at);
     if (bytes instanceof Uint8Array) {
@@ -308,7 +306,7 @@ export class StoredQueue implements SessionQueue {
         this.#readBytes = read;
         this.#session.advance();
       },
-      // It stays where it is, and is read again for the client's next connection.
+      // The message stays queued and is read again for the client's next connection.
       () => {
         this.#isReading = false;
         if (this.#session.outlet !== outlet) this.#session.advance();

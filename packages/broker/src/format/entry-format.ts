@@ -1,6 +1,6 @@
 /**
- * What the accept log holds of one message: for whom it is, and the PUBLISH that it came as, in the
- * layout of 5.0 whatever the publisher's version. Little-endian.
+ * An entry of the accept log: a message's receivers (targets) and its PUBLISH packet, always in the
+ * format of MQTT 5.0. Little-endian.
  *
  *     entry    flags u8, offset of PUBLISH u32, [expiresAtMs u48], [publisher's session u32],
  *              [arrivedAtMs u48], count u32, targets, [will u48], [account u16], PUBLISH
@@ -35,12 +35,12 @@ const TargetFlag = { qos: 3, retain: 4, identifiers: 8, share: 16 } as const;
 const entryHeadBytesMax = 1 + 4 + 6 + 4 + 6 + 4 + 6 + 2;
 const targetBytes = 4 + 6 + 1;
 const scratchBytes = 65_536;
-/** Scratch memory that was needed once for a large message is not kept. */
+/** A scratch buffer above this size is dropped at the next small message. */
 const scratchBytesKept = 1024 * 1024;
-/** Stands in the PUBLISH where nobody will look for a packet identifier. */
+/** A placeholder for messages whose packet identifier is never read. */
 const anyPacketId = 1;
 
-/** One session's share of a message, as it is written. */
+/** One receiver of an entry. */
 export interface TargetInit {
   /** Number of the session. */
   readonly session: number;
@@ -50,15 +50,15 @@ export interface TargetInit {
   readonly retain: boolean;
   /** Encoded Subscription Identifier properties, or null. */
   readonly identifiers: Uint8Array | null;
-  /** The shared filter it came by, or null. */
+  /** The shared filter that matched the message, or null. */
   readonly share: string | null;
 }
 
-/** Writes entries, each over the one before. */
+/** Encodes entries into one reused buffer. */
 export class EntryWriter {
-  /** The last entry, from 0. */
+  /** The last entry, starting at offset 0. */
   bytes: Uint8Array;
-  /** What its message counts for where it waits, as {@link EntryView.size}. */
+  /** The size that the last message counts for in a queue; equal to {@link EntryView.size}. */
   messageSize: number;
 
   constructor() {
@@ -67,10 +67,10 @@ export class EntryWriter {
   }
 
   /**
-   * @param targets of which the first `count` count
-   * @param retained whether the message is to become its topic's retained one
+   * @param targets only the first `count` are written
+   * @param retained the message becomes its topic's retained message
    * @param inbound number of the durable session that published with QoS 2; 0 for none
-   * @param packetId the publisher's; 0 for none
+   * @param packetId the publisher's packet identifier; 0 for none
    * @param willId the stored will that the entry publishes; 0 for none
    * @param arrivedAtMs the arrival time, which only readers need (data format 3); 0 for none
    * @returns the entry's length
@@ -169,33 +169,35 @@ export function publishOf(bytes: Uint8Array): PublishPacket {
   return packet as PublishPacket;
 }
 
-/** Where the frame at `start` goes on after its fixed header. */
+/** The offset after the fixed header of the packet at `start`. */
 function bodyOf(bytes: Uint8Array, start: number): number {
   let at = start + 1;
   while (bytes[at] >= 0x80) at += 1;
   return at + 1;
 }
 
-/** Reads entries: one view serves all that are read one after the other. */
+/** A reusable view of one entry at a time. */
 export class EntryView {
-  /** The message; to be used before the next entry is read. */
+  /** Valid until the next entry is read. */
   readonly message: Message;
-  /** It is to become its topic's retained message. */
+  /** The message becomes its topic's retained message. */
   retained: boolean;
-  /** Number of the durable session that published it with QoS 2; 0 for none. */
+  /** Number of the durable session that published the message with QoS 2; 0 for none. */
   inbound: number;
-  /** The publisher's packet identifier, where `inbound` is not 0; read with the message. */
+  /** The publisher's packet identifier, if `inbound` is not 0. {@link readMessage} sets it. */
   packetId: number;
   /** The wall time of the message's arrival; 0 unless a reader is among the targets. */
   arrivedAtMs: number;
   targetCount: number;
-  /** Of the target that {@link nextTarget} or {@link targetAt} came to. */
+  /**
+   * The current target's session. {@link nextTarget} and {@link targetAt} set the target fields.
+   */
   session: number;
   number: number;
   qos: 1 | 2;
   retain: boolean;
   identifiers: Uint8Array | null;
-  /** Where it begins in the entry. */
+  /** The current target's offset in the entry. */
   offset: number;
   readonly #publish: PublishView;
   #bytes: Uint8Array;
@@ -227,13 +229,13 @@ export class EntryView {
     this.#shareEnd = 0;
   }
 
-  /** The shared filter that the target came by, `$share/` and all; null for none. */
+  /** The current target's shared filter, including `$share/`; null if it is not shared. */
   get share(): string | null {
     if (this.#shareStart === 0) return null;
     return Buffer.from(this.#bytes.subarray(this.#shareStart, this.#shareEnd)).toString();
   }
 
-  /** The target came by a shared subscription. */
+  /** The current target is a member of a shared subscription. */
   get isShared(): boolean {
     return this.#shareStart !== 0;
   }
@@ -274,7 +276,7 @@ export class EntryView {
     this.#hasMessage = false;
   }
 
-  /** Goes on to the next target. @returns false when there is none any more */
+  /** Moves to the next target. @returns false after the last one */
   nextTarget(): boolean {
     if (this.#left === 0) return false;
     this.#left -= 1;
@@ -308,12 +310,12 @@ export class EntryView {
     return at;
   }
 
-  /** Bytes of the PUBLISH: what the message counts for where it waits. */
+  /** The size of the PUBLISH packet, which counts against queue limits. */
   get size(): number {
     return this.#bytes.length - readUint32(this.#bytes, 1);
   }
 
-  /** Reads the message; does nothing when that was done for this entry. */
+  /** Fills {@link message}, at most once per entry. */
   readMessage(): void {
     if (this.#hasMessage) return;
     this.#hasMessage = true;

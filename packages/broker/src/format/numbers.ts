@@ -1,4 +1,4 @@
-/** Numbers as stored records hold them: little-endian, up to 48 bits. Checks nothing. */
+/** Reads and writes little-endian integers of up to 48 bits, without range checks. */
 
 const two32 = 0x1_0000_0000;
 
@@ -24,7 +24,7 @@ export function writeUint32(bytes: Uint8Array, at: number, value: number): numbe
   return at + 4;
 }
 
-/** Positions, delivery numbers, and milliseconds since 1970. */
+/** 48 bits hold log positions, delivery numbers, and milliseconds since 1970. */
 export function readUint48(bytes: Uint8Array, at: number): number {
   return readUint32(bytes, at) + readUint16(bytes, at + 4) * two32;
 }

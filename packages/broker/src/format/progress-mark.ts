@@ -1,14 +1,18 @@
 /**
- * How far one durable session has come with its deliveries, and which QoS 2 messages of its own the
- * broker has: the value of its mark in the accept log. Little-endian.
+ * A durable session's mark in the accept log: its delivery progress and its inbound QoS 2 state.
+ * Little-endian.
  *
  *     mark     doneUpTo u48, sentUpTo u48, droppedUpTo u48, inboundAt u48,
  *              count u16, done {from u32, to u32}, count u16, received u32, count u16, inbound u16
  *
- * All deliveries up to `doneUpTo` are over, and from there to `sentUpTo` those in `done`; likewise
- * those after `sentUpTo` up to `droppedUpTo`, which were never sent. These numbers count from
- * `doneUpTo`. Of `received` the client has sent PUBREC: PUBREL is owed. `inbound` are the packet
- * identifiers of the session's own messages up to position `inboundAt` that wait for PUBREL.
+ * - All deliveries up to `doneUpTo` are done.
+ * - From there to `sentUpTo`, the ranges in `done` are done.
+ * - Deliveries after `sentUpTo` up to `droppedUpTo` were dropped unsent.
+ * - `received` lists deliveries for which the client has sent PUBREC and awaits PUBREL.
+ * - `inbound` lists the client's packet identifiers that await PUBREL, up to log position
+ *   `inboundAt`.
+ *
+ * Numbers in `done` and `received` are relative to `doneUpTo`.
  */
 import {
   readUint16,
@@ -19,12 +23,12 @@ import {
   writeUint48,
 } from './numbers.ts';
 
-/** How far a session has come with what it is to get. */
+/** A session's delivery progress. */
 export interface OutboundProgress {
   readonly doneUpTo: number;
   readonly sentUpTo: number;
   readonly droppedUpTo: number;
-  /** First and last number of each run of deliveries that are over. */
+  /** The first and last number of each range of finished deliveries. */
   readonly done: readonly (readonly [number, number])[];
   readonly received: readonly number[];
 }
@@ -34,7 +38,7 @@ export interface ProgressMark extends OutboundProgress {
   readonly inbound: readonly number[];
 }
 
-/** Of a session that has no mark yet. */
+/** The progress of a session that has no mark yet. */
 export const noProgress: ProgressMark = {
   doneUpTo: 0,
   sentUpTo: 0,
@@ -88,7 +92,7 @@ export function readProgress(bytes: Uint8Array): ProgressMark {
   };
 }
 
-/** Whether the delivery is over. */
+/** Whether the delivery is done or was dropped. */
 export function isOver(mark: OutboundProgress, number: number): boolean {
   if (number <= mark.doneUpTo) return true;
   if (number > mark.sentUpTo) return number <= mark.droppedUpTo;

@@ -30,9 +30,9 @@ export interface SessionRecord {
   readonly expirySeconds: number;
   /** 0 for a session that was connected. */
   readonly expiresAtMs: number;
-  /** In JSON; '' for none. */
+  /** The attributes as JSON; '' for none. */
   readonly attributes: string;
-  /** User name; null: nobody's. */
+  /** The user who owns the session; null for an anonymous session. */
   readonly owner: string | null;
 }
 
@@ -93,7 +93,7 @@ export function writeSubscription(
   return bytes;
 }
 
-/** What the key and the value of a subscription say. */
+/** Decodes a subscription's key and value. */
 export function readSubscription(
   key: string,
   bytes: Uint8Array,
