@@ -1,6 +1,6 @@
 /**
- * The broker as its owner sees it: takes byte streams, speaks MQTT on them, and lets the owner
- * publish. Opens no socket, file or timer of its own: all of that is handed in.
+ * The broker's public API. A broker speaks MQTT on the byte streams that it is given. It opens no
+ * socket or file itself, and its clock can be injected.
  */
 import type { ByteStream } from '@godwit/transport';
 import { type Ban, type BanKind, type BanRequest, banMatcher } from './admission/bans.ts';
@@ -47,14 +47,14 @@ import type { Tracer } from './trace/tracer.ts';
  */
 export class Broker {
   readonly metrics: Metrics;
-  /** What clients have published, and what they were sent, by version and QoS. */
+  /** Messages received from clients and sent to them, by MQTT version and QoS. */
   readonly messageCounts: Readonly<Record<'received' | 'sent', MessageCounts>>;
   readonly latencies: Latencies;
   readonly limits: Readonly<Limits>;
   readonly features: Readonly<Features>;
-  /** What is going on inside. */
+  /** Read-only views of sessions, subscriptions and retained messages. */
   readonly inspector: Inspector;
-  /** Shows what goes over connections. */
+  /** Shows the packets of connections. */
   readonly tracer: Tracer;
   readonly #context: BrokerParts;
   readonly #readers: ReaderTable;
@@ -62,7 +62,7 @@ export class Broker {
   readonly #connections: ConnectionTable;
   readonly #clients: ClientControl;
   readonly #lifecycle: Lifecycle;
-  /** Of connections that come by none of their own, by what acknowledgements promise. */
+  /** The entrances that {@link accept} uses, one per acknowledgement level. */
   readonly #entrances: Map<AckLevel, Entrance> = new Map();
   readonly #ack: AckLevel;
 
@@ -102,8 +102,8 @@ export class Broker {
   }
 
   /**
-   * Takes over what the engine holds; before that nobody is let in. Not needed without an engine.
-   * Rejects with `EngineError`.
+   * Loads the engine's data. Connections are refused until then. A broker without an engine needs
+   * no start. Rejects with `EngineError`.
    */
   start(): Promise<void> {
     return this.#lifecycle.start(will => this.#publisher.publishWill(will));
@@ -141,9 +141,9 @@ export class Broker {
   }
 
   /**
-   * A way in of its own, with bounds of its own: make one for each listener.
-   * @returns what serves a client, as {@link accept} does
-   * @throws RangeError for a bound that is no whole number above 0
+   * Creates an entrance with its own limits. Use one for each listener.
+   * @returns a function that serves a client, like {@link accept}
+   * @throws RangeError if a limit is not a positive integer
    */
   entrance(options: EntranceOptions): (stream: ByteStream) => void {
     checkListenerOptions(options);
@@ -166,11 +166,11 @@ export class Broker {
   }
 
   /**
-   * Publishes a message of the broker's owner.
+   * Publishes a message from the embedding program.
    *
-   * @returns false when no session wants it, or a bound forbids to retain or to store it
-   * @throws RangeError for a topic that is no topic name, a field out of its range, or `retain`
-   *   where that feature is off
+   * @returns false if nobody has subscribed, or a limit prevents retaining or storing the message
+   * @throws RangeError for an invalid topic, a field out of range, or `retain` while that feature
+   *   is off
    * @throws TypeError for an argument of the wrong type
    */
   publish(topic: string, payload: Uint8Array | string, options: PublishOptions = {}): boolean {
@@ -182,10 +182,10 @@ export class Broker {
   }
 
   /**
-   * Changes bounds of the running broker, for what happens from now on; what is above a new bound
-   * already stays. Some hold for a connection as they were when it began.
+   * Changes limits while the broker runs. Nothing that already exceeds a new limit is removed. Some
+   * limits apply only to new connections.
    *
-   * @throws RangeError for a name that is unknown or among `fixedLimits`, or a value out of its range
+   * @throws RangeError if a name is unknown or in `fixedLimits`, or a value is out of range
    */
   setLimits(limits: Partial<Limits>): void {
     const changed = resolveLimits({ ...this.limits, ...limits });
@@ -196,50 +196,51 @@ export class Broker {
   }
 
   /**
-   * Ends the connection of a client, as its session's will and expiry say.
+   * Disconnects a client. Its will and session expiry apply as usual.
    *
-   * @returns false when no client of this identifier is connected
-   * @throws TypeError for a reason code that DISCONNECT cannot carry, or a Server Reference
-   *   beside any but 0x9C and 0x9D
+   * @returns false if the client is not connected
+   * @throws TypeError for a reason code that DISCONNECT cannot carry, or a Server Reference with a
+   *   code other than 0x9C and 0x9D
    */
   disconnect(clientId: string, options: DisconnectOptions = {}): boolean {
     return this.#clients.disconnect(clientId, options);
   }
 
   /**
-   * Changes what is known of a client, by path, as `{ 'preferred.language': 'zh', site: null }`; null
-   * removes a path and what is below it, all others stay. In force at once: the client is judged
-   * anew, as by {@link reauthorize}. It lasts as long as the session, unless another user comes with it.
+   * Changes a client's attributes by path, as in `{ 'preferred.language': 'zh', site: null }`. Null
+   * removes a path and all paths below it. The client's permissions are checked again at once, as
+   * by {@link reauthorize}. The change lasts until the session ends or another user takes it over.
    *
-   * @returns the attributes as they are now, once they are stored; undefined without such a session
-   * @throws RangeError for what is no path, and beyond `limits.attributeBytesMax`; then all stay
+   * @returns the new attributes, once they are stored; undefined if there is no such session
+   * @throws RangeError for an invalid path or above `limits.attributeBytesMax`; nothing changes
+   *   then
    */
   setAttributes(clientId: string, changes: AttributeChanges): Promise<Attributes | undefined> {
     return this.#clients.setAttributes(clientId, changes);
   }
 
   /**
-   * How many connections ended, by reason code, but for those that their clients ended: refused with
-   * CONNACK, sent away with DISCONNECT, or broken (0x80).
+   * Counts by reason code the connections that the broker refused or disconnected, or that broke
+   * (0x80). A client's own DISCONNECT is not counted.
    */
   get endings(): ReadonlyMap<number, number> {
     return this.#connections.endings;
   }
 
-  /** How busy the broker is: what its limits `loopDelayMaxMs` and `memoryBytesMax` bound. */
+  /** The broker's load, measured against `limits.loopDelayMaxMs` and `limits.memoryBytesMax`. */
   get load(): Load {
     return this.#context.load.load;
   }
 
   /**
-   * Bans a client identifier, a user name, an address or a network, and ends the connections of
-   * those it is for (0x98). They are refused with 0x8A from then on, before anybody is asked who they
-   * are (`connectsRefusedBanned`). With an engine bans survive the broker.
+   * Bans a client identifier, user name, address or network, and disconnects matching clients with
+   * 0x98. From then on they are refused with 0x8A before authentication (`connectsRefusedBanned`).
+   * With an engine, bans survive a restart.
    *
-   * @param isStored false: it ends with the broker, as those of `BrokerOptions.bans`
-   * @returns how many connections it ended, once the ban is stored
-   * @throws RangeError for a field out of its range, and at `limits.bansMax`; `EngineError` when it
-   *   cannot be stored: then it holds until the broker ends
+   * @param isStored false keeps the ban in memory only, like those of `BrokerOptions.bans`
+   * @returns the number of disconnected clients, once the ban is stored
+   * @throws RangeError if a field is out of range or `limits.bansMax` is reached
+   * @throws EngineError if the ban cannot be stored; it then lasts until the broker stops
    * @example
    * await broker.ban({ kind: 'address', value: '198.51.100.0/24', seconds: 3600, reason: 'scanners' });
    */
@@ -248,20 +249,20 @@ export class Broker {
   }
 
   /**
-   * Lets in again who was banned. What `BrokerOptions.bans` has is back with the next broker.
-   * @returns false when there is no such ban, true once it is gone for good
+   * Lifts a ban. A ban from `BrokerOptions.bans` returns at the next start.
+   * @returns true once the removal is durable; false if there is no such ban
    * @throws EngineError
    */
   unban(kind: BanKind, value: string): Promise<boolean> {
     return this.#context.admission.bans.remove(kind, value);
   }
 
-  /** The ban that keeps a client out, by its names and its address; undefined where none does. */
+  /** The ban that matches a client's identifier, user name or address, if there is one. */
   banOf(client: ClientInfo): Ban | undefined {
     return this.bans.find(ban => banMatcher(ban)(client));
   }
 
-  /** The bans that are in force, the oldest first. */
+  /** The active bans, oldest first. */
   get bans(): readonly Ban[] {
     const { admission, clock } = this.#context;
     return admission.bans
@@ -270,33 +271,32 @@ export class Broker {
   }
 
   /**
-   * Asks the hooks again about all who are connected, because what they answer has changed. A
-   * client that is not welcome any more, or has lost a subscription or its will, is told so by the
-   * end of its connection (0x87); what it may publish is asked anew. Sessions of clients that are
-   * away are seen to when these come back.
+   * Asks the access hooks again about connected clients. Call it after the rules have changed. A
+   * client that is no longer welcome, or loses a subscription or its will, is disconnected with
+   * 0x87. Cached permissions to publish are cleared. Offline clients are checked when they
+   * reconnect.
    *
-   * @param isMeant whom to ask about; everybody by default
-   * @returns how many connections it ended, once all answers are there
+   * @param isMeant selects the clients to check; default: all
+   * @returns the number of disconnected clients, once all hooks have answered
    */
   reauthorize(isMeant?: (client: ClientInfo) => boolean): Promise<number> {
     return this.#clients.reauthorize(isMeant);
   }
 
   /**
-   * Ends a session for good, after the connection (0x98) if there is one: its subscriptions and
-   * what waits for the client are gone, its will is published if that was still to come.
+   * Disconnects a client with 0x98 and deletes its session, including subscriptions and queued
+   * messages. A pending will is published.
    *
-   * @returns false when there is no session of this client identifier
+   * @returns false if there is no such session
    */
   endSession(clientId: string): boolean {
     return this.#clients.endSession(clientId);
   }
 
   /**
-   * Takes no more messages from clients, tells each goodbye (0x8B) once it has been sent what waits for
-   * it in memory, and stops, the engine too. Resolves when all connections are gone, at the latest after
-   * `limits.closeGraceMs`, and everything is stored. Listeners are their
-   * owner's to close, before this.
+   * Stops the broker and its engine. It accepts no more messages, sends each client its messages
+   * from memory, and then disconnects it with 0x8B. Clients get at most `limits.closeGraceMs`.
+   * Resolves when all connections are closed and all data is stored. Close your listeners first.
    */
   close(options: CloseOptions = {}): Promise<void> {
     return this.#lifecycle.close(options);

@@ -1,6 +1,6 @@
 /**
- * The broker inside somebody's program on Node: opens listeners for it, or takes connections from
- * servers that the program has already. What MQTT is, the broker knows.
+ * A broker for Node programs. It opens listeners, or takes connections from the program's own
+ * servers.
  */
 import type { Server } from 'node:http';
 import type { Duplex } from 'node:stream';
@@ -24,8 +24,8 @@ import { defaultLimits } from './settings/limits.ts';
 const enginesInUse = new WeakSet<object>();
 
 /**
- * A broker that is ready: with an `engine`, once it has taken over what that holds. If the start
- * fails, the engine is stopped, which unlocks its data directory.
+ * Creates and starts a broker, which includes loading the data of its `engine`. If the start fails,
+ * the engine is stopped, which unlocks its data directory.
  *
  * ```ts
  * const broker = await createBroker();
@@ -61,9 +61,9 @@ async function stopEngine(engine: Awaitable<BrokerOptions['engine']>): Promise<v
   await (await engine)?.stop(defaultLimits.closeGraceMs);
 }
 
-/** A {@link Broker} with ways in; {@link createBroker} makes one. */
+/** A {@link Broker} with listeners. Create one with {@link createBroker}. */
 export class EmbeddedBroker extends Broker implements AsyncDisposable {
-  /** What {@link close} has to end: listeners, and places at servers of others. */
+  /** The functions that close each listener and detach from each HTTP server. */
   readonly #entries: Set<() => Promise<void> | void>;
   /** Calls of {@link listen} and {@link attach} that have not finished. */
   readonly #opening: Set<Promise<unknown>> = new Set();
@@ -82,15 +82,14 @@ export class EmbeddedBroker extends Broker implements AsyncDisposable {
   }
 
   /**
-   * Serves the client at the other end of any stream that carries bytes both ways, and that nobody
-   * has read from: `createServer(broker.handle)` of `node:net` and `node:tls`. It need not be called
-   * as a method.
+   * Serves a client on any duplex stream that has not been read yet. The function is bound, so
+   * `createServer(broker.handle)` works with `node:net` and `node:tls`.
    */
   readonly handle = (stream: Duplex): void => this.accept(duplexStream(stream));
 
   /**
-   * The option `transport` of clients of `@godwit/client` in the same process, which then need no
-   * port, whatever their URL says.
+   * Pass this as the `transport` option of `@godwit/client` to connect within the process. The
+   * client then needs no port, and its URL is ignored.
    */
   readonly transport = async (): Promise<ByteStream> => {
     const [near, far] = memoryPair(this.#defer);
@@ -100,8 +99,8 @@ export class EmbeddedBroker extends Broker implements AsyncDisposable {
 
   /**
    * Listens at `mqtt://host[:1883]`, `mqtts://host[:8883]`, `ws://host[:80]/path`,
-   * `wss://host[:443]/path` or `unix:/path`, until it or the broker is closed. `host` is an address
-   * of this machine, `0.0.0.0` or `[::]` for all of them; with port 0 the system chooses one.
+   * `wss://host[:443]/path` or `unix:/path`, until the listener or the broker is closed. `host` is
+   * a local address, or `0.0.0.0` or `[::]` for all addresses. Port 0 picks a free port.
    *
    * @throws TypeError for a URL of another form, and for `mqtts:` and `wss:` without `tls`
    * @throws Error with the system's `code` (`EADDRINUSE`, `EACCES`, …), or after `close`
@@ -120,11 +119,11 @@ export class EmbeddedBroker extends Broker implements AsyncDisposable {
   }
 
   /**
-   * Takes the WebSockets for MQTT of an HTTP or HTTPS server that exists: those for `path`, `/mqtt` by
-   * default. Other requests, for other WebSockets too, are left to the server's other listeners.
+   * Serves MQTT over WebSocket on an existing HTTP or HTTPS server, at `path` (default: `/mqtt`).
+   * All other requests and upgrades are left to the server's own listeners.
    *
-   * @returns a function that ends it; who is connected stays so
-   * @throws RangeError when `forwardedFor` has something that is no network, or for a misspelled option
+   * @returns a function that detaches the broker; connected clients stay connected
+   * @throws RangeError for an invalid network in `forwardedFor`, or a misspelled option
    * @throws Error after `close`
    */
   attach(server: Server, options: AttachOptions = {}): Promise<() => void> {
@@ -148,7 +147,7 @@ export class EmbeddedBroker extends Broker implements AsyncDisposable {
     return opening.finally(() => this.#opening.delete(opening));
   }
 
-  /** As `Broker.close`, after everything that {@link listen} and {@link attach} have opened. */
+  /** Closes everything that {@link listen} and {@link attach} have opened, then the broker. */
   override close(options: CloseOptions = {}): Promise<void> {
     this.#closing ??= this.#close(options);
     return this.#closing;

@@ -42,7 +42,7 @@ export interface BrokerParts {
   readonly random: Random;
   readonly limits: Limits;
   readonly features: Features;
-  /** Payloads that say they are UTF-8 are checked. */
+  /** Validate payloads that are declared as UTF-8. */
   readonly checkPayloadFormat: boolean;
   readonly hooks: AsyncHooks;
   readonly hookRunner: HookRunner;
@@ -69,7 +69,7 @@ export interface BrokerParts {
   readonly queueFullPolicy: QueueFullPolicy;
   readonly publishRatePolicy: PublishRatePolicy;
   readonly sessionTakeover: SessionTakeover;
-  /** Null for a broker without a storage engine: nothing survives it. */
+  /** Null without a storage engine. */
   durability: Durability | null;
 }
 
@@ -140,7 +140,7 @@ export function newContext(options: BrokerOptions): BrokerParts {
   return parts;
 }
 
-/** @param memoryBytes what the owner of the broker counts; there is no end to it but a limit */
+/** @param memoryBytes the program's own measure, to which only `limits.memoryBytesMax` applies */
 function memoryUseOf(memoryBytes: (() => number) | undefined, runner: HookRunner): () => MemoryUse {
   if (memoryBytes === undefined) return memoryUse;
   // The last good reading stays in force while the callback fails or has not answered.

@@ -1,6 +1,6 @@
 /**
- * The attributes of all clients that have some, by session; and which sessions have a value, for
- * those paths that are indexed. Clients without attributes cost nothing.
+ * Client attributes by session, with an index from value to sessions for chosen paths. A client
+ * without attributes takes no memory here.
  */
 import type { Attributes } from './attributes.ts';
 
@@ -11,7 +11,7 @@ export class AttributeTable<Session> {
   readonly #bySession: Map<Session, Attributes>;
   readonly #indexes: ReadonlyMap<string, Index<Session>>;
 
-  /** @param indexed paths by whose values sessions are found without looking at all of them */
+  /** @param indexed the attribute paths to index */
   constructor(indexed: readonly string[]) {
     this.#bySession = new Map();
     this.#indexes = new Map(indexed.map(path => [path, new Map()]));
@@ -21,7 +21,7 @@ export class AttributeTable<Session> {
     return this.#bySession.get(session);
   }
 
-  /** In place of those that the session has; without any it has none. */
+  /** Replaces a session's attributes. `undefined` removes them. */
   set(session: Session, attributes: Attributes | undefined): void {
     const before = this.#bySession.get(session);
     if (before === attributes) return;
@@ -35,7 +35,7 @@ export class AttributeTable<Session> {
     else this.#bySession.set(session, attributes);
   }
 
-  /** Sessions among which all are that have these values: as few as an index can tell. */
+  /** The smallest set known to the indexes that contains every session with these values. */
   candidates(wanted: Readonly<Record<string, string>>): Iterable<Session> {
     let fewest: ReadonlySet<Session> | null = null;
     for (const [path, value] of Object.entries(wanted)) {

@@ -1,11 +1,13 @@
 /**
- * What is known of a client besides its name: texts by path, as `site` or `preferred.language`, each
- * with who says so. Never changes; a change makes another one.
+ * The attributes of a client: strings by path, such as `site` or `preferred.language`, each with
+ * its source. Instances are immutable.
  */
 
 /**
- * `client`: it says so itself, in CONNECT; `identity`: its certificate, or whoever let it in;
- * `owner`: `Broker.setAttributes`, which beats the others.
+ * The source of an attribute:
+ * - `client`: the client's own CONNECT;
+ * - `identity`: its certificate or its authenticator;
+ * - `owner`: `Broker.setAttributes`, which overrides the other two.
  */
 export type AttributeSource = 'client' | 'identity' | 'owner';
 
@@ -15,16 +17,16 @@ export interface Attribute {
   readonly source: AttributeSource;
 }
 
-/** Texts by path; null removes what is there and below it. */
+/** New values by path. Null removes a path and all paths below it. */
 export type AttributeChanges = Readonly<Record<string, string | null>>;
 
-/** What is stored, in JSON. */
+/** The JSON form in which attributes are stored. */
 type Stored = readonly (readonly [path: string, value: string, source: AttributeSource])[];
 
 const pathLengthMax = 255;
 
 export class Attributes {
-  /** How many came with the last CONNECT that had no room, or no proper path. */
+  /** Attributes of the last CONNECT that exceeded the limit or had an invalid path. */
   readonly refused: number;
   readonly #items: ReadonlyMap<string, Attribute>;
 
@@ -35,7 +37,7 @@ export class Attributes {
 
   static readonly none: Attributes = new Attributes([]);
 
-  /** @param json as {@link Attributes.toString} writes it */
+  /** @param json the output of {@link Attributes.toString} */
   static parse(json: string): Attributes {
     const items = JSON.parse(json) as Stored;
     return new Attributes(items.map(([path, value, source]) => ({ path, value, source })));
@@ -49,7 +51,7 @@ export class Attributes {
     return this.#items.get(path)?.value;
   }
 
-  /** As {@link get}, but for what the client says itself: access can be decided by it. */
+  /** Like {@link get}, but ignores the client's own claims, so it is safe for access decisions. */
   vouched(path: string): string | undefined {
     const found = this.#items.get(path);
     return found?.source === 'client' ? undefined : found?.value;
@@ -59,7 +61,7 @@ export class Attributes {
     return this.#items.values();
   }
 
-  /** As plain texts by path. */
+  /** The values by path, without their sources. */
   toObject(): Readonly<Record<string, string>> {
     return Object.fromEntries(Array.from(this.values(), ({ path, value }) => [path, value]));
   }
@@ -71,9 +73,9 @@ export class Attributes {
   }
 
   /**
-   * With what the owner has changed, all of it or nothing.
-   * @param bytesMax of paths and values together
-   * @throws RangeError for a path that is none, and beyond the bound
+   * Returns a copy with all of the owner's changes applied.
+   * @param bytesMax limit on the total size of paths and values
+   * @throws RangeError if a path is invalid or the limit is exceeded
    */
   changed(changes: AttributeChanges, bytesMax: number): Attributes {
     const items = new Map(this.#items);
@@ -97,8 +99,8 @@ export class Attributes {
   }
 
   /**
-   * The client has connected: `told` takes the place of what was told before. What the owner has set
-   * stays. What is beyond the bound is left out.
+   * Returns a copy in which `told` replaces the attributes of the previous connection. The owner's
+   * attributes stay. Attributes beyond the size limit are left out.
    */
   connected(told: Iterable<Attribute>, bytesMax: number): Attributes {
     const items = new Map<string, Attribute>();

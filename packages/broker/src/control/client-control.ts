@@ -26,7 +26,7 @@ interface ControlContext extends PermissionContext {
   readonly admission: Admission;
 }
 
-/** Connections that `reauthorize` sees to before it lets other work go first. */
+/** Connections that `reauthorize` checks before it yields to the event loop. */
 const reauthorizedAtOnce = 256;
 
 export class ClientControl {
@@ -51,7 +51,7 @@ export class ClientControl {
     const { sessions } = this.#context;
     if (sessions.get(clientId) === undefined) return false;
     this.disconnect(clientId);
-    // The connection may have been all that held it.
+    // The disconnect may already have ended the session.
     const session = sessions.get(clientId);
     if (session !== undefined) sessions.end(session);
     return true;
@@ -102,7 +102,6 @@ export class ClientControl {
     let seen = 0;
     for (const connection of this.#connections) {
       seen += 1;
-      // Others get their turn in between.
       if (seen % reauthorizedAtOnce === 0) await new Promise<void>(next => clock.defer(next));
       if (connection.phase !== Phase.open) continue;
       const meant = hookRunner.withinTime(isMeant(connection.client), true);

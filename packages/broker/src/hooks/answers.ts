@@ -1,6 +1,6 @@
 /**
- * What hooks answer, checked: an answer that its packet cannot carry is a fault of the hook's,
- * which costs the connection that was asked about.
+ * Validates the answers of hooks. An answer that its packet cannot carry is an error of the hook,
+ * and ends the connection concerned.
  */
 import { isReasonCodeOf, PacketType, type QoS, ReasonCode } from '@godwit/protocol';
 import type {
@@ -11,7 +11,7 @@ import type {
   SubscribeAnswer,
 } from './hook-types.ts';
 
-/** What `false` means. */
+/** The refusal for a hook that answers `false`. */
 export const notAuthorized: ConnectRefusal = { reasonCode: ReasonCode.notAuthorized };
 
 /** Whether the answer is still to come. `HookRunner.withinTime` makes thenables native. */
@@ -32,8 +32,8 @@ export function whenAnswered<T, Result>(
 }
 
 /**
- * What an answer refuses with in a packet of `type`, null where it allows.
- * @throws TypeError for an answer that is none
+ * Converts an answer to a refusal for a packet of `type`; null if the answer allows.
+ * @throws TypeError for an invalid answer
  */
 export function refusalOf(answer: PublishAnswer, type: PacketType): Refusal | null {
   if (answer === true) return null;
@@ -41,7 +41,7 @@ export function refusalOf(answer: PublishAnswer, type: PacketType): Refusal | nu
   return checkedRefusal(answer, type);
 }
 
-/** @throws TypeError where a CONNACK or DISCONNECT of `type` cannot carry `refusal` */
+/** @throws TypeError if a packet of `type` cannot carry `refusal` */
 export function checkedRefusal<Given extends ConnectRefusal>(
   refusal: Given,
   type: PacketType,
@@ -67,8 +67,8 @@ export function checkedRefusal<Given extends ConnectRefusal>(
 }
 
 /**
- * The reason code that SUBACK has for a filter with QoS `wanted`. [MQTT-3.8.4-7]
- * @throws TypeError for an answer that is none
+ * Converts an answer to the SUBACK code for a filter with QoS `wanted`. [MQTT-3.8.4-7]
+ * @throws TypeError for an invalid answer
  */
 export function subackCode(answer: SubscribeAnswer, wanted: QoS): number {
   if (answer === true) return wanted;

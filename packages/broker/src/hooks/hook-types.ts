@@ -3,7 +3,7 @@ import type { QoS, ReasonCode, UserProperty } from '@godwit/protocol';
 import type { HttpRequest, PeerCertificate } from '@godwit/transport';
 import type { Attributes } from '../attributes/attributes.ts';
 
-/** A value, or a promise of it where an outside authority has to be asked. */
+/** A value or a promise of it. */
 export type Awaitable<T> = T | Promise<T>;
 
 /** A client as hooks see it. */
@@ -21,15 +21,15 @@ export interface ClientInfo {
   readonly claimedAddress?: string | undefined;
   /** Name of the listener that accepted the client; absent if the listener has no name. */
   readonly listener?: string | undefined;
-  /** Of a client that has shown one over TLS, and whose certificate is trusted. */
+  /** The client's TLS certificate, if it has presented a trusted one. */
   readonly peerCertificate?: PeerCertificate | undefined;
-  /** {@link Welcome.identity} as it was given; absent before that. */
+  /** The value of {@link Welcome.identity}; absent before authentication. */
   readonly identity?: object | undefined;
-  /** From CONNACK on, and for the question about its will; absent where it has none. */
+  /** Present from the authorization of the will onward, if the client has attributes. */
   readonly attributes?: Attributes | undefined;
 }
 
-/** What a client says of itself in CONNECT. */
+/** The data of a client's CONNECT. */
 export interface ConnectRequest extends ClientInfo {
   readonly password: Uint8Array | undefined;
   /** The request that opened the client's WebSocket; absent on other transports. */
@@ -51,8 +51,8 @@ export type RefusalCode = Exclude<
 >;
 
 /**
- * For the people behind a client. Left out, in this order, where it would exceed the client's
- * Maximum Packet Size; and for a client that asked for no problem information.
+ * Human-readable details for the client. The fields are dropped, in this order, if they exceed its
+ * Maximum Packet Size. They are also dropped if it asked for no problem information.
  */
 export interface Explanation {
   /** At most 65,535 bytes. */
@@ -60,50 +60,50 @@ export interface Explanation {
   readonly userProperties?: readonly UserProperty[];
 }
 
-/** No, and why. */
+/** A negative answer with its reason. */
 export interface Refusal extends Explanation {
-  /** One that the packet which answers may carry; another is a fault of the hook's (0x83). */
+  /** Must be valid in the answering packet. Any other code counts as a hook error (0x83). */
   readonly reasonCode: RefusalCode;
   /** When a will is refused: discard only the will and serve the client. Default: false. */
   readonly dropsWill?: boolean;
 }
 
-/** A client is not let in, or has to go. */
+/** Refuses or disconnects a client. */
 export interface ConnectRefusal extends Refusal {
-  /** Where to go instead; with 0x9C (use another server) and 0x9D (server moved) only. */
+  /** Another server to use. Only valid with 0x9C (use another server) and 0x9D (server moved). */
   readonly serverReference?: string;
 }
 
-/** A client is let in. */
+/** Accepts a client. */
 export interface Welcome {
   readonly reasonCode: typeof ReasonCode.success;
-  /** Who it is, where that is not what CONNECT says. */
+  /** Replaces the user name from CONNECT. */
   readonly username?: string;
   /**
-   * Nobody vouches for the user name: the client's session is anybody's, whatever
-   * `BrokerOptions.sessionTakeover` says. False by default.
+   * The user name is not verified, so any client may take over the session, regardless of
+   * `BrokerOptions.sessionTakeover`. Default: false.
    */
   readonly isAnonymous?: boolean;
-  /** What else is known of it, for hooks asked later; the broker does not look inside. */
+  /** Application data about the client, passed to later hooks. The broker does not read it. */
   readonly identity?: object;
   /**
-   * Wall time in milliseconds at which the welcome is over: the connection then ends with 0xA0
-   * (`permissionsExpired`), unless the client has authenticated again. Absent: it is never over.
+   * The wall time at which the credentials expire. The client is then disconnected with 0xA0
+   * (`permissionsExpired`), unless it has authenticated again. Default: never.
    */
   readonly expiresAtMs?: number | undefined;
   /** Response Information, for a client that asked for it. [MQTT-3.1.2-28] */
   readonly responseInformation?: string;
-  /** For CONNACK; left out where they would exceed the client's Maximum Packet Size. */
+  /** Sent in CONNACK, unless they exceed the client's Maximum Packet Size. */
   readonly userProperties?: readonly UserProperty[];
 }
 
-/** `true`: welcome, nothing to add. `false`: 0x87. A refusal has a reason code of CONNACK. */
+/** `true` accepts, `false` refuses with 0x87. A refusal needs a reason code of CONNACK. */
 export type AuthenticateAnswer = boolean | Welcome | ConnectRefusal;
 
-/** `false`: 0x87. A refusal has a reason code of PUBACK and PUBREC. */
+/** `true` allows, `false` refuses with 0x87. A refusal needs a reason code of PUBACK and PUBREC. */
 export type PublishAnswer = boolean | Refusal;
 
-/** `true`: the QoS asked for; a number below 3: at most that. `false`: 0x87; else as it says. */
+/** `true` grants the requested QoS, 0 to 2 caps it, `false` means 0x87, and other codes refuse. */
 export type SubscribeAnswer = boolean | QoS | RefusalCode;
 
 export interface PublishRequest {
@@ -113,7 +113,7 @@ export interface PublishRequest {
 }
 
 export interface SubscribeRequest {
-  /** As sent, with `$share/name/` where it is shared. */
+  /** The filter, including `$share/name/` if it is shared. */
   readonly filter: string;
   readonly qos: QoS;
 }

@@ -1,8 +1,8 @@
 /**
- * Where a broker's owner takes part: who may connect, what they may do, what happened. A hook that
- * is not given costs nothing; one that answers at once costs no promise. A promise holds only its
- * own connection: nothing more is read from it until the answer is there. The arguments of a hook
- * are copies: they stay valid, and changing them does not affect the broker.
+ * The hooks through which a program controls access and observes events. A missing hook costs
+ * nothing, and a direct answer allocates no promise. A pending answer pauses reading from its own
+ * connection only. The arguments of a hook are copies: they stay valid, and changing them does not
+ * affect the broker.
  */
 import type { PublishProperties, QoS, UserProperty } from '@godwit/protocol';
 import type { EngineHealth } from '@godwit/storage';
@@ -25,50 +25,46 @@ import type { QueueAlarm } from './queue-alarm.ts';
 
 export interface Hooks {
   /**
-   * Methods of enhanced authentication. A client that names one in CONNECT is the method's to let
-   * in, and `authenticate` is not asked; one that names another is refused with 0x8C. The list may
-   * change while the broker runs.
+   * Methods of enhanced authentication. If a CONNECT names one, that method decides instead of
+   * `authenticate`. An unknown method is refused with 0x8C. The list may change while the broker
+   * runs.
    */
   readonly authMethods?: readonly AuthMethod[];
-  /** Asked once per CONNECT without Authentication Method. Without this hook all are welcome. */
+  /** Called for each CONNECT without an Authentication Method. Default: accept every client. */
   authenticate?(request: ConnectRequest, attempt?: ConnectAttempt): Awaitable<AuthenticateAnswer>;
   /**
-   * Asked when topic, QoS or RETAIN differ from the client's last PUBLISH, or that was refused; and
-   * for every will, whose refusal is that of its CONNECT.
-   * No: the message goes nowhere; QoS 1 and 2 are answered with the reason (3.x: acknowledged).
+   * Called when topic, QoS or RETAIN differ from the client's last PUBLISH, or that PUBLISH was
+   * refused. A refused message is dropped; QoS 1 and 2 get the reason code (3.x: a plain
+   * acknowledgement). Also called for every will, where a refusal rejects the CONNECT.
    */
   authorizePublish?(client: ClientInfo, request: PublishRequest): Awaitable<PublishAnswer>;
   /**
-   * Asked once per filter, again when a client comes back to its session, and by
-   * `Broker.reauthorize`: what is refused then ends (`subscriptionsRevoked`). The answer is the filter's
-   * reason code in SUBACK.
+   * Called once per filter; the answer becomes its reason code in SUBACK. Called again when a
+   * session resumes and by `Broker.reauthorize`; a refusal then ends the subscription
+   * (`subscriptionsRevoked`).
    */
   authorizeSubscribe?(client: ClientInfo, request: SubscribeRequest): Awaitable<SubscribeAnswer>;
   /**
-   * Asked once per connection, and by `Broker.reauthorize`: what decides by topic which of the
-   * messages that the client has subscribed to it gets (`messagesDroppedUnauthorized`), or null for
-   * all of them, which costs nothing. The filter is called for each message and must answer at
-   * once: if it throws or returns a promise, the message is withheld and the error is reported.
+   * Called once per connection and by `Broker.reauthorize`. Returns a filter that decides by topic
+   * which messages the client gets (`messagesDroppedUnauthorized`), or null to allow all at no
+   * cost. The filter is called for each message and must answer at once: if it throws or returns a
+   * promise, the message is withheld and the error is reported.
    */
   authorizeReceive?(client: ClientInfo): ((topic: string) => boolean) | null;
-  /**
-   * Asked right before CONNACK, and by `Broker.reauthorize`. `false`: the client would not be let in
-   * any more.
-   */
+  /** Called just before CONNACK and by `Broker.reauthorize`. `false`: the login was revoked. */
   isStillWelcome?(client: ClientInfo): boolean;
   /**
-   * Asked when a client is let in: what is known of it besides its name, to be kept with its session.
-   * Of a client without attributes the answer is an empty list.
+   * Returns the attributes of an accepted client, or an empty list. They are kept with its session.
    */
   attributesOf?(client: ClientInfo, userProperties: readonly UserProperty[]): readonly Attribute[];
-  /** After CONNACK. */
+  /** Called after a successful CONNACK. */
   onConnect?(client: ClientInfo, sessionPresent: boolean): void;
   onDisconnect?(client: ClientInfo, info: DisconnectInfo): void;
   onSubscribe?(client: ClientInfo, filter: string, granted: QoS): void;
   onUnsubscribe?(client: ClientInfo, filter: string): void;
   /** Gets a copy of every accepted message before delivery. A returned promise is not awaited. */
   onPublish?(client: ClientInfo | null, message: PublishedMessage): void;
-  /** The broker became busy or overloaded, or is no more. */
+  /** The load state has changed between normal, busy and overloaded. */
   onLoad?(load: Load): void;
   /** A session's queue has reached 80 % of a bound, or is full. */
   onQueueAlarm?(alarm: QueueAlarm): void;
@@ -104,7 +100,7 @@ export interface AsyncHooks
   ): Awaitable<readonly Attribute[]>;
 }
 
-/** Those of the hooks that decide who may connect and what they may do. */
+/** The hooks that control access. */
 export type AccessHooks = Pick<
   Hooks,
   'authenticate' | 'authorizePublish' | 'authorizeSubscribe' | 'authorizeReceive' | 'isStillWelcome'

@@ -1,19 +1,19 @@
-/** A shared subscription as those who look into a broker see it. */
+/** Describes shared subscriptions for the inspector. */
 import type { SharedGroup } from '../routing/shared-group.ts';
 
 export interface GroupInfo {
-  /** As `$share/name/filter`. */
+  /** The full filter: `$share/name/filter`. */
   readonly filter: string;
   readonly members: number;
   readonly membersConnected: number;
-  /** Messages of QoS 1 and 2 that its members have not acknowledged or not even been sent. */
+  /** QoS 1 and 2 messages that are in flight or queued, summed over all members. */
   readonly load: number;
 }
 
 export interface MemberInfo {
   readonly clientId: string;
   readonly isConnected: boolean;
-  /** It can take a message now. */
+  /** The member can take a message now. */
   readonly isReady: boolean;
   readonly qos: number;
   readonly queuedMessages: number;

@@ -1,6 +1,6 @@
 /**
- * A look inside a running broker: what there is of sessions, subscriptions and retained messages.
- * Changes nothing, keeps nothing, and costs nothing while nobody looks.
+ * Read-only views of a running broker's sessions, subscriptions and retained messages. The
+ * inspector keeps no state and costs nothing while it is not used.
  */
 import type { EngineHealth } from '@godwit/storage';
 import { Attributes } from '../attributes/attributes.ts';
@@ -24,7 +24,7 @@ import {
 import { type SessionPage, type SessionQuery, searchSessions } from './session-search.ts';
 import { type Totals, totalsOf } from './totals.ts';
 
-/** What an inspector has to know of its broker besides the context. */
+/** A broker as its inspector sees it. */
 export interface Inspected {
   readonly context: InspectContext;
   readonly connections: ReadonlySet<Connection>;
@@ -46,24 +46,24 @@ export class Inspector {
     return this.#inspected.phase();
   }
 
-  /** How the storage engine is; undefined without one. */
+  /** The storage engine's health; undefined without an engine. */
   get storage(): EngineHealth | undefined {
     return this.#inspected.storage();
   }
 
-  /** Counts over all connections and sessions, by walking them. */
+  /** Computes totals by visiting all connections and sessions. */
   totals(): Promise<Totals> {
     const { context, connections } = this.#inspected;
     return totalsOf(context, connections);
   }
 
-  /** All sessions, in the order in which they began; described as they are come to. */
+  /** Yields all sessions lazily, oldest first. */
   *sessions(): Generator<SessionInfo, void, undefined> {
     for (const session of this.#context.sessions.values())
       yield sessionInfo(this.#context, session);
   }
 
-  /** The sessions that `query` describes, a page of them. */
+  /** One page of the sessions that match `query`. */
   search(query: SessionQuery): Promise<SessionPage> {
     return searchSessions(this.#context, query);
   }
@@ -73,25 +73,25 @@ export class Inspector {
     return session === undefined ? undefined : sessionInfo(this.#context, session);
   }
 
-  /** Who is connected under a client identifier, as hooks know it; undefined when nobody is. */
+  /** A connected client as hooks see it; undefined if it is not connected. */
   client(clientId: string): ClientInfo | undefined {
     return connectionOf(this.#context.sessions.get(clientId))?.client;
   }
 
-  /** What is known of a client besides its name; undefined when there is no session. */
+  /** A client's attributes; undefined if it has no session. */
   attributes(clientId: string): Attributes | undefined {
     const { sessions, attributes } = this.#context;
     const session = sessions.get(clientId);
     return session && (attributes.of(session) ?? Attributes.none);
   }
 
-  /** Of one session; undefined when there is none. */
+  /** A client's subscriptions; undefined if it has no session. */
   subscriptions(clientId: string): Generator<SubscriptionInfo, void, undefined> | undefined {
     const session = this.#context.sessions.get(clientId);
     return session === undefined ? undefined : subscriptionsOf(session);
   }
 
-  /** Of all sessions. */
+  /** The subscriptions of all sessions. */
   *allSubscriptions(): Generator<SubscriptionInfo, void, undefined> {
     for (const session of this.#context.sessions.values()) {
       yield* subscriptionsOf(session);
@@ -105,19 +105,19 @@ export class Inspector {
     }
   }
 
-  /** Of a shared subscription, named as `$share/name/filter`; undefined when nobody has it. */
+  /** The members of the group `$share/name/filter`; undefined if it has none. */
   members(filter: string): Generator<MemberInfo, void, undefined> | undefined {
     const group = this.#context.router.groups.get(filter);
     return group === undefined ? undefined : membersOf(group);
   }
 
-  /** What a session has sent and waits to hear of, oldest first; undefined when there is none. */
+  /** A client's messages in flight, oldest first; undefined if it has no session. */
   inflight(clientId: string, countMax: number): Promise<readonly InflightInfo[]> | undefined {
     const session = this.#context.sessions.get(clientId);
     return session === undefined ? undefined : inflightOf(this.#context, session, countMax);
   }
 
-  /** What waits in a session, oldest first; undefined when there is no session. */
+  /** A client's queued messages, oldest first; undefined if it has no session. */
   queued(clientId: string, countMax: number): Promise<readonly QueuedInfo[]> | undefined {
     const { sessions, clock } = this.#context;
     const session = sessions.get(clientId);
@@ -127,7 +127,7 @@ export class Inspector {
     );
   }
 
-  /** Retained messages whose topics match, as they are come to. A walk not ended is to be closed. */
+  /** Yields the matching retained messages lazily. Close the generator if you stop early. */
   *retained(filter: string): Generator<RetainedInfo, void, undefined> {
     const { retained, clock } = this.#context;
     for (const message of retained.match(filter, clock)) {
@@ -136,8 +136,8 @@ export class Inspector {
   }
 
   /**
-   * The levels of topics right below `path` that have retained messages, in no particular order.
-   * @param path as `site/north`; null: the topmost ones
+   * The topic levels directly below `path` that have retained messages, in no particular order.
+   * @param path a topic prefix such as `site/north`; null for the top level
    */
   retainedLevels(path: string | null, offset: number, limit: number): readonly RetainedLevel[] {
     const { retained, clock } = this.#context;

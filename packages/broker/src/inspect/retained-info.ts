@@ -1,27 +1,27 @@
-/** A retained message as those who look into a broker see it. */
+/** Describes retained messages for the inspector. */
 import type { QoS } from '@godwit/protocol';
 import type { Message } from '../message/message.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 
 export interface RetainedInfo {
   readonly topic: string;
-  /** To be read only. */
+  /** Do not modify these bytes. */
   readonly payload: Uint8Array;
   readonly qos: QoS;
-  /** Client identifier of who published it in this run of the broker; '' where that is not known. */
+  /** The publisher's client identifier; '' if it is unknown, as after a restart. */
   readonly publisher: string;
-  /** Wall time in milliseconds at which it expires; 0 when it never does. */
+  /** The expiry in wall time; 0 if the message never expires. */
   readonly expiresAtMs: number;
-  /** Wall time in whole seconds at which it was set; 0 where that was in an earlier run. */
+  /** The wall time at which the message was retained; 0 if that was before the last start. */
   readonly setAtSeconds: number;
 }
 
 /** One level of the tree of topics. */
 export interface RetainedLevel {
   readonly name: string;
-  /** Of the topic that ends here; null when it has none. */
+  /** The retained message of the topic that ends at this level, or null. */
   readonly message: RetainedInfo | null;
-  /** Topics further down that have one, counted to 1,000. */
+  /** Retained messages below this level, counted up to 1,000. */
   readonly below: number;
 }
 

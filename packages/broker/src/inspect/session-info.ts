@@ -1,4 +1,4 @@
-/** A session, and what is in it, as those who look into a broker see them. */
+/** Describes sessions and their content for the inspector. */
 import {
   type InflightState,
   OutboundState,
@@ -17,22 +17,22 @@ import type { InspectContext } from './inspect-context.ts';
 
 export interface SessionInfo {
   readonly clientId: string;
-  /** User name whose session it is; null: nobody's. */
+  /** The user who owns the session; null for an anonymous session. */
   readonly owner: string | null;
   readonly isConnected: boolean;
-  /** It survives the broker. */
+  /** The session survives a restart. */
   readonly isDurable: boolean;
-  /** Seconds that it outlives its connection; null: for ever. */
+  /** The Session Expiry Interval; null if the session never expires. */
   readonly expirySeconds: number | null;
   readonly subscriptions: number;
-  /** Messages with QoS 1 and 2 that wait, and their bytes. */
+  /** QoS 1 and 2 messages that are not sent yet. */
   readonly queuedMessages: number;
   readonly queuedBytes: number;
   readonly inflightMessages: number;
   readonly hasWill: boolean;
-  /** Texts by path. */
+  /** Attribute values by path. */
   readonly attributes: Readonly<Record<string, string>>;
-  /** Null while the client is away. */
+  /** Null while the client is offline. */
   readonly connection: ConnectionInfo | null;
 }
 
@@ -41,21 +41,21 @@ export interface ConnectionInfo {
   readonly protocolVersion: ProtocolVersion;
   readonly remoteAddress: string;
   readonly remotePort: number;
-  /** Since it was accepted. */
+  /** Time since the connection was accepted. */
   readonly connectedSeconds: number;
-  /** Since the last packet that came from the client. */
+  /** Time since the client last sent data. */
   readonly silentSeconds: number;
-  /** Silence that ends it, one and a half times the client's Keep Alive; null: none does. */
+  /** The silence that ends the connection: 1.5 times the Keep Alive; null for no limit. */
   readonly silentSecondsMax: number | null;
-  /** Bytes written that the client has not taken. */
+  /** Bytes that wait in the client's outbox. */
   readonly outboundBytes: number;
-  /** These are as many as may wait: with QoS 0 nothing more goes to the client for now. */
+  /** The outbox is full, so QoS 0 messages to the client are dropped. */
   readonly isSlow: boolean;
 }
 
 export interface SubscriptionInfo {
   readonly clientId: string;
-  /** With `$share/name/` where it is shared. */
+  /** The filter, including `$share/name/` if it is shared. */
   readonly filter: string;
   readonly qos: QoS;
   readonly noLocal: boolean;
@@ -73,7 +73,7 @@ const stateNames: Readonly<Record<InflightState, InflightInfo['state']>> = {
 export interface InflightInfo {
   readonly packetId: number;
   readonly state: 'awaiting-puback' | 'awaiting-pubrec' | 'awaiting-pubcomp';
-  /** Null where the client has it already, and where it would not be sent again. */
+  /** Null if the client already has the message, or it is not kept for a resend. */
   readonly message: QueuedInfo | null;
 }
 
@@ -81,7 +81,7 @@ export interface QueuedInfo {
   readonly topic: string;
   readonly qos: QoS;
   readonly payloadBytes: number;
-  /** Wall time in milliseconds; 0: never. */
+  /** The expiry in wall time; 0 if the message never expires. */
   readonly expiresAtMs: number;
 }
 
@@ -132,7 +132,7 @@ export function* subscriptionsOf(session: Session): Generator<SubscriptionInfo, 
   }
 }
 
-/** Reads from the log what is not in memory. */
+/** Describes the messages in flight. Stored messages are read from the log. */
 export async function inflightOf(
   context: InspectContext,
   { outbound }: Session,
@@ -154,7 +154,7 @@ export async function inflightOf(
   return found;
 }
 
-/** Reads from the log what is not in memory. */
+/** Describes the queued messages. Stored messages are read from the log. */
 export async function queuedOf(
   context: InspectContext,
   session: Session,
@@ -175,7 +175,7 @@ export async function queuedOf(
   return found;
 }
 
-/** Null when it has been delivered meanwhile, or the engine has ended. */
+/** Returns null if the message was delivered meanwhile or the engine has stopped. */
 async function storedInfo(
   context: InspectContext,
   at: number,

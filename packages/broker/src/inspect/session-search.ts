@@ -1,6 +1,6 @@
 /**
- * Finds sessions among very many without keeping the broker from its work: looks at some thousand of
- * them at a time, and describes only those of the page that is asked for.
+ * Searches sessions without blocking the broker. It scans a few thousand at a time, and describes
+ * only those on the requested page.
  */
 import { connectionOf } from '../connection/connection.ts';
 import type { Session } from '../session/session.ts';
@@ -8,7 +8,7 @@ import type { InspectContext } from './inspect-context.ts';
 import { type SessionInfo, sessionInfo } from './session-info.ts';
 import { TopItems } from './top-items.ts';
 
-/** What sessions can be put in order by. */
+/** The keys by which sessions can be sorted. */
 export const sessionOrders = [
   'clientId',
   'username',
@@ -21,23 +21,23 @@ export const sessionOrders = [
 ] as const;
 export type SessionOrder = (typeof sessionOrders)[number];
 
-/** Which sessions; all that is given has to hold. */
+/** Selects the sessions that meet all given conditions. */
 export interface SessionFilter {
   readonly clientIdPrefix?: string | undefined;
-  /** Some part of the client identifier. */
+  /** A substring of the client identifier. */
   readonly search?: string | undefined;
   readonly username?: string | undefined;
-  /** Without port. */
+  /** The client's address, without the port. */
   readonly address?: string | undefined;
   readonly isConnected?: boolean | undefined;
   /** Values of attributes, by path. */
   readonly attributes?: Readonly<Record<string, string>> | undefined;
-  /** More is written for the client than it may have waiting. */
+  /** The client's outbox is full. */
   readonly isSlow?: boolean | undefined;
 }
 
 export interface SessionQuery extends SessionFilter {
-  /** By default they come in the order in which they began. */
+  /** The sort key. Default: oldest session first. */
   readonly order?: SessionOrder | undefined;
   readonly isDescending?: boolean | undefined;
   readonly offset: number;
@@ -46,11 +46,11 @@ export interface SessionQuery extends SessionFilter {
 
 export interface SessionPage {
   readonly items: readonly SessionInfo[];
-  /** How many there are in all. */
+  /** The number of matches on all pages. */
   readonly total: number;
 }
 
-/** Sessions that are looked at before other work goes first: about half a millisecond. */
+/** Sessions scanned before yielding to the event loop; about half a millisecond of work. */
 const sessionsAtOnce = 5_000;
 
 export async function searchSessions(

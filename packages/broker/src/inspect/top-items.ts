@@ -1,16 +1,16 @@
-/** The first so many of any number of items, in order, without keeping or sorting the others. */
+/** Finds the first items of a sort order without keeping or sorting all items. */
 
-/** Fewer are not worth a cut. */
+/** A list shorter than this is not worth trimming. */
 const keptMin = 1_000;
 
 export class TopItems<T> {
   readonly #countMax: number;
-  /** Null: as they come. */
+  /** Null keeps the order of insertion. */
   readonly #compare: ((a: readonly [T, Key], b: readonly [T, Key]) => number) | null;
   readonly #keyOf: (item: T) => Key;
   #found: (readonly [T, Key])[];
 
-  /** @param keyOf asked once for each item; null: they stay in the order in which they come */
+  /** @param keyOf returns an item's sort key, once per item; null keeps the order of insertion */
   constructor(keyOf: ((item: T) => Key) | null, isDescending: boolean, countMax: number) {
     const sign = isDescending ? -1 : 1;
     this.#countMax = countMax;

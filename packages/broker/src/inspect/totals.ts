@@ -1,4 +1,4 @@
-/** What is going on in a broker all in all, counted over its connections and sessions. */
+/** Totals over all connections and sessions of a broker. */
 import type { ProtocolVersion } from '@godwit/protocol';
 import type { Connection } from '../connection/connection.ts';
 import { Phase } from '../connection/phase.ts';
@@ -8,20 +8,20 @@ export interface Totals {
   /** Clients that are connected, by protocol version. */
   readonly clients: Record<ProtocolVersion, number>;
   readonly sessionsDurable: number;
-  /** Messages with QoS 1 and 2 that wait in sessions, and their bytes. */
+  /** QoS 1 and 2 messages that are queued in sessions. */
   readonly queuedMessages: number;
   readonly queuedBytes: number;
   /** Messages with QoS 1 and 2 that were sent and are not acknowledged. */
   readonly inflightMessages: number;
-  /** Bytes written for connections that their peers have not taken. */
+  /** Bytes that wait in all outboxes. */
   readonly outboundBytes: number;
   readonly wills: number;
 }
 
-/** Connections or sessions that are looked at before other work goes first. */
+/** Connections or sessions counted before yielding to the event loop. */
 const countedAtOnce = 5_000;
 
-/** Walks all connections and sessions: about 50 ns each, some thousand at a time. */
+/** Visits all connections and sessions in batches. Each takes about 50 ns. */
 export async function totalsOf(
   context: InspectContext,
   connections: Iterable<Connection>,

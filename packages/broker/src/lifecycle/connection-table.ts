@@ -71,12 +71,12 @@ export class ConnectionTable {
 
   /** Disconnects all clients in an orderly way, within `limits.closeGraceMs`. */
   async close({ serverReference, notify = true }: CloseOptions): Promise<void> {
-    // A Server Reference stands with 0x9C and 0x9D only.
+    // A Server Reference is valid only with 0x9C and 0x9D.
     const { serverShuttingDown, useAnotherServer } = ReasonCode;
     const reasonCode = serverReference === undefined ? serverShuttingDown : useAnotherServer;
     const { clock, limits } = this.#context;
     const lastMs = clock.monotonicMs() + limits.closeGraceMs;
-    // Nobody is told that we have it, so it is published again: to another server, or to the next us.
+    // Ignore new messages. Unacknowledged, they are resent to another server or after the restart.
     this.#handlers.onPublish = () => undefined;
     this.#handlers.onPublishRefused = () => undefined;
     await takeLeave([...this.all], clock, limits.closeGraceMs / 2, connection =>

@@ -8,7 +8,7 @@ import type { Limits } from '../settings/limits.ts';
 import type { TimerWheel } from '../time/timer-wheel.ts';
 import type { ConnectionTable } from './connection-table.ts';
 
-/** How the broker is: `starting` until what is stored is there, `closing` from `close` on. */
+/** `starting` lasts until the stored data is loaded. `closing` begins with `close` or a failure. */
 export type BrokerPhase = 'starting' | 'running' | 'closing';
 
 interface LifecycleContext {

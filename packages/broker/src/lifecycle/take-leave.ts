@@ -1,17 +1,17 @@
 /**
- * The goodbye of a broker that closes: each client hears it once it has been sent all that would be lost
- * with the broker. Whoever calls this sees to it that nothing more is taken from clients meanwhile.
+ * Disconnects clients at shutdown, each once it has been sent the messages that exist only in
+ * memory. The caller must stop accepting messages first.
  */
 import type { Clock } from '@godwit/runtime';
 import type { Connection } from '../connection/connection.ts';
 import { Phase } from '../connection/phase.ts';
 
-/** Between two looks at those for whom something waits. */
+/** How often the remaining queues are checked. */
 const lookMs = 10;
 
 /**
- * Resolves when all have been told.
- * @param patienceMs after which those are told, too, for whom something still waits
+ * Resolves when `tell` has been called for every connection.
+ * @param patienceMs after this time, clients are disconnected even if they have queued messages
  */
 export async function takeLeave(
   connections: readonly Connection[],
@@ -33,7 +33,7 @@ export async function takeLeave(
   }
 }
 
-/** Its Receive Maximum holds back messages that are nowhere but in our memory. */
+/** Whether the client has queued messages that would be lost with the broker. */
 function isOwed({ phase, session }: Connection): boolean {
   return phase === Phase.open && session?.durable === null && session.queue.length > 0;
 }

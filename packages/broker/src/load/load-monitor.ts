@@ -1,35 +1,35 @@
 /**
- * How busy the broker is: how late its timers are and how much memory it holds, against their
- * bounds. It says so and never acts; who lets clients in or takes messages asks it.
+ * Measures event loop delay and memory use against their limits. It only reports the load;
+ * admission and the handlers act on it.
  */
 import type { Metrics } from '../metrics/metrics.ts';
 import type { Limits } from '../settings/limits.ts';
 import type { MemoryUse } from './memory-use.ts';
 
-/** `busy`: nobody new. `overloaded`: besides, QoS 0 goes nowhere and publishers are slowed. */
+/** `busy` refuses new connections. `overloaded` also drops QoS 0 and slows publishers down. */
 export const loadStates = ['normal', 'busy', 'overloaded'] as const;
 export type LoadState = (typeof loadStates)[number];
 
-/** What {@link Broker.load} tells. */
+/** The value of {@link Broker.load}. */
 export interface Load {
   readonly state: LoadState;
-  /** Why it is not normal: for people. */
+  /** Human-readable reasons for a state other than `normal`. */
   readonly reasons: readonly string[];
-  /** How late a timer was lately, in milliseconds. */
+  /** The event loop delay at the last sample. */
   readonly loopDelayMs: number;
-  /** Memory held by JavaScript at the last look, in bytes. */
+  /** Memory held by JavaScript at the last sample. */
   readonly memoryBytes: number;
 }
 
-/** Looks, a second apart, that have to agree before the state changes: up soon, down late. */
+/** Consecutive samples, one per second, that it takes to raise or lower the state. */
 const looksUp = 3;
 const looksDown = 5;
-/** Shares of a bound from which on the broker is busy, and overloaded. */
+/** The fractions of a limit at which the broker is busy and overloaded. */
 const busyShare = 0.8;
 const overloadedShare = 1;
-/** Of all memory that there is, where `memoryBytesMax` does not say how much. */
+/** The default memory limit, as a fraction of the available memory. */
 const memoryShareMax = 0.9;
-/** Down again only when it is this much better. */
+/** The load must fall this far below a threshold before the state is lowered. */
 const reliefShare = 0.1;
 
 export class LoadMonitor {
@@ -42,9 +42,9 @@ export class LoadMonitor {
   readonly #onChange: (load: Load) => void;
   #loopDelayMs: number;
   #memoryBytes: number;
-  /** Of its bound. */
+  /** Memory use as a fraction of its limit. */
   #memoryShare: number;
-  /** Looks in a row that were above the level, and below. */
+  /** Consecutive samples above and below the current level. */
   #above: number;
   #below: number;
 
@@ -85,7 +85,7 @@ export class LoadMonitor {
     return { state, reasons, loopDelayMs: this.#loopDelayMs, memoryBytes: this.#memoryBytes };
   }
 
-  /** Looks; to be called once a second with how late that is. */
+  /** Takes a sample. Call it once a second, with the delay of that call. */
   look(lateMs: number): void {
     const { loopDelayMaxMs, memoryBytesMax } = this.#limits;
     const { bytes, share: ofAll } = this.#memoryUse();
@@ -111,7 +111,7 @@ export class LoadMonitor {
   }
 }
 
-/** 0 where there is no bound. */
+/** The fraction of a limit that is used; 0 if there is no limit. */
 function shareOf(value: number, max: number): number {
   return max === 0 ? 0 : value / max;
 }

@@ -1,29 +1,29 @@
 /**
- * Shares the event loop between clients: who has asked for dear work waits until others had their
- * turn. A PUBLISH to a topic that is known costs a tenth of a microsecond, a filter a hundred times
- * that: without this, what one client sends at once could hold everybody else for a second.
+ * Shares the event loop fairly: a client that has caused expensive work waits until others have had
+ * their turn. A PUBLISH to a cached topic takes about 0.1 µs, and a subscription a hundred times
+ * that. Without turns, one client's burst could block all others for a second.
  */
 import type { Clock, Timer } from '@godwit/runtime';
 import type { Metrics } from '../metrics/metrics.ts';
 
-/** What is dear, in microseconds of a processor, about. */
+/** Estimated cost of expensive operations. All work is counted in microseconds of CPU time. */
 export const Work = { subscribe: 8, unsubscribe: 4, retain: 3, retained: 1 } as const;
-/** To look up the subscribers of a topic. */
+/** Cost of looking up a topic's subscribers. */
 const topicWork = 3;
-/** Bytes that are read, and bytes of properties, for a microsecond: shifts. */
+/** Right shifts that convert bytes read and property bytes to microseconds. */
 const readShift = 11;
 const propertiesShift = 7;
 
-/** To send a message on to one more client. */
+/** Cost of sending a message to one client. */
 const sentWork = 1 / 16;
-/** Work that a client may have done in a row. */
+/** Work that one client may cause in a turn. */
 const clientWorkMax = 1_000;
-/** Work of clients that waited, for each turn of the loop. */
+/** Work of waiting clients that is resumed per turn of the event loop. */
 const turnWork = 2_000;
 
 interface Waiting {
   readonly go: () => void;
-  /** What it had done the last time, and will want again. */
+  /** The work of the client's last turn, as an estimate for its next. */
   readonly work: number;
   isCancelled: boolean;
 }
@@ -32,10 +32,10 @@ export class Turns {
   readonly #clock: Clock;
   readonly #metrics: Metrics;
   #added: number;
-  /** Who was served last, and the work that had been done when that began. */
+  /** The client being served. `#since` is the total work at the start of its turn. */
   #client: object | null;
   #since: number;
-  /** Who came first is first. */
+  /** Waiting clients, in order of arrival. */
   #waiting: Waiting[];
   #isScheduled: boolean;
 
@@ -55,7 +55,7 @@ export class Turns {
     return this.#added + topicsResolved * topicWork + messagesSent * sentWork;
   }
 
-  /** What `client` has sent is about to be handled. */
+  /** Starts or continues a client's turn, and counts the bytes that it has sent. */
   begin(client: object, bytes: number): void {
     if (this.#client !== client) {
       this.#client = client;
@@ -64,22 +64,22 @@ export class Turns {
     this.#added += bytes >> readShift;
   }
 
-  /** Counts work, as {@link Work} has it. */
+  /** Counts work in the units of {@link Work}. */
   add(work: number): void {
     this.#added += work;
   }
 
-  /** Counts the properties of a PUBLISH, which are looked at one by one. */
+  /** Counts the work of scanning the properties of a PUBLISH. */
   addProperties(bytes: number): void {
     this.#added += bytes >> propertiesShift;
   }
 
-  /** Whether the client that is served has had its turn. */
+  /** Whether the current client has used up its turn. */
   get isOver(): boolean {
     return this.#work - this.#since >= clientWorkMax;
   }
 
-  /** Calls `go` when it is the client's turn again: at the earliest when all others were heard. */
+  /** Calls `go` at the client's next turn, after all other clients have been read. */
   wait(go: () => void): Timer {
     const waiting = { go, work: this.#work - this.#since, isCancelled: false };
     this.#client = null;
@@ -111,7 +111,7 @@ export class Turns {
       left -= work;
       go();
     }
-    // Who has come meanwhile is behind those who have waited.
+    // New waiters go behind those that are still waiting.
     if (count < waiting.length) this.#waiting = waiting.slice(count).concat(this.#waiting);
     if (this.#waiting.length > 0) this.#schedule();
   }

@@ -1,9 +1,9 @@
-/** Counts observations by how large they were, as Prometheus wants a histogram. */
+/** A histogram with fixed buckets, for Prometheus. */
 
 export class Histogram {
-  /** Upper bounds, ascending; what is above the last counts only in `count` and `sum`. */
+  /** Upper bounds of the buckets, ascending. Larger values count only in `count` and `sum`. */
   readonly bounds: readonly number[];
-  /** Observations by bound, each counted once. */
+  /** Observations per bucket; not cumulative. */
   readonly counts: number[];
   count: number;
   sum: number;

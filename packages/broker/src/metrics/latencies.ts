@@ -1,4 +1,4 @@
-/** How long things take in a broker, in seconds; seen often enough to tell, and no more often. */
+/** The broker's latency histograms, in seconds. Frequent events are sampled. */
 import { Histogram } from './histogram.ts';
 
 const bounds: readonly number[] = [
@@ -8,12 +8,12 @@ const bounds: readonly number[] = [
 
 export class Latencies {
   /**
-   * From the first answer or message that a turn of the event loop brings to the moment at which all
-   * that it brought has been written: what a message takes that need not wait. One turn in eight.
+   * Time from the first output of an event loop turn until all its output is written. This is the
+   * latency of a message that is not queued. One turn in eight is sampled.
    */
   readonly delivery: Histogram = new Histogram(bounds);
-  /** From accepting a connection to CONNACK with 0x00, to the millisecond. */
+  /** Time from accepting a connection to a CONNACK with 0x00, accurate to a millisecond. */
   readonly connect: Histogram = new Histogram(bounds);
-  /** From handing a message to the storage engine to its being durable. One at a time is looked at. */
+  /** Time for a stored message to become durable. One message at a time is sampled. */
   readonly storage: Histogram = new Histogram(bounds);
 }

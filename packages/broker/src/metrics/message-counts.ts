@@ -1,7 +1,7 @@
-/** Messages and the bytes of their payloads, by version of MQTT and QoS: two sums a message. */
+/** Counts messages and payload bytes by MQTT version and QoS, with two additions per message. */
 import type { ProtocolVersion, QoS } from '@godwit/protocol';
 
-/** Of one version and QoS. */
+/** The counts for one version and QoS. */
 export interface MessageCount {
   readonly version: ProtocolVersion;
   readonly qos: QoS;

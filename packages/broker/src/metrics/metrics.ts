@@ -1,37 +1,37 @@
 /**
- * What the broker counts: plain integer fields, added to on the hot path and summed up by whoever
- * reads them. Counters only grow; gauges say so.
+ * The broker's counters, as plain integer fields that are cheap to update on the hot path. A field
+ * only grows unless it is marked as a gauge.
  */
 export class Metrics {
   /** Gauge: open connections, including those that have not sent CONNECT. */
   connectionsOpen = 0;
   connectionsAccepted = 0;
   connectionsRefused = 0;
-  /** Closed unanswered: their listener had as many as it may. */
+  /** Connections closed unanswered at their listener's limit. */
   connectionsRefusedListener = 0;
-  /** Closed unanswered: their address had as many as it may. */
+  /** Connections closed unanswered at the limit for their address. */
   connectionsRefusedAddress = 0;
   connectionsRefusedUsername = 0;
-  /** Came faster than connections may, of their address, by their listener, or in all. */
+  /** Connections above the rate limit of their address, their listener or the broker. */
   connectsRefusedRate = 0;
   connectsRefusedBanned = 0;
-  /** Came while the broker was busy. */
+  /** Connections refused because the broker was busy. */
   connectsRefusedBusy = 0;
-  /** Came with the client identifier of another user's session. */
+  /** CONNECTs with the client identifier of another user's session. */
   connectsRefusedOwner = 0;
-  /** Banned for connecting too often. */
+  /** Clients banned for connecting too often. */
   clientsFlapping = 0;
   /** Gauge: sessions, connected or not. */
   sessions = 0;
-  /** Beyond `sessionsMax`, or durable and without room in the storage engine. */
+  /** Sessions refused at a session limit, or because storage was full. */
   sessionsRefused = 0;
   /** Sessions whose expiry interval ran out while the broker was running. */
   sessionsExpired = 0;
-  /** Beyond the bound of their client, or without a proper path. */
+  /** Attributes that exceeded `attributeBytesMax` or had an invalid path. */
   attributesRefused = 0;
-  /** Gauge. */
+  /** Gauge: subscriptions of all sessions. */
   subscriptions = 0;
-  /** A bound of the number of subscriptions, or of the length of filters, forbade them. */
+  /** Subscriptions refused at a limit on their number or on the size of their filter. */
   subscriptionsRefused = 0;
   bytesReceived = 0;
   bytesSent = 0;
@@ -42,60 +42,60 @@ export class Metrics {
   messagesSent = 0;
   /** Gauge: messages that wait in memory, in all queues. */
   queuedMessages = 0;
-  /** Gauge: their bytes. */
+  /** Gauge: bytes of the messages that are queued in memory. */
   queuedBytes = 0;
-  /** Times that a client was read no further because it had sent too much. */
+  /** Times that reading from a client was paused because it had sent too much. */
   publishersPaused = 0;
-  /** Came faster than their client may publish. */
+  /** Messages refused at their client's rate limit. */
   publishesRefusedRate = 0;
   /** Topics whose subscribers were looked up: new ones, and those after a change of subscriptions. */
   topicsResolved = 0;
-  /** No session wanted the message. */
+  /** Messages without a subscriber. */
   messagesUnrouted = 0;
   /** Times that the subscribers of a topic were looked up anew. */
   routesResolved = 0;
-  /** Gauge: topics whose subscribers are remembered. */
+  /** Gauge: topics in the route cache. */
   routesCached = 0;
-  /** Gauge: the memory that takes. */
+  /** Gauge: memory of the route cache. */
   routeCacheBytes = 0;
   messagesDroppedSlowClient = 0;
   messagesDroppedQueueFull = 0;
-  /** The storage engine had no room for the message, for some or all who were to get it. */
+  /** Messages that some or all receivers missed because storage was full. */
   messagesDroppedStorageFull = 0;
-  /** With QoS 0, while the broker was overloaded. */
+  /** QoS 0 messages dropped while the broker was overloaded. */
   messagesDroppedOverload = 0;
   messagesDroppedExpired = 0;
   messagesDroppedTooLarge = 0;
-  /** Of a shared subscription: none of its members could take the message. */
+  /** Messages that no member of a shared subscription could take. */
   messagesDroppedNoMember = 0;
-  /** Of a shared subscription: went to another member than the one that had them first. */
+  /** Messages passed on from one member of a shared subscription to another. */
   messagesReassigned = 0;
   /** Payloads above `payloadBytesMax`, or wrongly declared as UTF-8 (`checkPayloadFormat`). */
   payloadsInvalid = 0;
-  /** Refused by `authenticate` or an authentication method, at CONNECT or later. */
+  /** Refusals by `authenticate` or an authentication method, at CONNECT or later. */
   authenticationsRefused = 0;
   publishesUnauthorized = 0;
-  /** Subscribed to, and kept back by `authorizeReceive`. */
+  /** Messages withheld from a subscriber by `authorizeReceive`. */
   messagesDroppedUnauthorized = 0;
-  /** Were allowed once, and ended because they are not any more. */
+  /** Subscriptions ended because they are no longer allowed. */
   subscriptionsRevoked = 0;
-  /** Connections ended because what let the client in had a time limit. */
+  /** Connections ended because their credentials expired. */
   permissionsExpired = 0;
   protocolErrors = 0;
   keepAliveTimeouts = 0;
   connectTimeouts = 0;
-  /** For the memory that unfinished CONNECTs took. */
+  /** Connections closed because incomplete CONNECTs took too much memory. */
   connectsCut = 0;
-  /** Clients that took nothing of what waited for them. */
+  /** Clients disconnected because they stopped reading. */
   slowClientsDisconnected = 0;
   hookTimeouts = 0;
   /** Gauge: 0 normal, 1 busy, 2 overloaded. */
   loadLevel = 0;
   takeovers = 0;
   willsPublished = 0;
-  /** Gauge. */
+  /** Gauge: the number of retained messages. */
   retainedMessages = 0;
-  /** Gauge. */
+  /** Gauge: bytes of all retained messages. */
   retainedBytes = 0;
   retainedRefused = 0;
 }

@@ -1,4 +1,4 @@
-/** What the owner of a broker may say: when making one, and with each call. */
+/** The options of the broker's constructor and methods. */
 import type { PublishProperties, QoS } from '@godwit/protocol';
 import type { Clock, Random } from '@godwit/runtime';
 import type { Engine } from '@godwit/storage';
@@ -16,13 +16,13 @@ import type { QueueFullPolicy } from '../settings/queue-full-policy.ts';
 
 export interface BrokerOptions {
   readonly limits?: Partial<Limits>;
-  /** All are on by default. */
+  /** Optional MQTT features. All are on by default. */
   readonly features?: Partial<Features>;
   /** Which member of a shared subscription gets a message; 'round-robin' by default. */
   readonly sharedStrategy?: SharedStrategyName;
   /**
-   * Look whether payloads that say they are UTF-8 are; those that are not go nowhere, and their
-   * publisher is told 0x99. Off by default: it costs a walk over each such payload.
+   * Validates payloads that are declared as UTF-8. An invalid message is dropped, and its publisher
+   * gets 0x99. Off by default, because it scans each such payload.
    */
   readonly checkPayloadFormat?: boolean;
   /** What happens to a message for a session whose queue is full; 'drop-newest' by default. */
@@ -30,61 +30,62 @@ export interface BrokerOptions {
   /** What happens to a client that publishes faster than its limits allow; 'delay' by default. */
   readonly publishRatePolicy?: PublishRatePolicy;
   /**
-   * Who may connect with a client identifier that has a session: only the user who has it
-   * ('same-user', the default; others are refused with 0x85, `connectsRefusedOwner`), or everybody.
-   * A session is a user's whose name `authenticate`, or an authentication method, has let in.
+   * Who may connect with the client identifier of an existing session. With 'same-user', the
+   * default, only its owner may; others get 0x85 (`connectsRefusedOwner`). The owner is the user
+   * name that `authenticate` or an authentication method has accepted. With 'any-user', everybody
+   * may.
    */
   readonly sessionTakeover?: SessionTakeover;
   /**
-   * Bytes of memory held, for `limits.memoryBytesMax`, which then has no default; of JavaScript's heap
-   * and buffers by default.
+   * Measures memory use for `limits.memoryBytesMax`, which then has no default. Without this
+   * function the broker measures JavaScript's heap and buffers.
    */
   readonly memoryBytes?: () => number;
   /**
-   * Keeps durable sessions, retained messages and wills, and the messages that were acknowledged;
-   * call `Broker.start` then. Without it nothing survives the broker.
+   * Stores durable sessions, their acknowledged messages, retained messages and wills. A broker
+   * with an engine needs `Broker.start`. Without an engine nothing survives a restart.
    */
   readonly engine?: Engine;
   /** Durable queues for the embedding program, by name; see `Broker.reader`. They need an engine. */
   readonly readers?: Readonly<Record<string, ReaderOptions>>;
-  /** In force from the start, besides those that the engine has; not stored. */
+  /** Bans that apply from the start, in addition to the stored ones. They are not stored. */
   readonly bans?: readonly BanRequest[];
-  /** What acknowledgements promise where there is an engine; 'disk' by default. */
+  /** The acknowledgement level of a broker with an engine; 'disk' by default. */
   readonly ack?: AckLevel;
-  /** Topics whose acknowledgements promise something else: the first that matches counts. */
+  /** Other acknowledgement levels for some topics. The first matching rule applies. */
   readonly ackRules?: readonly AckRule[];
   /**
    * After `start`, how long the wills of clients that were connected to the previous broker wait.
    * A client that reconnects in that time is not reported. Default: 0.
    */
   readonly willGraceMs?: number;
-  /** The engine's medium has failed: nothing is acknowledged any more, and the broker has ended. */
+  /** Called when storage has failed. The broker has stopped and acknowledges nothing more. */
   readonly onFailure?: (error: Error) => void;
-  /** Paths of attributes by whose values sessions are found without looking at all of them. */
+  /** Attribute paths to index, which speeds up searching sessions by them. */
   readonly indexedAttributes?: readonly string[];
   readonly hooks?: AsyncHooks;
   readonly clock?: Clock;
   readonly random?: Random;
 }
 
-/** What `Broker.publish` may be given besides topic and payload. */
+/** The options of `Broker.publish`. */
 export interface PublishOptions {
   readonly qos?: QoS;
   readonly retain?: boolean;
   readonly properties?: Omit<PublishProperties, 'topicAlias' | 'subscriptionIdentifiers'>;
 }
 
-/** How connections of one listener are served. */
+/** The options of `Broker.accept`. */
 export interface AcceptOptions {
-  /** What acknowledgements promise; the broker's by default. */
+  /** The acknowledgement level. Default: the broker's level. */
   readonly ack?: AckLevel;
 }
 
-/** How `Broker.close` says goodbye. */
+/** The options of `Broker.close`. */
 export interface CloseOptions {
   /**
-   * Where clients are to go meanwhile; those of 5.0 are told so (0x9C, use another server), instead
-   * of 0x8B. At most 65,535 bytes.
+   * Another server for clients to use. MQTT 5.0 clients get it with 0x9C (use another server)
+   * instead of 0x8B. At most 65,535 bytes.
    */
   readonly serverReference?: string | undefined;
   /**
@@ -94,5 +95,5 @@ export interface CloseOptions {
   readonly notify?: boolean | undefined;
 }
 
-/** What `Broker.disconnect` tells the client: 0x98, administrative action, by default. */
+/** The reason that `Broker.disconnect` sends. Default: 0x98, administrative action. */
 export type DisconnectOptions = Partial<ConnectRefusal>;

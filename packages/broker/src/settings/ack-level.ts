@@ -1,26 +1,26 @@
-/** What an acknowledgement of a PUBLISH promises, and for which topics it promises something else. */
+/** Acknowledgement levels: how durable a message is when its publisher is acknowledged. */
 import { parseTopicFilter, topicMatchesFilter } from '@godwit/protocol';
 
 /**
- * - `disk`: what a durable session is to get, or is to be retained, survives a crash and a power
- *   cut from the acknowledgement on;
- * - `memory`: it is written as well, but the acknowledgement does not wait for that;
+ * The level matters only for messages that are retained or go to a durable session.
+ * - `disk`: an acknowledged message survives a crash and a power cut;
+ * - `memory`: the message is written too, but the acknowledgement does not wait for that;
  * - `quorum`: like `disk`, on a majority of a cluster's log servers; only a cluster offers it.
  */
 export type AckLevel = (typeof ackLevels)[number];
 
 export const ackLevels = ['memory', 'disk', 'quorum'] as const;
 
-/** An exception from the listener's level. */
+/** Overrides the listener's level for some topics. */
 export interface AckRule {
-  /** Topics that it is for. */
+  /** The topic filter to which the rule applies. */
   readonly filter: string;
   readonly ack: AckLevel;
 }
 
 /**
- * A function that finds the level of a topic: that of the first rule that matches, else null.
- * @throws RangeError for a rule that is none
+ * Returns a function that gives the level of the first rule that matches a topic, or null.
+ * @throws RangeError for an invalid rule
  */
 export function ackRules(rules: readonly AckRule[]): (topic: string) => AckLevel | null {
   for (const { filter, ack } of rules) {
@@ -39,7 +39,7 @@ export function checkQuorum(ack: AckLevel | undefined, durability: string | unde
   throw new RangeError('ack: is "quorum", which needs a cluster; expected one of memory, disk');
 }
 
-/** @throws RangeError when it is no level */
+/** @throws RangeError for an unknown level */
 export function checkAckLevel(ack: AckLevel): AckLevel {
   if (ackLevels.includes(ack)) return ack;
   throw new RangeError(`ack: is ${JSON.stringify(ack)}, expected one of ${ackLevels.join(', ')}`);

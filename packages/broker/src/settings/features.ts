@@ -1,17 +1,19 @@
 /**
- * What MQTT 5.0 lets a server leave out. What is off is declared in CONNACK, and refused when it is
- * used all the same.
+ * The optional features of MQTT 5.0. A disabled feature is announced in CONNACK, and its use is
+ * refused.
  */
 import type { ConnackProperties } from '@godwit/protocol';
 
 export interface Features {
-  /** Off: a PUBLISH with RETAIN ends the connection, a retained will is refused; both with 0x9A. */
+  /**
+   * If off, a PUBLISH with RETAIN ends the connection and a retained will is refused, with 0x9A.
+   */
   retain: boolean;
-  /** Off: a filter with a wildcard gets 0xA2 in SUBACK. */
+  /** If off, a filter with a wildcard gets 0xA2 in SUBACK. */
   wildcardSubscriptions: boolean;
-  /** Off: a SUBSCRIBE with a Subscription Identifier ends the connection with 0xA1. */
+  /** If off, a SUBSCRIBE with a Subscription Identifier ends the connection with 0xA1. */
   subscriptionIdentifiers: boolean;
-  /** Off: a filter with `$share` gets 0x9E in SUBACK. */
+  /** If off, a filter with `$share` gets 0x9E in SUBACK. */
   sharedSubscriptions: boolean;
 }
 
@@ -23,8 +25,8 @@ export const defaultFeatures: Readonly<Features> = Object.freeze({
 });
 
 /**
- * Defaults with `given` laid over them.
- * @throws RangeError for an unknown name or a value that is no boolean
+ * Merges `given` into the defaults.
+ * @throws RangeError for an unknown name or a value that is not a boolean
  */
 export function resolveFeatures(given: Partial<Features>): Features {
   const features: Features = { ...defaultFeatures };
@@ -41,7 +43,9 @@ export function resolveFeatures(given: Partial<Features>): Features {
   return features;
 }
 
-/** Enters what is off; a feature that is not mentioned is on. (Sections 3.2.2.3.5, .11 to .13) */
+/**
+ * Adds the disabled features to CONNACK, where absent means on. (Sections 3.2.2.3.5, .11 to .13)
+ */
 export function declareFeatures(features: Features, properties: ConnackProperties): void {
   if (!features.retain) properties.retainAvailable = false;
   if (!features.wildcardSubscriptions) properties.wildcardSubscriptionAvailable = false;

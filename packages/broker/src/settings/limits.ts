@@ -1,64 +1,67 @@
 /**
- * Every bound of the broker, with its default. What happens at a bound stands with it; each hit is
- * counted in the metric that the text names.
+ * All limits of the broker, with their defaults. Each comment says what happens at the limit and
+ * names the metric that counts it. The comments are also the help texts of the configuration.
  */
 
 export interface Limits {
-  /** Open connections; one more is closed unanswered (`connectionsRefused`). */
+  /** Open connections. Further ones are closed unanswered (`connectionsRefused`). */
   connectionsMax: number;
   /**
-   * Open connections of one address, 0: no bound; one more is closed unanswered
-   * (`connectionsRefusedAddress`). Of IPv6 a /64 counts as one address.
+   * Open connections per address; 0: no limit. Further ones are closed unanswered
+   * (`connectionsRefusedAddress`). An IPv6 /64 counts as one address.
    */
   connectionsPerAddressMax: number;
   /**
-   * Connected clients of one user name, 0: no bound; one more is refused with 0x97
+   * Connected clients per user name; 0: no limit. Further ones are refused with 0x97
    * (`connectionsRefusedUsername`).
    */
   connectionsPerUsernameMax: number;
-  /** Connections a second, 0: no bound; those above are refused with 0x9F (`connectsRefusedRate`). */
+  /**
+   * New connections per second; 0: no limit. Further ones are refused with 0x9F
+   * (`connectsRefusedRate`).
+   */
   connectsPerSecond: number;
   /**
-   * Connections a second of one address, 0: no bound; those above are refused with 0x9F
+   * New connections per second from one address; 0: no limit. Further ones are refused with 0x9F
    * (`connectsRefusedRate`).
    */
   connectsPerSecondPerAddress: number;
-  /** Addresses whose rate is remembered; the longest known is forgotten for one more. */
+  /** Addresses whose connection rate is tracked. At the limit the oldest is evicted. */
   addressesMax: number;
   /**
-   * Messages a second that one client may publish, 0: no bound. Above it the client is read no
-   * faster (`publishersPaused`), or with `publishRatePolicy` `refuse` told 0x97, at QoS 0 and before
-   * 5.0 by the end of its connection (0x96, `publishesRefusedRate`).
+   * Messages per second that one client may publish; 0: no limit. The broker slows down reading
+   * from a faster client (`publishersPaused`). If `publishRatePolicy` is `refuse`, it answers 0x97
+   * instead, or disconnects with 0x96 for QoS 0 and before MQTT 5.0 (`publishesRefusedRate`).
    */
   publishMessagesPerSecond: number;
   /**
-   * Bytes of PUBLISH packets a second that one client may send, 0: no bound; what happens above it is
-   * the same as for `publishMessagesPerSecond`.
+   * Bytes of PUBLISH packets per second that one client may send; 0: no limit. It is enforced like
+   * `publishMessagesPerSecond`.
    */
   publishBytesPerSecond: number;
   /**
-   * Filters a second that one client may subscribe to, 0: no bound; above it the client is read no
-   * faster (`publishersPaused`).
+   * Filters per second that one client may subscribe to; 0: no limit. The broker slows down reading
+   * from a faster client (`publishersPaused`).
    */
   subscribesPerSecond: number;
-  /** Milliseconds of each of these rates that may be used at once, by who used nothing before. */
+  /** The burst that each rate limit allows after an idle period, in milliseconds of that rate. */
   rateBurstMs: number;
-  /** Bans; `ban` throws for one more. */
+  /** Active bans. At the limit, `ban` throws. */
   bansMax: number;
   /**
-   * CONNECTs of one client identifier within `flappingWindowSeconds`, 0: no bound; one more is
-   * refused with 0x8A, and the identifier banned for `flappingBanSeconds` (`clientsFlapping`).
+   * CONNECTs per client identifier within `flappingWindowSeconds`; 0: no limit. The next one is
+   * refused with 0x8A, and the identifier is banned for `flappingBanSeconds` (`clientsFlapping`).
    */
   flappingConnectsMax: number;
-  /** Seconds in which CONNECTs are counted for that. */
+  /** The window for `flappingConnectsMax`, in seconds. */
   flappingWindowSeconds: number;
-  /** Seconds that such a ban holds. */
+  /** Seconds for which a client is banned when it exceeds `flappingConnectsMax`. */
   flappingBanSeconds: number;
-  /** Client identifiers for which they are counted; the longest known is forgotten for one more. */
+  /** Client identifiers tracked for `flappingConnectsMax`. At the limit the oldest is evicted. */
   flappingClientsMax: number;
-  /** Milliseconds from accepting a connection to its complete CONNECT; then it is closed. */
+  /** Milliseconds that a new connection has to complete its CONNECT before it is closed. */
   connectTimeoutMs: number;
-  /** Bytes of one packet after CONNACK; a larger one closes with 0x95. */
+  /** Bytes of one packet after CONNACK. A larger packet ends the connection with 0x95. */
   packetBytesMax: number;
   /**
    * Bytes of one payload from a client. A larger message is dropped and answered with 0x97; before 5.0
@@ -66,157 +69,157 @@ export interface Limits {
    */
   payloadBytesMax: number;
   /**
-   * Bytes of one packet after CONNACK that is no PUBLISH, such as SUBSCRIBE; a larger one closes with
-   * 0x95.
+   * Bytes of one packet other than PUBLISH after CONNACK, such as SUBSCRIBE. A larger packet ends
+   * the connection with 0x95.
    */
   subscribeBytesMax: number;
-  /** Bytes of a packet before CONNACK; a larger one closes the connection. */
+  /** Bytes of one packet before CONNACK. A larger packet ends the connection. */
   connectBytesMax: number;
   /**
-   * Bytes of all CONNECTs together that are not whole yet; above that the connection is closed that
-   * has been at it longest (`connectsCut`).
+   * Total bytes of all incomplete CONNECTs. Above it, the connection with the oldest one is closed
+   * (`connectsCut`).
    */
   totalConnectBytesMax: number;
   /**
-   * Challenges of one enhanced authentication; a client that would need another is refused with
-   * 0x87 (`authenticationsRefused`).
+   * Challenges per enhanced authentication. A client that needs more is refused with 0x87
+   * (`authenticationsRefused`).
    */
   authChallengesMax: number;
   /**
-   * Milliseconds that a hook may take to answer, 0: no bound (`hookTimeouts`). Then a CONNECT is
-   * refused with 0x88, who authenticates anew is disconnected with 0x87, and a PUBLISH or a filter is
-   * refused with 0x83; a PUBLISH before 5.0 with QoS 1 or 2 ends its connection instead.
+   * Milliseconds that a hook may take to answer; 0: no limit (`hookTimeouts`). After a timeout, a
+   * CONNECT is refused with 0x88, a re-authentication ends the connection with 0x87, and a PUBLISH
+   * or filter is refused with 0x83. Before MQTT 5.0, a QoS 1 or 2 PUBLISH ends its connection
+   * instead.
    */
   hookTimeoutMs: number;
   /**
-   * QoS 1 and 2 PUBLISHes that a client may have unacknowledged: our Receive Maximum (1 to 65,535).
-   * A client of 3.1 or 3.1.1 cannot be told, so the broker stops reading from it while more than
-   * this many wait for the disk (`publishersPaused`).
+   * The broker's Receive Maximum: unacknowledged QoS 1 and 2 messages from one client (1 to
+   * 65,535). MQTT 3.1 and 3.1.1 cannot announce it, so the broker stops reading from such a client
+   * while more than this many wait for the disk (`publishersPaused`).
    */
   receiveMaximum: number;
-  /** QoS 1 and 2 PUBLISHes in flight to one client, whatever it allows (1 to 65,535). */
+  /** QoS 1 and 2 messages in flight to one client, even if it allows more (1 to 65,535). */
   inflightMax: number;
-  /** Topic aliases that a client may use: our Topic Alias Maximum (0 to 65,535). */
+  /** The broker's Topic Alias Maximum: aliases that one client may set (0 to 65,535). */
   topicAliasMaximum: number;
-  /** Topic aliases that we use towards a client which allows that many or more (0 to 65,535). */
+  /** Topic aliases that the broker sets per client, if the client allows as many (0 to 65,535). */
   outboundTopicAliasMaximum: number;
   /**
-   * Highest QoS accepted from a publisher (0, 1 or 2); above it the connection ends with 0x9B. The
-   * most that a subscription is granted, too.
+   * The highest QoS for publishing and subscribing (0, 1 or 2). A PUBLISH above it ends the
+   * connection with 0x9B. A subscription is granted this QoS at most.
    */
   maximumQoS: 0 | 1 | 2;
   /**
-   * Seconds; a client that asks for more, or for none, gets this in Server Keep Alive. 0: no bound.
-   * Before 5.0 a client cannot be told, so its own wish holds.
+   * The longest Keep Alive, in seconds; 0: no limit. A client that asks for more, or for none, gets
+   * this value as Server Keep Alive. Clients before MQTT 5.0 keep their own value.
    */
   keepAliveMaxSeconds: number;
-  /** Seconds that a session outlives its connection at most; 0xFFFFFFFF: for ever. */
+  /** The longest Session Expiry Interval, in seconds; 0xFFFFFFFF: no limit. */
   sessionExpiryMaxSeconds: number;
-  /** Sessions, connected or not; a new one beyond is refused with 0x97 (`sessionsRefused`). */
+  /** Sessions, connected or not. Further ones are refused with 0x97 (`sessionsRefused`). */
   sessionsMax: number;
   /**
-   * Sessions of one user name that was proved, connected or not, 0: no bound; a new one beyond is
-   * refused with 0x97 (`sessionsRefused`).
+   * Sessions per authenticated user, connected or not; 0: no limit. Further ones are refused with
+   * 0x97 (`sessionsRefused`).
    */
   sessionsPerUsernameMax: number;
-  /** Subscriptions of one session; more are refused with 0x97 in SUBACK (`subscriptionsRefused`). */
+  /** Subscriptions per session. Further ones get 0x97 in SUBACK (`subscriptionsRefused`). */
   subscriptionsPerSessionMax: number;
   /**
-   * Subscriptions with wildcards of one session; more are refused with 0x97 in SUBACK
-   * (`subscriptionsRefused`).
+   * Wildcard subscriptions per session. Further ones get 0x97 in SUBACK (`subscriptionsRefused`).
    */
   wildcardSubscriptionsPerSessionMax: number;
-  /**
-   * Subscriptions of all sessions together; more are refused with 0x97 in SUBACK
-   * (`subscriptionsRefused`).
-   */
+  /** Subscriptions of all sessions. Further ones get 0x97 in SUBACK (`subscriptionsRefused`). */
   subscriptionsMax: number;
-  /** Bytes of a filter; longer ones are refused with 0x8F in SUBACK (`subscriptionsRefused`). */
+  /** Bytes of a filter. A longer filter gets 0x8F in SUBACK (`subscriptionsRefused`). */
   filterBytesMax: number;
   /**
-   * Bytes of the attributes of one client, paths and values together. What a CONNECT brings beyond is
-   * left out (`attributesRefused`); `setAttributes` throws.
+   * Bytes of one client's attributes, counting paths and values. At CONNECT the excess is left out
+   * (`attributesRefused`); `setAttributes` throws.
    */
   attributeBytesMax: number;
-  /** Bytes of a topic; a longer one ends the connection, or is refused as a will, with 0x90. */
+  /** Bytes of a topic. A PUBLISH or will with a longer topic ends the connection with 0x90. */
   topicBytesMax: number;
-  /** Seconds of Will Delay Interval; a CONNECT that asks for more is refused with 0x97. */
+  /** The longest Will Delay Interval, in seconds. A CONNECT above it is refused with 0x97. */
   willDelayMaxSeconds: number;
-  /** Levels of a topic or filter; more are refused with 0x90 or 0x8F. */
+  /**
+   * Levels of a topic or filter. A deeper topic is refused with 0x90, a deeper filter with 0x8F.
+   */
   topicLevelsMax: number;
   /**
-   * Messages waiting in one session; another one is for the policy of full queues
+   * Queued messages per session. At the limit, the queue-full policy applies
    * (`messagesDroppedQueueFull`). The default holds for queues in memory. Unless this is set, a
    * stored queue is bounded by its share of memory instead.
    */
   queueMessagesMax: number;
   /**
-   * Bytes of messages waiting in one session; above it the same happens as for `queueMessagesMax`.
-   * Unless this is set, a stored queue is bounded by its share of the disk instead.
+   * Queued bytes per session, enforced like `queueMessagesMax`. Unless this is set, a stored queue
+   * is bounded by its share of the disk instead.
    */
   queueBytesMax: number;
   /**
-   * Messages waiting in memory in all sessions together; another one for a session that is not
-   * durable is dropped, or with the policy `reject` refused (`messagesDroppedQueueFull`).
+   * Messages queued in memory over all sessions. Further messages for sessions that are not durable
+   * are dropped, or refused under the policy `reject` (`messagesDroppedQueueFull`).
    */
   totalQueueMessagesMax: number;
   /**
-   * Bytes of messages waiting in memory in all sessions together, one that waits in several counted
-   * once; above it the same happens as for `totalQueueMessagesMax`.
+   * Bytes queued in memory over all sessions, enforced like `totalQueueMessagesMax`. A message in
+   * several queues counts once.
    */
   totalQueueBytesMax: number;
   /**
-   * Bytes written for one connection and not yet taken by its peer. Above it QoS 0 messages to it
-   * are dropped (`messagesDroppedSlowClient`), QoS 1 and 2 wait in its session, and the retained
-   * messages of new subscriptions are not looked up yet. Above twice that (by answers it asked
-   * for) nothing more is read from it until it took its share.
+   * Unsent bytes per connection. Above it, QoS 0 messages to the client are dropped
+   * (`messagesDroppedSlowClient`), QoS 1 and 2 messages are queued, and retained messages for new
+   * subscriptions wait. If answers to its own requests reach twice the limit, the broker stops
+   * reading from the client until it catches up.
    */
   outboundBytesMax: number;
   /**
-   * The same for all connections together, where what several share counts once. Above it each gets
-   * its fair share of half of it instead of `outboundBytesMax`, but 64 KiB at least, until half is
-   * left.
+   * Unsent bytes over all connections; shared data counts once. Above it, `outboundBytesMax`
+   * shrinks to an equal share of half this limit, but at least 64 KiB, until the total has fallen
+   * to half.
    */
   totalOutboundBytesMax: number;
   /**
-   * Milliseconds in which a client above `outboundBytesMax` must have taken something (steps of 256
-   * KiB), 0: no bound; else its connection ends with 0x97 (`slowClientsDisconnected`). Its session
-   * keeps what it had not acknowledged.
+   * Milliseconds in which a client above `outboundBytesMax` must read something (in steps of 256
+   * KiB); 0: no limit. Otherwise it is disconnected with 0x97 (`slowClientsDisconnected`). Its
+   * session keeps the unacknowledged messages.
    */
   slowClientTimeoutMs: number;
   /**
-   * Milliseconds by which timers are late when the broker is overloaded, 0: no bound. From 80 % on
-   * it is busy. Busy: new connections are refused with 0x89 (`connectsRefusedBusy`). Overloaded:
-   * besides, QoS 0 from clients is dropped (`messagesDroppedOverload`), and after each read nothing
-   * more is read from a publisher for 100 ms. Looked at once a second; three looks in a row raise the
-   * state, five below nine tenths of its threshold lower it.
+   * The event loop delay at which the broker is overloaded, in milliseconds; 0: no limit. At 80 %
+   * of it the broker is busy and refuses new connections with 0x89 (`connectsRefusedBusy`). When
+   * overloaded it also drops incoming QoS 0 messages (`messagesDroppedOverload`) and pauses each
+   * publisher for 100 ms after a read. The delay is sampled once a second. Three samples in a row
+   * raise the state; five that are a tenth of the limit below its threshold lower it.
    */
   loopDelayMaxMs: number;
   /**
-   * Bytes of memory held by JavaScript at which the broker is overloaded. 0: nine tenths of
-   * what the machine, the container or JavaScript's heap have, whichever comes first.
+   * Bytes of JavaScript memory at which the broker is overloaded. 0: nine tenths of the machine's
+   * memory, the container's memory or the heap limit, whichever is reached first.
    */
   memoryBytesMax: number;
   /**
-   * Retained messages; one more is refused and goes to nobody (`retainedRefused`; 0x97 to a
-   * publisher with QoS 1 or 2).
+   * Retained messages. A further one is neither retained nor delivered (`retainedRefused`), and a
+   * QoS 1 or 2 publisher gets 0x97.
    */
   retainedMessagesMax: number;
   /**
-   * Bytes of retained messages; above it the same happens as for `retainedMessagesMax`. Of both nobody
-   * may have more than nine times what is left: a single user name, or address without one, gets 90 %.
+   * Bytes of retained messages, enforced like `retainedMessagesMax`. Under both limits, one user
+   * (or one address, for anonymous clients) may use at most nine times the free space, which is 90
+   * % if it is alone.
    */
   retainedBytesMax: number;
   /**
-   * Publishers that one shared subscription remembers with the strategy 'sticky-client'; the longest
-   * remembered is forgotten then and may get another member.
+   * Publishers that a shared subscription remembers with the strategy 'sticky-client'. At the limit
+   * the oldest is evicted and may move to another member.
    */
   sharedPublishersMax: number;
-  /** Topics whose resolved subscribers are remembered. */
+  /** Topics whose subscribers are cached. */
   routeCacheEntries: number;
-  /** Bytes of memory for them, about; those not used for longest go first. */
+  /** Approximate bytes of the route cache. Routes that were not used recently are evicted first. */
   routeCacheBytesMax: number;
-  /** Milliseconds that `close` gives clients to take what waits for them and was written to them. */
+  /** Milliseconds that `close` gives clients to read their queued and unsent messages. */
   closeGraceMs: number;
 }
 
@@ -278,14 +281,14 @@ export const defaultLimits: Readonly<Limits> = Object.freeze({
   closeGraceMs: 5_000,
 });
 
-/** Bounds that hold for the broker's whole life: its tables were made with them. */
+/** Limits that cannot change while the broker runs, because they size its tables. */
 export const fixedLimits: readonly (keyof Limits)[] = [
   'sharedPublishersMax',
   'routeCacheEntries',
   'routeCacheBytesMax',
 ];
 
-/** Bounds of which 0 means that there is none. */
+/** Limits for which 0 means "no limit". */
 export const optionalLimits: readonly (keyof Limits)[] = [
   'connectionsPerAddressMax',
   'connectionsPerUsernameMax',
@@ -302,7 +305,7 @@ export const optionalLimits: readonly (keyof Limits)[] = [
   'loopDelayMaxMs',
 ];
 
-/** Lowest and highest value of each bound. */
+/** Allowed range of each limit: [min, max]. */
 export const limitRanges: { readonly [key in keyof Limits]: readonly [number, number] } = {
   connectionsMax: [1, 10_000_000],
   connectionsPerAddressMax: [0, 10_000_000],
@@ -362,8 +365,8 @@ export const limitRanges: { readonly [key in keyof Limits]: readonly [number, nu
 };
 
 /**
- * Defaults with `given` laid over them.
- * @throws RangeError for an unknown name or a value out of its range, saying what was expected
+ * Merges `given` into the defaults.
+ * @throws RangeError for an unknown name or a value out of range
  */
 export function resolveLimits(given: Partial<Limits>): Limits {
   const limits: Limits = { ...defaultLimits };

@@ -1,10 +1,10 @@
-/** What happens to a message with QoS 1 or 2 for a session whose queue is at its bound. */
+/** The policies for a QoS 1 or 2 message that finds a session's queue full. */
 
 /**
- * - `drop-newest`: it is dropped for that session;
- * - `drop-oldest`: the message that waits longest there is dropped for it;
- * - `reject`: its publisher is refused (0x97), and nobody gets it. Before 5.0 a publisher cannot be
- *   told, so it waits for room without an acknowledgement.
+ * - `drop-newest`: that session misses the new message;
+ * - `drop-oldest`: that session loses its oldest queued message;
+ * - `reject`: the publisher gets 0x97, and nobody gets the message. Before 5.0 a publisher cannot
+ *   be refused, so it waits for room without an acknowledgement.
  */
 export type QueueFullPolicy = (typeof queueFullPolicies)[number];
 

@@ -1,22 +1,22 @@
 /**
- * Deadlines by the second, for everything that the broker waits for: keep-alive, CONNECT, session
- * expiry, will delay. Adding and removing cost the same for one entry and for a million.
+ * Timers with a resolution of one second, for keep alive, CONNECT, session expiry and will delay.
+ * Adding and removing a timer take constant time.
  */
 import type { Clock, Timer } from '@godwit/runtime';
 
 const slotCount = 512;
-/** Deadlines that are handled before other work goes first. */
+/** Deadlines handled before yielding to the event loop. */
 const handledAtOnce = 1000;
 /** Length of a tick. */
 export const tickMs = 1000;
 /** A turn that comes this late shows that the process was stalled. */
 const stallMs = 500;
 
-/** Something with a deadline; at most one deadline at a time. */
+/** An object that has at most one deadline at a time. */
 export abstract class Deadline {
   /** Set by the wheel: tick at which {@link onDeadline} is due; 0 when none is set. */
   dueTick = 0;
-  /** The wheel's: neighbours in its ring of deadlines, itself while it is in none. */
+  /** Links in the wheel's ring. An entry without a deadline points to itself. */
   previous: Deadline = this;
   next: Deadline = this;
 
@@ -38,7 +38,7 @@ class Ring extends Deadline {
     this.previous = entry;
   }
 
-  /** Takes over all that are in `other`. */
+  /** Moves all entries of `other` to the end of this ring. */
   addAll(other: Ring): void {
     if (other.isEmpty) return;
     const { previous, next } = other;
@@ -69,7 +69,7 @@ export class TimerWheel {
   #wasSkipped: boolean;
   readonly #clock: Clock;
   readonly #slots: Ring[];
-  /** What is due and waits to be handled. */
+  /** Entries of elapsed slots that are not handled yet. */
   readonly #due: Ring;
   readonly #startMs: number;
   /** The rest of {@link #due} is handled in the next turn of the loop. */
@@ -77,7 +77,7 @@ export class TimerWheel {
   #timer: Timer | null;
   readonly #onTurn: (lateMs: number) => void;
 
-  /** @param onTurn is called with each turn, once a second, and told how late that is */
+  /** @param onTurn is called once a second, with the delay of that call */
   constructor(clock: Clock, onTurn: (lateMs: number) => void = () => {}) {
     this.tick = 1;
     this.awakeTick = 1;
@@ -95,7 +95,7 @@ export class TimerWheel {
     if (this.#timer === null) this.#schedule();
   }
 
-  /** Stops the clock; deadlines stay and are never reached. */
+  /** Stops the wheel. Pending deadlines stay set but do not fire. */
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;
@@ -137,7 +137,7 @@ export class TimerWheel {
     // Never skip two turns in a row: a broker that is always late must still drop dead clients.
     this.#wasSkipped = lateMs >= stallMs && !this.#wasSkipped;
     if (!this.#wasSkipped && now > this.tick) this.awakeTick += 1;
-    // After a long stall no slot has to be looked at twice.
+    // After a long stall, visit each slot only once.
     const first = Math.max(this.tick + 1, now - slotCount + 1);
     this.tick = now;
     this.#schedule();
@@ -145,7 +145,7 @@ export class TimerWheel {
     this.#handle();
   }
 
-  /** A hundred thousand clients that came in the same second are due in the same, too. */
+  /** Handles due entries in batches: a hundred thousand may be due in the same second. */
   #handle(): void {
     const due = this.#due;
     for (let left = handledAtOnce; left > 0 && !due.isEmpty; left -= 1) {

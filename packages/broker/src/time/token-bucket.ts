@@ -1,6 +1,6 @@
 /**
- * A rate as a bucket of tokens that fills up by itself. Whoever finds any may take more than there
- * are: the debt has to be worked off first, so the rate holds in the long run whatever the sizes.
+ * A token bucket that allows debt. While any tokens are left, a caller may take more than there
+ * are. The debt is repaid first, so the average rate holds for requests of any size.
  */
 export class TokenBucket {
   readonly #perMs: number;
@@ -9,8 +9,8 @@ export class TokenBucket {
   #filledMs: number;
 
   /**
-   * @param perSecond tokens a second
-   * @param burstMs milliseconds of the rate that the bucket holds, at least one token
+   * @param perSecond the refill rate
+   * @param burstMs the capacity, in milliseconds of that rate; at least one token
    */
   constructor(perSecond: number, burstMs: number, nowMs: number) {
     this.#perMs = perSecond / 1000;
@@ -19,17 +19,16 @@ export class TokenBucket {
     this.#filledMs = nowMs;
   }
 
-  /** Whether nothing may be taken now. */
   get isEmpty(): boolean {
     return this.#tokens <= 0;
   }
 
-  /** Milliseconds from the last {@link fill} until something may be taken again. */
+  /** Milliseconds from the last {@link fill} until tokens are available again. */
   get waitMs(): number {
     return this.#tokens > 0 ? 0 : Math.floor(-this.#tokens / this.#perMs) + 1;
   }
 
-  /** Adds what has come since the last time. */
+  /** Adds the tokens that have accrued since the last call. */
   fill(nowMs: number): void {
     const filled = this.#tokens + (nowMs - this.#filledMs) * this.#perMs;
     this.#tokens = filled < this.#capacity ? filled : this.#capacity;
@@ -40,7 +39,7 @@ export class TokenBucket {
     this.#tokens -= amount;
   }
 
-  /** Fills, and takes one if there is any. @returns false when there is none */
+  /** Refills the bucket and takes one token. @returns false if it is empty */
   tryTake(nowMs: number): boolean {
     this.fill(nowMs);
     if (this.isEmpty) return false;
@@ -49,7 +48,7 @@ export class TokenBucket {
   }
 }
 
-/** A bucket for a rate of the limits, where 0 is no bound: null. */
+/** The bucket for a rate limit; null if the limit is 0, which means no limit. */
 export function bucketOf(perSecond: number, burstMs: number, nowMs: number): TokenBucket | null {
   return perSecond === 0 ? null : new TokenBucket(perSecond, burstMs, nowMs);
 }

@@ -1,4 +1,4 @@
-/** Reads along on one connection, in both directions. Never changes what it sees. */
+/** Observes the packets of one connection in both directions, without changing them. */
 import {
   decodePacket,
   FrameReader,
@@ -15,10 +15,10 @@ import type { ObservedConnection, TracedPacket, TracedSubject } from './trace-ty
 
 type Direction = TracedPacket['direction'];
 
-/** Who wants to see what. */
+/** The tracer as a tap sees it. */
 export interface TapOwner {
   onFrame(connection: ObservedConnection, direction: Direction, frame: FrameReader): void;
-  /** Somebody wants to see packets decoded. */
+  /** At least one trace needs decoded packets. */
   readonly isShowing: boolean;
   show(subject: TracedSubject, describe: () => TracedPacket): void;
 }
@@ -29,7 +29,7 @@ export class ConnectionTap implements ObservedConnection, PacketTap {
   readonly #connection: Connection;
   readonly #owner: TapOwner;
   readonly #sent: FrameReader;
-  /** Topics by alias, as far as they were set since the tap is here. */
+  /** The Topic Aliases that were set since the tap was attached. */
   readonly #topics: Readonly<Record<Direction, Map<number, string>>>;
 
   constructor(connection: Connection, owner: TapOwner) {
@@ -47,18 +47,18 @@ export class ConnectionTap implements ObservedConnection, PacketTap {
     return this.#connection.version;
   }
 
-  /** The reader stands on a packet that is about to be handled. */
+  /** Observes an incoming packet before it is handled. */
   received(frame: FrameReader): void {
     this.#see('received', frame);
   }
 
-  /** What is being written: whole packets, perhaps over several calls. */
+  /** Observes outgoing bytes. A packet may span several calls. */
   sent(bytes: Uint8Array): void {
     const reader = this.#sent;
     reader.version = this.#connection.version;
     reader.push(bytes);
     while (reader.next()) this.#see('sent', reader);
-    // What is not whole yet must outlive the memory it is in.
+    // Copy an incomplete packet, because its buffer will be reused.
     reader.detach();
   }
 
@@ -75,7 +75,7 @@ export class ConnectionTap implements ObservedConnection, PacketTap {
       const isConnect = header >> 4 === PacketType.connect;
       packet = decodePacket(bytes, header, start, end, isConnect ? 5 : version);
     } catch {
-      // Shown as what it is: undecodable.
+      // The packet is shown as undecodable.
     }
     const who = packet?.type === PacketType.connect ? packet : client;
     const { clientId, username } = who;

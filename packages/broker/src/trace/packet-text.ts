@@ -1,22 +1,22 @@
-/** A packet as people read it: no secrets, no more of a payload than it takes to recognise it. */
+/** Formats packets for people, with secrets hidden and payloads shortened. */
 import { type Packet, PacketType, reasonCodeText } from '@godwit/protocol';
 
 const payloadBytesMax = 256;
 
-/** Never shown. */
+/** The fields whose values are hidden. */
 const secrets = new Set(['password', 'authenticationData']);
 
 const names: ReadonlyMap<number, string> = new Map(
   Object.entries(PacketType).map(([name, type]) => [type, name.toUpperCase()]),
 );
 
-/** A packet's fields as they can be written as JSON; `type` is its name in capitals. */
+/** A packet's fields in a form that suits JSON. `type` is the packet's name in capitals. */
 export function packetFields(packet: Packet): Readonly<Record<string, unknown>> {
   const { type, ...fields } = packet;
   return { type: names.get(type), ...(readable(fields) as object), ...reasons(packet) };
 }
 
-/** As `0x87 Not authorized`. */
+/** Formats reason codes, as in `0x87 Not authorized`. */
 function reasons(packet: Packet): object {
   const textOf = (code: number): string => reasonCodeText(code, packet.type);
   if ('reasonCode' in packet) return { reasonCode: textOf(packet.reasonCode) };
@@ -24,7 +24,7 @@ function reasons(packet: Packet): object {
   return {};
 }
 
-/** A user name as others may see it: a token (JWT) may come as one, and is a secret. */
+/** A user name that is safe to show. A JWT used as a name is a secret and is masked. */
 export function shownUsername(username: string | undefined): string | undefined {
   const isToken = username !== undefined && /^eyJ[\w-]+\.[\w-]+\.[\w-]*$/.test(username);
   return isToken ? '(token)' : username;
@@ -41,7 +41,7 @@ function readable(value: unknown, key = ''): unknown {
   );
 }
 
-/** Text where it is text, hexadecimal digits else, and how much was left out. */
+/** Shows bytes as text if possible, otherwise as hexadecimal, and says how many were cut. */
 function bytesText(bytes: Uint8Array): string {
   const shown = bytes.subarray(0, payloadBytesMax);
   const rest = bytes.length - shown.length;

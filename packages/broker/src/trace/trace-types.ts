@@ -2,7 +2,7 @@
 import type { ProtocolVersion } from '@godwit/protocol';
 import type { ClientInfo } from '../hooks/hook-types.ts';
 
-/** Who a packet came from or went to, and its topic if it is a PUBLISH. */
+/** The client of a packet, and the topic if the packet is a PUBLISH. */
 export interface TracedSubject {
   readonly clientId: string;
   readonly username: string | undefined;
@@ -14,7 +14,7 @@ export interface TracedPacket {
   readonly clientId: string;
   readonly address: string;
   readonly direction: 'received' | 'sent';
-  /** Its `type` and fields; secrets hidden, payloads cut. */
+  /** The packet's `type` and fields, with secrets hidden and payloads shortened. */
   readonly packet: Readonly<Record<string, unknown>>;
 }
 

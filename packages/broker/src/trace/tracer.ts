@@ -1,6 +1,6 @@
 /**
- * Shows what goes over connections, packet by packet, to whoever asked, while they do. Without
- * anybody, a connection has no tap, and all it costs is to see that.
+ * Shows the packets of connections to traces and observers. While there are none, connections have
+ * no tap, and tracing costs only a null check.
  */
 import { type FrameReader, ProtocolError, topicMatchesFilter } from '@godwit/protocol';
 import { callGuarded, warnOnce } from '@godwit/runtime';
@@ -9,19 +9,19 @@ import type { ClientInfo } from '../hooks/hook-types.ts';
 import { ConnectionTap, type TapOwner } from './connection-tap.ts';
 import type { ObservedConnection, TracedPacket, TracedSubject } from './trace-types.ts';
 
-/** Which packets are shown: those of which all that is given holds. */
+/** Selects the packets that meet all given conditions. */
 export interface TraceFilter {
   readonly clientId?: string | undefined;
   readonly username?: string | undefined;
-  /** The client's, without port. */
+  /** The client's address, without the port. */
   readonly address?: string | undefined;
   /** A topic filter without `$share`: only PUBLISH packets whose topics match. */
   readonly topic?: string | undefined;
 }
 
-/** Sees every packet undecoded, which is quick. */
+/** Sees every packet without the cost of decoding it. */
 export interface FrameObserver {
-  /** `frame` stands on the packet, and is valid during the call. */
+  /** `frame` is positioned at the packet, and is valid only during the call. */
   onFrame(
     connection: ObservedConnection,
     direction: TracedPacket['direction'],
@@ -39,7 +39,7 @@ export class Tracer {
   readonly #connections: ReadonlySet<Connection>;
   readonly #traces: Set<Trace>;
   readonly #observers: Set<FrameObserver>;
-  /** Of all connections while somebody looks; else of none. */
+  /** The tap of each connection; empty while nothing is traced or observed. */
   readonly #taps: Map<Connection, ConnectionTap>;
   readonly #owner: TapOwner;
   readonly #onError: (client: ClientInfo | null, error: unknown) => void;
@@ -71,27 +71,27 @@ export class Tracer {
     };
   }
 
-  /** Traces under way. */
+  /** The number of running traces. */
   get size(): number {
     return this.#traces.size;
   }
 
-  /** @returns a function that ends it */
+  /** Starts a trace. @returns a function that stops it */
   start(filter: TraceFilter, onPacket: (packet: TracedPacket) => unknown): () => void {
     return this.#look(this.#traces, { filter, onPacket });
   }
 
-  /** Shows all packets to `observer`. @returns a function that ends it */
+  /** Shows all packets to `observer`. @returns a function that removes the observer */
   observe(observer: FrameObserver): () => void {
     return this.#look(this.#observers, observer);
   }
 
-  /** A connection is new. */
+  /** Taps a new connection if a trace or observer is active. */
   accepted(connection: Connection): void {
     if (this.#isWatched) this.#tap(connection);
   }
 
-  /** A connection is gone. */
+  /** Removes the tap of a closed connection and notifies the observers. */
   closed(connection: Connection): void {
     const tap = this.#taps.get(connection);
     if (tap === undefined) return;

@@ -11,7 +11,7 @@ test('the reference of the configuration is what the schema says', () => {
 });
 
 test('of the limits that are optional, and of no others, the text says so', () => {
-  const described = [...brokerFieldTexts()].filter(([, text]) => text.includes('0: no bound'));
+  const described = [...brokerFieldTexts()].filter(([, text]) => text.includes('0: no limit'));
   deepEqual(
     described.map(([name]) => name),
     optionalLimits,
