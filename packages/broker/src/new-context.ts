@@ -105,7 +105,7 @@ export function newContext(options: BrokerOptions): BrokerParts {
     received: new MessageCounts(),
     sent: new MessageCounts(),
     latencies,
-    wheel: new TimerWheel(clock, lateMs => load.look(lateMs)),
+    wheel: new TimerWheel(clock, lateMs => load.sample(lateMs)),
     flusher: new Flusher(clock, latencies.delivery),
     slabs: new SlabPool(slabPoolBytesMax),
     turns: new Turns(clock, metrics),

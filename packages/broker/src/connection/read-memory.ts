@@ -9,16 +9,16 @@ import { newBlock } from '../output/slab-pool.ts';
 const smallest = 12;
 const largest = 20;
 /** Upper bound on pooled blocks, in bytes. */
-const keptBytesMax = 8 * 1024 * 1024;
+const pooledBytesMax = 8 * 1024 * 1024;
 
 export class ReadMemory implements FrameMemory {
   /** Free blocks, indexed by the exponent of their size. */
   readonly #free: readonly Uint8Array[][];
-  #keptBytes: number;
+  #pooledBytes: number;
 
   constructor() {
     this.#free = Array.from({ length: largest + 1 }, () => []);
-    this.#keptBytes = 0;
+    this.#pooledBytes = 0;
   }
 
   take(size: number): Uint8Array {
@@ -26,7 +26,7 @@ export class ReadMemory implements FrameMemory {
     if (exponent < smallest || exponent > largest) return new Uint8Array(size);
     const block = this.#free[exponent].pop();
     if (block === undefined) return newBlock(1 << exponent);
-    this.#keptBytes -= block.length;
+    this.#pooledBytes -= block.length;
     return block;
   }
 
@@ -34,8 +34,8 @@ export class ReadMemory implements FrameMemory {
     const { length } = block;
     const exponent = 31 - Math.clz32(length);
     const isOurs = exponent >= smallest && exponent <= largest && length === 1 << exponent;
-    if (!isOurs || this.#keptBytes + length > keptBytesMax) return;
-    this.#keptBytes += length;
+    if (!isOurs || this.#pooledBytes + length > pooledBytesMax) return;
+    this.#pooledBytes += length;
     this.#free[exponent].push(block);
   }
 }

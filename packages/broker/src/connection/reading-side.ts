@@ -6,18 +6,18 @@
 import { type FrameReader, PacketType, ProtocolError } from '@godwit/protocol';
 import type { Timer } from '@godwit/runtime';
 import type { ByteStream } from '@godwit/transport';
-import { Ahead, aheadBytesMax } from './ahead.ts';
 import type { ConnectionContext } from './connection-context.ts';
 import type { ConnectionEvents } from './connection-events.ts';
 import type { DiskBacklog } from './disk-backlog.ts';
 import { InboundRate } from './inbound-rate.ts';
-import { giveReader, takeReader } from './lent-readers.ts';
+import { Lookahead, lookaheadBytesMax } from './lookahead.ts';
 import { Phase } from './phase.ts';
 import { skipToDisconnect } from './raw-packets.ts';
+import { giveReader, takeReader } from './reader-pool.ts';
 import { SendingSide } from './sending-side.ts';
 
 /** The end of a turn is checked at every 64th packet, and at every packet that is not a PUBLISH. */
-const lookMask = 63;
+const turnCheckMask = 63;
 
 /** The pause after each read from a publisher while the broker is overloaded. */
 const overloadPauseMs = 100;
@@ -34,7 +34,7 @@ export abstract class ReadingSide extends SendingSide {
   #reader: FrameReader | null;
   #held: boolean;
   /** Null unless a packet has to wait for room. */
-  #ahead: Ahead | null;
+  #lookahead: Lookahead | null;
   /** Resumes reading after a pause for unsent answers. */
   #onDrained: (() => void) | null;
   /** The timer of a pause for a rate limit, overload or other clients' turns. */
@@ -50,7 +50,7 @@ export abstract class ReadingSide extends SendingSide {
     this.stream = stream;
     this.#reader = null;
     this.#held = false;
-    this.#ahead = null;
+    this.#lookahead = null;
     this.#onDrained = null;
     this.#pause = null;
   }
@@ -71,12 +71,13 @@ export abstract class ReadingSide extends SendingSide {
     if (this.phase >= Phase.closing) return;
     this.#markAlive();
     this.#reader ??= this.#newReader();
-    if (this.#ahead?.isNew === false) this.#hear(this.#ahead, chunk);
+    if (this.#lookahead?.isNew === false) this.#scanAhead(this.#lookahead, chunk);
     this.#reader.push(chunk);
     if (this.#held) {
       this.#reader.detach();
       if (this.phase === Phase.connecting) this.stream.pause();
-      if (this.#ahead !== null && this.#reader.rest.length > aheadBytesMax) this.stream.pause();
+      if (this.#lookahead !== null && this.#reader.rest.length > lookaheadBytesMax)
+        this.stream.pause();
     } else this.#readPackets();
   }
 
@@ -97,8 +98,8 @@ export abstract class ReadingSide extends SendingSide {
   }
 
   /** Handles later acknowledgements while the current packet waits for room that they may free. */
-  hearAhead(): void {
-    this.#ahead ??= new Ahead(this.reader);
+  lookAhead(): void {
+    this.#lookahead ??= new Lookahead(this.reader);
   }
 
   onOutboxDrained(): void {
@@ -110,13 +111,13 @@ export abstract class ReadingSide extends SendingSide {
   protected endReading(): void {
     this.#pause?.cancel();
     this.context.unfinished.release(this);
-    if (this.#held) this.#hearGoodbye();
+    if (this.#held) this.#handleBufferedDisconnect();
   }
 
   /** Restarts the keep alive if the client is silent only because the broker is not reading. */
   protected excuseSilence(): void {
     if (!this.#held || this.#onDrained !== null) return;
-    if (this.#ahead === null || this.#pause !== null) this.#markAlive();
+    if (this.#lookahead === null || this.#pause !== null) this.#markAlive();
   }
 
   /** Any byte counts as a sign of life, but none extends the time allowed for CONNECT. */
@@ -125,7 +126,7 @@ export abstract class ReadingSide extends SendingSide {
   }
 
   /** Handles a buffered DISCONNECT, although the packets before it are dropped. [MQTT-3.14.4-3] */
-  #hearGoodbye(): void {
+  #handleBufferedDisconnect(): void {
     try {
       if (!skipToDisconnect(this.reader)) return;
       this.tap?.received(this.reader);
@@ -147,7 +148,7 @@ export abstract class ReadingSide extends SendingSide {
     const { metrics, load, turns, unfinished } = this.context;
     const debtMs = rate === null ? 0 : rate.fill();
     if (debtMs > 0) {
-      this.#wait(debtMs);
+      this.#pauseFor(debtMs);
       return;
     }
     let packets = 0;
@@ -173,7 +174,7 @@ export abstract class ReadingSide extends SendingSide {
           waitMs = rate.fill();
           if (waitMs > 0) break;
         }
-        if ((!isPublish || (packets & lookMask) === 0) && turns.isOver) break;
+        if ((!isPublish || (packets & turnCheckMask) === 0) && turns.isOver) break;
       }
     } catch (error) {
       // Nothing may follow our DISCONNECT, so flush the pending run first.
@@ -189,12 +190,12 @@ export abstract class ReadingSide extends SendingSide {
     else if (!this.#held) {
       if (waitMs > 0) {
         metrics.publishersPaused += 1;
-        this.#wait(waitMs);
+        this.#pauseFor(waitMs);
       } else if (this.outbox.isOverrun) this.#hold(this.#drained());
-      else if (turns.isOver) this.#rest(go => turns.wait(go));
-      else if (publishes > 0 && load.isOverloaded) this.#wait(overloadPauseMs);
+      else if (turns.isOver) this.#pauseUntil(go => turns.wait(go));
+      else if (publishes > 0 && load.isOverloaded) this.#pauseFor(overloadPauseMs);
       else {
-        this.#ahead = null;
+        this.#lookahead = null;
         if (reader.isEmpty) {
           giveReader(reader);
           this.#reader = null;
@@ -211,26 +212,26 @@ export abstract class ReadingSide extends SendingSide {
   }
 
   #handleOther(): void | Promise<void> {
-    if (this.#ahead?.passes(this.reader.header)) return undefined;
+    if (this.#lookahead?.skips(this.reader.header)) return undefined;
     return this.handlers.onPacket(this);
   }
 
-  #hear(ahead: Ahead, chunk: Uint8Array): void {
+  #scanAhead(ahead: Lookahead, chunk: Uint8Array): void {
     const own = this.#reader;
     this.#reader = ahead.reader;
-    ahead.hear(chunk, () => {
+    ahead.scan(chunk, () => {
       if (this.phase === Phase.open) void this.handlers.onPacket(this);
     });
     this.#reader = own;
   }
 
   /** Pauses reading for `delayMs`. */
-  #wait(delayMs: number): void {
-    this.#rest(go => this.context.clock.after(delayMs, go));
+  #pauseFor(delayMs: number): void {
+    this.#pauseUntil(go => this.context.clock.after(delayMs, go));
   }
 
   /** Pauses reading until the timer that `begin` starts calls `go`. */
-  #rest(begin: (go: () => void) => Timer): void {
+  #pauseUntil(begin: (go: () => void) => Timer): void {
     this.#stop();
     this.#pause = begin(() => {
       this.#pause = null;
@@ -251,10 +252,10 @@ export abstract class ReadingSide extends SendingSide {
     this.#stop();
     // Read on behind a lone CONNECT, to notice a client that gives up while it is checked.
     if (this.phase === Phase.connecting && this.reader.rest.length === 0) this.stream.resume();
-    if (this.#ahead !== null) {
+    if (this.#lookahead !== null) {
       const { rest } = this.reader;
-      if (this.#ahead.isNew) this.#hear(this.#ahead, rest);
-      if (this.phase === Phase.open && rest.length <= aheadBytesMax) this.stream.resume();
+      if (this.#lookahead.isNew) this.#scanAhead(this.#lookahead, rest);
+      if (this.phase === Phase.open && rest.length <= lookaheadBytesMax) this.stream.resume();
     }
     pending.then(
       () => this.#release(),

@@ -78,9 +78,9 @@ export class Records {
     const { subscriptions, sessions } = this.#engine;
     this.#unsaved.delete(session);
     for (const filter of filters) {
-      ignoreEnd(subscriptions.put(subscriptionKey(session.durable!.number, filter), null));
+      ignoreFailure(subscriptions.put(subscriptionKey(session.durable!.number, filter), null));
     }
-    if (!isReplaced) ignoreEnd(sessions.put(session.clientId, null));
+    if (!isReplaced) ignoreFailure(sessions.put(session.clientId, null));
   }
 
   /** Resolves when the subscription is durable, or with false if there is no room. */
@@ -104,15 +104,15 @@ export class Records {
 
   /**
    * Removes a revoked subscription.
-   * @param isAwaited the subscription may still have queued messages. Its record then stays, marked
+   * @param hasQueued the subscription may still have queued messages. Its record then stays, marked
    *   as withdrawn, so that they are not delivered after a restart.
    */
   async withdrawSubscription(
     subscription: Subscription<Session>,
-    isAwaited: boolean,
+    hasQueued: boolean,
   ): Promise<void> {
     const { receiver: session, filter } = subscription;
-    if (!isAwaited) return await this.removeSubscription(session, filter);
+    if (!hasQueued) return await this.removeSubscription(session, filter);
     const key = subscriptionKey(session.durable!.number, filter);
     await this.#engine.subscriptions.put(key, writeSubscription(subscription, true));
   }
@@ -139,7 +139,7 @@ export class Records {
     const written = this.putSubscription(subscription).then(hadRoom => {
       if (!hadRoom) this.#unsavedFeeds.add(subscription);
     });
-    ignoreEnd(written);
+    ignoreFailure(written);
   }
 }
 
@@ -148,6 +148,6 @@ function isFull(error: unknown): boolean {
 }
 
 /** Ignores a failed write. Such a failure stops the engine, which reports it. */
-function ignoreEnd(written: Promise<void>): void {
+function ignoreFailure(written: Promise<void>): void {
   written.catch(() => {});
 }

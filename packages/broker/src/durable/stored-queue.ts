@@ -113,7 +113,7 @@ export class StoredQueue implements SessionQueue {
   ): Outcome {
     if (!this.#session.makeRoom(message.size)) return Outcome.queueFull;
     const isTaken = this.#ledger.store(message, qos, retain, identifiers, share);
-    return isTaken ? Outcome.taken : Outcome.storageFull;
+    return isTaken ? Outcome.accepted : Outcome.storageFull;
   }
 
   /** Counts a message that is on its way to the disk. */

@@ -12,7 +12,7 @@
 import { FrameReader, PacketType, PublishView, ReasonCode } from '@godwit/protocol';
 import type { Connection } from '../connection/connection.ts';
 import type { LoadMonitor } from '../load/load-monitor.ts';
-import { KeepRoom } from '../message/keep-room.ts';
+import { CopyArena } from '../message/copy-arena.ts';
 import { Message } from '../message/message.ts';
 import { PublishRun } from '../message/publish-run.ts';
 import { SharedBlock } from '../message/shared-block.ts';
@@ -46,7 +46,7 @@ export class FastLane {
   readonly #view: PublishView;
   readonly #message: Message;
   /** Memory for the messages that receivers keep. */
-  readonly #room: KeepRoom;
+  readonly #arena: CopyArena;
 
   constructor(context: LaneContext) {
     this.#context = context;
@@ -56,8 +56,8 @@ export class FastLane {
     this.#others = [];
     this.#reader = new FrameReader(largeSlabBytes);
     this.#view = new PublishView();
-    this.#room = new KeepRoom();
-    this.#message = new Message('live', this.#room);
+    this.#arena = new CopyArena();
+    this.#message = new Message('live', this.#arena);
   }
 
   /** Adds the connection's current packet, which must meet the conditions for a run. */
@@ -111,7 +111,7 @@ export class FastLane {
     const view = this.#view;
     const message = this.#message;
     const others = this.#others;
-    const room = this.#room;
+    const arena = this.#arena;
     const { topic } = this.#route!;
     reader.maximumPacketSize = run.largest;
     reader.push(run.bytes.subarray(run.start, run.end));
@@ -119,12 +119,12 @@ export class FastLane {
       view.read(reader.bytes, reader.header, reader.bodyStart, reader.end, from.version);
       message.setView(view, topic, from.client.clientId, reader.start, from.withProperties);
       if (view.messageExpiryAt >= 0) message.startExpiry(this.#context.clock.wallMs());
-      room.left = run.size - reader.start;
+      arena.left = run.size - reader.start;
       for (const subscription of others) subscription.receiver.offer(message, subscription);
       if (isEcho) from.acknowledge(answerTo(run), view.packetId, ReasonCode.success);
     }
     others.length = 0;
-    room.close();
+    arena.close();
   }
 }
 

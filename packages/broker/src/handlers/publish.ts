@@ -373,7 +373,7 @@ export class PublishHandler {
     route: Route,
     packetId: number,
   ): Promise<void> {
-    connection.hearAhead();
+    connection.lookAhead();
     await room;
     if (connection.phase !== Phase.open) return;
     if (message.qos === 2) connection.session!.inbound.received(2, packetId);
@@ -391,7 +391,7 @@ export class PublishHandler {
     route: Route,
     packetId: number,
   ): Promise<void> {
-    connection.hearAhead();
+    connection.lookAhead();
     const { late } = this.#context.durability!;
     const kept = message.kept();
     const { qos } = kept;
@@ -418,7 +418,7 @@ export class PublishHandler {
     const durable = durableOf(connection.session!);
     const coming = durable === null ? undefined : durability.late.coming(durable, packetId);
     if (coming !== undefined) {
-      connection.hearAhead();
+      connection.lookAhead();
       return coming.then(() => {
         if (connection.phase === Phase.open) void this.#answerAgain(connection, packetId);
       });

@@ -13,7 +13,7 @@ import {
 import type { ConnectionContext } from '../connection/connection-context.ts';
 import type { CloseOptions } from '../options/broker-options.ts';
 import { Tracer } from '../trace/tracer.ts';
-import { takeLeave } from './take-leave.ts';
+import { drainAndDisconnect } from './drain-and-disconnect.ts';
 
 interface TableContext extends ConnectionContext {
   readonly admission: Admission;
@@ -79,7 +79,7 @@ export class ConnectionTable {
     // Ignore new messages. Unacknowledged, they are resent to another server or after the restart.
     this.#handlers.onPublish = () => undefined;
     this.#handlers.onPublishRefused = () => undefined;
-    await takeLeave([...this.all], clock, limits.closeGraceMs / 2, connection =>
+    await drainAndDisconnect([...this.all], clock, limits.closeGraceMs / 2, connection =>
       connection.disconnect(reasonCode, notify ? { serverReference } : null),
     );
     if (this.all.size > 0) {

@@ -32,7 +32,7 @@ function watched(limits: Partial<Limits>): Watched {
 }
 
 function look({ monitor }: Watched, lateMs: number, times: number): void {
-  for (let count = 0; count < times; count += 1) monitor.look(lateMs);
+  for (let count = 0; count < times; count += 1) monitor.sample(lateMs);
 }
 
 suite('LoadMonitor', () => {

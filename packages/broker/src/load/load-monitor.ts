@@ -22,8 +22,8 @@ export interface Load {
 }
 
 /** Consecutive samples, one per second, that it takes to raise or lower the state. */
-const looksUp = 3;
-const looksDown = 5;
+const samplesUp = 3;
+const samplesDown = 5;
 /** The fractions of a limit at which the broker is busy and overloaded. */
 const busyShare = 0.8;
 const overloadedShare = 1;
@@ -86,7 +86,7 @@ export class LoadMonitor {
   }
 
   /** Takes a sample. Call it once a second, with the delay of that call. */
-  look(lateMs: number): void {
+  sample(lateMs: number): void {
     const { loopDelayMaxMs, memoryBytesMax } = this.#limits;
     const { bytes, share: ofAll } = this.#memoryUse();
     this.#loopDelayMs = lateMs;
@@ -97,8 +97,8 @@ export class LoadMonitor {
     const down = levelOf(share + reliefShare);
     this.#above = up > this.#level ? this.#above + 1 : 0;
     this.#below = down < this.#level ? this.#below + 1 : 0;
-    if (this.#above >= looksUp) this.#change(up);
-    else if (this.#below >= looksDown) this.#change(this.#level - 1);
+    if (this.#above >= samplesUp) this.#change(up);
+    else if (this.#below >= samplesDown) this.#change(this.#level - 1);
   }
 
   #change(level: number): void {

@@ -11,8 +11,8 @@ import {
   type PublishView,
   type QoS,
 } from '@godwit/protocol';
+import type { CopyArena } from './copy-arena.ts';
 import { FrameCache } from './frame-cache.ts';
-import type { KeepRoom } from './keep-room.ts';
 import { SharedBlock } from './shared-block.ts';
 
 const none = new Uint8Array(0);
@@ -57,7 +57,7 @@ export class Message implements PublishParts {
   /** The number of queues that hold this kept message. */
   holders: number;
   /** The allocator for {@link kept}; null gives each copy its own memory. */
-  readonly #room: KeepRoom | null;
+  readonly #arena: CopyArena | null;
   /** The bytes are borrowed and will be overwritten. */
   readonly #isPassing: boolean;
   /** Decoded on first use. */
@@ -65,7 +65,7 @@ export class Message implements PublishParts {
   #kept: Message | null;
   #payload: SharedBlock | null;
 
-  constructor(kind: 'live' | 'passing' | 'kept', room: KeepRoom | null = null) {
+  constructor(kind: 'live' | 'passing' | 'kept', arena: CopyArena | null = null) {
     this.bytes = none;
     this.topicStart = 0;
     this.topicEnd = 0;
@@ -83,7 +83,7 @@ export class Message implements PublishParts {
     this.willId = 0;
     this.frames = kind === 'live' ? new FrameCache() : null;
     this.holders = 0;
-    this.#room = room;
+    this.#arena = arena;
     this.#isPassing = kind !== 'kept';
     this.#topic = null;
     this.#kept = null;
@@ -230,7 +230,7 @@ export class Message implements PublishParts {
   /** A lasting copy of the message. All callers get the same copy. */
   kept(): Message {
     if (!this.#isPassing) return this;
-    this.#kept ??= this.#copy(this.#room);
+    this.#kept ??= this.#copy(this.#arena);
     return this.#kept;
   }
 
@@ -246,13 +246,13 @@ export class Message implements PublishParts {
     return this.#copy(null);
   }
 
-  #copy(room: KeepRoom | null): Message {
+  #copy(arena: CopyArena | null): Message {
     const copy = new Message('kept');
     const { size, topicStart } = this;
-    const at = room === null ? 0 : room.claim(size);
+    const at = arena === null ? 0 : arena.claim(size);
     const base = topicStart - at;
     copy.#topic = this.#topic;
-    copy.bytes = room === null ? new Uint8Array(size) : room.bytes;
+    copy.bytes = arena === null ? new Uint8Array(size) : arena.bytes;
     copyBytes(this.bytes, topicStart, this.payloadEnd, copy.bytes, at);
     copy.topicStart = at;
     copy.topicEnd = this.topicEnd - base;

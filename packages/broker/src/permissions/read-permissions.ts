@@ -91,12 +91,12 @@ function revoke(
   const { receiver: session, filter } = subscription;
   // The client may have unsubscribed while the hook was running.
   if (!session.unsubscribe(subscription)) return;
-  const isAwaited = session.load > 0;
-  if (isAwaited) session.withdraw(filter);
+  const hasQueued = session.load > 0;
+  if (hasQueued) session.withdraw(filter);
   metrics.subscriptionsRevoked += 1;
   if (session.durable !== null) {
     // A write that fails for any reason but a full disk stops the engine, which reports it.
-    durability!.records.withdrawSubscription(subscription, isAwaited).catch(() => {});
+    durability!.records.withdrawSubscription(subscription, hasQueued).catch(() => {});
   }
   hookRunner.notify('onUnsubscribe', client, () =>
     hooks.onUnsubscribe?.(hookClient(client), filter),

@@ -3,8 +3,8 @@
  * message from its topic to the end of its payload, and the publisher's name. The topic's last
  * level is the node's key.
  *
- *     word 0   ends: of the topic u16; begin of the properties u16
- *     word 1   end of the properties u16, begin of the payload u16
+ *     word 0   end of the topic u16, start of the properties u16
+ *     word 1   end of the properties u16, start of the payload u16
  *     word 2   end of the payload u16, Message Expiry Interval u16 (0: it has none)
  *     word 3   length of the publisher's name u16, QoS 2 bits, account 14 bits
  *     word 4   wall time in seconds at which it was retained

@@ -5,7 +5,7 @@
  */
 import { decodeUtf8 } from '@godwit/protocol';
 import type { Clock } from '@godwit/runtime';
-import { KeepRoom } from '../message/keep-room.ts';
+import { CopyArena } from '../message/copy-arena.ts';
 import { Message } from '../message/message.ts';
 import { sharedPayloadBytes } from '../message/shared-block.ts';
 import type { Metrics } from '../metrics/metrics.ts';
@@ -43,7 +43,7 @@ export class Retained {
   /** Large messages by node. */
   readonly #large: Map<number, Message>;
   /** The allocator for kept copies. */
-  readonly #room: KeepRoom;
+  readonly #arena: CopyArena;
   /** A pool of passing messages. Each walk reuses one for all its results. */
   readonly #passing: Message[];
   /** The scratch message for single lookups, which copy it at once. */
@@ -59,10 +59,10 @@ export class Retained {
     this.#nodes = new TopicNodes(hashSeed);
     this.#records = new RetainedRecords(this.#nodes.table);
     this.#large = new Map();
-    this.#room = new KeepRoom();
-    this.#room.left = blockBytes;
+    this.#arena = new CopyArena();
+    this.#arena.left = blockBytes;
     this.#passing = [];
-    this.#single = new Message('passing', this.#room);
+    this.#single = new Message('passing', this.#arena);
     this.#text = new Uint8Array(textBytes);
     this.accounts = new RetainedAccounts(hashSeed);
     this.#limits = limits;
@@ -153,7 +153,7 @@ export class Retained {
    * early. Expired messages are removed instead of yielded. [MQTT-3.3.2-5]
    */
   *match(filter: string, clock: Clock): Generator<Message | null, void, undefined> {
-    const passing = this.#passing.pop() ?? new Message('passing', this.#room);
+    const passing = this.#passing.pop() ?? new Message('passing', this.#arena);
     const hasWildcard = filter.includes('+') || filter.includes('#');
     const walk = hasWildcard ? new TopicWalk(this.#nodes, filter) : null;
     try {

@@ -10,7 +10,7 @@ const hash = 0x23;
 const slash = 0x2f;
 const dollar = 0x24;
 /** A walk returns to its caller after this many steps without a match. */
-const barrenSteps = 1024;
+const missSteps = 1024;
 
 /**
  * A depth-first walk that needs no stack, because nodes know their parents. It pins its current
@@ -53,7 +53,7 @@ export class TopicWalk {
     const nodes = this.#nodes;
     const from = this.node;
     let isFound = false;
-    for (let steps = 0; !isFound && steps < barrenSteps; steps += 1) {
+    for (let steps = 0; !isFound && steps < missSteps; steps += 1) {
       if (!this.#step()) break;
       isFound = this.#depth >= this.#levels && nodes.held(this.node) !== 0 && !this.#isHidden;
     }

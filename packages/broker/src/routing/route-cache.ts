@@ -24,7 +24,7 @@ export class RouteCache {
   #sizes: Float64Array;
   #recent: Uint8Array;
   /** For each set, the hashes of the last topics that missed, newest first. */
-  #met: Int32Array;
+  #missed: Int32Array;
   #setMask: number;
   readonly #setsMax: number;
   /** Routes offered since the table last grew. */
@@ -45,7 +45,7 @@ export class RouteCache {
     this.#hashes = new Int32Array(count);
     this.#sizes = new Float64Array(count);
     this.#recent = new Uint8Array(count);
-    this.#met = new Int32Array(count);
+    this.#missed = new Int32Array(count);
     this.#setMask = sets - 1;
     this.#offers = 0;
     this.#bytesMax = routeCacheBytesMax;
@@ -74,7 +74,7 @@ export class RouteCache {
     if (this.#offers > this.#slots.length / 2 && this.#setMask + 1 < this.#setsMax) this.#grow();
     const { hash } = route;
     const first = this.#firstOf(hash);
-    if (!this.#isMetAgain(first, hash)) return;
+    if (!this.#isSecondMiss(first, hash)) return;
     let victim = -1;
     for (let at = first; at < first + ways; at += 1) {
       if (this.#slots[at] === undefined) {
@@ -104,34 +104,35 @@ export class RouteCache {
     }
   }
 
-  #isMetAgain(first: number, hash: number): boolean {
-    const met = this.#met;
-    for (let at = first; at < first + ways; at += 1) if (met[at] === hash) return true;
-    for (let at = first + ways - 1; at > first; at -= 1) met[at] = met[at - 1];
-    met[first] = hash;
+  #isSecondMiss(first: number, hash: number): boolean {
+    const missed = this.#missed;
+    for (let at = first; at < first + ways; at += 1) if (missed[at] === hash) return true;
+    for (let at = first + ways - 1; at > first; at -= 1) missed[at] = missed[at - 1];
+    missed[first] = hash;
     return false;
   }
 
   /** Doubles the number of sets. */
   #grow(): void {
-    const [slots, hashes, sizes, recent, met] = [
+    const [slots, hashes, sizes, recent, missed] = [
       this.#slots,
       this.#hashes,
       this.#sizes,
       this.#recent,
-      this.#met,
+      this.#missed,
     ];
     const count = slots.length * 2;
     this.#slots = new Array<Route | undefined>(count).fill(undefined);
     this.#hashes = new Int32Array(count);
     this.#sizes = new Float64Array(count);
     this.#recent = new Uint8Array(count);
-    this.#met = new Int32Array(count);
+    this.#missed = new Int32Array(count);
     this.#setMask = count / ways - 1;
     this.#offers = 0;
     this.#hand = 0;
     for (let at = 0; at < slots.length; at += 1) {
-      if (met[at] !== 0) this.#met[this.#met.indexOf(0, this.#firstOf(met[at]))] = met[at];
+      if (missed[at] !== 0)
+        this.#missed[this.#missed.indexOf(0, this.#firstOf(missed[at]))] = missed[at];
       if (slots[at] === undefined) continue;
       const to = this.#slots.indexOf(undefined, this.#firstOf(hashes[at]));
       this.#slots[to] = slots[at];
@@ -149,11 +150,11 @@ export class RouteCache {
     const metrics = this.#metrics;
     metrics.routeCacheBytes += bytes - this.#sizes[at];
     this.#sizes[at] = bytes;
-    while (metrics.routeCacheBytes > this.#bytesMax) this.#giveUpOne();
+    while (metrics.routeCacheBytes > this.#bytesMax) this.#evictOne();
   }
 
   /** Evicts the next route that has not been used since the hand last passed it. */
-  #giveUpOne(): void {
+  #evictOne(): void {
     const slots = this.#slots;
     for (;;) {
       const at = this.#hand;

@@ -59,7 +59,7 @@ export class MemoryQueue implements SessionQueue {
       const packetId = outbound.send(qos, kept);
       const header = publishHeader(qos, retain, false);
       const isSent = this.#write(outlet, message, packetId, header, identifiers);
-      return isSent ? Outcome.taken : Outcome.tooLarge;
+      return isSent ? Outcome.accepted : Outcome.tooLarge;
     }
     // At the total limit, dropping this session's older messages might not free any memory.
     if (!context.queued.hasRoomFor(message.size) && !context.queueGate.hasAdmitted(session)) {
@@ -69,7 +69,7 @@ export class MemoryQueue implements SessionQueue {
     if (!session.makeRoom(message.size)) return Outcome.queueFull;
     this.#waiting ??= new DeliveryQueue(context.queued);
     this.#waiting.push(new Delivery(message, qos, retain, identifiers, share));
-    return Outcome.taken;
+    return Outcome.accepted;
   }
 
   dropOldest(): boolean {

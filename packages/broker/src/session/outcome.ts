@@ -3,7 +3,7 @@ import type { Metrics } from '../metrics/metrics.ts';
 
 export const Outcome = {
   /** Sent or queued. */
-  taken: 0,
+  accepted: 0,
   away: 1,
   slowClient: 2,
   tooLarge: 3,

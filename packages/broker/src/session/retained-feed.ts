@@ -49,10 +49,10 @@ interface FeedOwner {
 export type RetainedWalk = Generator<Message | null, void, undefined>;
 
 /**
- * Lookups before other clients get their turn. A stretch without a match counts as `barrenSteps`.
+ * Lookups before other clients get their turn. A stretch without a match counts as `missSteps`.
  */
 const stepsAtOnce = 256;
-const barrenSteps = 64;
+const missSteps = 64;
 /** Bytes that a feed offers to the log before it waits for the disk. */
 const unsyncedBytesMax = 1024 * 1024;
 
@@ -114,7 +114,7 @@ export class RetainedFeed {
         }
         const message = this.#next(cursor);
         if (message === undefined) break;
-        steps += message === null ? barrenSteps : 1;
+        steps += message === null ? missSteps : 1;
         if (message === null || this.#offer(message, subscription, cursor)) continue;
         cursor.postponed = message.topic;
         return;
@@ -162,7 +162,7 @@ export class RetainedFeed {
       void durability!.room(this).then(() => session.advanceRetained());
       return false;
     }
-    if (outcome !== Outcome.taken) countDrop(metrics, outcome);
+    if (outcome !== Outcome.accepted) countDrop(metrics, outcome);
     else if (isStored) this.#continueAfterSync(message.size);
     return true;
   }

@@ -206,7 +206,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     const qos = message.qos < terms.qos ? message.qos : terms.qos;
     const retain = terms.retainAsPublished && message.retain;
     const outcome = this.#take(message, qos, retain, terms.identifiers, null);
-    if (outcome !== Outcome.taken) countDrop(this.context.metrics, outcome);
+    if (outcome !== Outcome.accepted) countDrop(this.context.metrics, outcome);
   }
 
   /** Takes a run if each packet would be sent at once and unchanged, and none has to be kept. */
@@ -236,7 +236,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   take(message: Message, member: DeliveryTerms): boolean {
     const qos = message.qos < member.qos ? message.qos : member.qos;
     const retain = member.retainAsPublished && message.retain;
-    return this.#take(message, qos, retain, member.identifiers, member.filter) === Outcome.taken;
+    return this.#take(message, qos, retain, member.identifiers, member.filter) === Outcome.accepted;
   }
 
   /** Offers a retained message to a new subscription. The caller counts a drop. */
@@ -259,7 +259,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     if (outlet.isFull) return Outcome.slowClient;
     const header = publishHeader(0, retain, false);
     if (!outlet.publish(message, header, 0, identifiers)) return Outcome.tooLarge;
-    return Outcome.taken;
+    return Outcome.accepted;
   }
 
   /**

@@ -8,7 +8,7 @@
 const blockBytes = 4096;
 const none = new Uint8Array(0);
 
-export class KeepRoom {
+export class CopyArena {
   /** The block of the last {@link claim}. */
   bytes: Uint8Array;
   /** Bytes left in the run, including the next message to be copied. */

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { KeepRoom } from './keep-room.ts';
+import { CopyArena } from './copy-arena.ts';
 
 /** Claims room for messages of these sizes, which are a run; @returns the blocks, by message */
-function run(room: KeepRoom, sizes: readonly number[]): Uint8Array[] {
+function run(room: CopyArena, sizes: readonly number[]): Uint8Array[] {
   room.left = sizes.reduce((sum, size) => sum + size, 0);
   const blocks = sizes.map(size => {
     const at = room.claim(size);
@@ -22,13 +22,13 @@ function run(room: KeepRoom, sizes: readonly number[]): Uint8Array[] {
 }
 
 test('messages of a run share blocks of bounded size', () => {
-  const blocks = run(new KeepRoom(), new Array(100).fill(100));
+  const blocks = run(new CopyArena(), new Array(100).fill(100));
   assert.equal(new Set(blocks).size, 3);
   for (const { length } of blocks) assert(length <= 4096);
 });
 
 test('no more memory than the run has bytes; what is larger than a block has its own', () => {
-  const room = new KeepRoom();
+  const room = new CopyArena();
   assert.deepEqual(
     run(room, [100]).map(({ length }) => length),
     [100],
@@ -40,7 +40,7 @@ test('no more memory than the run has bytes; what is larger than a block has its
 });
 
 test('two runs have no memory in common', () => {
-  const room = new KeepRoom();
+  const room = new CopyArena();
   const [first, second] = [run(room, [10, 10]), run(room, [10, 10])];
   assert.equal(first[0], first[1]);
   assert.notEqual(first[0], second[0]);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FrameReader } from '@godwit/protocol';
 import { bytes } from '@godwit/testkit';
-import { Ahead } from './ahead.ts';
+import { Lookahead } from './lookahead.ts';
 
 const stream: Uint8Array = Buffer.concat([
   bytes`32 06 00 01 74 00 01 61`, // PUBLISH, which waits
@@ -17,29 +17,29 @@ test('however the bytes come, what need not wait is heard at once, and passed ov
     const own = new FrameReader(100);
     own.push(stream.subarray(0, split));
     own.next();
-    const ahead = new Ahead(own);
+    const ahead = new Lookahead(own);
     const heard: number[] = [];
-    const hear = (chunk: Uint8Array): void =>
-      ahead.hear(chunk, () => heard.push(ahead.reader.header));
-    hear(own.rest);
+    const scan = (chunk: Uint8Array): void =>
+      ahead.scan(chunk, () => heard.push(ahead.reader.header));
+    scan(own.rest);
     own.detach();
-    hear(stream.subarray(split));
+    scan(stream.subarray(split));
     own.push(stream.subarray(split));
     assert.deepEqual(heard, [0x40, 0xc0, 0x62]);
     const left: number[] = [];
-    while (own.next()) if (!ahead.passes(own.header)) left.push(own.header);
+    while (own.next()) if (!ahead.skips(own.header)) left.push(own.header);
     assert.deepEqual(left, [0x32]);
   }
 });
 
 test('what is wrong is for its turn, and nothing behind it is heard', () => {
   const own = new FrameReader(100);
-  const ahead = new Ahead(own);
+  const ahead = new Lookahead(own);
   let heard = 0;
   const count = (): void => {
     heard += 1;
   };
-  ahead.hear(bytes`c0 00 c1 00 c0 00`, count);
-  ahead.hear(bytes`c0 00`, count);
+  ahead.scan(bytes`c0 00 c1 00 c0 00`, count);
+  ahead.scan(bytes`c0 00`, count);
   assert.equal(heard, 1);
 });

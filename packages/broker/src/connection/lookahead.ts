@@ -5,48 +5,48 @@
 import { FrameReader, PacketType } from '@godwit/protocol';
 
 /** How far a connection reads beyond a waiting packet, in bytes. */
-export const aheadBytesMax = 262_144;
+export const lookaheadBytesMax = 262_144;
 
-export class Ahead {
+export class Lookahead {
   /** A second reader, which gets the same bytes as the connection's reader. */
   readonly reader: FrameReader;
   /** The bytes that the connection had already buffered are not scanned yet. */
   isNew: boolean;
   /** The scan has hit an error. The normal reader will report it. */
-  #isOver: boolean;
+  #hasFailed: boolean;
   /** Packets handled early that the normal reader has not reached yet. */
-  #heard: number;
+  #handledEarly: number;
 
   constructor({ version, maximumPacketSize, maximumOtherSize }: FrameReader) {
     this.reader = new FrameReader(maximumPacketSize);
     this.reader.version = version;
     this.reader.maximumOtherSize = maximumOtherSize;
     this.isNew = true;
-    this.#isOver = false;
-    this.#heard = 0;
+    this.#hasFailed = false;
+    this.#handledEarly = 0;
   }
 
   /** Scans a chunk and calls `handle` with the reader at each urgent packet. */
-  hear(chunk: Uint8Array, handle: () => void): void {
+  scan(chunk: Uint8Array, handle: () => void): void {
     this.isNew = false;
-    if (this.#isOver) return;
+    if (this.#hasFailed) return;
     const { reader } = this;
     try {
       reader.push(chunk);
       while (reader.next()) {
         if (!isUrgent(reader.header)) continue;
         handle();
-        this.#heard += 1;
+        this.#handledEarly += 1;
       }
     } catch {
-      this.#isOver = true;
+      this.#hasFailed = true;
     }
   }
 
   /** Whether the normal reader must skip its current packet because it was handled early. */
-  passes(header: number): boolean {
-    if (this.#heard === 0 || !isUrgent(header)) return false;
-    this.#heard -= 1;
+  skips(header: number): boolean {
+    if (this.#handledEarly === 0 || !isUrgent(header)) return false;
+    this.#handledEarly -= 1;
     return true;
   }
 }
