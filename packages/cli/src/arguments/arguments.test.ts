@@ -72,7 +72,9 @@ suite('options of the connection', () => {
     const file = fileURLToPath(import.meta.url);
     const { tls } = parse('--cafile', file, '--cert', file, '--key', file).options;
     equal(tls?.rejectUnauthorized, true);
-    for (const text of [tls?.ca, tls?.cert, tls?.key]) equal(text, readFileSync(file, 'utf8'));
+    // OpenSSL refuses indented PEM files, so the indents are removed.
+    const unindented = readFileSync(file, 'utf8').replaceAll(/^ +/gm, '');
+    for (const text of [tls?.ca, tls?.cert, tls?.key]) equal(text, unindented);
     throws(() => parse('--cafile', '/nowhere/ca.crt'), /cannot read .*: ENOENT/);
     throws(() => parse('--cert', file), /go together/);
     throws(() => parse('-L', 'ws://h', '--insecure'), /need mqtts:.* or wss:/);

@@ -21,7 +21,7 @@ test('referenceToml is a file that changes nothing, and names every key with its
   const text = referenceToml();
   deepEqual((await readSources(sources, text)).config, defaultConfig);
   match(text, /# Where clients connect\.\n# \[\[listeners]]/);
-  match(text, /# Messages waiting in one session; .*\n(#.*\n)?# queueMessagesMax = 100000/);
+  match(text, /# Queued messages per session\. .*\n(#.*\n)*# queueMessagesMax = 100000/);
   equal(
     text.split('\n').some(line => line.length > 100),
     false,
