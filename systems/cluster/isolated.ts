@@ -4,6 +4,8 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { debianProgram } from '../support/install.ts';
 import { natsProgram } from './nats-program.ts';
 
@@ -18,7 +20,11 @@ export async function runIsolated(
   const namespaces = [...asRoot, '--net', '--pid', '--kill-child', '--mount-proc'];
   const node = [process.execPath, '--conditions=godwit-source', script, ...args];
   const child = spawn('unshare', [...namespaces, ...node], {
-    env: { ...process.env, NATS_SERVER: natsProgram() },
+    env: {
+      ...process.env,
+      NATS_SERVER: natsProgram(),
+      NODE_COMPILE_CACHE: join(tmpdir(), 'node-compile-cache'),
+    },
   });
   for (const output of [child.stdout, child.stderr]) output.setEncoding('utf8').on('data', write);
   const [code] = await once(child, 'close');

@@ -16,6 +16,8 @@ import type { Machine, Service } from './machine.ts';
 import { type Site, until } from './site.ts';
 
 const port = 1883;
+/** The load pauses when healing takes longer, so that it cannot starve a start on a busy machine. */
+const healingLoadMs = 3_000;
 const settleEvery = 5;
 
 type Roles = Readonly<Record<'home' | 'door' | 'leader' | 'follower', Machine>>;
@@ -84,7 +86,8 @@ export async function killRun(
   const random = new SeededRandom(seed);
   const context = { clock, random, faults };
   const traffic = new Traffic(context);
-  const strands = [traffic, new RetainedStrand(context), new WillStrand(context)];
+  const retained = new RetainedStrand(context);
+  const strands = [traffic, retained, new WillStrand(context)];
   let targets = site.machines;
   await openBalancer(() => random.pick(targets));
   const load = (machines: readonly Machine[]): void => {
@@ -110,8 +113,13 @@ export async function killRun(
     await Promise.all(targets.map(machine => site.served(machine)));
     outages.push((clock.monotonicMs() - startMs) / 1000);
     load(targets);
+    const relief = clock.after(healingLoadMs, () => {
+      traffic.down();
+      retained.down();
+    });
     await heal();
     home = await site.healthy();
+    relief.cancel();
     if (faults.cycle % settleEvery === 0 || faults.cycle === plan.length) {
       await Promise.all(strands.map(strand => strand.settle()));
     }

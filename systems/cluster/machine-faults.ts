@@ -3,11 +3,17 @@
  * answering writes once it gets SIGUSR2.
  */
 import { open } from 'node:fs/promises';
+import { flushCompileCache } from 'node:module';
 import { systemClock } from '@godwit/runtime';
 
 const leadMs = Number(process.env.CLOCK_LEAD_MS ?? 0);
 const { wallMs } = systemClock;
 systemClock.wallMs = () => wallMs() + leadMs;
+
+// Node saves compiled code at a normal exit only, and these processes get killed.
+for (const delayMs of [5_000, 30_000]) {
+  AbortSignal.timeout(delayMs).addEventListener('abort', () => flushCompileCache());
+}
 
 const file = await open(import.meta.filename);
 await file.close();

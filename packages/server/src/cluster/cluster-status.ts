@@ -30,6 +30,10 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     ...reports.map(
       ({ node, isServing }) => home !== undefined && !isServing && `node ${node} serves no clients`,
     ),
+    ...reports.map(
+      ({ node, role, canTakeOver }) =>
+        role === 'door' && !canTakeOver && `node ${node} has no up-to-date copy of the data yet`,
+    ),
     ...servers.map(({ url, state }) => state !== 'up' && `the log server ${url} is ${state}`),
     ...servers.map(({ url, state, roomBytes }) => {
       const isUnchecked = state !== 'down' && roomBytes === null && !cluster.trustServers;

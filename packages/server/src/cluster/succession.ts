@@ -77,6 +77,8 @@ export class Succession {
       if (stopping.aborted) return null;
       const isPassing = code === 'io' || error instanceof StaleCopyError;
       if (code !== 'io') folder.restart();
+      if (error instanceof StaleCopyError)
+        this.#parts.log.info('rebuilding the copy', { reason: message });
       if (!isPassing || this.#isCopyLate) alarms.set('copy', `cannot update the copy: ${message}`);
       if (!isPassing) await pause(clock, copyRetryMs, stopping);
       return null;
