@@ -35,6 +35,7 @@ const parts: readonly string[] = [
 
 const usage = `Usage: npm run bench -- [scenario or study…] [options]
        npm run bench -- client [rounds] | codec | filter-tree [filters] | storage-local [directory]
+       npm run bench -- cluster [bin/godwit.js of an installed package]
        npm run bench -- remotes | history [--add]
 
 Scenarios, all of them by default:
