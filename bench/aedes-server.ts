@@ -3,11 +3,12 @@ import { createRequire } from 'node:module';
 import { createServer } from 'node:net';
 import { Aedes, type AedesOptions } from 'aedes';
 
-const [port, folder] = process.argv.slice(2);
+const [port, folder] = process.argv.slice(2).filter(argument => argument !== '--no-delay');
+const isNoDelay = process.argv.includes('--no-delay');
 
 const aedes = await Aedes.createBroker(folder === undefined ? {} : await onLevel(folder));
 createServer(socket => {
-  socket.setNoDelay(true);
+  socket.setNoDelay(isNoDelay);
   aedes.handle(socket);
 }).listen(Number(port), '127.0.0.1');
 

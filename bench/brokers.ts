@@ -1,153 +1,144 @@
-/** The brokers that are compared: how each is started, as a process of its own on one processor. */
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
+/** The brokers that are compared. Each peer runs twice: with its defaults, and tuned. */
+import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { connect } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePort } from '@godwit/testkit/free-port';
 import { startMosquitto } from '@godwit/testkit/mosquitto';
+import { type Broker, launcher, running, scratchFile, tlsFiles } from './broker-process.ts';
+import { hivemq } from './hivemq.ts';
 import { pinned, serverCore } from './pinning.ts';
 
-export interface RunningBroker {
-  readonly pid: number;
-  readonly port: number;
-  stop(): Promise<void>;
-}
-
-export interface StartOptions {
-  /** Messages that have to survive are kept there; by default everything is in memory. */
-  readonly folder?: string;
-  /** A command line that runs another one. */
-  readonly under?: readonly string[];
-}
-
-export interface Broker {
-  readonly name: string;
-  /** What survives of what was acknowledged, when it has a folder. */
-  readonly promise: string;
-  /** @throws Error when it is not installed */
-  version(): string;
-  start(options?: StartOptions): Promise<RunningBroker>;
-}
-
-export const launcher: string = fileURLToPath(
-  new URL('../packages/cli/bin/godwit.js', import.meta.url),
-);
-const startMs = 30_000;
-const stopMs = 5_000;
-
-/** Durable queues are to hold whatever a scenario puts into them. */
-const queueSettings = [
-  `limits.queueMessagesMax=${10_000_000}`,
-  `limits.queueBytesMax=${8 * 1024 ** 3}`,
+/** Durable queues must hold whatever a scenario puts into them. */
+const queueLimits = [
+  '[limits]',
+  'queueMessagesMax = 10_000_000',
+  `queueBytesMax = ${8 * 1024 ** 3}`,
 ];
 
-const godwit: Broker = {
-  name: 'godwit',
-  promise: 'synced to the disk before PUBACK: survives a crash and a power cut',
-  version: () =>
-    execFileSync(process.execPath, [launcher, '--version'], { encoding: 'utf8' }).trim(),
-  async start({ folder, under = [] } = {}) {
-    const port = await freePort();
-    const settings = ['log.level=warn', ...(folder === undefined ? [] : queueSettings)];
-    const [command, ...args] = [
-      ...[...under, process.execPath, launcher, 'serve', '-p', String(port)],
-      ...settings.flatMap(setting => ['--set', setting]),
-      ...(folder === undefined ? [] : ['--data-dir', join(folder, 'data')]),
-    ];
-    return running(command, args, port);
-  },
-};
-
-const mosquitto: Broker = {
-  name: 'mosquitto',
-  promise: 'in memory, saved every 30 minutes and on a clean stop: a crash loses what came since',
-  // it has no option for this: an unknown one makes it introduce itself, and fail
-  version: () => /mosquitto version \S+/.exec(mosquittoHelp())?.[0] ?? 'mosquitto',
-  async start({ folder, under = [] } = {}) {
-    const inMemory = ['max_queued_messages 100000'];
-    const onDisk = [
-      ...['max_queued_messages 0', 'persistence true', `persistence_location ${folder}/`],
-      'user root',
-    ];
-    return startMosquitto({
-      settings: [
-        ...['set_tcp_nodelay true', 'max_inflight_messages 1000'],
-        ...(folder === undefined ? inMemory : onDisk),
-      ],
-      folder,
-      under: [...pinned(serverCore, []), ...under],
-    });
-  },
-};
-
-const aedes: Broker = {
-  name: 'aedes',
-  promise:
-    'PUBACK before LevelDB has it, and LevelDB does not sync: a crash may lose what it acknowledged',
-  version() {
-    const manifest = new URL('../node_modules/aedes/package.json', import.meta.url);
-    return `aedes ${JSON.parse(readFileSync(manifest, 'utf8')).version}`;
-  },
-  async start({ folder, under = [] } = {}) {
-    const port = await freePort();
-    const file = fileURLToPath(new URL('aedes-server.ts', import.meta.url));
-    const store = folder === undefined ? [] : [join(folder, 'level')];
-    const [command, ...args] = [...under, process.execPath, file, String(port), ...store];
-    return running(command, args, port);
-  },
-};
-
-export const brokers: readonly Broker[] = [godwit, mosquitto, aedes];
-
-function mosquittoHelp(): string {
-  try {
-    return execFileSync('mosquitto', ['-h'], { encoding: 'utf8' });
-  } catch (error) {
-    const { stdout, code } = error as { stdout?: string; code?: string };
-    if (code === 'ENOENT') throw new Error('mosquitto is not installed');
-    return stdout ?? '';
-  }
-}
-
-/** A process that listens on `port` of loopback. */
-export async function running(
-  command: string,
-  args: readonly string[],
-  port: number,
-): Promise<RunningBroker> {
-  const [file, ...rest] = pinned(serverCore, [command, ...args]);
-  const child = spawn(file, rest, { stdio: ['ignore', 'ignore', 'inherit'] });
-  const exited = once(child, 'exit');
-  const kill = (): void => void child.kill('SIGKILL');
-  process.once('exit', kill);
-  await listening(child, port);
+/** @param program the `godwit.js` of this or of another checkout */
+export function godwit(name: string, program: string): Broker {
   return {
-    pid: child.pid as number,
-    port,
-    async stop() {
-      child.kill('SIGTERM');
-      const timer = setTimeout(() => child.kill('SIGKILL'), stopMs);
-      await exited;
-      clearTimeout(timer);
-      process.off('exit', kill);
+    name,
+    settings: [],
+    promise: 'synced to the disk before PUBACK: survives a crash and a power cut',
+    version: () =>
+      execFileSync(process.execPath, [program, '--version'], { encoding: 'utf8' }).trim(),
+    async start({ folder, under = [], transport = 'mqtt' } = {}) {
+      const port = await freePort();
+      const tls = await tlsFiles(transport);
+      const config = scratchFile('godwit.toml', [
+        ...['[[listeners]]', `type = "${transport}"`, `port = ${port}`],
+        // OpenSSL 3.0, which the peers use, lacks the post-quantum group that Node prefers.
+        ...(tls ? [`cert = "${tls.cert}"`, `key = "${tls.key}"`, 'curves = "X25519"'] : []),
+        ...['[log]', 'level = "error"'],
+        ...(folder === undefined ? [] : queueLimits),
+      ]);
+      const [command, ...args] = [
+        ...[...under, process.execPath, program, 'serve', '--config', config],
+        ...(folder === undefined ? [] : ['--data-dir', join(folder, 'data')]),
+      ];
+      return running(command, args, port);
     },
   };
 }
 
-async function listening(child: ChildProcess, port: number): Promise<void> {
-  const endMs = performance.now() + startMs;
-  while (performance.now() < endMs && child.exitCode === null) {
-    const socket = connect({ host: '127.0.0.1', port });
-    const isUp = await once(socket, 'connect').then(
-      () => true,
-      () => false,
-    );
-    socket.destroy();
-    if (isUp) return;
-    await new Promise(resolve => setTimeout(resolve, 50));
-  }
-  child.kill('SIGKILL');
-  throw new Error(`${child.spawnargs.join(' ')} did not begin to listen`);
+function mosquitto(name: string, settings: readonly string[]): Broker {
+  return {
+    name,
+    settings,
+    promise: 'in memory, saved every 30 minutes and on a clean stop: a crash loses what came since',
+    version: () => versionOf('mosquitto', '-h', /mosquitto version \S+/),
+    async start({ folder, under = [], transport = 'mqtt' } = {}) {
+      const tls = await tlsFiles(transport);
+      const onDisk = [
+        'max_queued_messages 0',
+        'persistence true',
+        `persistence_location ${folder}/`,
+      ];
+      // Version 2.0 exits if its only listener is for WebSockets.
+      const webSockets = ['protocol websockets', `listener ${await freePort()} 127.0.0.1`];
+      return startMosquitto({
+        settings: [
+          ...[...settings, 'user root'],
+          ...(folder === undefined ? [] : onDisk),
+          ...(tls ? [`certfile ${tls.cert}`, `keyfile ${tls.key}`] : []),
+          ...(transport.startsWith('ws') ? webSockets : []),
+        ],
+        folder,
+        under: [...pinned(serverCore, []), ...under],
+      });
+    },
+  };
+}
+
+function flashmq(name: string, general: readonly string[], listener: readonly string[]): Broker {
+  // It gets one processor, but would start a thread for each processor of the machine.
+  const settings = ['thread_count 1', ...general];
+  return {
+    name,
+    settings: [...settings, ...listener],
+    promise: 'in memory, saved at intervals and on a clean stop: a crash loses what came since',
+    version: () => versionOf('flashmq', '--version', /FlashMQ Version \S+/i),
+    async start({ folder, under = [], transport = 'mqtt' } = {}) {
+      const port = await freePort();
+      const tls = await tlsFiles(transport);
+      const config = scratchFile('flashmq.conf', [
+        ...['allow_anonymous true', 'log_level error', ...settings],
+        ...(folder === undefined ? [] : [`storage_dir ${folder}`]),
+        ...['listen {', `port ${port}`, 'inet_protocol ip4', 'inet4_bind_address 127.0.0.1'],
+        `protocol ${transport.startsWith('ws') ? 'websockets' : 'mqtt'}`,
+        ...(tls ? [`fullchain ${tls.cert}`, `privkey ${tls.key}`] : []),
+        ...[...listener, '}'],
+      ]);
+      const [command, ...args] = [...under, 'flashmq', '--config-file', config];
+      return running(command, args, port);
+    },
+  };
+}
+
+function aedes(name: string, settings: readonly string[]): Broker {
+  return {
+    name,
+    settings,
+    promise:
+      'PUBACK before LevelDB has it, and LevelDB does not sync: a crash may lose what it acknowledged',
+    version() {
+      const manifest = new URL('../node_modules/aedes/package.json', import.meta.url);
+      return `aedes ${JSON.parse(readFileSync(manifest, 'utf8')).version}`;
+    },
+    async start({ folder, under = [], transport = 'mqtt' } = {}) {
+      if (transport !== 'mqtt') throw new Error('aedes is set up for plain TCP only');
+      const port = await freePort();
+      const file = fileURLToPath(new URL('aedes-server.ts', import.meta.url));
+      const store = folder === undefined ? [] : [join(folder, 'level')];
+      const [command, ...args] = [...under, process.execPath, file, String(port), ...store];
+      return running(command, [...args, ...settings], port);
+    },
+  };
+}
+
+const mosquittoQueues = ['max_inflight_messages 1000', 'max_queued_messages 100000'];
+const flashmqQueues = [
+  'client_max_write_buffer_size 16777216',
+  'max_qos_msg_pending_per_client 65535',
+  'max_qos_bytes_pending_per_client 16777216',
+];
+
+export const brokers: readonly Broker[] = [
+  godwit('godwit', launcher),
+  mosquitto('mosquitto', []),
+  mosquitto('mosquitto/tuned', ['set_tcp_nodelay true', ...mosquittoQueues]),
+  flashmq('flashmq', [], []),
+  flashmq('flashmq/tuned', flashmqQueues, ['tcp_nodelay true']),
+  hivemq(false),
+  hivemq(true),
+  aedes('aedes', []),
+  aedes('aedes/tuned', ['--no-delay']),
+];
+
+function versionOf(command: string, option: string, pattern: RegExp): string {
+  const { error, stdout } = spawnSync(command, [option], { encoding: 'utf8' });
+  if (error) throw new Error(`${command} is not on the PATH`);
+  return pattern.exec(stdout)?.[0] ?? command;
 }

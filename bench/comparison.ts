@@ -4,7 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism, cpus, release, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { Broker } from './brokers.ts';
+import { type Broker, productOf } from './broker-process.ts';
 import { type Measured, measure, medians, type Times } from './measurement.ts';
 import { canPin } from './pinning.ts';
 import { shortNumber, table } from './report.ts';
@@ -61,9 +61,10 @@ export async function compare(
       const { name } = broker;
       if (failures.has(name)) continue;
       process.stderr.write(`${scenario.name}: round ${round} of ${rounds}, ${name}\n`);
-      const keeps = scenario.isDurable === true && name === 'godwit';
+      const keeps = scenario.isDurable === true && ['godwit', 'baseline'].includes(name);
+      const options = { keeps, transport: scenario.transport };
       try {
-        const measured = await withBroker(broker, one => measure(scenario, one, times), { keeps });
+        const measured = await withBroker(broker, one => measure(scenario, one, times), options);
         seen.get(name)?.push(measured);
       } catch (error) {
         failures.set(name, (error as Error).message);
@@ -83,34 +84,34 @@ export async function compare(
   return { scenario, outcomes };
 }
 
-/** A row for each scenario: figure and cost of each broker, and how many times ours. */
+/** A row for each scenario: figure and cost of each product's cheaper configuration. */
 export function print(
   compared: readonly Compared[],
   names: readonly string[],
   isMarkdown: boolean,
 ): void {
-  const [ours, ...peers] = names;
+  const products = [...new Set(names.map(productOf))];
+  const [ours, ...peers] = products;
   const head = [
     'scenario',
-    ...names.flatMap(name => [name, 'cost']),
+    ...products.flatMap(name => [name, 'cost']),
     ...peers.map(peer => `${peer} ÷ ${ours}`),
     'unit',
   ];
   const rows = compared.map(({ scenario, outcomes }) => {
-    const of = (name: string): Measured | null =>
-      outcomes.find(({ broker }) => broker === name)?.medians ?? null;
+    const of = (product: string): Outcome | undefined => cheapest(outcomes, product, scenario);
     return [
       scenario.title,
-      ...names.flatMap(name => figures(of(name), scenario)),
-      ...peers.map(peer => ratio(of(peer), of(ours), scenario, peer)),
+      ...products.flatMap(name => figures(of(name), scenario)),
+      ...peers.map(peer => ratio(of(peer), of(ours), scenario)),
       scenario.figure.unit,
     ];
   });
   table(head, rows, isMarkdown);
   console.log(
     '\nCost: processor time of the broker for each message or connection, memory of an idle ' +
-      `connection, or the median latency. ÷: how many times the cost of ${ours}, and in brackets ` +
-      'how many we aim at.\n' +
+      `connection, or the median latency. ÷: how many times the cost of ${ours}.\n` +
+      'Each peer is shown with its cheaper configuration; (t) marks the tuned one.\n' +
       '\\* messages were lost; ~ the load was busy too; ? nobody was: the machine did other things.',
   );
 }
@@ -119,10 +120,22 @@ export function print(
 const busy = 0.9;
 const idle = 0.75;
 
-function figures(measured: Measured | null, { figure, cost }: Scenario): string[] {
-  if (measured === null) return ['–', '–'];
+function cheapest(
+  outcomes: readonly Outcome[],
+  product: string,
+  { cost }: Scenario,
+): Outcome | undefined {
+  const costOf = ({ medians }: Outcome): number => medians?.[cost] ?? Number.MAX_VALUE;
+  return outcomes
+    .filter(({ broker }) => productOf(broker) === product)
+    .sort((a, b) => costOf(a) - costOf(b))[0];
+}
+
+function figures(outcome: Outcome | undefined, { figure, cost, args }: Scenario): string[] {
+  const measured = outcome?.medians;
+  if (!measured) return ['–', '–'];
   const { lost = 0, load = 0, cores = 0 } = measured;
-  const isClosedLoop = cost === 'cpu';
+  const isClosedLoop = cost === 'cpu' && !args.includes('-r');
   const marks = [
     lost > 0 ? '\\*' : '',
     isClosedLoop && load > busy ? '~' : '',
@@ -131,19 +144,13 @@ function figures(measured: Measured | null, { figure, cost }: Scenario): string[
   const unit = cost === 'bytes' ? 'B' : 'µs';
   return [
     `${marks}${shortNumber(measured[figure.metric])}`,
-    `${shortNumber(measured[cost])} ${unit}`,
+    `${shortNumber(measured[cost])} ${unit}${outcome.broker.endsWith('/tuned') ? ' (t)' : ''}`,
   ];
 }
 
-function ratio(
-  theirs: Measured | null,
-  ours: Measured | null,
-  { cost, goals }: Scenario,
-  peer: string,
-): string {
-  if (theirs === null || ours === null) return '–';
-  const goal = goals[peer] === undefined ? '' : ` (${goals[peer]})`;
-  return `${shortNumber(theirs[cost] / ours[cost])}${goal}`;
+function ratio(theirs: Outcome | undefined, ours: Outcome | undefined, { cost }: Scenario): string {
+  if (!theirs?.medians || !ours?.medians) return '–';
+  return shortNumber(theirs.medians[cost] / ours.medians[cost]);
 }
 
 function commit(): string {

@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePort } from '@godwit/testkit/free-port';
 import { testCertificates } from '@godwit/transport/test-certificates';
-import { type RunningBroker, running } from './brokers.ts';
+import { type RunningBroker, running } from './broker-process.ts';
 import { type Attack, attack, attacks } from './hostile-attacks.ts';
 import type { Observed } from './hostile-server.ts';
 import { type Measured, measure } from './measurement.ts';

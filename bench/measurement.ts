@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { text } from 'node:stream/consumers';
 import { metricsOf, type Report } from '@godwit/bench';
-import { launcher, type RunningBroker } from './brokers.ts';
+import { launcher, type RunningBroker, type Transport } from './broker-process.ts';
 import { loadCore, pinned } from './pinning.ts';
 import { median } from './report.ts';
 import type { Scenario } from './scenarios.ts';
@@ -17,13 +17,30 @@ export interface Times {
 
 /** @throws Error with what the load said when it failed */
 export async function measure(
-  scenario: Pick<Scenario, 'args'>,
+  scenario: Pick<Scenario, 'args' | 'transport'>,
   broker: RunningBroker,
   times: Times,
 ): Promise<Measured> {
-  const measured = await load([...scenario.args, '-V', '311'], broker, times);
+  const server = transportArgs(scenario.transport ?? 'mqtt', broker.port);
+  // At a low rate, a JIT compiler would still be at work during the measurement.
+  if (scenario.args.includes('-r')) {
+    const burst = ['pair', '-n', '2', '-w', '1', '-V', '311', ...server];
+    await load(burst, broker, { warmUpSeconds: 0, seconds: times.warmUpSeconds });
+  }
+  const warmUpSeconds = Math.max(times.warmUpSeconds, broker.warmUpSecondsMin ?? 0);
+  const measured = await load([...scenario.args, '-V', '311', ...server], broker, {
+    ...times,
+    warmUpSeconds,
+  });
   if (measured.received === 0) throw new Error('nothing arrived');
   return measured;
+}
+
+/** The arguments that make the load use `transport`. */
+export function transportArgs(transport: Transport, port: number): string[] {
+  if (transport === 'mqtt') return [];
+  const url = `${transport}://127.0.0.1:${port}${transport === 'mqtts' ? '' : '/mqtt'}`;
+  return transport === 'ws' ? ['-L', url] : ['-L', url, '--insecure'];
 }
 
 /** The numbers of {@link runLoad}. */
@@ -65,7 +82,8 @@ export async function spawnLoad(
   const [file, ...rest] = pinned(loadCore, [
     ...(nice === 0 ? [] : ['nice', '-n', String(nice)]),
     ...[process.execPath, launcher, 'bench', ...args],
-    ...['-h', '127.0.0.1', '-p', String(port), '--json', '--quiet'],
+    ...(args.includes('-L') ? [] : ['-h', '127.0.0.1', '-p', String(port)]),
+    ...['--json', '--quiet'],
   ]);
   const child = spawn(file, rest, { stdio: ['ignore', 'pipe', 'pipe'] });
   const kill = (): void => void child.kill('SIGKILL');

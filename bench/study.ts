@@ -6,7 +6,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Report, sparkline } from '@godwit/bench';
-import type { Broker, RunningBroker, StartOptions } from './brokers.ts';
+import { type Broker, productOf, type RunningBroker, type StartOptions } from './broker-process.ts';
 import type { Times } from './measurement.ts';
 import { median } from './report.ts';
 
@@ -55,7 +55,7 @@ export async function runStudy(
   for (let round = 1; round <= rounds; round += 1) {
     for (const part of study.parts) {
       for (const { broker, findings, failures } of seen) {
-        if (part.except?.includes(broker.name) || part.name in failures) continue;
+        if (part.except?.includes(productOf(broker.name)) || part.name in failures) continue;
         const what = `${study.name}, ${part.name}`;
         process.stderr.write(`${what}: round ${round} of ${rounds}, ${broker.name}\n`);
         try {
@@ -76,11 +76,11 @@ export async function runStudy(
 export async function withBroker<T>(
   broker: Broker,
   use: (running: RunningBroker) => Promise<T>,
-  { keeps = false, under }: Pick<StartOptions, 'under'> & { readonly keeps?: boolean } = {},
+  { keeps = false, ...options }: Omit<StartOptions, 'folder'> & { readonly keeps?: boolean } = {},
 ): Promise<T> {
   const folder = keeps ? await mkdtemp(join(tmpdir(), 'godwit-bench-')) : undefined;
   try {
-    const running = await broker.start({ folder, under });
+    const running = await broker.start({ folder, ...options });
     try {
       return await use(running);
     } finally {

@@ -4,7 +4,7 @@
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { processUsage } from '@godwit/bench';
-import type { Broker, RunningBroker } from '../brokers.ts';
+import type { Broker, RunningBroker } from '../broker-process.ts';
 import { load, spawnLoad } from '../measurement.ts';
 import { type Findings, type Study, type StudyOptions, withBroker } from '../study.ts';
 

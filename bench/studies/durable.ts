@@ -7,7 +7,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { processUsage } from '@godwit/bench';
-import type { Broker } from '../brokers.ts';
+import type { Broker } from '../broker-process.ts';
 import { load } from '../measurement.ts';
 import { RawClient } from '../raw-client.ts';
 import {

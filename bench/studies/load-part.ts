@@ -1,5 +1,5 @@
 /** A part of a study that is one run of the load, looked at from all sides. */
-import type { Broker } from '../brokers.ts';
+import type { Broker } from '../broker-process.ts';
 import { runLoad, type Times } from '../measurement.ts';
 import {
   type Findings,

@@ -2,7 +2,7 @@
  * A million subscriptions that match nothing: what each costs in memory, whether those who publish
  * notice them, and whether they notice others who subscribe and unsubscribe all the while.
  */
-import type { Broker } from '../brokers.ts';
+import type { Broker } from '../broker-process.ts';
 import { load } from '../measurement.ts';
 import { type Findings, type Study, type StudyOptions, withBroker } from '../study.ts';
 

@@ -3,7 +3,7 @@
  * publish; and messages that each have a topic of their own, which no cache knows.
  */
 import { processUsage } from '@godwit/bench';
-import type { Broker } from '../brokers.ts';
+import type { Broker } from '../broker-process.ts';
 import { load } from '../measurement.ts';
 import { RawClient } from '../raw-client.ts';
 import { type Findings, type Study, type StudyOptions, withBroker } from '../study.ts';

@@ -14,6 +14,8 @@ export interface ConnectSettings {
   readonly warmUpMs: number;
   readonly durationMs: number;
   readonly pid?: number;
+  /** Each client subscribes to this filter before it leaves; `%d` is the client's number. */
+  readonly filter?: string;
 }
 
 export interface ConnectResult {
@@ -116,14 +118,18 @@ class ConnectRun {
   }
 
   async #connectOnce(serial: number): Promise<void> {
-    const { server } = this.#settings;
+    const { server, filter } = this.#settings;
     const startUs = this.#tick.nowUs();
     // neighbours come from different addresses: a port that was closed rests for a minute
     const address = sourceAddress(server, serial, 1);
     const { link } = await dial(server, this.#tick, `${this.#name}-${serial}`, address);
     this.#interval.record(this.#tick.nowUs() - startUs);
-    this.#connected += 1;
-    link.close();
+    try {
+      if (filter !== undefined) await link.subscribe([filter.replaceAll('%d', String(serial))], 0);
+      this.#connected += 1;
+    } finally {
+      link.close();
+    }
   }
 
   async #watch(forMs: number, isMeasured: boolean): Promise<void> {
