@@ -2,6 +2,7 @@
  * Time as the rest of Godwit sees it. A core is handed a `Clock` and never asks the system for
  * the time itself, so that tests and the simulator can run it on virtual time.
  */
+import { addToInputBatch } from './input-batch.ts';
 
 /** A pending call made by {@link Clock.after}. */
 export interface Timer {
@@ -22,6 +23,11 @@ export interface Clock {
    * phase of this turn of the event loop. What several reads produced is so written at once.
    */
   defer(call: () => void): void;
+  /**
+   * Like {@link defer}, but may call sooner: as soon as the transport has handed over its current
+   * batch of reads. Use it to write answers, never to give other work a turn.
+   */
+  afterInput?(call: () => void): void;
 }
 
 const immediate: (call: () => void) => void =
@@ -38,4 +44,7 @@ export const systemClock: Clock = {
     return { cancel: () => globalThis.clearTimeout(handle) };
   },
   defer: immediate,
+  afterInput(call) {
+    if (!addToInputBatch(call)) immediate(call);
+  },
 };

@@ -1,5 +1,6 @@
 export { callGuarded, errorText, isThenable, warnOnce } from './call-guarded.ts';
 export { type Clock, systemClock, type Timer } from './clock.ts';
+export { beginInputBatch, endInputBatch } from './input-batch.ts';
 export { editDistance, nearest } from './nearest.ts';
 export { Portions } from './portions.ts';
 export { type Random, systemRandom } from './random.ts';

@@ -99,7 +99,7 @@ static void disown_and_close(struct loop *loop, int fd) {
 }
 
 /* 0 or the negative error. What waits for nothing is not in the set, so it cannot keep us busy. */
-static int watch(struct loop *loop, int fd, uint32_t what) {
+static int watch(struct loop *loop, int fd, uint32_t what, bool is_in_set) {
   struct epoll_event event = {
       .events = (what & (WATCH_READ | WATCH_ACCEPT) ? EPOLLIN : 0) |
                 (what & WATCH_WRITE ? EPOLLOUT : 0),
@@ -108,9 +108,8 @@ static int watch(struct loop *loop, int fd, uint32_t what) {
   if (what == 0) {
     return epoll_ctl(loop->epoll, EPOLL_CTL_DEL, fd, NULL) == 0 || errno == ENOENT ? 0 : -errno;
   }
-  if (epoll_ctl(loop->epoll, EPOLL_CTL_MOD, fd, &event) == 0) return 0;
-  if (errno != ENOENT) return -errno;
-  return epoll_ctl(loop->epoll, EPOLL_CTL_ADD, fd, &event) == 0 ? 0 : -errno;
+  int operation = is_in_set ? EPOLL_CTL_MOD : EPOLL_CTL_ADD;
+  return epoll_ctl(loop->epoll, operation, fd, &event) == 0 ? 0 : -errno;
 }
 
 static void record(struct loop *loop, int kind, int fd, int32_t a, int32_t b, int32_t c) {
@@ -158,7 +157,7 @@ static size_t accept_ready(struct loop *loop, int listener, size_t used) {
       if (errno == EINTR || errno == ECONNABORTED || errno == EPROTO || errno == EPERM) continue;
       /* Who waits stays in the backlog until JavaScript watches again: no busy loop meanwhile. */
       int error = errno;
-      watch(loop, listener, 0);
+      watch(loop, listener, 0, true);
       record(loop, RECORD_REFUSED, listener, -error, 0, 0);
       return used;
     }
@@ -261,25 +260,27 @@ static napi_value adopt(napi_env env, napi_callback_info info) {
   int fd = fcntl(integer(env, given[0]), F_DUPFD_CLOEXEC, 3);
   if (fd < 0) return number(env, -errno);
   /* Inherited by what is accepted. A Unix socket refuses, and needs it not. */
-  int on = 1;
+  int on = 1, interval = 10, count = 10;
+  setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof interval);
+  setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof count);
   setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   if (!own(loop, fd)) {
     close(fd);
     return number(env, -ENOMEM);
   }
-  int error = watch(loop, fd, WATCH_ACCEPT);
+  int error = watch(loop, fd, WATCH_ACCEPT, false);
   if (error == 0) return number(env, fd);
   disown_and_close(loop, fd);
   return number(env, error);
 }
 
-/* watch(fd, what): 0 or the error. */
+/* watch(fd, what, before): 0 or the error. */
 static napi_value watch_for(napi_env env, napi_callback_info info) {
-  napi_value given[2];
-  struct loop *loop = arguments(env, info, 2, given);
+  napi_value given[3];
+  struct loop *loop = arguments(env, info, 3, given);
   int fd = integer(env, given[0]);
   if (!is_owned(loop, fd)) return number(env, -EBADF);
-  return number(env, watch(loop, fd, (uint32_t)integer(env, given[1])));
+  return number(env, watch(loop, fd, (uint32_t)integer(env, given[1]), integer(env, given[2])));
 }
 
 /* write(fd, bytes, from): how many bytes the system took from there on, or the error. */
@@ -335,16 +336,14 @@ static napi_value finish(napi_env env, napi_callback_info info) {
   return number(env, shutdown(fd, SHUT_WR) == 0 ? 0 : -errno);
 }
 
-/* probe(fd, idleSeconds): turns on TCP keep-alive, with ten probes ten seconds apart. */
+/* probe(fd, idleSeconds): turns on TCP keep-alive; `adopt` has set ten probes, ten seconds apart. */
 static napi_value probe(napi_env env, napi_callback_info info) {
   napi_value given[2];
   struct loop *loop = arguments(env, info, 2, given);
   int fd = integer(env, given[0]);
   if (!is_owned(loop, fd)) return NULL;
-  int on = 1, idle = integer(env, given[1]), interval = 10, count = 10;
+  int on = 1, idle = integer(env, given[1]);
   setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle, sizeof idle);
-  setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof interval);
-  setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof count);
   setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
   return NULL;
 }

@@ -107,7 +107,7 @@ class Acceptor implements AcceptOwner {
 
   refused(code: number): void {
     this.#retry = this.#clock.after(retryMs, () => {
-      const result = this.#sockets.native.watch(this.#fd, Watch.accept);
+      const result = this.#sockets.native.watch(this.#fd, Watch.accept, Watch.nothing);
       if (result < 0) this.refused(result);
     });
     if (this.#isStuck) return;

@@ -212,9 +212,10 @@ export class NativeStream implements ByteStream, SocketOwner {
     if (this.#backlog !== null && this.#backlog.bytes > 0 && this.#backlog.corks === 0) {
       what |= Watch.write;
     }
-    if (what === (this.#flags & watched)) return;
+    const before = this.#flags & watched;
+    if (what === before) return;
     this.#flags = (this.#flags & ~watched) | what;
-    const code = this.#sockets.native.watch(this.#fd, what);
+    const code = this.#sockets.native.watch(this.#fd, what, before);
     if (code < 0) this.failed(code);
   }
 

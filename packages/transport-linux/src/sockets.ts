@@ -2,13 +2,15 @@
  * The sockets of this thread: loads what is compiled, hands each thing that has happened to the
  * stream or listener it is about. Sees to it that what one of them throws costs no other its bytes.
  */
+import { beginInputBatch, endInputBatch } from '@godwit/runtime';
+
 /** What a socket is watched for; to be added up. */
 export const Watch = { nothing: 0, read: 1, write: 2, accept: 4 } as const;
 
 /** System calls on a connection. Where it says so, a negative number is the system's error. */
 export interface SocketCalls {
-  /** @returns 0 or the error */
-  watch(fd: number, what: number): number;
+  /** @param before the previous `what`, which saves a system call. @returns 0 or the error */
+  watch(fd: number, what: number, before: number): number;
   /** @returns how many bytes the system has taken of `bytes` from `from` on, or the error */
   write(fd: number, bytes: Uint8Array, from: number): number;
   /** As {@link write}, of several blocks; `from` is in the first. Looks at 64 of them at most. */
@@ -65,8 +67,8 @@ const readBytes = 256 * 1024;
 export class Sockets implements SocketHost {
   readonly native: NativeSockets;
   readonly #bytes: Buffer;
-  /** The same memory; what a peer in this process keeps of it has to be a copy, as of no Buffer. */
-  readonly #chunks: Uint8Array;
+  /** The memory of `#bytes`. Chunks are plain views of it, since `slice` of a Buffer makes no copy. */
+  readonly #memory: ArrayBufferLike;
   readonly #records: Int32Array;
   /** By file descriptor. */
   readonly #owners: (SocketOwner | undefined)[];
@@ -76,13 +78,13 @@ export class Sockets implements SocketHost {
 
   constructor(module: NativeModule) {
     this.#bytes = Buffer.allocUnsafeSlow(readBytes);
-    this.#chunks = new Uint8Array(this.#bytes.buffer);
+    this.#memory = this.#bytes.buffer;
     this.#records = new Int32Array(recordsMax * recordFields);
     this.#owners = [];
     this.#listeners = new Map();
     this.#put = [];
     this.#settle = () => this.#settleAll();
-    this.native = module.open(this.#chunks, this.#records, count => this.#dispatch(count));
+    this.native = module.open(this.#bytes, this.#records, count => this.#dispatch(count));
   }
 
   /** Has `owner` told what happens to `fd`, once it watches; null: nobody any more. */
@@ -118,6 +120,7 @@ export class Sockets implements SocketHost {
   }
 
   #dispatch(count: number): void {
+    beginInputBatch();
     for (let at = 0; at < count * recordFields; at += recordFields) {
       try {
         this.#tell(at);
@@ -125,6 +128,7 @@ export class Sockets implements SocketHost {
         throwLater(error);
       }
     }
+    endInputBatch(throwLater);
   }
 
   #tell(at: number): void {
@@ -144,7 +148,7 @@ export class Sockets implements SocketHost {
     if (owner === undefined) return;
     if (kind === Record.data) {
       const start = records[at + 2];
-      owner.received(this.#chunks.subarray(start, start + records[at + 3]));
+      owner.received(new Uint8Array(this.#memory, start, records[at + 3]));
     } else if (kind === Record.writable) owner.writable();
     else if (kind === Record.end) owner.peerEnded();
     else owner.failed(records[at + 2]);

@@ -214,8 +214,9 @@ export class TlsSocket implements SocketHost, SocketCalls, SocketOwner {
 
   #updateWatch(): number {
     const what = this.#unsent === null ? this.#wanted : this.#wanted | Watch.write;
-    if (what === this.#watched) return 0;
+    const before = this.#watched;
+    if (what === before) return 0;
     this.#watched = what;
-    return this.#sockets.native.watch(this.#fd, what);
+    return this.#sockets.native.watch(this.#fd, what, before);
   }
 }
