@@ -11,6 +11,7 @@ import { EventStreams } from './http/events.ts';
 import { listenHttp } from './http/listen-http.ts';
 import { type AdminUser, Logins } from './http/logins.ts';
 import { MqttDoor } from './http/mqtt-door.ts';
+import { Pager } from './http/pager.ts';
 import { StreamServer } from './http/stream-server.ts';
 import { ProcessWatch } from './metrics/process-watch.ts';
 import { Stats } from './stats/stats.ts';
@@ -124,9 +125,10 @@ function httpServer(options: HandlerOptions): { server: Server; running: readonl
     events.close();
     mqtt.close();
   });
-  const running = [events, mqtt, stats, watch, ...(credentials ? [credentials] : [])];
+  const pager = new Pager(system.clock);
+  const running = [events, pager, mqtt, stats, watch, ...(credentials ? [credentials] : [])];
   const auditLog = new AuditLog(system);
-  const app = adminApp({ system, access, auditLog, events, process: watch, stats, pages });
+  const app = adminApp({ system, access, auditLog, events, pager, process: watch, stats, pages });
   const server = createAdaptorServer({
     fetch: app.fetch,
     overrideGlobalObjects: false,

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
 import { done } from './done.ts';
-import { page, pageOf, pageQuery } from './paging.ts';
+import { pageOf, pageQuery } from './paging.ts';
 
 const banned = {
   kind: z.enum(banKinds),
@@ -32,11 +32,11 @@ export const banRoutes: readonly Route[] = [
         reason: z.string(),
       }),
     ),
-    run({ query }, { broker, clock }) {
+    run({ query }, { broker }, { pager }) {
       const { search = '' } = query;
       const isWanted = ({ value, reason }: { readonly value: string; readonly reason: string }) =>
         value.includes(search) || reason.includes(search);
-      return page(broker.bans, isWanted, query, clock);
+      return pager.page({ name: 'bans', items: () => broker.bans, isWanted }, query);
     },
   }),
   route({

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
 import { done } from './done.ts';
-import { page, pageOf, pageQuery } from './paging.ts';
+import { nextCursor, pageOf, pageQuery } from './paging.ts';
 
 const text = z.string().max(65_535);
 const count = z.int().min(0);
@@ -113,16 +113,15 @@ export const clientRoutes: readonly Route[] = [
     answer: z.object({
       items: z.array(session),
       next: count.nullable().describe('`offset` of the next page; null after the last.'),
+      cursor: nextCursor,
       total: count.describe('In all pages.'),
     }),
-    async run({ query }, { broker }) {
+    async run({ query }, { broker: { inspector } }, { pager }) {
       const { offset, limit, search, prefix, username, address, attr, sort } = query;
       if (sort !== undefined && offset + limit > sortedMax) {
         throw new Problem(400, `sorted, only the first ${sortedMax} can be seen; search for less`);
       }
-      const { items, total } = await broker.inspector.search({
-        offset,
-        limit,
+      const filter = {
         search,
         clientIdPrefix: prefix,
         username,
@@ -130,9 +129,18 @@ export const clientRoutes: readonly Route[] = [
         attributes: attr,
         isConnected: query.connected,
         isSlow: query.slow,
-        order: sort,
-        isDescending: query.descending,
-      });
+      };
+      if (query.cursor !== undefined) {
+        if (sort !== undefined) throw new Problem(400, 'a sorted list has no cursor; use offset');
+        const countAll = async (): Promise<number> =>
+          (await inspector.search({ ...filter, offset: 0, limit: 0 })).total;
+        return pager.page(
+          { name: 'clients', items: () => inspector.scan(filter), count: countAll },
+          query,
+        );
+      }
+      const order = { order: sort, isDescending: query.descending };
+      const { items, total } = await inspector.search({ ...filter, ...order, offset, limit });
       return { items, next: offset + limit < total ? offset + limit : null, total };
     },
   }),
@@ -185,9 +193,9 @@ export const clientRoutes: readonly Route[] = [
     scope: 'read',
     query: z.strictObject(pageQuery),
     answer: pageOf(subscription),
-    run({ params, query }, { broker, clock }) {
+    run({ params, query }, { broker }, { pager }) {
       const all = found(broker.inspector.subscriptions(params.clientId));
-      return page(all, () => true, query, clock);
+      return pager.page({ name: `subscriptions of ${params.clientId}`, items: () => all }, query);
     },
   }),
   route({
@@ -238,10 +246,13 @@ export const clientRoutes: readonly Route[] = [
     scope: 'read',
     query: z.strictObject({ ...pageQuery, filter: text.optional().describe('Exactly this one.') }),
     answer: pageOf(subscription),
-    run({ query }, { broker, clock }) {
+    run({ query }, { broker }, { pager }) {
       const isWanted = ({ filter }: { readonly filter: string }): boolean =>
         query.filter === undefined || filter === query.filter;
-      return page(broker.inspector.allSubscriptions(), isWanted, query, clock);
+      return pager.page(
+        { name: 'subscriptions', items: () => broker.inspector.allSubscriptions(), isWanted },
+        query,
+      );
     },
   }),
 ];

@@ -6,7 +6,7 @@ import type { AdminSystem } from '../admin-system.ts';
 import { questionKinds } from '../explanation.ts';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
-import { page, pageOf, pageQuery } from './paging.ts';
+import { pageOf, pageQuery } from './paging.ts';
 
 const text = z.string().max(65_535);
 
@@ -56,10 +56,10 @@ export const explainRoutes: readonly Route[] = [
           .describe('Whom it is about, by the keys of a rule; empty: everybody.'),
       }),
     ),
-    run({ query }, { rules, clock }) {
+    run({ query }, { rules }, { pager }) {
       const all = rules();
       if (all === null) throw new Problem(409, 'there are no rules: everything is allowed');
-      return page(all, () => true, query, clock);
+      return pager.page({ name: 'rules', items: () => all }, query);
     },
   }),
   route({

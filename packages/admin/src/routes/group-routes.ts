@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
-import { page, pageOf, pageQuery } from './paging.ts';
+import { pageOf, pageQuery } from './paging.ts';
 
 const count = z.int().min(0);
 const filter = z.string().describe('As `$share/name/filter`.');
@@ -22,8 +22,8 @@ export const groupRoutes: readonly Route[] = [
         load: count.describe('Messages of QoS 1 and 2 that members have not acknowledged.'),
       }),
     ),
-    run: ({ query }, { broker, clock }) =>
-      page(broker.inspector.groups(), () => true, query, clock),
+    run: ({ query }, { broker }, { pager }) =>
+      pager.page({ name: 'groups', items: () => broker.inspector.groups() }, query),
   }),
   route({
     method: 'get',
@@ -41,10 +41,10 @@ export const groupRoutes: readonly Route[] = [
         inflightMessages: count,
       }),
     ),
-    run({ query }, { broker, clock }) {
+    run({ query }, { broker }, { pager }) {
       const members = broker.inspector.members(query.filter);
       if (members === undefined) throw new Problem(404, 'nobody has this shared subscription');
-      return page(members, () => true, query, clock);
+      return pager.page({ name: 'members', items: () => members }, query);
     },
   }),
 ];

@@ -4,7 +4,7 @@ import { isValidTopicName, parseTopicFilter } from '@godwit/protocol';
 import { z } from 'zod';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
-import { page, pageOf, pageQuery } from './paging.ts';
+import { pageOf, pageQuery } from './paging.ts';
 
 const topic = z.string().min(1).max(65_535);
 const qos = z.int().min(0).max(2);
@@ -53,10 +53,10 @@ export const messageRoutes: readonly Route[] = [
     scope: 'read',
     query: z.strictObject({ ...pageQuery, filter: topic.default('#') }),
     answer: pageOf(summary),
-    async run({ query }, { broker, clock }) {
+    async run({ query }, { broker }, { pager }) {
       const all = broker.inspector.retained(checkedFilter(query.filter));
-      const { items, next } = await page(all, () => true, query, clock);
-      return { items: items.map(summaryOf), next };
+      const page = await pager.page({ name: 'retained', items: () => all }, query);
+      return { ...page, items: page.items.map(summaryOf) };
     },
   }),
   route({
@@ -65,7 +65,8 @@ export const messageRoutes: readonly Route[] = [
     summary: 'The next levels of topics that have retained messages, with their messages.',
     scope: 'read',
     query: z.strictObject({
-      ...pageQuery,
+      limit: pageQuery.limit,
+      offset: pageQuery.offset,
       prefix: z
         .string()
         .max(65_535)

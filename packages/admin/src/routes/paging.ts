@@ -1,13 +1,10 @@
-/** Long lists in pages, found without keeping the broker from its work. */
-import type { Clock } from '@godwit/runtime';
+/** The schemas of lists that come in pages. */
 import { z } from 'zod';
-
-/** Items that are looked at before other work goes first. */
-const itemsAtOnce = 5_000;
 
 export const pageQuery: {
   readonly limit: z.ZodDefault<z.ZodCoercedNumber>;
   readonly offset: z.ZodDefault<z.ZodCoercedNumber>;
+  readonly cursor: z.ZodOptional<z.ZodString>;
 } = {
   limit: z.coerce.number().int().min(1).max(1000).default(100).describe('Items of a page.'),
   offset: z.coerce
@@ -17,39 +14,24 @@ export const pageQuery: {
     .max(100_000_000)
     .default(0)
     .describe('Items to pass over: `next` of the page before.'),
+  cursor: z
+    .string()
+    .max(64)
+    .optional()
+    .describe('To read a long list: `start`, then `cursor` of the previous page.'),
 };
 
-export interface Page<T> {
-  readonly items: readonly T[];
-  /** `offset` of the next page; null after the last. */
-  readonly next: number | null;
-}
+export const nextCursor: z.ZodType = z
+  .string()
+  .nullable()
+  .optional()
+  .describe('If the request has a cursor: that of the next page; null after the last.');
 
-/** The schema of a {@link Page}. */
+/** The schema of a page. */
 export function pageOf(item: z.ZodType): z.ZodType {
   return z.object({
     items: z.array(item),
     next: z.int().nullable().describe('`offset` of the next page; null after the last.'),
+    cursor: nextCursor,
   });
-}
-
-/** Those of `all` that `isWanted`, from the given one on. */
-export async function page<T>(
-  all: Iterable<T>,
-  isWanted: (item: T) => boolean,
-  { limit, offset }: { readonly limit: number; readonly offset: number },
-  clock: Clock,
-): Promise<Page<T>> {
-  const items: T[] = [];
-  let seen = 0;
-  let found = 0;
-  for (const item of all) {
-    seen += 1;
-    if (seen % itemsAtOnce === 0) await new Promise<void>(next => clock.defer(next));
-    if (!isWanted(item)) continue;
-    if (found >= offset + limit) return { items, next: offset + limit };
-    if (found >= offset) items.push(item);
-    found += 1;
-  }
-  return { items, next: null };
 }

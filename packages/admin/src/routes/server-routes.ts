@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { type Route, route } from '../http/route.ts';
 import { measure } from '../metrics/measure.ts';
 import type { Measurement } from '../metrics/metric.ts';
-import { page, pageOf, pageQuery } from './paging.ts';
+import { pageOf, pageQuery } from './paging.ts';
 
 const metric = z.object({
   name: z.string(),
@@ -87,6 +87,7 @@ export const serverRoutes: readonly Route[] = [
         details: z.record(z.string(), z.unknown()),
       }),
     ),
-    run: ({ query }, { clock }, { auditLog }) => page(auditLog.entries(), () => true, query, clock),
+    run: ({ query }, _system, { auditLog, pager }) =>
+      pager.page({ name: 'audit', items: () => [...auditLog.entries()] }, query),
   }),
 ];

@@ -4,7 +4,7 @@ import type { AdminSystem, UserChange, UserDirectory } from '../admin-system.ts'
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
 import { done } from './done.ts';
-import { page, pageOf, pageQuery } from './paging.ts';
+import { pageOf, pageQuery } from './paging.ts';
 
 const name = z.string().min(1).max(65_535);
 const groups = z.array(z.string()).describe('For access rules.');
@@ -26,9 +26,16 @@ export const userRoutes: readonly Route[] = [
       search: z.string().optional().describe('Part of the name.'),
     }),
     answer: pageOf(user),
-    run({ query }, system) {
+    run({ query }, system, { pager }) {
       const { search = '' } = query;
-      return page(storeOf(system).list(), one => one.name.includes(search), query, system.clock);
+      return pager.page(
+        {
+          name: 'users',
+          items: () => storeOf(system).list(),
+          isWanted: one => one.name.includes(search),
+        },
+        query,
+      );
     },
   }),
   route({

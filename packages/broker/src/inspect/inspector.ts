@@ -21,7 +21,13 @@ import {
   sessionInfo,
   subscriptionsOf,
 } from './session-info.ts';
-import { type SessionPage, type SessionQuery, searchSessions } from './session-search.ts';
+import {
+  type SessionFilter,
+  type SessionPage,
+  type SessionQuery,
+  scanSessions,
+  searchSessions,
+} from './session-search.ts';
 import { type Totals, totalsOf } from './totals.ts';
 
 /** A broker as its inspector sees it. */
@@ -66,6 +72,11 @@ export class Inspector {
   /** One page of the sessions that match `query`. */
   search(query: SessionQuery): Promise<SessionPage> {
     return searchSessions(this.#context, query);
+  }
+
+  /** Walks the sessions that match `filter`. Yields null for each other one, so the caller can pause. */
+  scan(filter: SessionFilter): Generator<SessionInfo | null, void, undefined> {
+    return scanSessions(this.#context, filter);
   }
 
   session(clientId: string): SessionInfo | undefined {

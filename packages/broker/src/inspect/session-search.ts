@@ -57,7 +57,7 @@ export async function searchSessions(
   context: InspectContext,
   query: SessionQuery,
 ): Promise<SessionPage> {
-  const { sessions, clock } = context;
+  const { clock } = context;
   const { order, offset, limit, isDescending = false } = query;
   const keyOf = order === undefined ? null : keys[order];
   const top = new TopItems<Session>(keyOf, isDescending, offset + limit);
@@ -65,10 +65,7 @@ export async function searchSessions(
   const hasAttributes = described(context, query.attributes);
   let seen = 0;
   let total = 0;
-  const { attributes } = query;
-  const candidates =
-    attributes === undefined ? sessions.values() : context.attributes.candidates(attributes);
-  for (const session of candidates) {
+  for (const session of candidates(context, query)) {
     seen += 1;
     if (seen % sessionsAtOnce === 0) await new Promise<void>(next => clock.defer(next));
     if (!isWanted(session) || !hasAttributes(session)) continue;
@@ -82,6 +79,23 @@ export async function searchSessions(
       .map(session => sessionInfo(context, session)),
     total,
   };
+}
+
+export function* scanSessions(
+  context: InspectContext,
+  filter: SessionFilter,
+): Generator<SessionInfo | null, void, undefined> {
+  const isWanted = wanted(filter);
+  const hasAttributes = described(context, filter.attributes);
+  for (const session of candidates(context, filter)) {
+    yield isWanted(session) && hasAttributes(session) ? sessionInfo(context, session) : null;
+  }
+}
+
+function candidates(context: InspectContext, { attributes }: SessionFilter): Iterable<Session> {
+  return attributes === undefined
+    ? context.sessions.values()
+    : context.attributes.candidates(attributes);
 }
 
 const keys: Readonly<Record<SessionOrder, (session: Session) => string | number>> = {

@@ -42,7 +42,8 @@ export class Flusher {
       this.#scheduled = true;
       this.#turns = (this.#turns + 1) & (timedTurns - 1);
       if (this.#turns === 0) this.#sinceMs = this.#clock.monotonicMs();
-      this.#clock.defer(this.#run);
+      if (this.#clock.afterInput === undefined) this.#clock.defer(this.#run);
+      else this.#clock.afterInput(this.#run);
     }
   }
 
@@ -51,7 +52,8 @@ export class Flusher {
     this.#dirty = this.#spare;
     this.#scheduled = false;
     for (const outbox of batch) outbox.flush();
-    batch.length = 0;
+    // Setting the length to 0 would free the array's memory in every turn.
+    while (batch.length > 0) batch.pop();
     this.#spare = batch;
     if (this.#sinceMs === 0) return;
     this.#durations.observe((this.#clock.monotonicMs() - this.#sinceMs) / 1000);

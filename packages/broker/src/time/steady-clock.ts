@@ -35,6 +35,11 @@ export class SteadyClock implements Clock {
 
   readonly defer = (call: () => void): void => this.#system.defer(call);
 
+  afterInput(call: () => void): void {
+    if (this.#system.afterInput === undefined) this.#system.defer(call);
+    else this.#system.afterInput(call);
+  }
+
   /** The system's date, in milliseconds since 1970. */
   calendarMs(): number {
     return this.#system.wallMs();

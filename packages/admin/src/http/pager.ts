@@ -1,0 +1,126 @@
+/**
+ * Cuts long lists into pages without keeping the broker from its work. A page by offset walks the
+ * list from its start. A page by cursor continues the walk of the page before.
+ */
+import { type Clock, systemRandom, type Timer } from '@godwit/runtime';
+import { Problem } from './problem.ts';
+
+/** Items that are looked at before other work goes first. */
+const itemsAtOnce = 5_000;
+/** Upper bound on open cursors; one more closes the oldest. */
+const cursorsMax = 64;
+const cursorLifeMs = 300_000;
+
+interface PageQuery {
+  readonly limit: number;
+  readonly offset: number;
+  /** `start`, or the cursor of the previous page. */
+  readonly cursor?: string | undefined;
+}
+
+interface List<T> {
+  /** Tells this list from all others, so that a cursor cannot be used for another one. */
+  readonly name: string;
+  /** May yield null for an item that it has skipped. */
+  items(): Iterable<T | null>;
+  isWanted?(item: T): boolean;
+  /** Counts the items; called once for each walk. */
+  count?(): Promise<number>;
+}
+
+export interface Page<T> {
+  readonly items: readonly T[];
+  /** `offset` of the next page; null after the last. */
+  readonly next: number | null;
+  /** Present if the query has a cursor; null after the last page. */
+  readonly cursor?: string | null;
+  readonly total?: number;
+}
+
+interface Walk<T> {
+  /** The list's name and the filters of the query. */
+  readonly key: string;
+  readonly iterator: Iterator<T | null>;
+  readonly counted: Pick<Page<T>, 'total'>;
+  /** The item that was read to find out whether another page follows. */
+  readonly ahead: T[];
+  readonly offset: number;
+}
+
+export class Pager {
+  readonly #clock: Clock;
+  /** By cursor, oldest first. */
+  readonly #walks = new Map<string, Walk<unknown> & { readonly expiry: Timer }>();
+  #isClosed = false;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** @throws Problem if the cursor is used up, has expired or belongs to another query */
+  async page<T>(list: List<T>, { limit, offset, cursor, ...filters }: PageQuery): Promise<Page<T>> {
+    const key = JSON.stringify([list.name, filters]);
+    const isNew = cursor === undefined || cursor === 'start';
+    const walk = isNew ? await newWalk(list, key, offset) : this.#resume<T>(cursor, key);
+    const items = walk.ahead;
+    let toSkip = isNew ? offset : 0;
+    for (let seen = 1; items.length <= limit; seen += 1) {
+      if (seen % itemsAtOnce === 0) await new Promise<void>(next => this.#clock.defer(next));
+      const { done, value } = walk.iterator.next();
+      if (done) break;
+      if (value === null || list.isWanted?.(value) === false) continue;
+      if (toSkip > 0) toSkip -= 1;
+      else items.push(value);
+    }
+    const ahead = items.splice(limit);
+    const next = ahead.length === 0 ? null : walk.offset + limit;
+    const page = { items, next, ...walk.counted };
+    if (cursor === undefined) {
+      walk.iterator.return?.();
+      return page;
+    }
+    return { ...page, cursor: next === null ? null : this.#keep({ ...walk, ahead, offset: next }) };
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const cursor of this.#walks.keys()) this.#drop(cursor);
+  }
+
+  #resume<T>(cursor: string, key: string): Walk<T> {
+    const walk = this.#walks.get(cursor);
+    if (walk === undefined) {
+      throw new Problem(
+        409,
+        'the cursor is used up or has expired; continue with cursor=start and offset',
+      );
+    }
+    if (walk.key !== key) throw new Problem(400, 'the cursor belongs to another list or filter');
+    this.#walks.delete(cursor);
+    walk.expiry.cancel();
+    return walk as Walk<T>;
+  }
+
+  #keep(walk: Walk<unknown>): string {
+    const cursor = `${systemRandom.uint32().toString(36)}-${systemRandom.uint32().toString(36)}`;
+    const [oldest] = this.#walks.keys();
+    if (this.#walks.size >= cursorsMax) this.#drop(oldest);
+    const expiry = this.#clock.after(cursorLifeMs, () => this.#drop(cursor));
+    this.#walks.set(cursor, { ...walk, expiry });
+    if (this.#isClosed) this.#drop(cursor);
+    return cursor;
+  }
+
+  #drop(cursor: string): void {
+    const walk = this.#walks.get(cursor);
+    this.#walks.delete(cursor);
+    walk?.expiry.cancel();
+    walk?.iterator.return?.();
+  }
+}
+
+async function newWalk<T>(list: List<T>, key: string, offset: number): Promise<Walk<T>> {
+  const counted = list.count === undefined ? {} : { total: await list.count() };
+  const iterator = list.items()[Symbol.iterator]();
+  return { key, iterator, counted, ahead: [], offset };
+}
