@@ -9,7 +9,7 @@ import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { homedir, loadavg } from 'node:os';
 import { join } from 'node:path';
 import { metricsOf } from '@godwit/bench';
-import { launcher } from './brokers.ts';
+import { launcher } from './broker-process.ts';
 import { runLoad } from './measurement.ts';
 import { median } from './report.ts';
 

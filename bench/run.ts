@@ -7,8 +7,10 @@
  *     npm run bench -- history [--add]
  */
 import { loadavg } from 'node:os';
+import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { type Broker, brokers } from './brokers.ts';
+import { type Broker, productOf } from './broker-process.ts';
+import { brokers, godwit } from './brokers.ts';
 import { type Compared, compare, machine, print, save } from './comparison.ts';
 import type { Times } from './measurement.ts';
 import { shortNumber, table } from './report.ts';
@@ -18,10 +20,19 @@ import { durable } from './studies/durable.ts';
 import { large } from './studies/large.ts';
 import { slowReaders } from './studies/slow-readers.ts';
 import { subscriptions } from './studies/subscriptions.ts';
+import { tlsStorm } from './studies/tls-storm.ts';
 import { topics } from './studies/topics.ts';
 import { runStudy, type Study } from './study.ts';
 
-const studies: readonly Study[] = [subscriptions, crowd, large, topics, slowReaders, durable];
+const studies: readonly Study[] = [
+  subscriptions,
+  crowd,
+  large,
+  topics,
+  slowReaders,
+  durable,
+  tlsStorm,
+];
 /** Micro-benchmarks: programs of their own beside this one. */
 const parts: readonly string[] = [
   'client',
@@ -39,12 +50,13 @@ const usage = `Usage: npm run bench -- [scenario or study…] [options]
        npm run bench -- remotes | history [--add]
 
 Scenarios, all of them by default:
-${scenarios.map(({ name, title }) => `  ${name.padEnd(17)}${title}`).join('\n')}
+${scenarios.map(({ name, title }) => `  ${name.padEnd(21)}${title}`).join('\n')}
 
 Studies, each with a table of its own:
-${studies.map(({ name, title }) => `  ${name.padEnd(17)}${title}`).join('\n')}
+${studies.map(({ name, title }) => `  ${name.padEnd(21)}${title}`).join('\n')}
 
-  --against <names>   other brokers: mosquitto, aedes; separated by commas; none by default
+  --against <names>   peers, separated by commas: mosquitto, flashmq, hivemq, aedes
+  --baseline <folder> another checkout of Godwit to compare with
   --rounds <n>        times each is measured; the median counts; 3 by default, 1 for studies
   --seconds <n>       of measurement in each; 2 by default
   --warmup <n>        seconds before that; 1 by default
@@ -75,13 +87,23 @@ function named<T extends { readonly name: string }>(all: readonly T[], name: str
   throw new Error(`there is no '${name}'; expected ${all.map(one => one.name).join(', ')}`);
 }
 
+function contestantsOf(peers: readonly string[], baseline: string | undefined): Broker[] {
+  const wanted = ['godwit', ...peers].map(name => named(brokers, name).name);
+  const found = brokers.filter(
+    ({ name }) => wanted.includes(name) || wanted.includes(productOf(name)),
+  );
+  if (baseline === undefined) return found;
+  return [...found, godwit('baseline', resolve(baseline, 'packages/cli/bin/godwit.js'))];
+}
+
 async function runScenarios(names: readonly string[], plan: Plan): Promise<void> {
   const { contestants, rounds = 3, times, isMarkdown, saveAs } = plan;
   const compared: Compared[] = [];
+  const circumstances = conditions(plan);
   for (const scenario of scenarios.filter(({ name }) => names.includes(name))) {
     compared.push(await compare(scenario, contestants, rounds, times));
     // each time, so that what was measured is there even if the rest does not come
-    save({ ...conditions(plan), rounds, scenarios: compared }, saveAs);
+    save({ ...circumstances, rounds, scenarios: compared }, saveAs);
   }
   print(
     compared,
@@ -116,7 +138,8 @@ async function study(what: Study, plan: Plan): Promise<void> {
 
 function conditions({ contestants, times }: Plan): object {
   const versions = Object.fromEntries(contestants.map(one => [one.name, one.version()]));
-  return { machine: machine(), loadAverage: loadavg(), versions, times };
+  const settings = Object.fromEntries(contestants.map(one => [one.name, one.settings]));
+  return { machine: machine(), loadAverage: loadavg(), versions, settings, times };
 }
 
 async function runSuite(args: readonly string[]): Promise<void> {
@@ -125,6 +148,7 @@ async function runSuite(args: readonly string[]): Promise<void> {
     allowPositionals: true,
     options: {
       against: { type: 'string', default: '' },
+      baseline: { type: 'string' },
       rounds: { type: 'string' },
       seconds: { type: 'string' },
       warmup: { type: 'string' },
@@ -143,7 +167,7 @@ async function runSuite(args: readonly string[]): Promise<void> {
   const peers = values.against.split(',').filter(name => name !== '');
   const roundsText = values.rounds ?? (isQuick ? '1' : undefined);
   const plan: Plan = {
-    contestants: ['godwit', ...peers].map(name => named(brokers, name)),
+    contestants: contestantsOf(peers, values.baseline),
     rounds: roundsText === undefined ? undefined : positive(roundsText, 'rounds'),
     times: {
       warmUpSeconds: positive(values.warmup ?? (isQuick ? '0.3' : '1'), 'warmup'),
@@ -151,8 +175,10 @@ async function runSuite(args: readonly string[]): Promise<void> {
     },
     ...{ isQuick, isMarkdown, saveAs },
   };
-  const { machine: where, versions } = conditions(plan) as Record<string, object>;
-  console.log(`${Object.values(where).join(', ')}\n${Object.values(versions).join(', ')}\n`);
+  console.log(Object.values(machine()).join(', '));
+  for (const { name, version, settings } of plan.contestants) {
+    console.log(`${name}: ${version()}; ${settings.join(', ') || 'default settings'}`);
+  }
   const ofSuite = scenarios
     .map(({ name }) => name)
     .filter(name => wanted.length === 0 || wanted.includes(name));

@@ -7,6 +7,7 @@ import type { Stats } from '../stats/stats.ts';
 import type { Access } from './access.ts';
 import type { AuditLog } from './audit-log.ts';
 import type { EventStreams } from './events.ts';
+import type { Pager } from './pager.ts';
 
 export type AdminApp = Hono<{ Bindings: HttpBindings }>;
 
@@ -17,6 +18,7 @@ export interface AppParts {
   readonly access: Access;
   readonly auditLog: AuditLog;
   readonly events: EventStreams;
+  readonly pager: Pager;
   readonly process: ProcessWatch;
   readonly stats: Stats;
   /** Folder of the dashboard; undefined for none. */

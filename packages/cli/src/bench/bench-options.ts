@@ -157,7 +157,7 @@ Modes:
   pair     -n publishers, a subscriber for each
   fan      from 1 publisher to -n subscribers; turn it round with --publishers and --subscribers
   share    -n publishers to a shared subscription of -n members
-  connect  connect, be accepted, disconnect, again and again
+  connect  connect, subscribe if --filter is given, disconnect, again and again
   idle     hold -n connections with a subscription each
 
 In -t and -m, %d is the number of the client and %n that of the message; in -m also %u for
@@ -238,6 +238,7 @@ export function connectSettings(values: BenchValues): ConnectSettings {
   const server = serverSettings(values);
   return {
     server: { ...server, concurrency: values.clients ?? server.concurrency },
+    ...(values.filter !== undefined && { filter: values.filter }),
     warmUpMs: values.warmup,
     durationMs: measuredMs(values),
     ...pidOf(values),
