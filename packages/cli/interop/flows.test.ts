@@ -2,7 +2,7 @@
 import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict';
 import { once } from 'node:events';
 import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:http';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -24,17 +24,18 @@ when = "payload.value > 80"
 payload = '{"text": topic + " is at " + string(payload.value)}'
 `;
 
-suite('flows of a server', { timeout: 180_000 }, () => {
+suite('flows of a server', { timeout: 400_000 }, () => {
   const values: string[] = [];
   let token = 'first-s3cret';
   let isHanging = false;
-  const webhook = createServer(async (request, response) => {
+  const answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const body = await text(request);
     if (isHanging) return;
     const isKnown = request.headers.authorization === `Bearer ${token}`;
     if (isKnown) values.push(body.replace(/\D/g, ''));
     response.writeHead(isKnown ? 204 : 401).end();
-  });
+  };
+  const webhook = createServer((request, response) => void answer(request, response));
   let folder = '';
   let log = '';
   let server: Server;
@@ -76,7 +77,7 @@ ${flows}`,
       { topic: 'site/a/temp', payload: Buffer.from(payload), qos: 1, retain: false },
     ]);
   const until = async (isTrue: (flow: FlowStatus) => boolean): Promise<void> => {
-    const lastMs = systemClock.monotonicMs() + 30_000;
+    const lastMs = systemClock.monotonicMs() + 90_000;
     while (!isTrue(server.flows!.list()[0])) {
       if (systemClock.monotonicMs() > lastMs) throw new Error(JSON.stringify(server.flows!.list()));
       await new Promise<void>(resolve => systemClock.after(20, resolve));

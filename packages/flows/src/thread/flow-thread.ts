@@ -35,10 +35,11 @@ export class FlowThread {
     const { port1: channel, port2: far } = new MessageChannel();
     const closed = new AbortController();
     answerCalls(channel, port, stop);
-    stop.addEventListener('abort', async () => {
+    const enforceStop = async (): Promise<void> => {
       await pause(this.#clock, stopMsMax, closed.signal);
       if (!closed.signal.aborted) await worker.terminate();
-    });
+    };
+    stop.addEventListener('abort', () => void enforceStop());
     worker.postMessage({ job, channel: far }, [far]);
     await once(channel, 'close');
     closed.abort();

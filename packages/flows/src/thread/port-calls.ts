@@ -18,7 +18,7 @@ interface Answer {
 /** In the broker's thread: answers the calls that arrive on `channel`. */
 export function answerCalls(channel: MessagePort, port: FlowPort, stop: AbortSignal): void {
   stop.addEventListener('abort', () => channel.postMessage('stop'));
-  channel.on('message', async ({ id, method, args }: Call) => {
+  const answer = async ({ id, method, args }: Call): Promise<void> => {
     try {
       const value: unknown = await Reflect.apply(port[method], port, args);
       const isRead = method === 'read' || method === 'collect';
@@ -30,7 +30,8 @@ export function answerCalls(channel: MessagePort, port: FlowPort, stop: AbortSig
     } catch (error) {
       channel.postMessage({ id, error: (error as Error).message });
     }
-  });
+  };
+  channel.on('message', (call: Call) => void answer(call));
 }
 
 /** In the worker: the port behind `channel`, and the signal that stops the run. */

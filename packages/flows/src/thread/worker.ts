@@ -7,8 +7,8 @@ import { callThrough } from './port-calls.ts';
 
 const run = localRunner(systemClock);
 
-parentPort!.on('message', async ({ job, channel }: { job: FlowJob; channel: MessagePort }) => {
+parentPort!.on('message', ({ job, channel }: { job: FlowJob; channel: MessagePort }) => {
   const { port, stop } = callThrough(channel);
-  await run(job, port, stop);
-  channel.close();
+  // An error here is a bug. It ends the thread, and the broker starts a new one.
+  void run(job, port, stop).then(() => channel.close());
 });
