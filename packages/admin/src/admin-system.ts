@@ -67,6 +67,8 @@ export interface AdminSystem {
   faults(): readonly string[];
   /** Null while the server has no flows. */
   flows?(): FlowControl | null;
+  /** Flows are configured, but the server has not loaded them yet. */
+  areFlowsLoading?(): boolean;
   /** What the storage engine counts, by name; null without one. */
   engineStats(): Readonly<Record<string, number>> | null;
   /** What the server counts beside its broker, by name. */

@@ -39,6 +39,7 @@ export function adminSystem(server: Administered): AdminSystem {
     urls: () => server.urls,
     isNative: () => server.isNative,
     flows: () => server.flows,
+    areFlowsLoading: () => Boolean(server.config.flows?.length) && !server.flows?.list().length,
     faults: () => server.faults,
     engineStats: () => server.engineStats,
     serverStats: () => ({ ...server.metrics }),

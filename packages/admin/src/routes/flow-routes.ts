@@ -34,8 +34,13 @@ const flow = z.object({
   retryInSeconds: z.int().nullable(),
 });
 
+function flowsOf(system: AdminSystem): FlowControl | null {
+  if (system.areFlowsLoading?.()) throw new Problem(503, 'the flows are still being loaded', 1);
+  return system.flows?.() ?? null;
+}
+
 function find(system: AdminSystem, name: string): [FlowControl, FlowInfo] {
-  const flows = system.flows?.();
+  const flows = flowsOf(system);
   const found = flows?.list().find(each => each.name === name);
   if (!flows || found === undefined)
     throw new Problem(404, `there is no flow ${JSON.stringify(name)}`);
@@ -68,7 +73,7 @@ export const flowRoutes: readonly Route[] = [
       items: z.array(flow),
     }),
     run(_, system) {
-      const flows = system.flows?.();
+      const flows = flowsOf(system);
       return { isCopy: flows?.isCopy ?? false, items: flows?.list() ?? [] };
     },
   }),
@@ -85,7 +90,7 @@ export const flowRoutes: readonly Route[] = [
         ),
     }),
     async run({ body, note }, system) {
-      const flows = system.flows?.();
+      const flows = flowsOf(system);
       if (!flows?.isCopy)
         throw new Problem(409, 'the data is not a copy; there is nothing to decide');
       note(body);
@@ -216,7 +221,7 @@ export const flowRoutes: readonly Route[] = [
       ),
     }),
     async run({ query }, system) {
-      const flows = system.flows?.();
+      const flows = flowsOf(system);
       const wanted = query.flow ? [find(system, query.flow)[1]] : (flows?.list() ?? []);
       const items = [];
       for (const { name } of wanted) {
