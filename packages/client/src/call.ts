@@ -1,8 +1,8 @@
 /** Lets a call end early: when its signal is aborted or its time is up. */
+import type { Clock } from '@godwit/runtime';
+import type { CallOptions } from './call-options.ts';
 import { milliseconds } from './check.ts';
-import type { Session } from './engine/session.ts';
 import { MqttError } from './errors.ts';
-import type { CallOptions } from './options.ts';
 
 /** Settles the call; only the first time counts. */
 export interface Settle<T> {
@@ -19,7 +19,7 @@ export interface Settle<T> {
  * @throws RangeError when `timeoutMs` is out of range
  */
 export function call<T>(
-  { clock, obstacle }: Pick<Session, 'clock' | 'obstacle'>,
+  { clock, obstacle }: { clock: Clock; obstacle: MqttError | undefined },
   { signal, timeoutMs }: CallOptions,
   begin: (settle: Settle<T>) => void,
   giveUp: (error: MqttError) => unknown = error => error,

@@ -1,8 +1,8 @@
 /** The bounds of every option that the engine goes by. */
 import { type ConnectPacket, checkInteger } from '@godwit/protocol/client';
+import type { CloseOptions } from './call-options.ts';
 import { oneOf } from './check.ts';
 import { timeoutMsMax } from './limits.ts';
-import type { CloseOptions } from './options.ts';
 import type { Settings } from './settings.ts';
 
 const choices = {

@@ -1,16 +1,16 @@
 /** The client as its user sees it. Types only; `SessionClient` is what stands behind it. */
 import type { QoS } from '@godwit/protocol/client';
-import type { PublishResult } from './engine/publication.ts';
-import type { ServerSettings } from './engine/server-settings.ts';
-import type { MqttError, PublishError } from './errors.ts';
-import type { Message } from './message.ts';
 import type {
   CallOptions,
   CloseOptions,
   PublishCallOptions,
   PublishInit,
+  PublishResult,
   SubscribeInit,
-} from './options.ts';
+} from './call-options.ts';
+import type { ServerSettings } from './engine/server-settings.ts';
+import type { MqttError, PublishError } from './errors.ts';
+import type { Message } from './message.ts';
 import type { Subscription } from './subscription.ts';
 
 export interface ClientStats {

@@ -3,10 +3,12 @@
  * WebSocket where it can reach the server. For other URLs, and on Node 20, which has no global
  * WebSocket, they use Node's transports.
  */
+
+import type { CallOptions } from './call-options.ts';
 import type { Client } from './client.ts';
 import { connect as connectOver, createClient as createOver, type ServerUrls } from './connect.ts';
 import { type NodeClientOptions, nodeTransport } from './node-transport.ts';
-import type { CallOptions, ClientOptions } from './options.ts';
+import type { ClientOptions } from './options.ts';
 
 export async function connect(
   urls: ServerUrls,

@@ -8,8 +8,9 @@ import {
 } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import type { Random } from '@godwit/runtime';
+import type { CloseOptions } from './call-options.ts';
 import * as limits from './limits.ts';
-import type { ClientOptions, CloseOptions, Credentials, WillOptions } from './options.ts';
+import type { ClientOptions, Credentials, WillOptions } from './options.ts';
 import {
   expirySeconds,
   given,

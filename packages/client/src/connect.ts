@@ -1,6 +1,8 @@
 /** The two ways to a client. */
+
+import type { CallOptions } from './call-options.ts';
 import type { Client } from './client.ts';
-import type { CallOptions, ClientOptions } from './options.ts';
+import type { ClientOptions } from './options.ts';
 import { withResolvers } from './portable.ts';
 import { SessionClient } from './session-client.ts';
 import { requireWebSocket, webSocketTransport } from './web-socket-transport.ts';

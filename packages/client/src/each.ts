@@ -1,8 +1,8 @@
 /** Handles every message of an inbox with one function, several at a time if wanted. */
 import { checkInteger, unspecifiedError } from '@godwit/protocol/client';
-import type { Inbox, Reader } from './inbox.ts';
+import type { Awaitable, EachOptions } from './call-options.ts';
+import type { MqttError } from './errors.ts';
 import type { Message } from './message.ts';
-import type { Awaitable, EachOptions } from './options.ts';
 
 const nothing = /* @__PURE__ */ Promise.resolve();
 
@@ -13,7 +13,7 @@ const nothing = /* @__PURE__ */ Promise.resolve();
  * @throws what `handle` threw, when that stops it; what could not be handled goes back
  */
 export function each(
-  inbox: Inbox,
+  inbox: MessageSource,
   handle: (message: Message) => Awaitable<void>,
   { concurrency = 1, keyBy, onError }: EachOptions<Message>,
 ): Promise<void> {
@@ -81,4 +81,18 @@ export function each(
     };
     for (let count = 0; count < concurrency; count += 1) inbox.read(reader);
   });
+}
+
+/** Who waits for messages. It is called once for each time that it waits. */
+export interface Reader {
+  resolve(result: IteratorResult<Message, undefined>): void;
+  reject(error: MqttError): void;
+}
+
+/** The part of an `Inbox` that `each` uses. */
+interface MessageSource {
+  readonly isManual: boolean;
+  read(reader: Reader): void;
+  cancel(reader: Reader): void;
+  putBack(messages: readonly Message[]): void;
 }

@@ -3,21 +3,17 @@
  * Messages of QoS 1 and 2 are bounded by the window that the server keeps to, and those of sessions
  * that the server lost by `trim`; those of QoS 0 are bounded here, and dropped beyond that.
  */
+
 import { implementationSpecificError, type QoS } from '@godwit/protocol/client';
+import type { Awaitable, CallOptions, EachOptions, SubscribeInit } from './call-options.ts';
+import type { Reader } from './each.ts';
 import { each } from './each.ts';
 import type { MqttError } from './errors.ts';
 import { Fifo } from './fifo.ts';
 import * as limits from './limits.ts';
 import type { Message } from './message.ts';
-import type { Awaitable, CallOptions, EachOptions, SubscribeInit } from './options.ts';
 import { readable } from './readable.ts';
 import type { Subscription } from './subscription.ts';
-
-/** Who waits for messages. It is called once for each time that it waits. */
-export interface Reader {
-  resolve(result: IteratorResult<Message, undefined>): void;
-  reject(error: MqttError): void;
-}
 
 const done: IteratorReturnResult<undefined> = { done: true, value: undefined };
 

@@ -1,3 +1,17 @@
+export type { AuthExchange, AuthMethod } from './auth/auth-method.ts';
+export { type EnhancedAuth, enhancedAuth } from './auth/enhanced-auth.ts';
+export type {
+  Awaitable,
+  CallOptions,
+  CloseOptions,
+  EachOptions,
+  PublishCallOptions,
+  PublishInit,
+  PublishResult,
+  SubscribeInit,
+  Until,
+  UserProperties,
+} from './call-options.ts';
 export type {
   Client,
   ClientEvents,
@@ -7,15 +21,7 @@ export type {
 } from './client.ts';
 export { bytes, type Codec, json, text } from './codec/codec.ts';
 export { connect, createClient, type ServerUrls } from './connect.ts';
-export type { SessionStore } from './engine/journal.ts';
-export type { PublishResult, Until } from './engine/publication.ts';
 export type { ServerSettings } from './engine/server-settings.ts';
-export {
-  type AuthExchange,
-  type AuthMethod,
-  type EnhancedAuth,
-  enhancedAuth,
-} from './enhanced-auth.ts';
 export {
   type Delivered,
   ErrorCode,
@@ -24,6 +30,7 @@ export {
   PublishError,
   SubscribeError,
 } from './errors.ts';
+export type { SessionStore } from './journal/journal.ts';
 export type { Message } from './message.ts';
 export { type Metrics, metrics } from './middleware/metrics.ts';
 export type {
@@ -34,22 +41,12 @@ export type {
 } from './middleware/middleware.ts';
 export type {
   Attempt,
-  Awaitable,
-  CallOptions,
   ClientOptions,
-  ClientStream,
-  CloseOptions,
   Credentials,
-  EachOptions,
-  PublishCallOptions,
-  PublishInit,
   QueueOptions,
   ReconnectOptions,
   SessionOptions,
-  SubscribeInit,
   TopicAliasOptions,
-  Transport,
-  UserProperties,
   WillOptions,
 } from './options.ts';
 export { RequestError, ResponseError } from './request/request-error.ts';
@@ -74,3 +71,4 @@ export {
   type TypedTopic,
   topic,
 } from './topic/typed-topic.ts';
+export type { ClientStream, Transport } from './transport.ts';

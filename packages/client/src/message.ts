@@ -1,8 +1,8 @@
 /** A received message, and the two answers to it. */
 import { isReasonCodeOf, type PublishPacket, type QoS } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
+import type { PublishInit, UserProperties } from './call-options.ts';
 import type { Receipt } from './engine/receipt.ts';
-import type { PublishInit, UserProperties } from './options.ts';
 
 const utf8 = new TextDecoder();
 

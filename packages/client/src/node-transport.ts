@@ -1,7 +1,8 @@
 /** How a client on Node reaches a server: by whatever transport its URL names. */
 import { checkServerUrl, connectUrl, type TlsClientOptions } from '@godwit/transport/connect';
 import type { ServerUrls } from './connect.ts';
-import type { ClientOptions, Transport } from './options.ts';
+import type { ClientOptions } from './options.ts';
+import type { Transport } from './transport.ts';
 import { webSocketTransport } from './web-socket-transport.ts';
 
 /** How Node reaches the server; without effect beside the option `transport`. */

@@ -3,8 +3,8 @@ import type { Client } from './client.ts';
 import { connect as connectOver, createClient as createOver, type ServerUrls } from './connect.ts';
 import { diagnose, diagnosed } from './diagnostics.ts';
 import './explain.ts';
+import type { CallOptions } from './call-options.ts';
 import { type NodeClientOptions, nodeTransport } from './node-transport.ts';
-import type { CallOptions } from './options.ts';
 
 export type { TlsClientOptions } from '@godwit/transport/connect';
 export { fileStore } from './file-store/file-store.ts';

@@ -7,9 +7,9 @@ import {
   type PublishPacket,
 } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
+import type { PublishInit } from './call-options.ts';
 import { milliseconds } from './check.ts';
 import { MqttError } from './errors.ts';
-import type { PublishInit } from './options.ts';
 
 const utf8 = new TextEncoder();
 const uint32Max = 0xffff_ffff;

@@ -1,13 +1,13 @@
 /** The way of a message from `publish` into the session: through the middleware, and checked. */
 import type { PublishPacket } from '@godwit/protocol/client';
 import { call } from './call.ts';
+import type { PublishCallOptions, PublishInit, PublishResult, Until } from './call-options.ts';
 import { oneOf } from './check.ts';
 import type { Outbound } from './engine/outbound.ts';
-import { Publication, type PublishResult, type Until } from './engine/publication.ts';
 import type { Session } from './engine/session.ts';
 import { PublishError } from './errors.ts';
+import { Publication } from './journal/publication.ts';
 import type { Middleware, OutboundMessage, PublishNext } from './middleware/middleware.ts';
-import type { PublishCallOptions, PublishInit } from './options.ts';
 import { publishPacket } from './publish-packet.ts';
 
 export class Publisher {

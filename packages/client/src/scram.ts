@@ -5,7 +5,7 @@
  */
 import { saslPrep } from '@godwit/protocol';
 import { type Random, systemRandom } from '@godwit/runtime';
-import { type EnhancedAuth, enhancedAuth } from './enhanced-auth.ts';
+import { type EnhancedAuth, enhancedAuth } from './auth/enhanced-auth.ts';
 import { ScramExchange } from './scram/scram-exchange.ts';
 import { type ScramHash, type ScramKeys, scramKeys } from './scram/scram-keys.ts';
 

@@ -2,33 +2,32 @@
 import { type ConnectPacket, protocolViolation, type ServerPacket } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import { call, type Settle } from './call.ts';
+import type {
+  CallOptions,
+  CloseOptions,
+  PublishCallOptions,
+  PublishInit,
+  PublishResult,
+  SubscribeInit,
+} from './call-options.ts';
 import type { Client, ClientEvents, ClientStats } from './client.ts';
 import { disconnectPacket, withCredentials } from './connect-packet.ts';
 import { Dialer } from './engine/dialer.ts';
 import { Inbound } from './engine/inbound.ts';
-import type { SessionStore } from './engine/journal.ts';
 import { Outbound } from './engine/outbound.ts';
-import type { PublishResult } from './engine/publication.ts';
+import { receiveChain } from './engine/receive-chain.ts';
 import { Requests } from './engine/requests.ts';
 import type { ServerSettings } from './engine/server-settings.ts';
 import { Session } from './engine/session.ts';
 import { MqttError } from './errors.ts';
+import type { SessionStore } from './journal/journal.ts';
 import { Listeners } from './listeners.ts';
-import { receiveChain } from './middleware/receive-chain.ts';
-import type {
-  Attempt,
-  CallOptions,
-  ClientOptions,
-  CloseOptions,
-  PublishCallOptions,
-  PublishInit,
-  SubscribeInit,
-  Transport,
-} from './options.ts';
+import type { Attempt, ClientOptions } from './options.ts';
 import { withResolvers } from './portable.ts';
 import { Publisher } from './publisher.ts';
 import type { Subscription } from './subscription.ts';
 import { Subscriptions } from './subscriptions.ts';
+import type { Transport } from './transport.ts';
 import { urlCredentials } from './url-credentials.ts';
 import { onWake } from './wake.ts';
 

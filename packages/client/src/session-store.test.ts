@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
-import type { SessionStore } from './engine/journal.ts';
 import { ErrorCode, MqttError, type PublishError } from './errors.ts';
+import type { SessionStore } from './journal/journal.ts';
 import './explain.ts';
 import type { StoreTable } from './store/store-table.ts';
 import { tableStore } from './store/table-store.ts';

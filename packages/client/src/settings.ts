@@ -1,6 +1,7 @@
 /** What the engine goes by: the options in one flat object. Defaults stand where they are used. */
 import type { ConnectPacket } from '@godwit/protocol/client';
-import type { ClientOptions, CloseOptions, QueueOptions, ReconnectOptions } from './options.ts';
+import type { CloseOptions } from './call-options.ts';
+import type { ClientOptions, QueueOptions, ReconnectOptions } from './options.ts';
 
 export type Settings = ClientOptions &
   QueueOptions &

@@ -5,7 +5,7 @@ import {
   type SubscribePacket,
 } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
-import type { SubscribeInit } from './options.ts';
+import type { SubscribeInit } from './call-options.ts';
 import { given, needsVersion5 } from './publish-packet.ts';
 
 /** @returns the filter without `$share/…/` @throws RangeError when it is not valid */

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
+import type { SubscribeInit } from './call-options.ts';
 import { ErrorCode } from './errors.ts';
 import type { Message } from './message.ts';
-import type { SubscribeInit } from './options.ts';
 import type { Subscription } from './subscription.ts';
 import { ScriptedNetwork } from './testing/scripted-network.ts';
 import { type Meeting, meet, publish } from './testing/scripted-server.ts';

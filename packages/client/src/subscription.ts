@@ -1,7 +1,7 @@
 /** A granted subscription as its user sees it. Types only; `Inbox` is what stands behind it. */
 import type { QoS } from '@godwit/protocol/client';
+import type { Awaitable, CallOptions, EachOptions } from './call-options.ts';
 import type { Message } from './message.ts';
-import type { Awaitable, CallOptions, EachOptions } from './options.ts';
 
 /**
  * The messages of one `subscribe`, in order, to be iterated or handed to {@link Subscription.each}.

@@ -11,6 +11,7 @@ import {
   unspecifiedError,
 } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
+import type { CallOptions, SubscribeInit } from './call-options.ts';
 import type { LostSubscription } from './client.ts';
 import type { Receipt } from './engine/receipt.ts';
 import type { Answered, Request, Requests } from './engine/requests.ts';
@@ -18,7 +19,6 @@ import type { Session } from './engine/session.ts';
 import { type MqttError, SubscribeError } from './errors.ts';
 import { Inbox } from './inbox.ts';
 import { Message } from './message.ts';
-import type { CallOptions, SubscribeInit } from './options.ts';
 import { RouteTree } from './route-tree.ts';
 import { pathOf, subscribePacket } from './subscribe-packet.ts';
 import type { Subscription } from './subscription.ts';

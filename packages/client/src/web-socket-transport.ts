@@ -4,7 +4,7 @@
  * it is high.
  */
 import { systemClock } from '@godwit/runtime';
-import type { ClientStream, Transport } from './options.ts';
+import type { ClientStream, Transport } from './transport.ts';
 
 /** Larger blocks go as several messages, for a reader has to keep a message until it is whole. */
 const messageBytesMax = 65_536;

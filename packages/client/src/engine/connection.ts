@@ -15,12 +15,12 @@ import {
 } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import type { Timer } from '@godwit/runtime';
+import type { Authentication } from '../auth/authentication.ts';
 import type { Settle } from '../call.ts';
 import { type ErrorCode, MqttError } from '../errors.ts';
 import * as limits from '../limits.ts';
-import type { ClientStream } from '../options.ts';
+import type { ClientStream } from '../transport.ts';
 import { Arrivals } from './arrivals.ts';
-import type { Authentication } from './authentication.ts';
 import { KeepAlive } from './keep-alive.ts';
 import { Outbox } from './outbox.ts';
 import { type ServerSettings, serverSettings } from './server-settings.ts';

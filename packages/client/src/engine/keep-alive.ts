@@ -5,7 +5,7 @@
 import * as packetType from '@godwit/protocol/packet-types';
 import type { Clock, Timer } from '@godwit/runtime';
 import { MqttError } from '../errors.ts';
-import type { Connection } from './connection.ts';
+import type { Link } from './link.ts';
 import type { Outbox } from './outbox.ts';
 
 /** Longest wait for the answer to a PINGREQ. */
@@ -13,7 +13,7 @@ const answerMsMax = 30_000;
 
 export class KeepAlive {
   readonly #clock: Clock;
-  readonly #connection: Connection;
+  readonly #connection: Link;
   /** What knows when we wrote last. */
   readonly #outbox: Outbox;
   #intervalMs = 0;
@@ -22,7 +22,7 @@ export class KeepAlive {
   #pingedAt: number | undefined;
   #timer: Timer | undefined;
 
-  constructor(clock: Clock, connection: Connection, outbox: Outbox) {
+  constructor(clock: Clock, connection: Link, outbox: Outbox) {
     this.#clock = clock;
     this.#connection = connection;
     this.#outbox = outbox;

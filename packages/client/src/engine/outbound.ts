@@ -9,10 +9,11 @@ import {
   protocolViolation,
 } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
+import type { PublishResult } from '../call-options.ts';
 import { type ErrorCode, type MqttError, PublishError } from '../errors.ts';
+import { Publication, success } from '../journal/publication.ts';
 import * as limits from '../limits.ts';
 import { Line } from '../line.ts';
-import { Publication, type PublishResult, success } from './publication.ts';
 import { type PublishWriter, publishWriter } from './publish-writer.ts';
 import type { Session } from './session.ts';
 

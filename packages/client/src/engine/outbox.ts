@@ -2,7 +2,7 @@
  * Bytes on their way out: packets appended in one tick leave in one write, and while a write is
  * being taken over the next one gathers.
  */
-import type { ClientStream } from '../options.ts';
+import type { ClientStream } from '../transport.ts';
 import type { Session } from './session.ts';
 
 const initialBytes = 4_096;

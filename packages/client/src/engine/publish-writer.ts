@@ -1,6 +1,6 @@
 /** Writes messages to one connection, with its topic aliases and within its server's limits. */
 import { MqttError } from '../errors.ts';
-import type { Publication } from './publication.ts';
+import type { Publication } from '../journal/publication.ts';
 import { notSupported } from './server-settings.ts';
 import type { Session } from './session.ts';
 

@@ -11,10 +11,10 @@ import {
 } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import { call } from '../call.ts';
+import type { CallOptions } from '../call-options.ts';
 import { MqttError } from '../errors.ts';
 import { Fifo } from '../fifo.ts';
 import * as limits from '../limits.ts';
-import type { CallOptions } from '../options.ts';
 import { asOffered, requireOffered } from './server-settings.ts';
 import type { Exchange, Session } from './session.ts';
 

@@ -12,10 +12,10 @@ import type {
 import { type Clock, type Random, systemClock, systemRandom } from '@godwit/runtime';
 import { connectPacket } from '../connect-packet.ts';
 import { MqttError } from '../errors.ts';
+import type { Journal } from '../journal/journal.ts';
 import type { ClientOptions } from '../options.ts';
 import { type Settings, settings } from '../settings.ts';
-import type { Connection } from './connection.ts';
-import type { Journal } from './journal.ts';
+import type { Link } from './link.ts';
 import type { ServerSettings } from './server-settings.ts';
 
 const idsMax = 65_535;
@@ -35,7 +35,7 @@ export class Session {
   declare readonly receiveMaximum: number;
   /** CONNECT of the next connection, but for the credentials. */
   declare connect: ConnectPacket;
-  connection: Connection | undefined;
+  connection: Link | undefined;
   /** What was agreed upon last. */
   server: ServerSettings | undefined;
   /** Told of what happens, once the session's store is open, if it has one. */

@@ -1,6 +1,6 @@
 /** The session store of a program on Node. */
 import { systemRandom } from '@godwit/runtime';
-import type { SessionStore } from '../engine/journal.ts';
+import type { SessionStore } from '../journal/journal.ts';
 
 /**
  * Keeps one client's session in `directory`, which is made when it is missing. What is stored

@@ -1,5 +1,5 @@
 /** The session store of a page or a worker in a browser. */
-import type { SessionStore } from '../engine/journal.ts';
+import type { SessionStore } from '../journal/journal.ts';
 import { tableStore } from '../store/table-store.ts';
 import type { IdbFactory, LockManager } from './indexed-db.ts';
 import { IndexedDbTable } from './indexed-db-table.ts';

@@ -3,8 +3,8 @@
  * sees the compressed bytes. What is received is expanded up to a bound.
  */
 import { type PublishProperties, payloadFormatInvalid } from '@godwit/protocol/client';
+import type { UserProperties } from '../call-options.ts';
 import { MqttError, PublishError } from '../errors.ts';
-import type { UserProperties } from '../options.ts';
 import { coder, type Encoding } from './coder.ts';
 import { InOrder } from './in-order.ts';
 import type { Middleware, OutboundMessage } from './middleware.ts';

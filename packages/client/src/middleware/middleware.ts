@@ -1,7 +1,6 @@
 /** Steps between the program and the engine, around each message in both directions. Types only. */
 import type { PublishProperties, QoS } from '@godwit/protocol/client';
-import type { PublishResult } from '../engine/publication.ts';
-import type { PublishCallOptions, PublishInit } from '../options.ts';
+import type { PublishCallOptions, PublishInit, PublishResult } from '../call-options.ts';
 
 /** A message on its way out. */
 export interface OutboundMessage {

@@ -13,7 +13,7 @@ import {
   type Tracer,
   trace,
 } from '@opentelemetry/api';
-import type { UserProperties } from '../options.ts';
+import type { UserProperties } from '../call-options.ts';
 import type { Middleware } from './middleware.ts';
 
 export interface OtelOptions {

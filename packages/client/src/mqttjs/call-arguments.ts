@@ -1,6 +1,6 @@
 /** What programs hand to the calls of a client, in all the forms that MQTT.js takes it in. */
 import type { QoS } from '@godwit/protocol/client';
-import type { CloseOptions } from '../options.ts';
+import type { CloseOptions } from '../call-options.ts';
 import { expiryMs } from './options.ts';
 import type { MqttJsProperties } from './properties.ts';
 

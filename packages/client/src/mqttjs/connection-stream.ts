@@ -3,7 +3,7 @@
  * The bytes of it they do not get.
  */
 import { MqttError } from '../errors.ts';
-import type { ClientStream, Transport } from '../options.ts';
+import type { ClientStream, Transport } from '../transport.ts';
 import { Emitter } from './emitter.ts';
 
 /** Of one attempt, and the connection that it leads to. Emits 'error', then 'close'. */

@@ -3,12 +3,13 @@
  * it does not know it refuses, rather than doing something else.
  */
 import { type ConnackPacket, isValidTopicName, parseTopicFilter } from '@godwit/protocol/client';
+import type { PublishResult } from '../call-options.ts';
 import type { Client } from '../client.ts';
-import type { PublishResult } from '../engine/publication.ts';
 import type { MqttError } from '../errors.ts';
 import type { InboundMessage } from '../middleware/middleware.ts';
-import type { Attempt, Credentials, Transport } from '../options.ts';
+import type { Attempt, Credentials } from '../options.ts';
 import type { Subscription } from '../subscription.ts';
+import type { Transport } from '../transport.ts';
 import {
   closeOptions,
   type Filters,

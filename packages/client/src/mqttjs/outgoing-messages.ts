@@ -3,7 +3,7 @@
  * and in a store of the program's own, if it has one. What that store holds from an earlier process
  * goes out first.
  */
-import type { PublishResult } from '../engine/publication.ts';
+import type { PublishResult } from '../call-options.ts';
 import { MqttError } from '../errors.ts';
 import { called, type IStore, type StoredPacket } from './store.ts';
 

@@ -4,7 +4,8 @@
  */
 import type { Client } from '../client.ts';
 import { createClient } from '../connect.ts';
-import type { ClientOptions, ClientStream, Transport } from '../options.ts';
+import type { ClientOptions } from '../options.ts';
+import type { ClientStream, Transport } from '../transport.ts';
 import { requireWebSocket, webSocketTransport } from '../web-socket-transport.ts';
 import type { MappedOptions } from './options.ts';
 import type { MqttJsPayload } from './packets.ts';

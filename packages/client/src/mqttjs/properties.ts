@@ -1,6 +1,6 @@
 /** The properties of a message as MQTT.js writes them, and as they are written here. */
 import type { ConnackPacket, PublishProperties } from '@godwit/protocol/client';
-import type { PublishInit, UserProperties } from '../options.ts';
+import type { PublishInit, UserProperties } from '../call-options.ts';
 import { platform } from './platform.ts';
 
 export interface MqttJsProperties {

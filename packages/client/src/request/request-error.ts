@@ -1,7 +1,8 @@
 /** How a responder says that it failed, and what becomes of that at the other end. */
+
+import type { UserProperties } from '../call-options.ts';
 import { MqttError } from '../errors.ts';
 import type { Message } from '../message.ts';
-import type { UserProperties } from '../options.ts';
 
 const name = 'response-status';
 const failure = 'error';

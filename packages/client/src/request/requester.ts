@@ -5,12 +5,12 @@
 import { checkInteger, noMatchingSubscribers } from '@godwit/protocol/client';
 import { type Clock, type Random, systemClock, systemRandom } from '@godwit/runtime';
 import { call, type Settle } from '../call.ts';
+import type { CallOptions, PublishInit } from '../call-options.ts';
 import { milliseconds } from '../check.ts';
 import type { Client } from '../client.ts';
 import { MqttError } from '../errors.ts';
 import * as limits from '../limits.ts';
 import type { Message } from '../message.ts';
-import type { CallOptions, PublishInit } from '../options.ts';
 import { withResolvers } from '../portable.ts';
 import { needsVersion5 } from '../publish-packet.ts';
 import { isFailure, RequestError } from './request-error.ts';

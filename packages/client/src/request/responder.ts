@@ -1,7 +1,8 @@
 /** Answers requests: what a function returns goes to the Response Topic of each. */
+
+import type { Awaitable, CallOptions, SubscribeInit } from '../call-options.ts';
 import type { Client } from '../client.ts';
 import type { Message } from '../message.ts';
-import type { Awaitable, CallOptions, SubscribeInit } from '../options.ts';
 import type { Subscription } from '../subscription.ts';
 import { failureProperties, ResponseError } from './request-error.ts';
 

@@ -2,7 +2,7 @@
  * The client's side of one SCRAM exchange (RFC 5802, section 5): a name, a proof that we know its
  * password, and the check that the server knew it as well.
  */
-import type { AuthExchange } from '../enhanced-auth.ts';
+import type { AuthExchange } from '../auth/auth-method.ts';
 import { hmac, isEqual, type ScramHash, type ScramKeys } from './scram-keys.ts';
 import {
   base64,

@@ -12,7 +12,7 @@ import { encodeClientPacket, type PublishPacket } from '@godwit/protocol/client'
 import * as packetType from '@godwit/protocol/packet-types';
 import type { Clock } from '@godwit/runtime';
 import { Arrivals } from '../engine/arrivals.ts';
-import { Publication } from '../engine/publication.ts';
+import { Publication } from '../journal/publication.ts';
 
 const format = 1;
 const messageHeadBytes = 9;

@@ -3,9 +3,9 @@
  * loop, or while a batch is being written, is the next batch. One promise a batch.
  */
 import type { Clock } from '@godwit/runtime';
-import type { Journal } from '../engine/journal.ts';
-import type { Publication } from '../engine/publication.ts';
 import { MqttError } from '../errors.ts';
+import type { Journal } from '../journal/journal.ts';
+import type { Publication } from '../journal/publication.ts';
 import {
   awaitedFirst,
   awaiting,

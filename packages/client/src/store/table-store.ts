@@ -1,7 +1,7 @@
 /** A session store made of a table: what every adapter has in common. */
-import type { SessionStore, StoredSession } from '../engine/journal.ts';
-import type { Session } from '../engine/session.ts';
+
 import type { MqttError } from '../errors.ts';
+import type { SessionStore, StoredSession, StoreOwner } from '../journal/journal.ts';
 import { readSession } from './session-records.ts';
 import type { StoreTable } from './store-table.ts';
 import { storeFailed, TableJournal } from './table-journal.ts';
@@ -19,7 +19,7 @@ export function tableStore(table: StoreTable): SessionStore {
 
 async function open(
   table: StoreTable,
-  session: Session,
+  session: StoreOwner,
   onFailure: (error: MqttError) => void,
 ): Promise<StoredSession> {
   let entries: Awaited<ReturnType<StoreTable['open']>>;

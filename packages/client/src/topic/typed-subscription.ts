@@ -1,7 +1,7 @@
 /** The messages of a typed topic: decoded and checked, and without those that are not valid. */
 import type { QoS } from '@godwit/protocol/client';
+import type { Awaitable, CallOptions, EachOptions } from '../call-options.ts';
 import type { Message } from '../message.ts';
-import type { Awaitable, CallOptions, EachOptions } from '../options.ts';
 import { readable } from '../readable.ts';
 import type { Subscription } from '../subscription.ts';
 import { InvalidPayloadError } from './invalid-payload-error.ts';

@@ -1,10 +1,15 @@
 /** Topics of which a program knows the parameters and the type of the payload. */
 import { payloadFormatInvalid } from '@godwit/protocol/client';
+import type {
+  CallOptions,
+  PublishCallOptions,
+  PublishInit,
+  PublishResult,
+  SubscribeInit,
+} from '../call-options.ts';
 import type { Client } from '../client.ts';
 import type { Codec } from '../codec/codec.ts';
-import type { PublishResult } from '../engine/publication.ts';
 import type { Message } from '../message.ts';
-import type { CallOptions, PublishCallOptions, PublishInit, SubscribeInit } from '../options.ts';
 import { InvalidPayloadError } from './invalid-payload-error.ts';
 import type { StandardSchema } from './standard-schema.ts';
 import { type TopicParams, TopicTemplate } from './topic-template.ts';

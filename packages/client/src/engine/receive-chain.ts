@@ -1,9 +1,9 @@
 /** The way of a received message through every step of the middleware to the subscriptions. */
 import { implementationSpecificError } from '@godwit/protocol/client';
 import { uncaught } from '../call.ts';
-import type { Deliver } from '../engine/inbound.ts';
-import { Receipt } from '../engine/receipt.ts';
-import type { InboundMessage, Middleware } from './middleware.ts';
+import type { InboundMessage, Middleware } from '../middleware/middleware.ts';
+import type { Deliver } from './inbound.ts';
+import { Receipt } from './receipt.ts';
 
 /** Delivers through the steps; this is `deliver` itself when none wants to see what is received. */
 export function receiveChain(use: readonly Middleware[], deliver: Deliver): Deliver {

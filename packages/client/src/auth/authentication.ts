@@ -13,10 +13,11 @@ import {
 import * as packetType from '@godwit/protocol/packet-types';
 import type { Clock, Timer } from '@godwit/runtime';
 import type { Settle } from '../call.ts';
-import type { AuthExchange, AuthMethod } from '../enhanced-auth.ts';
+import type { Awaitable } from '../call-options.ts';
 import { MqttError } from '../errors.ts';
 import * as limits from '../limits.ts';
-import type { Awaitable, ClientStream } from '../options.ts';
+import type { ClientStream } from '../transport.ts';
+import type { AuthExchange, AuthMethod } from './auth-method.ts';
 
 /** What an authentication does with its connection. */
 export interface AuthenticationHandlers {

@@ -2,9 +2,11 @@
  * What the session asks of a store that outlives the process: it is told of every change before
  * the server can see it, and gives the session back at the next start. Types only.
  */
+
+import type { ConnectPacket } from '@godwit/protocol/client';
+import type { Clock } from '@godwit/runtime';
 import type { MqttError } from '../errors.ts';
 import type { Publication } from './publication.ts';
-import type { Session } from './session.ts';
 
 export interface StoredSession {
   /** False when no server has accepted it yet. */
@@ -45,6 +47,15 @@ export interface Journal {
   close(): Promise<void>;
 }
 
+/** The part of a session that a store uses. */
+export interface StoreOwner {
+  readonly clock: Clock;
+  readonly connect: ConnectPacket;
+  journal: Journal | undefined;
+  /** Makes the next connection resume the session of this client id. */
+  goOn(clientId: string): void;
+}
+
 /**
  * Keeps one session beyond the process: `fileStore` of the entry `./node`, `indexedDbStore` of
  * `./indexed-db`, or one of your own by `tableStore` of `./store`.
@@ -55,5 +66,5 @@ export interface SessionStore {
    * @param onFailure called at most once, when changes cannot be stored
    * @throws MqttError 'store-failed' when it is in use, damaged, or out of reach
    */
-  open(session: Session, onFailure: (error: MqttError) => void): Promise<StoredSession>;
+  open(session: StoreOwner, onFailure: (error: MqttError) => void): Promise<StoredSession>;
 }

@@ -1,18 +1,9 @@
 /** One published message on its way: what it is, how far it has come, and who waits for it. */
-import type { AcknowledgementPacket, PublishPacket, UserProperty } from '@godwit/protocol/client';
+
+import type { AcknowledgementPacket, PublishPacket } from '@godwit/protocol/client';
 import type { Timer } from '@godwit/runtime';
+import type { PublishResult, Until } from '../call-options.ts';
 import type { Line } from '../line.ts';
-import type { Exchange } from './session.ts';
-
-export interface PublishResult {
-  /** 0x00, or 0x10 when the server told that nobody subscribes. Always 0x00 for QoS 0 and 3.x. */
-  readonly reasonCode: number;
-  readonly reasonString?: string;
-  readonly userProperties?: readonly UserProperty[];
-}
-
-/** When `publish` resolves. */
-export type Until = 'sent' | 'stored' | 'acked';
 
 /** The calls that wait for it. */
 interface Waiter {
@@ -22,7 +13,7 @@ interface Waiter {
 
 export const success: PublishResult = { reasonCode: 0 };
 
-export class Publication implements Exchange {
+export class Publication {
   declare readonly packet: PublishPacket;
   /** When its lifetime ends, on the monotonic clock; Infinity where it has no end. */
   declare readonly expiresAt: number;
