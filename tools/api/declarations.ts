@@ -45,5 +45,6 @@ function bare(text: string): string {
 
 /** Lines that name a type of Node's which browsers, and other runtimes, do not have. */
 export function linesWithBuffer(text: string): string[] {
-  return text.split('\n').filter(line => /\bBuffer\b/.test(line));
+  // The quoted name looks the type up, and so compiles without Node's declarations.
+  return text.split('\n').filter(line => /(?<!')\bBuffer\b/.test(line));
 }

@@ -1,16 +1,17 @@
 // index.d.ts
+export type { AuthExchange, AuthMethod } from './auth/auth-method.ts';
+export { type EnhancedAuth, enhancedAuth } from './auth/enhanced-auth.ts';
+export type { Awaitable, CallOptions, CloseOptions, EachOptions, PublishCallOptions, PublishInit, PublishResult, SubscribeInit, Until, UserProperties, } from './call-options.ts';
 export type { Client, ClientEvents, ClientStats, LostSubscription, Undelivered, } from './client.ts';
 export { bytes, type Codec, json, text } from './codec/codec.ts';
 export { connect, createClient, type ServerUrls } from './connect.ts';
-export type { SessionStore } from './engine/journal.ts';
-export type { PublishResult, Until } from './engine/publication.ts';
 export type { ServerSettings } from './engine/server-settings.ts';
-export { type AuthExchange, type AuthMethod, type EnhancedAuth, enhancedAuth, } from './enhanced-auth.ts';
 export { type Delivered, ErrorCode, MqttError, type MqttErrorInit, PublishError, SubscribeError, } from './errors.ts';
+export type { SessionStore } from './journal/journal.ts';
 export type { Message } from './message.ts';
 export { type Metrics, metrics } from './middleware/metrics.ts';
 export type { InboundMessage, Middleware, OutboundMessage, PublishNext, } from './middleware/middleware.ts';
-export type { Attempt, Awaitable, CallOptions, ClientOptions, ClientStream, CloseOptions, Credentials, EachOptions, PublishCallOptions, PublishInit, QueueOptions, ReconnectOptions, SessionOptions, SubscribeInit, TopicAliasOptions, Transport, UserProperties, WillOptions, } from './options.ts';
+export type { Attempt, ClientOptions, Credentials, QueueOptions, ReconnectOptions, SessionOptions, TopicAliasOptions, WillOptions, } from './options.ts';
 export { RequestError, ResponseError } from './request/request-error.ts';
 export { Requester, type RequesterOptions } from './request/requester.ts';
 export { type Responder, type RespondFunction, type RespondInit, respond, } from './request/responder.ts';
@@ -21,141 +22,118 @@ export type { SchemaIssue, SchemaResult, StandardSchema } from './topic/standard
 export type { TopicParams } from './topic/topic-template.ts';
 export type { TypedSubscription } from './topic/typed-subscription.ts';
 export { type OnInvalid, type TopicOptions, type TypedMessage, type TypedSubscribeInit, type TypedTopic, topic, } from './topic/typed-topic.ts';
+export type { ClientStream, Transport } from './transport.ts';
 
-// client.d.ts
-import type { QoS } from '@godwit/protocol/client';
-import type { PublishResult } from './engine/publication.ts';
-import type { ServerSettings } from './engine/server-settings.ts';
-import type { MqttError, PublishError } from './errors.ts';
-import type { Message } from './message.ts';
-import type { CallOptions, CloseOptions, PublishCallOptions, PublishInit, SubscribeInit } from './options.ts';
-import type { Subscription } from './subscription.ts';
-export interface ClientStats {
-    readonly queued: number;
-    readonly queuedBytes: number;
-    readonly inFlight: number;
-    readonly unackedInbound: number;
-    readonly droppedQoS0: number;
-    readonly droppedUnread: number;
-    readonly undelivered: number;
-    readonly reconnects: number;
+// auth/auth-method.d.ts
+import type { Awaitable } from '../call-options.ts';
+export interface AuthExchange {
+    first(): Awaitable<Uint8Array | undefined>;
+    answer(data: Uint8Array | undefined): Awaitable<Uint8Array | undefined>;
+    finish(data: Uint8Array | undefined): Awaitable<void>;
 }
-export interface LostSubscription {
-    readonly subscription: Subscription;
-    readonly filter: string;
-    readonly error: MqttError;
-}
-export interface Undelivered {
-    readonly topic: string;
-    readonly payload: Uint8Array;
-    readonly qos: QoS;
-    readonly error: PublishError;
-}
-export interface ClientEvents {
-    up: ServerSettings;
-    down: MqttError | undefined;
-    subscriptionlost: LostSubscription;
-    unhandled: Message;
-    undelivered: Undelivered;
-}
-export interface Client extends AsyncDisposable {
-    readonly protocolVersion: 5 | 4 | 3;
-    readonly state: 'connecting' | 'connected' | 'waiting' | 'closed';
-    readonly server: ServerSettings | undefined;
-    readonly stats: ClientStats;
-    readonly closed: Promise<MqttError | undefined>;
-    ready(options?: CallOptions): Promise<void>;
-    publish(topic: string, payload: Uint8Array | string, options?: PublishInit & PublishCallOptions): Promise<PublishResult>;
-    subscribe(filter: string | readonly string[], options?: SubscribeInit & CallOptions): Promise<Subscription>;
-    unsubscribe(filter: string | readonly string[], options?: CallOptions): Promise<ReadonlyMap<string, number>>;
-    reauthenticate(options?: CallOptions): Promise<void>;
-    on<E extends keyof ClientEvents>(type: E, listener: (event: ClientEvents[E]) => void, options?: {
-        signal?: AbortSignal;
-        once?: boolean;
-    }): () => void;
-    close(options?: CloseOptions): Promise<void>;
+export interface AuthMethod {
+    readonly method: string;
+    begin(): AuthExchange;
 }
 
-// engine/publication.d.ts
-import type { AcknowledgementPacket, PublishPacket, UserProperty } from '@godwit/protocol/client';
-import type { Timer } from '@godwit/runtime';
-import type { Line } from '../line.ts';
-import type { Exchange } from './session.ts';
+// call-options.d.ts
+import type { QoS, UserProperty } from '@godwit/protocol/client';
+export type Awaitable<T> = T | Promise<T>;
+export type UserProperties = readonly UserProperty[];
+export interface CallOptions {
+    signal?: AbortSignal;
+    timeoutMs?: number;
+}
+export interface PublishInit {
+    qos?: QoS;
+    retain?: boolean;
+    payloadFormatIndicator?: 0 | 1;
+    expiryMs?: number;
+    contentType?: string;
+    responseTopic?: string;
+    correlationData?: Uint8Array;
+    userProperties?: UserProperties;
+}
+export interface PublishCallOptions extends CallOptions {
+    until?: Until;
+}
+export interface SubscribeInit {
+    qos?: QoS;
+    share?: string;
+    noLocal?: boolean;
+    retainAsPublished?: boolean;
+    retainHandling?: 0 | 1 | 2;
+    userProperties?: UserProperties;
+    subscriptionIdentifier?: number;
+    ack?: 'auto' | 'manual';
+    qos0MessagesMax?: number;
+    qos0BytesMax?: number;
+    whenFull?: 'drop' | 'pause';
+}
+export interface CloseOptions extends CallOptions {
+    drain?: boolean;
+    reasonCode?: number;
+    reasonString?: string;
+    sessionExpiryMs?: number | 'never';
+    userProperties?: UserProperties;
+}
+export interface EachOptions<M> {
+    concurrency?: number;
+    keyBy?(message: M): unknown;
+    onError?(error: unknown, message: M): 'ack' | 'nack' | 'abandon' | 'stop';
+}
+export type Until = 'sent' | 'stored' | 'acked';
 export interface PublishResult {
     readonly reasonCode: number;
     readonly reasonString?: string;
     readonly userProperties?: readonly UserProperty[];
 }
-export type Until = 'sent' | 'stored' | 'acked';
-interface Waiter {
-    resolve(result: PublishResult): void;
+
+// auth/enhanced-auth.d.ts
+import type { ConnectPacket } from '@godwit/protocol/client';
+import type { Clock } from '@godwit/runtime';
+import type { AuthMethod } from './auth-method.ts';
+import { Authentication } from './authentication.ts';
+export interface EnhancedAuth extends AuthMethod {
+    start(clock: Clock, timeoutMs: number, connect: ConnectPacket): Promise<Authentication>;
+}
+export declare function enhancedAuth(method: AuthMethod): EnhancedAuth;
+
+// auth/authentication.d.ts
+import { type AuthPacket, type AuthProperties } from '@godwit/protocol/client';
+import type { Clock } from '@godwit/runtime';
+import type { Settle } from '../call.ts';
+import { MqttError } from '../errors.ts';
+import type { ClientStream } from '../transport.ts';
+import type { AuthMethod } from './auth-method.ts';
+export interface AuthenticationHandlers {
+    send(packet: AuthPacket): boolean;
+    fail(error: unknown): void;
+}
+export declare class Authentication {
+    #private;
+    constructor(auth: AuthMethod, clock: Clock, timeoutMs: number);
+    begin(): Promise<Uint8Array | undefined>;
+    open(handlers: AuthenticationHandlers): void;
+    onAuth({ reasonCode, properties }: AuthPacket, isConnected: boolean): void;
+    onConnack(properties: AuthProperties | undefined, stream: ClientStream, then: () => void): void;
+    again(waiter: Settle<void>): void;
+    down(error: MqttError): void;
+}
+
+// call.d.ts
+import type { Clock } from '@godwit/runtime';
+import type { CallOptions } from './call-options.ts';
+import { MqttError } from './errors.ts';
+export interface Settle<T> {
+    resolve(value: T): void;
     reject(error: unknown): void;
 }
-export declare const success: PublishResult;
-export declare class Publication implements Exchange {
-    readonly packet: PublishPacket;
-    readonly expiresAt: number;
-    readonly until: Until;
-    waiter: Waiter | undefined;
-    wasSent: boolean;
-    line: Line<Publication> | undefined;
-    timer: Timer | undefined;
-    isSettled: boolean;
-    isAnswered: boolean;
-    sequence: number;
-    received: AcknowledgementPacket | undefined;
-    constructor(packet: PublishPacket, expiresAt: number, until: Until, waiter?: Waiter);
-    get size(): number;
-    answer(): void;
-}
-export {};
-
-// line.d.ts
-export declare class Line<T> {
-    #private;
-    get size(): number;
-    push(item: T): void;
-    peek(): T | undefined;
-    delete(item: T): boolean;
-    unshift(items: readonly T[]): void;
-    all(): T[];
-}
-
-// engine/session.d.ts
-import type { ConnectPacket, ProtocolVersion, PublishPacket, SubscribePacket, UnsubscribePacket } from '@godwit/protocol/client';
-import { type Clock, type Random } from '@godwit/runtime';
-import { MqttError } from '../errors.ts';
-import type { ClientOptions } from '../options.ts';
-import { type Settings } from '../settings.ts';
-import type { Connection } from './connection.ts';
-import type { Journal } from './journal.ts';
-import type { ServerSettings } from './server-settings.ts';
-export interface Exchange {
-    readonly packet: PublishPacket | SubscribePacket | UnsubscribePacket;
-}
-export declare class Session {
-    #private;
-    readonly settings: Settings;
-    readonly clock: Clock;
-    readonly random: Random;
-    readonly version: ProtocolVersion;
-    readonly receiveMaximum: number;
-    connect: ConnectPacket;
-    connection: Connection | undefined;
-    server: ServerSettings | undefined;
-    journal: Journal | undefined;
-    isClosing: boolean;
-    ended: MqttError | undefined;
-    readonly open: Map<number, Exchange>;
-    constructor(options: ClientOptions);
-    get obstacle(): MqttError | undefined;
-    get hasRoom(): boolean;
-    goOn(clientId: string): void;
-    whenStored(call: () => void): void;
-    begin(exchange: Exchange): void;
-    restore(exchange: Exchange): void;
-    end({ packet }: Exchange): void;
-}
+export declare function call<T>({ clock, obstacle }: {
+    clock: Clock;
+    obstacle: MqttError | undefined;
+}, { signal, timeoutMs }: CallOptions, begin: (settle: Settle<T>) => void, giveUp?: (error: MqttError) => unknown): Promise<T>;
+export declare function uncaught(error: unknown): void;
 
 // errors.d.ts
 export declare const ErrorCode: {
@@ -212,257 +190,68 @@ export declare class SubscribeError extends MqttError {
     constructor(refused: ReadonlyMap<string, number>, reasonString?: string);
 }
 
-// options.d.ts
-import type { QoS, UserProperty } from '@godwit/protocol/client';
-import type { Clock, Random } from '@godwit/runtime';
+// transport.d.ts
 import type { ByteStream } from '@godwit/transport';
-import type { SessionStore } from './engine/journal.ts';
-import type { Until } from './engine/publication.ts';
-import type { EnhancedAuth } from './enhanced-auth.ts';
-import type { MqttError } from './errors.ts';
-import type { Middleware } from './middleware/middleware.ts';
-export type Awaitable<T> = T | Promise<T>;
-export type UserProperties = readonly UserProperty[];
-export interface CallOptions {
-    signal?: AbortSignal;
-    timeoutMs?: number;
-}
 export type ClientStream = Pick<ByteStream, 'open' | 'write' | 'end' | 'destroy'> & Partial<Pick<ByteStream, 'pause' | 'resume'>>;
 export type Transport = (url: URL, options: {
     signal: AbortSignal;
 }) => Promise<ClientStream>;
-export interface Credentials {
-    username?: string;
-    password?: string | Uint8Array;
-}
-export interface Attempt {
-    readonly number: number;
-    readonly url: URL;
-}
-export interface ReconnectOptions {
-    minMs?: number;
-    maxMs?: number;
-    jitter?: 'full' | 'decorrelated' | 'none';
-    resetAfterMs?: number;
-    retry?(error: MqttError, attempt: Attempt): boolean | number;
-    followServerReference?: boolean;
-}
-export interface SessionOptions {
-    cleanStart?: boolean | 'first';
-    expiryMs?: number | 'never';
-    store?: SessionStore;
-}
-export interface PublishInit {
-    qos?: QoS;
-    retain?: boolean;
-    payloadFormatIndicator?: 0 | 1;
-    expiryMs?: number;
-    contentType?: string;
-    responseTopic?: string;
-    correlationData?: Uint8Array;
-    userProperties?: UserProperties;
-}
-export interface PublishCallOptions extends CallOptions {
-    until?: Until;
-}
-export interface WillOptions extends PublishInit {
-    topic: string;
-    payload: Uint8Array | string;
-    delayMs?: number;
-}
-export interface QueueOptions {
-    messagesMax?: number;
-    bytesMax?: number;
-    whenFull?: 'wait' | 'reject' | 'drop-oldest';
-    qos0Offline?: 'reject' | 'drop' | 'queue';
-}
-export interface TopicAliasOptions {
-    outbound?: 'auto' | 'off';
-    inboundMaximum?: number;
-}
-export interface ClientOptions {
-    clientId?: string;
-    protocolVersion?: 5 | 4 | 3;
-    transport?: Transport;
-    credentials?: Credentials | ((attempt: Attempt) => Awaitable<Credentials>);
-    auth?: EnhancedAuth;
-    session?: SessionOptions;
-    will?: WillOptions;
-    keepAliveMs?: number;
-    reconnect?: false | ReconnectOptions;
-    connectTimeoutMs?: number;
-    receiveMaximum?: number;
-    maximumPacketSize?: number;
-    queue?: QueueOptions;
-    requestResponseInformation?: boolean;
-    topicAliases?: TopicAliasOptions;
-    inflightMax?: number;
-    userProperties?: UserProperties;
-    use?: readonly Middleware[];
-    clock?: Clock;
-    random?: Random;
-}
-export interface SubscribeInit {
-    qos?: QoS;
-    share?: string;
-    noLocal?: boolean;
-    retainAsPublished?: boolean;
-    retainHandling?: 0 | 1 | 2;
-    userProperties?: UserProperties;
-    subscriptionIdentifier?: number;
-    ack?: 'auto' | 'manual';
-    qos0MessagesMax?: number;
-    qos0BytesMax?: number;
-}
-export interface CloseOptions extends CallOptions {
-    drain?: boolean;
-    reasonCode?: number;
-    reasonString?: string;
-    sessionExpiryMs?: number | 'never';
-}
-export interface EachOptions<M> {
-    concurrency?: number;
-    keyBy?(message: M): unknown;
-    onError?(error: unknown, message: M): 'ack' | 'nack' | 'stop';
-}
 
-// engine/journal.d.ts
-import type { MqttError } from '../errors.ts';
-import type { Publication } from './publication.ts';
-import type { Session } from './session.ts';
-export interface StoredSession {
-    readonly isKnown: boolean;
-    readonly messages: readonly Publication[];
-    readonly inbound: readonly number[];
+// client.d.ts
+import type { QoS } from '@godwit/protocol/client';
+import type { CallOptions, CloseOptions, PublishCallOptions, PublishInit, PublishResult, SubscribeInit } from './call-options.ts';
+import type { ServerSettings } from './engine/server-settings.ts';
+import type { MqttError, PublishError } from './errors.ts';
+import type { Message } from './message.ts';
+import type { Subscription } from './subscription.ts';
+export interface ClientStats {
+    readonly queued: number;
+    readonly queuedBytes: number;
+    readonly inFlight: number;
+    readonly unackedInbound: number;
+    readonly droppedQoS0: number;
+    readonly droppedUnread: number;
+    readonly undelivered: number;
+    readonly reconnects: number;
 }
-export interface Journal {
-    add(publication: Publication): void;
-    sent(publication: Publication): void;
-    received(publication: Publication): void;
-    unsent(publication: Publication): void;
-    remove(publication: Publication): void;
-    remember(packetId: number): void;
-    forget(packetId: number): void;
-    name(clientId: string): void;
-    whenStored(call: () => void): void;
-    close(): Promise<void>;
+export interface LostSubscription {
+    readonly subscription: Subscription;
+    readonly filter: string;
+    readonly error: MqttError;
 }
-export interface SessionStore {
-    open(session: Session, onFailure: (error: MqttError) => void): Promise<StoredSession>;
-}
-
-// enhanced-auth.d.ts
-import type { ConnectPacket } from '@godwit/protocol/client';
-import type { Clock } from '@godwit/runtime';
-import { Authentication } from './engine/authentication.ts';
-import type { Awaitable } from './options.ts';
-export interface AuthExchange {
-    first(): Awaitable<Uint8Array | undefined>;
-    answer(data: Uint8Array | undefined): Awaitable<Uint8Array | undefined>;
-    finish(data: Uint8Array | undefined): Awaitable<void>;
-}
-export interface AuthMethod {
-    readonly method: string;
-    begin(): AuthExchange;
-}
-export interface EnhancedAuth extends AuthMethod {
-    start(clock: Clock, timeoutMs: number, connect: ConnectPacket): Promise<Authentication>;
-}
-export declare function enhancedAuth(method: AuthMethod): EnhancedAuth;
-
-// engine/authentication.d.ts
-import { type AuthPacket, type AuthProperties } from '@godwit/protocol/client';
-import type { Clock } from '@godwit/runtime';
-import type { Settle } from '../call.ts';
-import type { AuthMethod } from '../enhanced-auth.ts';
-import { MqttError } from '../errors.ts';
-import type { ClientStream } from '../options.ts';
-export interface AuthenticationHandlers {
-    send(packet: AuthPacket): boolean;
-    fail(error: unknown): void;
-}
-export declare class Authentication {
-    #private;
-    constructor(auth: AuthMethod, clock: Clock, timeoutMs: number);
-    begin(): Promise<Uint8Array | undefined>;
-    open(handlers: AuthenticationHandlers): void;
-    onAuth({ reasonCode, properties }: AuthPacket, isConnected: boolean): void;
-    onConnack(properties: AuthProperties | undefined, stream: ClientStream, then: () => void): void;
-    again(waiter: Settle<void>): void;
-    down(error: MqttError): void;
-}
-
-// call.d.ts
-import type { Session } from './engine/session.ts';
-import { MqttError } from './errors.ts';
-import type { CallOptions } from './options.ts';
-export interface Settle<T> {
-    resolve(value: T): void;
-    reject(error: unknown): void;
-}
-export declare function call<T>({ clock, obstacle }: Pick<Session, 'clock' | 'obstacle'>, { signal, timeoutMs }: CallOptions, begin: (settle: Settle<T>) => void, giveUp?: (error: MqttError) => unknown): Promise<T>;
-export declare function uncaught(error: unknown): void;
-
-// middleware/middleware.d.ts
-import type { PublishProperties, QoS } from '@godwit/protocol/client';
-import type { PublishResult } from '../engine/publication.ts';
-import type { PublishCallOptions, PublishInit } from '../options.ts';
-export interface OutboundMessage {
-    readonly protocolVersion: 5 | 4 | 3;
+export interface Undelivered {
     readonly topic: string;
-    readonly payload: Uint8Array | string;
-    readonly options: Readonly<PublishInit & PublishCallOptions>;
-}
-export type PublishNext = (message: OutboundMessage) => Promise<PublishResult>;
-export interface InboundMessage {
-    readonly topic: string;
+    readonly payload: Uint8Array;
     readonly qos: QoS;
-    readonly retain: boolean;
-    readonly dup: boolean;
-    payload: Uint8Array;
-    properties: Readonly<PublishProperties>;
-    finish(reasonCode: number): void;
-    onDone(listener: (reasonCode: number) => void): void;
+    readonly error: PublishError;
 }
-export interface Middleware {
-    publish?(message: OutboundMessage, next: PublishNext): Promise<PublishResult>;
-    receive?(message: InboundMessage, next: () => void): void;
+export interface ClientEvents {
+    up: ServerSettings;
+    down: MqttError | undefined;
+    subscriptionlost: LostSubscription;
+    unhandled: Message;
+    undelivered: Undelivered;
+    oversized?: {
+        readonly topic: string;
+        readonly bytes: number;
+    };
 }
-
-// settings.d.ts
-import type { ConnectPacket } from '@godwit/protocol/client';
-import type { ClientOptions, CloseOptions, QueueOptions, ReconnectOptions } from './options.ts';
-export type Settings = ClientOptions & QueueOptions & ReconnectOptions & {
-    outbound?: 'auto' | 'off';
-};
-export declare const checks: {
-    of(settings: Settings): void;
-    close(options: CloseOptions, connect: ConnectPacket): void;
-};
-export declare function settings(options: ClientOptions): Settings;
-
-// engine/connection.d.ts
-import { type ClientPacket, type ConnectPacket, type DisconnectPacket, type ServerPacket } from '@godwit/protocol/client';
-import type { Settle } from '../call.ts';
-import { MqttError } from '../errors.ts';
-import type { ClientStream } from '../options.ts';
-import type { Authentication } from './authentication.ts';
-import { type ServerSettings } from './server-settings.ts';
-import type { Session } from './session.ts';
-export interface ConnectionHandlers {
-    onUp(server: ServerSettings): void;
-    onPacket(packet: ServerPacket): void;
-    onDown(error: MqttError | undefined): void;
-}
-export declare class Connection {
-    #private;
-    constructor(session: Session, stream: ClientStream, connect: ConnectPacket, handlers: ConnectionHandlers, authentication?: Authentication);
-    send(packet: ClientPacket, onTaken?: (taken: boolean) => void): boolean;
-    reauthenticate(waiter: Settle<void>): void;
-    probe(): void;
-    end(packet: DisconnectPacket): void;
-    destroy(error: MqttError | undefined): void;
-    fail(error: unknown): void;
+export interface Client extends AsyncDisposable {
+    readonly protocolVersion: 5 | 4 | 3;
+    readonly state: 'connecting' | 'connected' | 'waiting' | 'closed';
+    readonly server: ServerSettings | undefined;
+    readonly stats: ClientStats;
+    readonly closed: Promise<MqttError | undefined>;
+    ready(options?: CallOptions): Promise<void>;
+    publish(topic: string, payload: Uint8Array | string, options?: PublishInit & PublishCallOptions): Promise<PublishResult>;
+    subscribe(filter: string | readonly string[], options?: SubscribeInit & CallOptions): Promise<Subscription>;
+    unsubscribe(filter: string | readonly string[], options?: CallOptions): Promise<ReadonlyMap<string, number>>;
+    reauthenticate(options?: CallOptions): Promise<void>;
+    on<E extends keyof ClientEvents>(type: E, listener: (event: Required<ClientEvents>[E]) => void, options?: {
+        signal?: AbortSignal;
+        once?: boolean;
+    }): () => void;
+    close(options?: CloseOptions): Promise<void>;
 }
 
 // engine/server-settings.d.ts
@@ -490,8 +279,8 @@ export declare function notSupported(what: string): MqttError;
 
 // message.d.ts
 import { type PublishPacket, type QoS } from '@godwit/protocol/client';
-import type { Receipt } from './engine/receipt.ts';
-import type { PublishInit, UserProperties } from './options.ts';
+import type { PublishInit, UserProperties } from './call-options.ts';
+import { type Receipt } from './engine/receipt.ts';
 export declare class Message implements Readonly<PublishInit> {
     #private;
     readonly topic: string;
@@ -511,9 +300,11 @@ export declare class Message implements Readonly<PublishInit> {
     json<T = unknown>(): T;
     ack(): void;
     nack(reasonCode: number): void;
+    abandon(): void;
 }
 
 // engine/receipt.d.ts
+export declare const abandoned = 256;
 export declare class Receipt {
     #private;
     readonly packetId: number;
@@ -530,8 +321,8 @@ export declare class Receipt {
 
 // subscription.d.ts
 import type { QoS } from '@godwit/protocol/client';
+import type { Awaitable, CallOptions, EachOptions } from './call-options.ts';
 import type { Message } from './message.ts';
-import type { Awaitable, CallOptions, EachOptions } from './options.ts';
 export interface Subscription extends AsyncIterable<Message, undefined>, AsyncDisposable {
     readonly granted: ReadonlyMap<string, QoS>;
     readonly refused: ReadonlyMap<string, number>;
@@ -555,11 +346,176 @@ export declare function text(): Codec<string>;
 export declare function bytes(): Codec<Uint8Array>;
 
 // connect.d.ts
+import type { CallOptions } from './call-options.ts';
 import type { Client } from './client.ts';
-import type { CallOptions, ClientOptions } from './options.ts';
+import type { ClientOptions } from './options.ts';
 export type ServerUrls = string | URL | readonly (string | URL)[];
 export declare function connect(urls: ServerUrls, options?: ClientOptions & CallOptions): Promise<Client>;
 export declare function createClient(urls: ServerUrls, options?: ClientOptions): Client;
+
+// options.d.ts
+import type { Clock, Random } from '@godwit/runtime';
+import type { EnhancedAuth } from './auth/enhanced-auth.ts';
+import type { Awaitable, PublishInit, UserProperties } from './call-options.ts';
+import type { MqttError } from './errors.ts';
+import type { SessionStore } from './journal/journal.ts';
+import type { Middleware } from './middleware/middleware.ts';
+import type { Transport } from './transport.ts';
+export interface Credentials {
+    username?: string;
+    password?: string | Uint8Array;
+}
+export interface Attempt {
+    readonly number: number;
+    readonly url: URL;
+}
+export interface ReconnectOptions {
+    minMs?: number;
+    maxMs?: number;
+    jitter?: 'full' | 'decorrelated' | 'none';
+    resetAfterMs?: number;
+    retry?(error: MqttError, attempt: Attempt): boolean | number;
+    followServerReference?: boolean;
+}
+export interface SessionOptions {
+    cleanStart?: boolean | 'first';
+    expiryMs?: number | 'never';
+    store?: SessionStore;
+}
+export interface WillOptions extends PublishInit {
+    topic: string;
+    payload: Uint8Array | string;
+    delayMs?: number;
+}
+export interface QueueOptions {
+    messagesMax?: number;
+    bytesMax?: number;
+    whenFull?: 'wait' | 'reject' | 'drop-oldest';
+    qos0Offline?: 'reject' | 'drop' | 'queue';
+    triesMax?: number;
+}
+export interface TopicAliasOptions {
+    outbound?: 'auto' | 'off';
+    inboundMaximum?: number;
+}
+export interface ClientOptions {
+    clientId?: string;
+    protocolVersion?: 5 | 4 | 3;
+    transport?: Transport;
+    credentials?: Credentials | ((attempt: Attempt) => Awaitable<Credentials>);
+    auth?: EnhancedAuth;
+    session?: SessionOptions;
+    will?: WillOptions;
+    keepAliveMs?: number;
+    reconnect?: false | ReconnectOptions;
+    connectTimeoutMs?: number;
+    receiveMaximum?: number;
+    maximumPacketSize?: number;
+    queue?: QueueOptions;
+    requestResponseInformation?: boolean;
+    topicAliases?: TopicAliasOptions;
+    inflightMax?: number;
+    userProperties?: UserProperties;
+    use?: readonly Middleware[];
+    clock?: Clock;
+    random?: Random;
+}
+
+// journal/journal.d.ts
+import type { ConnectPacket } from '@godwit/protocol/client';
+import type { Clock } from '@godwit/runtime';
+import type { MqttError } from '../errors.ts';
+import type { Publication } from './publication.ts';
+export interface StoredSession {
+    readonly isKnown: boolean;
+    readonly messages: readonly Publication[];
+    readonly inbound: readonly number[];
+}
+export interface Journal {
+    add(publication: Publication): void;
+    sent(publication: Publication): void;
+    received(publication: Publication): void;
+    unsent(publication: Publication): void;
+    remove(publication: Publication): void;
+    remember(packetId: number): void;
+    forget(packetId: number): void;
+    name(clientId: string): void;
+    whenStored(call: () => void): void;
+    close(): Promise<void>;
+}
+export interface StoreOwner {
+    readonly clock: Clock;
+    readonly connect: ConnectPacket;
+    journal: Journal | undefined;
+    goOn(clientId: string): void;
+}
+export interface SessionStore {
+    open(session: StoreOwner, onFailure: (error: MqttError) => void): Promise<StoredSession>;
+}
+
+// journal/publication.d.ts
+import type { AcknowledgementPacket, PublishPacket } from '@godwit/protocol/client';
+import type { Timer } from '@godwit/runtime';
+import type { PublishResult, Until } from '../call-options.ts';
+import type { Line } from '../line.ts';
+interface Waiter {
+    resolve(result: PublishResult): void;
+    reject(error: unknown): void;
+}
+export declare const success: PublishResult;
+export declare class Publication {
+    readonly packet: PublishPacket;
+    readonly expiresAt: number;
+    readonly until: Until;
+    waiter: Waiter | undefined;
+    wasSent: boolean;
+    line: Line<Publication> | undefined;
+    timer: Timer | undefined;
+    isSettled: boolean;
+    isAnswered: boolean;
+    sequence: number;
+    received: AcknowledgementPacket | undefined;
+    constructor(packet: PublishPacket, expiresAt: number, until: Until, waiter?: Waiter);
+    get size(): number;
+    answer(): void;
+}
+export {};
+
+// line.d.ts
+export declare class Line<T> {
+    #private;
+    get size(): number;
+    push(item: T): void;
+    peek(): T | undefined;
+    delete(item: T): boolean;
+    unshift(items: readonly T[]): void;
+    all(): T[];
+}
+
+// middleware/middleware.d.ts
+import type { PublishProperties, QoS } from '@godwit/protocol/client';
+import type { PublishCallOptions, PublishInit, PublishResult } from '../call-options.ts';
+export interface OutboundMessage {
+    readonly protocolVersion: 5 | 4 | 3;
+    readonly topic: string;
+    readonly payload: Uint8Array | string;
+    readonly options: Readonly<PublishInit & PublishCallOptions>;
+}
+export type PublishNext = (message: OutboundMessage) => Promise<PublishResult>;
+export interface InboundMessage {
+    readonly topic: string;
+    readonly qos: QoS;
+    readonly retain: boolean;
+    readonly dup: boolean;
+    payload: Uint8Array;
+    properties: Readonly<PublishProperties>;
+    finish(reasonCode: number): void;
+    onDone(listener: (reasonCode: number) => void): void;
+}
+export interface Middleware {
+    publish?(message: OutboundMessage, next: PublishNext): Promise<PublishResult>;
+    receive?(message: InboundMessage, next: () => void): void;
+}
 
 // middleware/metrics.d.ts
 import type { Middleware } from './middleware.ts';
@@ -576,9 +532,9 @@ export interface Metrics extends Middleware {
 export declare function metrics(): Metrics;
 
 // request/request-error.d.ts
+import type { UserProperties } from '../call-options.ts';
 import { MqttError } from '../errors.ts';
 import type { Message } from '../message.ts';
-import type { UserProperties } from '../options.ts';
 export declare const failureProperties: UserProperties;
 export declare function isFailure({ userProperties }: Message): boolean;
 export declare class ResponseError extends Error {
@@ -591,9 +547,9 @@ export declare class RequestError extends MqttError {
 
 // request/requester.d.ts
 import { type Clock, type Random } from '@godwit/runtime';
+import type { CallOptions, PublishInit } from '../call-options.ts';
 import type { Client } from '../client.ts';
 import type { Message } from '../message.ts';
-import type { CallOptions, PublishInit } from '../options.ts';
 export interface RequesterOptions {
     responseTopic?: string;
     outstandingMax?: number;
@@ -609,9 +565,9 @@ export declare class Requester {
 }
 
 // request/responder.d.ts
+import type { Awaitable, CallOptions, SubscribeInit } from '../call-options.ts';
 import type { Client } from '../client.ts';
 import type { Message } from '../message.ts';
-import type { Awaitable, CallOptions, SubscribeInit } from '../options.ts';
 import type { Subscription } from '../subscription.ts';
 export interface RespondInit extends Omit<SubscribeInit, 'ack'> {
     concurrency?: number;
@@ -685,8 +641,8 @@ export {};
 
 // topic/typed-subscription.d.ts
 import type { QoS } from '@godwit/protocol/client';
+import type { Awaitable, CallOptions, EachOptions } from '../call-options.ts';
 import type { Message } from '../message.ts';
-import type { Awaitable, CallOptions, EachOptions } from '../options.ts';
 import type { Subscription } from '../subscription.ts';
 import { InvalidPayloadError } from './invalid-payload-error.ts';
 export declare class TypedSubscription<M> implements AsyncIterable<M>, AsyncDisposable {
@@ -703,11 +659,10 @@ export declare class TypedSubscription<M> implements AsyncIterable<M>, AsyncDisp
 }
 
 // topic/typed-topic.d.ts
+import type { CallOptions, PublishCallOptions, PublishInit, PublishResult, SubscribeInit } from '../call-options.ts';
 import type { Client } from '../client.ts';
 import type { Codec } from '../codec/codec.ts';
-import type { PublishResult } from '../engine/publication.ts';
 import type { Message } from '../message.ts';
-import type { CallOptions, PublishCallOptions, PublishInit, SubscribeInit } from '../options.ts';
 import { InvalidPayloadError } from './invalid-payload-error.ts';
 import type { StandardSchema } from './standard-schema.ts';
 import { type TopicParams } from './topic-template.ts';

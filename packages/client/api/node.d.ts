@@ -2,8 +2,8 @@
 import type { Client } from './client.ts';
 import { type ServerUrls } from './connect.ts';
 import './explain.ts';
+import type { CallOptions } from './call-options.ts';
 import { type NodeClientOptions } from './node-transport.ts';
-import type { CallOptions } from './options.ts';
 export type { TlsClientOptions } from '@godwit/transport/connect';
 export { fileStore } from './file-store/file-store.ts';
 export type { NodeClientOptions } from './node-transport.ts';
@@ -12,11 +12,10 @@ export declare function createClient(urls: ServerUrls, options?: NodeClientOptio
 
 // client.d.ts
 import type { QoS } from '@godwit/protocol/client';
-import type { PublishResult } from './engine/publication.ts';
+import type { CallOptions, CloseOptions, PublishCallOptions, PublishInit, PublishResult, SubscribeInit } from './call-options.ts';
 import type { ServerSettings } from './engine/server-settings.ts';
 import type { MqttError, PublishError } from './errors.ts';
 import type { Message } from './message.ts';
-import type { CallOptions, CloseOptions, PublishCallOptions, PublishInit, SubscribeInit } from './options.ts';
 import type { Subscription } from './subscription.ts';
 export interface ClientStats {
     readonly queued: number;
@@ -45,6 +44,10 @@ export interface ClientEvents {
     subscriptionlost: LostSubscription;
     unhandled: Message;
     undelivered: Undelivered;
+    oversized?: {
+        readonly topic: string;
+        readonly bytes: number;
+    };
 }
 export interface Client extends AsyncDisposable {
     readonly protocolVersion: 5 | 4 | 3;
@@ -57,93 +60,88 @@ export interface Client extends AsyncDisposable {
     subscribe(filter: string | readonly string[], options?: SubscribeInit & CallOptions): Promise<Subscription>;
     unsubscribe(filter: string | readonly string[], options?: CallOptions): Promise<ReadonlyMap<string, number>>;
     reauthenticate(options?: CallOptions): Promise<void>;
-    on<E extends keyof ClientEvents>(type: E, listener: (event: ClientEvents[E]) => void, options?: {
+    on<E extends keyof ClientEvents>(type: E, listener: (event: Required<ClientEvents>[E]) => void, options?: {
         signal?: AbortSignal;
         once?: boolean;
     }): () => void;
     close(options?: CloseOptions): Promise<void>;
 }
 
-// engine/publication.d.ts
-import type { AcknowledgementPacket, PublishPacket, UserProperty } from '@godwit/protocol/client';
-import type { Timer } from '@godwit/runtime';
-import type { Line } from '../line.ts';
-import type { Exchange } from './session.ts';
+// call-options.d.ts
+import type { QoS, UserProperty } from '@godwit/protocol/client';
+export type Awaitable<T> = T | Promise<T>;
+export type UserProperties = readonly UserProperty[];
+export interface CallOptions {
+    signal?: AbortSignal;
+    timeoutMs?: number;
+}
+export interface PublishInit {
+    qos?: QoS;
+    retain?: boolean;
+    payloadFormatIndicator?: 0 | 1;
+    expiryMs?: number;
+    contentType?: string;
+    responseTopic?: string;
+    correlationData?: Uint8Array;
+    userProperties?: UserProperties;
+}
+export interface PublishCallOptions extends CallOptions {
+    until?: Until;
+}
+export interface SubscribeInit {
+    qos?: QoS;
+    share?: string;
+    noLocal?: boolean;
+    retainAsPublished?: boolean;
+    retainHandling?: 0 | 1 | 2;
+    userProperties?: UserProperties;
+    subscriptionIdentifier?: number;
+    ack?: 'auto' | 'manual';
+    qos0MessagesMax?: number;
+    qos0BytesMax?: number;
+    whenFull?: 'drop' | 'pause';
+}
+export interface CloseOptions extends CallOptions {
+    drain?: boolean;
+    reasonCode?: number;
+    reasonString?: string;
+    sessionExpiryMs?: number | 'never';
+    userProperties?: UserProperties;
+}
+export interface EachOptions<M> {
+    concurrency?: number;
+    keyBy?(message: M): unknown;
+    onError?(error: unknown, message: M): 'ack' | 'nack' | 'abandon' | 'stop';
+}
+export type Until = 'sent' | 'stored' | 'acked';
 export interface PublishResult {
     readonly reasonCode: number;
     readonly reasonString?: string;
     readonly userProperties?: readonly UserProperty[];
 }
-export type Until = 'sent' | 'stored' | 'acked';
-interface Waiter {
-    resolve(result: PublishResult): void;
-    reject(error: unknown): void;
-}
-export declare const success: PublishResult;
-export declare class Publication implements Exchange {
-    readonly packet: PublishPacket;
-    readonly expiresAt: number;
-    readonly until: Until;
-    waiter: Waiter | undefined;
-    wasSent: boolean;
-    line: Line<Publication> | undefined;
-    timer: Timer | undefined;
-    isSettled: boolean;
-    isAnswered: boolean;
-    sequence: number;
-    received: AcknowledgementPacket | undefined;
-    constructor(packet: PublishPacket, expiresAt: number, until: Until, waiter?: Waiter);
-    get size(): number;
-    answer(): void;
-}
-export {};
 
-// line.d.ts
-export declare class Line<T> {
-    #private;
-    get size(): number;
-    push(item: T): void;
-    peek(): T | undefined;
-    delete(item: T): boolean;
-    unshift(items: readonly T[]): void;
-    all(): T[];
-}
-
-// engine/session.d.ts
-import type { ConnectPacket, ProtocolVersion, PublishPacket, SubscribePacket, UnsubscribePacket } from '@godwit/protocol/client';
-import { type Clock, type Random } from '@godwit/runtime';
+// engine/server-settings.d.ts
+import type { ConnackPacket, ConnectPacket, QoS, SubscribePacket, UnsubscribePacket } from '@godwit/protocol/client';
 import { MqttError } from '../errors.ts';
-import type { ClientOptions } from '../options.ts';
-import { type Settings } from '../settings.ts';
-import type { Connection } from './connection.ts';
-import type { Journal } from './journal.ts';
-import type { ServerSettings } from './server-settings.ts';
-export interface Exchange {
-    readonly packet: PublishPacket | SubscribePacket | UnsubscribePacket;
-}
-export declare class Session {
-    #private;
-    readonly settings: Settings;
-    readonly clock: Clock;
-    readonly random: Random;
-    readonly version: ProtocolVersion;
+export interface ServerSettings {
+    readonly sessionPresent: boolean;
+    readonly clientId: string;
+    readonly keepAliveMs: number;
+    readonly sessionExpiryMs: number;
     readonly receiveMaximum: number;
-    connect: ConnectPacket;
-    connection: Connection | undefined;
-    server: ServerSettings | undefined;
-    journal: Journal | undefined;
-    isClosing: boolean;
-    ended: MqttError | undefined;
-    readonly open: Map<number, Exchange>;
-    constructor(options: ClientOptions);
-    get obstacle(): MqttError | undefined;
-    get hasRoom(): boolean;
-    goOn(clientId: string): void;
-    whenStored(call: () => void): void;
-    begin(exchange: Exchange): void;
-    restore(exchange: Exchange): void;
-    end({ packet }: Exchange): void;
+    readonly maximumPacketSize: number;
+    readonly maximumQoS: QoS;
+    readonly topicAliasMaximum: number;
+    readonly retainAvailable: boolean;
+    readonly wildcardSubscriptionAvailable: boolean;
+    readonly subscriptionIdentifierAvailable: boolean;
+    readonly sharedSubscriptionAvailable: boolean;
+    readonly connack: Readonly<ConnackPacket>;
 }
+export declare function serverSettings(connect: ConnectPacket, connack: ConnackPacket): ServerSettings;
+export declare function requireOffered(server: ServerSettings, packet: SubscribePacket | UnsubscribePacket): void;
+export declare function asOffered<P extends SubscribePacket | UnsubscribePacket>({ subscriptionIdentifierAvailable }: ServerSettings, packet: P): P;
+export declare function notSupported(what: string): MqttError;
 
 // errors.d.ts
 export declare const ErrorCode: {
@@ -200,25 +198,79 @@ export declare class SubscribeError extends MqttError {
     constructor(refused: ReadonlyMap<string, number>, reasonString?: string);
 }
 
-// options.d.ts
-import type { QoS, UserProperty } from '@godwit/protocol/client';
-import type { Clock, Random } from '@godwit/runtime';
-import type { ByteStream } from '@godwit/transport';
-import type { SessionStore } from './engine/journal.ts';
-import type { Until } from './engine/publication.ts';
-import type { EnhancedAuth } from './enhanced-auth.ts';
-import type { MqttError } from './errors.ts';
-import type { Middleware } from './middleware/middleware.ts';
-export type Awaitable<T> = T | Promise<T>;
-export type UserProperties = readonly UserProperty[];
-export interface CallOptions {
-    signal?: AbortSignal;
-    timeoutMs?: number;
+// message.d.ts
+import { type PublishPacket, type QoS } from '@godwit/protocol/client';
+import type { PublishInit, UserProperties } from './call-options.ts';
+import { type Receipt } from './engine/receipt.ts';
+export declare class Message implements Readonly<PublishInit> {
+    #private;
+    readonly topic: string;
+    readonly payload: Uint8Array;
+    readonly qos: QoS;
+    readonly retain: boolean;
+    readonly dup: boolean;
+    readonly payloadFormatIndicator: 0 | 1 | undefined;
+    readonly expiryMs: number | undefined;
+    readonly contentType: string | undefined;
+    readonly responseTopic: string | undefined;
+    readonly correlationData: Uint8Array | undefined;
+    readonly userProperties: UserProperties;
+    constructor(packet: PublishPacket, receipt: Receipt | null);
+    get answered(): boolean;
+    text(): string;
+    json<T = unknown>(): T;
+    ack(): void;
+    nack(reasonCode: number): void;
+    abandon(): void;
 }
-export type ClientStream = Pick<ByteStream, 'open' | 'write' | 'end' | 'destroy'> & Partial<Pick<ByteStream, 'pause' | 'resume'>>;
-export type Transport = (url: URL, options: {
-    signal: AbortSignal;
-}) => Promise<ClientStream>;
+
+// engine/receipt.d.ts
+export declare const abandoned = 256;
+export declare class Receipt {
+    #private;
+    readonly packetId: number;
+    readonly qos: 1 | 2;
+    reasonCode: number;
+    isHere: boolean;
+    isSent: boolean;
+    isDoubtful: boolean;
+    constructor(packetId: number, qos: 1 | 2, onAnswered: () => void);
+    get isAnswered(): boolean;
+    share(): this;
+    answer(reasonCode: number): void;
+}
+
+// subscription.d.ts
+import type { QoS } from '@godwit/protocol/client';
+import type { Awaitable, CallOptions, EachOptions } from './call-options.ts';
+import type { Message } from './message.ts';
+export interface Subscription extends AsyncIterable<Message, undefined>, AsyncDisposable {
+    readonly granted: ReadonlyMap<string, QoS>;
+    readonly refused: ReadonlyMap<string, number>;
+    readonly dropped: number;
+    each(handle: (message: Message) => Awaitable<void>, options?: EachOptions<Message>): Promise<void>;
+    [Symbol.asyncIterator](): AsyncIterableIterator<Message, undefined>;
+    toReadable(): ReadableStream<Message>;
+    unsubscribe(options?: CallOptions): Promise<void>;
+    [Symbol.asyncDispose](): Promise<void>;
+}
+
+// connect.d.ts
+import type { CallOptions } from './call-options.ts';
+import type { Client } from './client.ts';
+import type { ClientOptions } from './options.ts';
+export type ServerUrls = string | URL | readonly (string | URL)[];
+export declare function connect(urls: ServerUrls, options?: ClientOptions & CallOptions): Promise<Client>;
+export declare function createClient(urls: ServerUrls, options?: ClientOptions): Client;
+
+// options.d.ts
+import type { Clock, Random } from '@godwit/runtime';
+import type { EnhancedAuth } from './auth/enhanced-auth.ts';
+import type { Awaitable, PublishInit, UserProperties } from './call-options.ts';
+import type { MqttError } from './errors.ts';
+import type { SessionStore } from './journal/journal.ts';
+import type { Middleware } from './middleware/middleware.ts';
+import type { Transport } from './transport.ts';
 export interface Credentials {
     username?: string;
     password?: string | Uint8Array;
@@ -240,19 +292,6 @@ export interface SessionOptions {
     expiryMs?: number | 'never';
     store?: SessionStore;
 }
-export interface PublishInit {
-    qos?: QoS;
-    retain?: boolean;
-    payloadFormatIndicator?: 0 | 1;
-    expiryMs?: number;
-    contentType?: string;
-    responseTopic?: string;
-    correlationData?: Uint8Array;
-    userProperties?: UserProperties;
-}
-export interface PublishCallOptions extends CallOptions {
-    until?: Until;
-}
 export interface WillOptions extends PublishInit {
     topic: string;
     payload: Uint8Array | string;
@@ -263,6 +302,7 @@ export interface QueueOptions {
     bytesMax?: number;
     whenFull?: 'wait' | 'reject' | 'drop-oldest';
     qos0Offline?: 'reject' | 'drop' | 'queue';
+    triesMax?: number;
 }
 export interface TopicAliasOptions {
     outbound?: 'auto' | 'off';
@@ -290,34 +330,77 @@ export interface ClientOptions {
     clock?: Clock;
     random?: Random;
 }
-export interface SubscribeInit {
-    qos?: QoS;
-    share?: string;
-    noLocal?: boolean;
-    retainAsPublished?: boolean;
-    retainHandling?: 0 | 1 | 2;
-    userProperties?: UserProperties;
-    subscriptionIdentifier?: number;
-    ack?: 'auto' | 'manual';
-    qos0MessagesMax?: number;
-    qos0BytesMax?: number;
+
+// auth/enhanced-auth.d.ts
+import type { ConnectPacket } from '@godwit/protocol/client';
+import type { Clock } from '@godwit/runtime';
+import type { AuthMethod } from './auth-method.ts';
+import { Authentication } from './authentication.ts';
+export interface EnhancedAuth extends AuthMethod {
+    start(clock: Clock, timeoutMs: number, connect: ConnectPacket): Promise<Authentication>;
 }
-export interface CloseOptions extends CallOptions {
-    drain?: boolean;
-    reasonCode?: number;
-    reasonString?: string;
-    sessionExpiryMs?: number | 'never';
+export declare function enhancedAuth(method: AuthMethod): EnhancedAuth;
+
+// auth/auth-method.d.ts
+import type { Awaitable } from '../call-options.ts';
+export interface AuthExchange {
+    first(): Awaitable<Uint8Array | undefined>;
+    answer(data: Uint8Array | undefined): Awaitable<Uint8Array | undefined>;
+    finish(data: Uint8Array | undefined): Awaitable<void>;
 }
-export interface EachOptions<M> {
-    concurrency?: number;
-    keyBy?(message: M): unknown;
-    onError?(error: unknown, message: M): 'ack' | 'nack' | 'stop';
+export interface AuthMethod {
+    readonly method: string;
+    begin(): AuthExchange;
 }
 
-// engine/journal.d.ts
+// auth/authentication.d.ts
+import { type AuthPacket, type AuthProperties } from '@godwit/protocol/client';
+import type { Clock } from '@godwit/runtime';
+import type { Settle } from '../call.ts';
+import { MqttError } from '../errors.ts';
+import type { ClientStream } from '../transport.ts';
+import type { AuthMethod } from './auth-method.ts';
+export interface AuthenticationHandlers {
+    send(packet: AuthPacket): boolean;
+    fail(error: unknown): void;
+}
+export declare class Authentication {
+    #private;
+    constructor(auth: AuthMethod, clock: Clock, timeoutMs: number);
+    begin(): Promise<Uint8Array | undefined>;
+    open(handlers: AuthenticationHandlers): void;
+    onAuth({ reasonCode, properties }: AuthPacket, isConnected: boolean): void;
+    onConnack(properties: AuthProperties | undefined, stream: ClientStream, then: () => void): void;
+    again(waiter: Settle<void>): void;
+    down(error: MqttError): void;
+}
+
+// call.d.ts
+import type { Clock } from '@godwit/runtime';
+import type { CallOptions } from './call-options.ts';
+import { MqttError } from './errors.ts';
+export interface Settle<T> {
+    resolve(value: T): void;
+    reject(error: unknown): void;
+}
+export declare function call<T>({ clock, obstacle }: {
+    clock: Clock;
+    obstacle: MqttError | undefined;
+}, { signal, timeoutMs }: CallOptions, begin: (settle: Settle<T>) => void, giveUp?: (error: MqttError) => unknown): Promise<T>;
+export declare function uncaught(error: unknown): void;
+
+// transport.d.ts
+import type { ByteStream } from '@godwit/transport';
+export type ClientStream = Pick<ByteStream, 'open' | 'write' | 'end' | 'destroy'> & Partial<Pick<ByteStream, 'pause' | 'resume'>>;
+export type Transport = (url: URL, options: {
+    signal: AbortSignal;
+}) => Promise<ClientStream>;
+
+// journal/journal.d.ts
+import type { ConnectPacket } from '@godwit/protocol/client';
+import type { Clock } from '@godwit/runtime';
 import type { MqttError } from '../errors.ts';
 import type { Publication } from './publication.ts';
-import type { Session } from './session.ts';
 export interface StoredSession {
     readonly isKnown: boolean;
     readonly messages: readonly Publication[];
@@ -335,66 +418,58 @@ export interface Journal {
     whenStored(call: () => void): void;
     close(): Promise<void>;
 }
+export interface StoreOwner {
+    readonly clock: Clock;
+    readonly connect: ConnectPacket;
+    journal: Journal | undefined;
+    goOn(clientId: string): void;
+}
 export interface SessionStore {
-    open(session: Session, onFailure: (error: MqttError) => void): Promise<StoredSession>;
+    open(session: StoreOwner, onFailure: (error: MqttError) => void): Promise<StoredSession>;
 }
 
-// enhanced-auth.d.ts
-import type { ConnectPacket } from '@godwit/protocol/client';
-import type { Clock } from '@godwit/runtime';
-import { Authentication } from './engine/authentication.ts';
-import type { Awaitable } from './options.ts';
-export interface AuthExchange {
-    first(): Awaitable<Uint8Array | undefined>;
-    answer(data: Uint8Array | undefined): Awaitable<Uint8Array | undefined>;
-    finish(data: Uint8Array | undefined): Awaitable<void>;
-}
-export interface AuthMethod {
-    readonly method: string;
-    begin(): AuthExchange;
-}
-export interface EnhancedAuth extends AuthMethod {
-    start(clock: Clock, timeoutMs: number, connect: ConnectPacket): Promise<Authentication>;
-}
-export declare function enhancedAuth(method: AuthMethod): EnhancedAuth;
-
-// engine/authentication.d.ts
-import { type AuthPacket, type AuthProperties } from '@godwit/protocol/client';
-import type { Clock } from '@godwit/runtime';
-import type { Settle } from '../call.ts';
-import type { AuthMethod } from '../enhanced-auth.ts';
-import { MqttError } from '../errors.ts';
-import type { ClientStream } from '../options.ts';
-export interface AuthenticationHandlers {
-    send(packet: AuthPacket): boolean;
-    fail(error: unknown): void;
-}
-export declare class Authentication {
-    #private;
-    constructor(auth: AuthMethod, clock: Clock, timeoutMs: number);
-    begin(): Promise<Uint8Array | undefined>;
-    open(handlers: AuthenticationHandlers): void;
-    onAuth({ reasonCode, properties }: AuthPacket, isConnected: boolean): void;
-    onConnack(properties: AuthProperties | undefined, stream: ClientStream, then: () => void): void;
-    again(waiter: Settle<void>): void;
-    down(error: MqttError): void;
-}
-
-// call.d.ts
-import type { Session } from './engine/session.ts';
-import { MqttError } from './errors.ts';
-import type { CallOptions } from './options.ts';
-export interface Settle<T> {
-    resolve(value: T): void;
+// journal/publication.d.ts
+import type { AcknowledgementPacket, PublishPacket } from '@godwit/protocol/client';
+import type { Timer } from '@godwit/runtime';
+import type { PublishResult, Until } from '../call-options.ts';
+import type { Line } from '../line.ts';
+interface Waiter {
+    resolve(result: PublishResult): void;
     reject(error: unknown): void;
 }
-export declare function call<T>({ clock, obstacle }: Pick<Session, 'clock' | 'obstacle'>, { signal, timeoutMs }: CallOptions, begin: (settle: Settle<T>) => void, giveUp?: (error: MqttError) => unknown): Promise<T>;
-export declare function uncaught(error: unknown): void;
+export declare const success: PublishResult;
+export declare class Publication {
+    readonly packet: PublishPacket;
+    readonly expiresAt: number;
+    readonly until: Until;
+    waiter: Waiter | undefined;
+    wasSent: boolean;
+    line: Line<Publication> | undefined;
+    timer: Timer | undefined;
+    isSettled: boolean;
+    isAnswered: boolean;
+    sequence: number;
+    received: AcknowledgementPacket | undefined;
+    constructor(packet: PublishPacket, expiresAt: number, until: Until, waiter?: Waiter);
+    get size(): number;
+    answer(): void;
+}
+export {};
+
+// line.d.ts
+export declare class Line<T> {
+    #private;
+    get size(): number;
+    push(item: T): void;
+    peek(): T | undefined;
+    delete(item: T): boolean;
+    unshift(items: readonly T[]): void;
+    all(): T[];
+}
 
 // middleware/middleware.d.ts
 import type { PublishProperties, QoS } from '@godwit/protocol/client';
-import type { PublishResult } from '../engine/publication.ts';
-import type { PublishCallOptions, PublishInit } from '../options.ts';
+import type { PublishCallOptions, PublishInit, PublishResult } from '../call-options.ts';
 export interface OutboundMessage {
     readonly protocolVersion: 5 | 4 | 3;
     readonly topic: string;
@@ -417,131 +492,11 @@ export interface Middleware {
     receive?(message: InboundMessage, next: () => void): void;
 }
 
-// settings.d.ts
-import type { ConnectPacket } from '@godwit/protocol/client';
-import type { ClientOptions, CloseOptions, QueueOptions, ReconnectOptions } from './options.ts';
-export type Settings = ClientOptions & QueueOptions & ReconnectOptions & {
-    outbound?: 'auto' | 'off';
-};
-export declare const checks: {
-    of(settings: Settings): void;
-    close(options: CloseOptions, connect: ConnectPacket): void;
-};
-export declare function settings(options: ClientOptions): Settings;
-
-// engine/connection.d.ts
-import { type ClientPacket, type ConnectPacket, type DisconnectPacket, type ServerPacket } from '@godwit/protocol/client';
-import type { Settle } from '../call.ts';
-import { MqttError } from '../errors.ts';
-import type { ClientStream } from '../options.ts';
-import type { Authentication } from './authentication.ts';
-import { type ServerSettings } from './server-settings.ts';
-import type { Session } from './session.ts';
-export interface ConnectionHandlers {
-    onUp(server: ServerSettings): void;
-    onPacket(packet: ServerPacket): void;
-    onDown(error: MqttError | undefined): void;
-}
-export declare class Connection {
-    #private;
-    constructor(session: Session, stream: ClientStream, connect: ConnectPacket, handlers: ConnectionHandlers, authentication?: Authentication);
-    send(packet: ClientPacket, onTaken?: (taken: boolean) => void): boolean;
-    reauthenticate(waiter: Settle<void>): void;
-    probe(): void;
-    end(packet: DisconnectPacket): void;
-    destroy(error: MqttError | undefined): void;
-    fail(error: unknown): void;
-}
-
-// engine/server-settings.d.ts
-import type { ConnackPacket, ConnectPacket, QoS, SubscribePacket, UnsubscribePacket } from '@godwit/protocol/client';
-import { MqttError } from '../errors.ts';
-export interface ServerSettings {
-    readonly sessionPresent: boolean;
-    readonly clientId: string;
-    readonly keepAliveMs: number;
-    readonly sessionExpiryMs: number;
-    readonly receiveMaximum: number;
-    readonly maximumPacketSize: number;
-    readonly maximumQoS: QoS;
-    readonly topicAliasMaximum: number;
-    readonly retainAvailable: boolean;
-    readonly wildcardSubscriptionAvailable: boolean;
-    readonly subscriptionIdentifierAvailable: boolean;
-    readonly sharedSubscriptionAvailable: boolean;
-    readonly connack: Readonly<ConnackPacket>;
-}
-export declare function serverSettings(connect: ConnectPacket, connack: ConnackPacket): ServerSettings;
-export declare function requireOffered(server: ServerSettings, packet: SubscribePacket | UnsubscribePacket): void;
-export declare function asOffered<P extends SubscribePacket | UnsubscribePacket>({ subscriptionIdentifierAvailable }: ServerSettings, packet: P): P;
-export declare function notSupported(what: string): MqttError;
-
-// message.d.ts
-import { type PublishPacket, type QoS } from '@godwit/protocol/client';
-import type { Receipt } from './engine/receipt.ts';
-import type { PublishInit, UserProperties } from './options.ts';
-export declare class Message implements Readonly<PublishInit> {
-    #private;
-    readonly topic: string;
-    readonly payload: Uint8Array;
-    readonly qos: QoS;
-    readonly retain: boolean;
-    readonly dup: boolean;
-    readonly payloadFormatIndicator: 0 | 1 | undefined;
-    readonly expiryMs: number | undefined;
-    readonly contentType: string | undefined;
-    readonly responseTopic: string | undefined;
-    readonly correlationData: Uint8Array | undefined;
-    readonly userProperties: UserProperties;
-    constructor(packet: PublishPacket, receipt: Receipt | null);
-    get answered(): boolean;
-    text(): string;
-    json<T = unknown>(): T;
-    ack(): void;
-    nack(reasonCode: number): void;
-}
-
-// engine/receipt.d.ts
-export declare class Receipt {
-    #private;
-    readonly packetId: number;
-    readonly qos: 1 | 2;
-    reasonCode: number;
-    isHere: boolean;
-    isSent: boolean;
-    isDoubtful: boolean;
-    constructor(packetId: number, qos: 1 | 2, onAnswered: () => void);
-    get isAnswered(): boolean;
-    share(): this;
-    answer(reasonCode: number): void;
-}
-
-// subscription.d.ts
-import type { QoS } from '@godwit/protocol/client';
-import type { Message } from './message.ts';
-import type { Awaitable, CallOptions, EachOptions } from './options.ts';
-export interface Subscription extends AsyncIterable<Message, undefined>, AsyncDisposable {
-    readonly granted: ReadonlyMap<string, QoS>;
-    readonly refused: ReadonlyMap<string, number>;
-    readonly dropped: number;
-    each(handle: (message: Message) => Awaitable<void>, options?: EachOptions<Message>): Promise<void>;
-    [Symbol.asyncIterator](): AsyncIterableIterator<Message, undefined>;
-    toReadable(): ReadableStream<Message>;
-    unsubscribe(options?: CallOptions): Promise<void>;
-    [Symbol.asyncDispose](): Promise<void>;
-}
-
-// connect.d.ts
-import type { Client } from './client.ts';
-import type { CallOptions, ClientOptions } from './options.ts';
-export type ServerUrls = string | URL | readonly (string | URL)[];
-export declare function connect(urls: ServerUrls, options?: ClientOptions & CallOptions): Promise<Client>;
-export declare function createClient(urls: ServerUrls, options?: ClientOptions): Client;
-
 // node-transport.d.ts
 import { type TlsClientOptions } from '@godwit/transport/connect';
 import type { ServerUrls } from './connect.ts';
-import type { ClientOptions, Transport } from './options.ts';
+import type { ClientOptions } from './options.ts';
+import type { Transport } from './transport.ts';
 export interface NodeClientOptions extends ClientOptions {
     tls?: TlsClientOptions;
     headers?: Readonly<Record<string, string>>;
@@ -550,5 +505,5 @@ export interface NodeClientOptions extends ClientOptions {
 export declare function nodeTransport(urls: ServerUrls, { tls, headers, proxy }: Pick<NodeClientOptions, 'tls' | 'headers' | 'proxy'>): Transport;
 
 // file-store/file-store.d.ts
-import type { SessionStore } from '../engine/journal.ts';
+import type { SessionStore } from '../journal/journal.ts';
 export declare function fileStore(directory: string): SessionStore;

@@ -1,12 +1,13 @@
 // store/index.d.ts
-export type { SessionStore } from '../engine/journal.ts';
+export type { SessionStore } from '../journal/journal.ts';
 export type { StoreChanges, StoreTable } from './store-table.ts';
 export { tableStore } from './table-store.ts';
 
-// engine/journal.d.ts
+// journal/journal.d.ts
+import type { ConnectPacket } from '@godwit/protocol/client';
+import type { Clock } from '@godwit/runtime';
 import type { MqttError } from '../errors.ts';
 import type { Publication } from './publication.ts';
-import type { Session } from './session.ts';
 export interface StoredSession {
     readonly isKnown: boolean;
     readonly messages: readonly Publication[];
@@ -24,8 +25,14 @@ export interface Journal {
     whenStored(call: () => void): void;
     close(): Promise<void>;
 }
+export interface StoreOwner {
+    readonly clock: Clock;
+    readonly connect: ConnectPacket;
+    journal: Journal | undefined;
+    goOn(clientId: string): void;
+}
 export interface SessionStore {
-    open(session: Session, onFailure: (error: MqttError) => void): Promise<StoredSession>;
+    open(session: StoreOwner, onFailure: (error: MqttError) => void): Promise<StoredSession>;
 }
 
 // errors.d.ts
@@ -83,23 +90,17 @@ export declare class SubscribeError extends MqttError {
     constructor(refused: ReadonlyMap<string, number>, reasonString?: string);
 }
 
-// engine/publication.d.ts
-import type { AcknowledgementPacket, PublishPacket, UserProperty } from '@godwit/protocol/client';
+// journal/publication.d.ts
+import type { AcknowledgementPacket, PublishPacket } from '@godwit/protocol/client';
 import type { Timer } from '@godwit/runtime';
+import type { PublishResult, Until } from '../call-options.ts';
 import type { Line } from '../line.ts';
-import type { Exchange } from './session.ts';
-export interface PublishResult {
-    readonly reasonCode: number;
-    readonly reasonString?: string;
-    readonly userProperties?: readonly UserProperty[];
-}
-export type Until = 'sent' | 'stored' | 'acked';
 interface Waiter {
     resolve(result: PublishResult): void;
     reject(error: unknown): void;
 }
 export declare const success: PublishResult;
-export declare class Publication implements Exchange {
+export declare class Publication {
     readonly packet: PublishPacket;
     readonly expiresAt: number;
     readonly until: Until;
@@ -117,92 +118,13 @@ export declare class Publication implements Exchange {
 }
 export {};
 
-// line.d.ts
-export declare class Line<T> {
-    #private;
-    get size(): number;
-    push(item: T): void;
-    peek(): T | undefined;
-    delete(item: T): boolean;
-    unshift(items: readonly T[]): void;
-    all(): T[];
-}
-
-// engine/session.d.ts
-import type { ConnectPacket, ProtocolVersion, PublishPacket, SubscribePacket, UnsubscribePacket } from '@godwit/protocol/client';
-import { type Clock, type Random } from '@godwit/runtime';
-import { MqttError } from '../errors.ts';
-import type { ClientOptions } from '../options.ts';
-import { type Settings } from '../settings.ts';
-import type { Connection } from './connection.ts';
-import type { Journal } from './journal.ts';
-import type { ServerSettings } from './server-settings.ts';
-export interface Exchange {
-    readonly packet: PublishPacket | SubscribePacket | UnsubscribePacket;
-}
-export declare class Session {
-    #private;
-    readonly settings: Settings;
-    readonly clock: Clock;
-    readonly random: Random;
-    readonly version: ProtocolVersion;
-    readonly receiveMaximum: number;
-    connect: ConnectPacket;
-    connection: Connection | undefined;
-    server: ServerSettings | undefined;
-    journal: Journal | undefined;
-    isClosing: boolean;
-    ended: MqttError | undefined;
-    readonly open: Map<number, Exchange>;
-    constructor(options: ClientOptions);
-    get obstacle(): MqttError | undefined;
-    get hasRoom(): boolean;
-    goOn(clientId: string): void;
-    whenStored(call: () => void): void;
-    begin(exchange: Exchange): void;
-    restore(exchange: Exchange): void;
-    end({ packet }: Exchange): void;
-}
-
-// options.d.ts
+// call-options.d.ts
 import type { QoS, UserProperty } from '@godwit/protocol/client';
-import type { Clock, Random } from '@godwit/runtime';
-import type { ByteStream } from '@godwit/transport';
-import type { SessionStore } from './engine/journal.ts';
-import type { Until } from './engine/publication.ts';
-import type { EnhancedAuth } from './enhanced-auth.ts';
-import type { MqttError } from './errors.ts';
-import type { Middleware } from './middleware/middleware.ts';
 export type Awaitable<T> = T | Promise<T>;
 export type UserProperties = readonly UserProperty[];
 export interface CallOptions {
     signal?: AbortSignal;
     timeoutMs?: number;
-}
-export type ClientStream = Pick<ByteStream, 'open' | 'write' | 'end' | 'destroy'> & Partial<Pick<ByteStream, 'pause' | 'resume'>>;
-export type Transport = (url: URL, options: {
-    signal: AbortSignal;
-}) => Promise<ClientStream>;
-export interface Credentials {
-    username?: string;
-    password?: string | Uint8Array;
-}
-export interface Attempt {
-    readonly number: number;
-    readonly url: URL;
-}
-export interface ReconnectOptions {
-    minMs?: number;
-    maxMs?: number;
-    jitter?: 'full' | 'decorrelated' | 'none';
-    resetAfterMs?: number;
-    retry?(error: MqttError, attempt: Attempt): boolean | number;
-    followServerReference?: boolean;
-}
-export interface SessionOptions {
-    cleanStart?: boolean | 'first';
-    expiryMs?: number | 'never';
-    store?: SessionStore;
 }
 export interface PublishInit {
     qos?: QoS;
@@ -217,43 +139,6 @@ export interface PublishInit {
 export interface PublishCallOptions extends CallOptions {
     until?: Until;
 }
-export interface WillOptions extends PublishInit {
-    topic: string;
-    payload: Uint8Array | string;
-    delayMs?: number;
-}
-export interface QueueOptions {
-    messagesMax?: number;
-    bytesMax?: number;
-    whenFull?: 'wait' | 'reject' | 'drop-oldest';
-    qos0Offline?: 'reject' | 'drop' | 'queue';
-}
-export interface TopicAliasOptions {
-    outbound?: 'auto' | 'off';
-    inboundMaximum?: number;
-}
-export interface ClientOptions {
-    clientId?: string;
-    protocolVersion?: 5 | 4 | 3;
-    transport?: Transport;
-    credentials?: Credentials | ((attempt: Attempt) => Awaitable<Credentials>);
-    auth?: EnhancedAuth;
-    session?: SessionOptions;
-    will?: WillOptions;
-    keepAliveMs?: number;
-    reconnect?: false | ReconnectOptions;
-    connectTimeoutMs?: number;
-    receiveMaximum?: number;
-    maximumPacketSize?: number;
-    queue?: QueueOptions;
-    requestResponseInformation?: boolean;
-    topicAliases?: TopicAliasOptions;
-    inflightMax?: number;
-    userProperties?: UserProperties;
-    use?: readonly Middleware[];
-    clock?: Clock;
-    random?: Random;
-}
 export interface SubscribeInit {
     qos?: QoS;
     share?: string;
@@ -265,155 +150,37 @@ export interface SubscribeInit {
     ack?: 'auto' | 'manual';
     qos0MessagesMax?: number;
     qos0BytesMax?: number;
+    whenFull?: 'drop' | 'pause';
 }
 export interface CloseOptions extends CallOptions {
     drain?: boolean;
     reasonCode?: number;
     reasonString?: string;
     sessionExpiryMs?: number | 'never';
+    userProperties?: UserProperties;
 }
 export interface EachOptions<M> {
     concurrency?: number;
     keyBy?(message: M): unknown;
-    onError?(error: unknown, message: M): 'ack' | 'nack' | 'stop';
+    onError?(error: unknown, message: M): 'ack' | 'nack' | 'abandon' | 'stop';
+}
+export type Until = 'sent' | 'stored' | 'acked';
+export interface PublishResult {
+    readonly reasonCode: number;
+    readonly reasonString?: string;
+    readonly userProperties?: readonly UserProperty[];
 }
 
-// enhanced-auth.d.ts
-import type { ConnectPacket } from '@godwit/protocol/client';
-import type { Clock } from '@godwit/runtime';
-import { Authentication } from './engine/authentication.ts';
-import type { Awaitable } from './options.ts';
-export interface AuthExchange {
-    first(): Awaitable<Uint8Array | undefined>;
-    answer(data: Uint8Array | undefined): Awaitable<Uint8Array | undefined>;
-    finish(data: Uint8Array | undefined): Awaitable<void>;
-}
-export interface AuthMethod {
-    readonly method: string;
-    begin(): AuthExchange;
-}
-export interface EnhancedAuth extends AuthMethod {
-    start(clock: Clock, timeoutMs: number, connect: ConnectPacket): Promise<Authentication>;
-}
-export declare function enhancedAuth(method: AuthMethod): EnhancedAuth;
-
-// engine/authentication.d.ts
-import { type AuthPacket, type AuthProperties } from '@godwit/protocol/client';
-import type { Clock } from '@godwit/runtime';
-import type { Settle } from '../call.ts';
-import type { AuthMethod } from '../enhanced-auth.ts';
-import { MqttError } from '../errors.ts';
-import type { ClientStream } from '../options.ts';
-export interface AuthenticationHandlers {
-    send(packet: AuthPacket): boolean;
-    fail(error: unknown): void;
-}
-export declare class Authentication {
+// line.d.ts
+export declare class Line<T> {
     #private;
-    constructor(auth: AuthMethod, clock: Clock, timeoutMs: number);
-    begin(): Promise<Uint8Array | undefined>;
-    open(handlers: AuthenticationHandlers): void;
-    onAuth({ reasonCode, properties }: AuthPacket, isConnected: boolean): void;
-    onConnack(properties: AuthProperties | undefined, stream: ClientStream, then: () => void): void;
-    again(waiter: Settle<void>): void;
-    down(error: MqttError): void;
+    get size(): number;
+    push(item: T): void;
+    peek(): T | undefined;
+    delete(item: T): boolean;
+    unshift(items: readonly T[]): void;
+    all(): T[];
 }
-
-// call.d.ts
-import type { Session } from './engine/session.ts';
-import { MqttError } from './errors.ts';
-import type { CallOptions } from './options.ts';
-export interface Settle<T> {
-    resolve(value: T): void;
-    reject(error: unknown): void;
-}
-export declare function call<T>({ clock, obstacle }: Pick<Session, 'clock' | 'obstacle'>, { signal, timeoutMs }: CallOptions, begin: (settle: Settle<T>) => void, giveUp?: (error: MqttError) => unknown): Promise<T>;
-export declare function uncaught(error: unknown): void;
-
-// middleware/middleware.d.ts
-import type { PublishProperties, QoS } from '@godwit/protocol/client';
-import type { PublishResult } from '../engine/publication.ts';
-import type { PublishCallOptions, PublishInit } from '../options.ts';
-export interface OutboundMessage {
-    readonly protocolVersion: 5 | 4 | 3;
-    readonly topic: string;
-    readonly payload: Uint8Array | string;
-    readonly options: Readonly<PublishInit & PublishCallOptions>;
-}
-export type PublishNext = (message: OutboundMessage) => Promise<PublishResult>;
-export interface InboundMessage {
-    readonly topic: string;
-    readonly qos: QoS;
-    readonly retain: boolean;
-    readonly dup: boolean;
-    payload: Uint8Array;
-    properties: Readonly<PublishProperties>;
-    finish(reasonCode: number): void;
-    onDone(listener: (reasonCode: number) => void): void;
-}
-export interface Middleware {
-    publish?(message: OutboundMessage, next: PublishNext): Promise<PublishResult>;
-    receive?(message: InboundMessage, next: () => void): void;
-}
-
-// settings.d.ts
-import type { ConnectPacket } from '@godwit/protocol/client';
-import type { ClientOptions, CloseOptions, QueueOptions, ReconnectOptions } from './options.ts';
-export type Settings = ClientOptions & QueueOptions & ReconnectOptions & {
-    outbound?: 'auto' | 'off';
-};
-export declare const checks: {
-    of(settings: Settings): void;
-    close(options: CloseOptions, connect: ConnectPacket): void;
-};
-export declare function settings(options: ClientOptions): Settings;
-
-// engine/connection.d.ts
-import { type ClientPacket, type ConnectPacket, type DisconnectPacket, type ServerPacket } from '@godwit/protocol/client';
-import type { Settle } from '../call.ts';
-import { MqttError } from '../errors.ts';
-import type { ClientStream } from '../options.ts';
-import type { Authentication } from './authentication.ts';
-import { type ServerSettings } from './server-settings.ts';
-import type { Session } from './session.ts';
-export interface ConnectionHandlers {
-    onUp(server: ServerSettings): void;
-    onPacket(packet: ServerPacket): void;
-    onDown(error: MqttError | undefined): void;
-}
-export declare class Connection {
-    #private;
-    constructor(session: Session, stream: ClientStream, connect: ConnectPacket, handlers: ConnectionHandlers, authentication?: Authentication);
-    send(packet: ClientPacket, onTaken?: (taken: boolean) => void): boolean;
-    reauthenticate(waiter: Settle<void>): void;
-    probe(): void;
-    end(packet: DisconnectPacket): void;
-    destroy(error: MqttError | undefined): void;
-    fail(error: unknown): void;
-}
-
-// engine/server-settings.d.ts
-import type { ConnackPacket, ConnectPacket, QoS, SubscribePacket, UnsubscribePacket } from '@godwit/protocol/client';
-import { MqttError } from '../errors.ts';
-export interface ServerSettings {
-    readonly sessionPresent: boolean;
-    readonly clientId: string;
-    readonly keepAliveMs: number;
-    readonly sessionExpiryMs: number;
-    readonly receiveMaximum: number;
-    readonly maximumPacketSize: number;
-    readonly maximumQoS: QoS;
-    readonly topicAliasMaximum: number;
-    readonly retainAvailable: boolean;
-    readonly wildcardSubscriptionAvailable: boolean;
-    readonly subscriptionIdentifierAvailable: boolean;
-    readonly sharedSubscriptionAvailable: boolean;
-    readonly connack: Readonly<ConnackPacket>;
-}
-export declare function serverSettings(connect: ConnectPacket, connack: ConnackPacket): ServerSettings;
-export declare function requireOffered(server: ServerSettings, packet: SubscribePacket | UnsubscribePacket): void;
-export declare function asOffered<P extends SubscribePacket | UnsubscribePacket>({ subscriptionIdentifierAvailable }: ServerSettings, packet: P): P;
-export declare function notSupported(what: string): MqttError;
 
 // store/store-table.d.ts
 export type StoreChanges = ReadonlyMap<number, Uint8Array | null>;
@@ -424,6 +191,6 @@ export interface StoreTable {
 }
 
 // store/table-store.d.ts
-import type { SessionStore } from '../engine/journal.ts';
+import type { SessionStore } from '../journal/journal.ts';
 import type { StoreTable } from './store-table.ts';
 export declare function tableStore(table: StoreTable): SessionStore;

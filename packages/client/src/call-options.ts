@@ -68,6 +68,12 @@ export interface SubscribeInit {
   qos0MessagesMax?: number;
   /** Their payload bytes, at most. Default: 16 MiB. */
   qos0BytesMax?: number;
+  /**
+   * What happens at `qos0MessagesMax` or `qos0BytesMax`: 'drop' discards and counts new QoS 0
+   * messages; 'pause' stops reading the connection, for all subscriptions, until there is room.
+   * Default: 'drop'.
+   */
+  whenFull?: 'drop' | 'pause';
 }
 
 export interface CloseOptions extends CallOptions {
@@ -78,6 +84,8 @@ export interface CloseOptions extends CallOptions {
   reasonString?: string;
   /** Replaces the session's `expiryMs`. */
   sessionExpiryMs?: number | 'never';
+  /** Sent with DISCONNECT. MQTT 5.0 only. */
+  userProperties?: UserProperties;
 }
 
 export interface EachOptions<M> {
@@ -86,7 +94,7 @@ export interface EachOptions<M> {
   /** Messages of an equal key are handled one after the other. */
   keyBy?(message: M): unknown;
   /** What to do about a failed call. Default: 'stop', which rejects; the message comes again. */
-  onError?(error: unknown, message: M): 'ack' | 'nack' | 'stop';
+  onError?(error: unknown, message: M): 'ack' | 'nack' | 'abandon' | 'stop';
 }
 
 /** When `publish` resolves. */

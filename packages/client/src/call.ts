@@ -25,6 +25,8 @@ export function call<T>(
   giveUp: (error: MqttError) => unknown = error => error,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
+    // Most calls cannot end early, and skip the cost of watching for it.
+    if (!signal && timeoutMs === undefined && !obstacle) return begin({ resolve, reject });
     const end = (error: MqttError): void => settle.reject(giveUp(error));
     const abort = (): void => end(new MqttError('aborted', undefined, { cause: signal!.reason }));
     const timer =

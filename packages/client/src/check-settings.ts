@@ -1,9 +1,11 @@
 /** The bounds of every option that the engine goes by. */
+
 import { type ConnectPacket, checkInteger } from '@godwit/protocol/client';
 import type { CloseOptions } from './call-options.ts';
 import { oneOf } from './check.ts';
-import { timeoutMsMax } from './limits.ts';
+import { timeoutMsMax, triesBeforeIsolation } from './limits.ts';
 import type { Settings } from './settings.ts';
+import { warnOfUnknownNames } from './unknown-names.ts';
 
 const choices = {
   protocolVersion: [5, 4, 3],
@@ -27,6 +29,7 @@ export function checkSettings(settings: Settings): void {
     inflightMax: [1, 65_535],
     messagesMax: [0, Number.MAX_SAFE_INTEGER],
     bytesMax: [0, Number.MAX_SAFE_INTEGER],
+    triesMax: [triesBeforeIsolation + 1, Number.MAX_SAFE_INTEGER],
     minMs: [1, timeoutMsMax],
     maxMs: [settings.minMs ?? 1, timeoutMsMax],
     resetAfterMs: [0, timeoutMsMax],
@@ -46,10 +49,9 @@ export function checkSettings(settings: Settings): void {
 }
 
 /** @throws RangeError for what `close` cannot say, in a session begun by `connect` */
-export function checkClose(
-  { reasonCode = 0, sessionExpiryMs }: CloseOptions,
-  { properties }: ConnectPacket,
-): void {
+export function checkClose(options: CloseOptions, { properties }: ConnectPacket): void {
+  const { reasonCode = 0, sessionExpiryMs } = options;
+  warnOfUnknownNames('close', options);
   oneOf('reasonCode', reasonCode, clientReasons);
   // a session that was to end with its connection cannot be kept after all
   if (sessionExpiryMs && !properties?.sessionExpiryInterval) {

@@ -68,6 +68,11 @@ export interface ClientEvents {
    * it expired, the server refused it, or a newer one took its place.
    */
   undelivered: Undelivered;
+  /**
+   * An MQTT 3.x server sent a packet larger than `maximumPacketSize`. The client skipped the message
+   * and acknowledged it. An MQTT 5.0 server is told the limit and does not send such a packet.
+   */
+  oversized?: { readonly topic: string; readonly bytes: number };
 }
 
 /**
@@ -130,7 +135,7 @@ export interface Client extends AsyncDisposable {
   /** Calls `listener` on each event. @returns a function that ends it */
   on<E extends keyof ClientEvents>(
     type: E,
-    listener: (event: ClientEvents[E]) => void,
+    listener: (event: Required<ClientEvents>[E]) => void,
     options?: { signal?: AbortSignal; once?: boolean },
   ): () => void;
   /**

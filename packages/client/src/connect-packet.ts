@@ -80,10 +80,14 @@ export function withCredentials(
 export function disconnectPacket(connect: ConnectPacket, options: CloseOptions): DisconnectPacket {
   checks.close(options, connect);
   const { protocolVersion } = connect;
-  const { reasonCode = 0, reasonString, sessionExpiryMs } = options;
+  const { reasonCode = 0, reasonString, sessionExpiryMs, userProperties } = options;
   const sessionExpiryInterval = expirySeconds('sessionExpiryMs', sessionExpiryMs);
   if (protocolVersion < 5 && reasonCode > 0) throw needsVersion5('a reason for closing');
-  const properties = given(protocolVersion, { sessionExpiryInterval, reasonString });
+  const properties = given(protocolVersion, {
+    sessionExpiryInterval,
+    reasonString,
+    userProperties,
+  });
   const packet: DisconnectPacket = { type: packetType.disconnect, reasonCode, properties };
   encodeClientPacket(packet, protocolVersion);
   return packet;

@@ -33,7 +33,10 @@ export async function connect(
     if (client.state === 'waiting') failed.reject(error);
   });
   try {
-    await Promise.race([client.ready(options), failed.promise]);
+    await Promise.race([
+      client.ready({ signal: options.signal, timeoutMs: options.timeoutMs }),
+      failed.promise,
+    ]);
   } catch (error) {
     await client.close();
     throw error;

@@ -35,6 +35,7 @@ export function each(
       const verdict = onError?.(error, message);
       if (verdict === 'ack') message.ack();
       else if (verdict === 'nack') message.nack(unspecifiedError);
+      else if (verdict === 'abandon') message.abandon();
       else throw error;
     }
   };

@@ -3,10 +3,12 @@
  * checked. Import it for its effect: Node's entry does, and so may a page while it is developed.
  * `import '@godwit/client/explain';`
  */
+
 import { reasonCodeName } from '@godwit/protocol/client';
 import { checkClose, checkSettings } from './check-settings.ts';
 import { type ErrorCode, wording } from './errors.ts';
 import { checks } from './settings.ts';
+import { warnOfUnknownNames } from './unknown-names.ts';
 
 /** By code; `$` is the detail, `%` the reason. */
 const sentences: Readonly<Record<ErrorCode, string>> = {
@@ -34,15 +36,20 @@ const sentences: Readonly<Record<ErrorCode, string>> = {
   'subscribe-refused': 'the server refused $: %',
 };
 
+checks.names = warnOfUnknownNames;
 checks.of = checkSettings;
 checks.close = checkClose;
 
-wording.of = (code, detail, reasonCode = 0) => {
+wording.of = (code, detail, reasonCode) => {
+  const reason = reasonCode === undefined ? '' : `: ${reasonText(reasonCode)}`;
+  const sentence = sentences[code].replace(': %', reason).replace('$', () => String(detail));
+  const isComplete = detail === undefined || sentences[code].includes('$');
+  return isComplete ? sentence : `${sentence}: ${detail}`;
+};
+
+function reasonText(reasonCode: number): string {
   const hex = reasonCode.toString(16).toUpperCase().padStart(2, '0');
   // 'QoS' stays as it is
   const name = reasonCodeName(reasonCode).replace(/\b[A-Z][a-z]*\b/g, word => word.toLowerCase());
-  const reason = `0x${hex}, ${name}`;
-  const sentence = sentences[code].replace('$', () => String(detail)).replace('%', () => reason);
-  const isTold = detail === undefined || sentences[code].includes('$');
-  return isTold ? sentence : `${sentence}: ${detail}`;
-};
+  return `0x${hex}, ${name}`;
+}

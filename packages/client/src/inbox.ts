@@ -13,6 +13,7 @@ import { Fifo } from './fifo.ts';
 import * as limits from './limits.ts';
 import type { Message } from './message.ts';
 import { readable } from './readable.ts';
+import { checks } from './settings.ts';
 import type { Subscription } from './subscription.ts';
 
 const done: IteratorReturnResult<undefined> = { done: true, value: undefined };
@@ -27,6 +28,7 @@ export class Inbox implements Subscription {
   readonly #options: SubscribeInit;
   readonly #leave: (options: CallOptions) => Promise<void>;
   readonly #offline: () => Promise<void>;
+  readonly #setFull: ((isFull: boolean) => void) | undefined;
   readonly #messages: Fifo<Message> = new Fifo();
   #qos0Messages = 0;
   #qos0Bytes = 0;
@@ -43,7 +45,9 @@ export class Inbox implements Subscription {
     options: SubscribeInit,
     leave: (options: CallOptions) => Promise<void>,
     offline: () => Promise<void>,
+    setFull?: (isFull: boolean) => void,
   ) {
+    if (options.whenFull === 'pause') this.#setFull = setFull;
     this.#options = options;
     this.#leave = leave;
     this.#offline = offline;
@@ -58,6 +62,7 @@ export class Inbox implements Subscription {
     handle: (message: Message) => Awaitable<void>,
     options: EachOptions<Message> = {},
   ): Promise<void> {
+    checks.names('each', options);
     await each(this, handle, options);
   }
 
@@ -94,15 +99,15 @@ export class Inbox implements Subscription {
   /** Takes a message in, unless it is of QoS 0 and there is no room, or nobody will read it. */
   push(message: Message): boolean {
     const { qos, payload } = message;
-    const { qos0MessagesMax = limits.qos0MessagesMax, qos0BytesMax = limits.qos0BytesMax } =
-      this.#options;
+
     if (this.isReleased) refuse([message]);
     else if (this.#readers.length > 0) this.#readers.shift()!.resolve({ value: message });
     else {
-      if (
-        qos === 0 &&
-        (this.#qos0Messages >= qos0MessagesMax || this.#qos0Bytes + payload.length > qos0BytesMax)
-      ) {
+      const mustDrop = this.#setFull
+        ? this.#qos0Messages >= limits.backlogMessagesMax ||
+          this.#qos0Bytes >= limits.backlogBytesMax
+        : this.#isFull(payload.length);
+      if (qos === 0 && mustDrop) {
         this.dropped += 1;
         return false;
       }
@@ -166,6 +171,7 @@ export class Inbox implements Subscription {
   /** Nobody will read any more: what is here, and what still comes, is refused. */
   release(): void {
     this.isReleased = true;
+    this.#setFull?.(false);
     this.end();
     const unread = this.#messages.all();
     this.#messages.keep(() => false);
@@ -193,6 +199,13 @@ export class Inbox implements Subscription {
     if (qos > 0) return;
     this.#qos0Messages += sign;
     this.#qos0Bytes += sign * payload.length;
+    this.#setFull?.(this.#qos0Messages > 0 && this.#isFull(0));
+  }
+
+  #isFull(moreBytes: number): boolean {
+    const { qos0MessagesMax = limits.qos0MessagesMax, qos0BytesMax = limits.qos0BytesMax } =
+      this.#options;
+    return this.#qos0Messages >= qos0MessagesMax || this.#qos0Bytes + moreBytes > qos0BytesMax;
   }
 }
 

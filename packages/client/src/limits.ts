@@ -30,3 +30,15 @@ export const reconnectResetAfterMs = 10_000;
 export const serverReferencesMax = 3;
 /** What a timer can wait. */
 export const timeoutMsMax = 2_147_483_647;
+/** How long `close({ drain: true })` waits for a server that has gone away. */
+export const drainOfflineMs = 5_000;
+/** Connections lost in a row with the same oldest message in flight, before that message fails. */
+export const triesMax = 8;
+/** After this many tries, the messages in flight are sent one at a time to find the culprit. */
+export const triesBeforeIsolation = 3;
+/** Upper bound on unread messages while reading should pause but cannot. */
+export const backlogMessagesMax = 1_000_000;
+/** Upper bound on unread payload bytes while reading should pause but cannot. */
+export const backlogBytesMax = 268_435_456;
+/** The largest packet that MQTT can express. */
+export const packetBytesMax = 268_435_460;

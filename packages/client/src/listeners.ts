@@ -2,7 +2,7 @@
 import { uncaught } from './call.ts';
 import type { ClientEvents } from './client.ts';
 
-type Listener<E extends keyof ClientEvents> = (event: ClientEvents[E]) => void;
+type Listener<E extends keyof ClientEvents> = (event: Required<ClientEvents>[E]) => void;
 
 export class Listeners {
   readonly #all: Set<{ type: string; call(event: unknown): void }> = new Set();
@@ -16,7 +16,7 @@ export class Listeners {
       type,
       call: (event: unknown): void => {
         if (once) remove();
-        listener(event as ClientEvents[E]);
+        listener(event as Required<ClientEvents>[E]);
       },
     };
     const remove = (): void => {
@@ -29,7 +29,7 @@ export class Listeners {
   }
 
   /** A listener that throws harms nobody else. */
-  emit<E extends keyof ClientEvents>(type: E, event: ClientEvents[E]): void {
+  emit<E extends keyof ClientEvents>(type: E, event: Required<ClientEvents>[E]): void {
     for (const entry of [...this.#all].filter(each => each.type === type)) {
       try {
         entry.call(event);

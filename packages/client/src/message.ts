@@ -2,7 +2,7 @@
 import { isReasonCodeOf, type PublishPacket, type QoS } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import type { PublishInit, UserProperties } from './call-options.ts';
-import type { Receipt } from './engine/receipt.ts';
+import { abandoned, type Receipt } from './engine/receipt.ts';
 
 const utf8 = new TextDecoder();
 
@@ -77,6 +77,14 @@ export class Message implements Readonly<PublishInit> {
       throw new RangeError(`${reasonCode} is no refusal`);
     }
     this.#answer(reasonCode);
+  }
+
+  /**
+   * Leaves the message unacknowledged and lets later acknowledgements pass it. The server sends it
+   * again when the session is next resumed; until then it occupies a slot in `receiveMaximum`.
+   */
+  abandon(): void {
+    this.#answer(abandoned);
   }
 
   #answer(reasonCode: number): void {

@@ -90,6 +90,11 @@ export interface QueueOptions {
    * with code 'offline', or 'drop', which counts as published. Default: 'queue'.
    */
   qos0Offline?: 'reject' | 'drop' | 'queue';
+  /**
+   * Some servers refuse a message by closing the connection. A message fails with 'publish-refused'
+   * when it was the oldest in flight on this many lost connections in a row. At least 4. Default: 8.
+   */
+  triesMax?: number;
 }
 
 export interface TopicAliasOptions {

@@ -24,7 +24,7 @@ export function publishPacket(
   payload: Uint8Array | string,
   init: PublishInit,
 ): PublishPacket {
-  const { qos = 0, retain = false, expiryMs } = init;
+  const { qos = 0, retain, expiryMs } = init;
   const { payloadFormatIndicator, contentType, responseTopic, correlationData, userProperties } =
     init;
   checkTopicName(topic);
@@ -34,7 +34,7 @@ export function publishPacket(
     topic,
     payload: payloadBytes(payload),
     qos,
-    retain,
+    retain: !!retain,
     dup: false,
     packetId: 0,
     properties: given(version, {

@@ -18,9 +18,12 @@ export class Publisher {
   /** The outermost step. */
   readonly #first: PublishNext;
 
+  readonly #hasSteps: boolean;
+
   constructor(session: Session, outbound: Outbound, use: readonly Middleware[]) {
     this.#session = session;
     this.#outbound = outbound;
+    this.#hasSteps = use.some(step => step.publish);
     this.#first = use.reduceRight<PublishNext>(
       (next, step) => (step.publish ? message => step.publish!(message, next) : next),
       message => this.#publish(message),
@@ -35,6 +38,7 @@ export class Publisher {
     const { obstacle, version: protocolVersion } = this.#session;
     if (obstacle) return Promise.reject(PublishError.from(obstacle, 'no'));
     const result = this.#first({ protocolVersion, topic, payload, options });
+    if (!this.#hasSteps) return result;
     const settle = (): boolean => this.pending.delete(result);
     this.pending.add(result);
     result.then(settle, settle);
@@ -74,9 +78,9 @@ function prepareFor(until: Until, packet: PublishPacket, hasStore: boolean): voi
   if (until === 'stored' && !(hasStore && packet.qos > 0)) {
     throw new RangeError("until 'stored' needs a store, and QoS 1 or 2");
   }
-  packet.payload = packet.payload.slice();
+  packet.payload = new Uint8Array(packet.payload);
   const { correlationData } = packet.properties ?? {};
   if (correlationData) {
-    packet.properties = { ...packet.properties, correlationData: correlationData.slice() };
+    packet.properties = { ...packet.properties, correlationData: new Uint8Array(correlationData) };
   }
 }

@@ -1,6 +1,8 @@
 /** The client: ties a session to one connection after the other, and promises to both. */
+
 import { type ConnectPacket, protocolViolation, type ServerPacket } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
+import type { Timer } from '@godwit/runtime';
 import { call, type Settle } from './call.ts';
 import type {
   CallOptions,
@@ -12,6 +14,7 @@ import type {
 } from './call-options.ts';
 import type { Client, ClientEvents, ClientStats } from './client.ts';
 import { disconnectPacket, withCredentials } from './connect-packet.ts';
+import type { ArrivedPublish } from './engine/arrivals.ts';
 import { Dialer } from './engine/dialer.ts';
 import { Inbound } from './engine/inbound.ts';
 import { Outbound } from './engine/outbound.ts';
@@ -21,15 +24,23 @@ import type { ServerSettings } from './engine/server-settings.ts';
 import { Session } from './engine/session.ts';
 import { MqttError } from './errors.ts';
 import type { SessionStore } from './journal/journal.ts';
+import * as limits from './limits.ts';
 import { Listeners } from './listeners.ts';
 import type { Attempt, ClientOptions } from './options.ts';
 import { withResolvers } from './portable.ts';
 import { Publisher } from './publisher.ts';
+import { checks } from './settings.ts';
 import type { Subscription } from './subscription.ts';
 import { Subscriptions } from './subscriptions.ts';
 import type { Transport } from './transport.ts';
 import { urlCredentials } from './url-credentials.ts';
 import { onWake } from './wake.ts';
+
+/** Options with an internal addition for the MQTT.js entry. */
+export interface EngineOptions extends ClientOptions {
+  /** Gets the parts of the engine. The client then does not connect until `dialer.dial()`. */
+  attach?(session: Session, dialer: Dialer, requests: Requests): void;
+}
 
 export class SessionClient implements Client {
   readonly #closed: PromiseWithResolvers<MqttError | undefined> = withResolvers();
@@ -54,17 +65,21 @@ export class SessionClient implements Client {
   #undelivered = 0;
 
   /** Starts connecting. @throws as `createClient` */
-  constructor(urls: readonly URL[], transport: Transport, options: ClientOptions) {
+  constructor(urls: readonly URL[], transport: Transport, options: EngineOptions) {
     const session = new Session(options);
     const { use = [], session: { store } = {}, credentials } = options;
     const known = typeof credentials === 'function' ? {} : credentials;
     // what cannot be encoded is said at once
     for (const url of urls) withCredentials(session.connect, known ?? urlCredentials(url));
     this.#session = session;
-    this.#inbound = new Inbound(
-      session,
-      receiveChain(use, (packet, receipt) => this.#subscriptions.deliver(packet, receipt)),
+    const deliver = receiveChain(use, (packet, receipt) =>
+      this.#subscriptions.deliver(packet, receipt),
     );
+    this.#inbound = new Inbound(session, (packet: ArrivedPublish, receipt) => {
+      const { topic, skippedBytes: bytes } = packet;
+      if (bytes) this.#listeners.emit('oversized', { topic, bytes });
+      else deliver(packet, receipt);
+    });
     this.#outbound = new Outbound(session, ({ packet: { topic, payload, qos } }, error) => {
       this.#undelivered += 1;
       this.#listeners.emit('undelivered', { topic, payload, qos, error });
@@ -90,7 +105,8 @@ export class SessionClient implements Client {
     void this.closed.then(onWake(() => this.#dialer.wake()));
     // opened last: nothing would let it go if an option made no sense
     this.#opened = store && this.#open(store);
-    if (!store) this.#dialer.dial();
+    if (options.attach) options.attach(session, this.#dialer, this.#requests);
+    else if (!store) this.#dialer.dial();
   }
 
   get protocolVersion(): 5 | 4 | 3 {
@@ -120,6 +136,7 @@ export class SessionClient implements Client {
   }
 
   ready(options: CallOptions = {}): Promise<void> {
+    checks.names('call', options);
     let waiting: Settle<void>;
     return call(
       this.#session,
@@ -141,6 +158,7 @@ export class SessionClient implements Client {
     payload: Uint8Array | string,
     options: PublishInit & PublishCallOptions = {},
   ): Promise<PublishResult> {
+    checks.names('publish', options);
     return this.#publisher.publish(topic, payload, options);
   }
 
@@ -148,6 +166,7 @@ export class SessionClient implements Client {
     filter: string | readonly string[],
     options: SubscribeInit & CallOptions = {},
   ): Promise<Subscription> {
+    checks.names('subscribe', options);
     return this.#subscriptions.subscribe(filter, options);
   }
 
@@ -155,6 +174,7 @@ export class SessionClient implements Client {
     filter: string | readonly string[],
     options: CallOptions = {},
   ): Promise<ReadonlyMap<string, number>> {
+    checks.names('call', options);
     return this.#subscriptions.unsubscribe(filter, options);
   }
 
@@ -168,9 +188,10 @@ export class SessionClient implements Client {
 
   on<E extends keyof ClientEvents>(
     type: E,
-    listener: (event: ClientEvents[E]) => void,
+    listener: (event: Required<ClientEvents>[E]) => void,
     options?: { signal?: AbortSignal; once?: boolean },
   ): () => void {
+    checks.names('event', { [type]: listener });
     return this.#listeners.add(type, listener, options);
   }
 
@@ -178,15 +199,17 @@ export class SessionClient implements Client {
     const { clock } = this.#session;
     const packet = disconnectPacket(this.#session.connect, options);
     const end = (): void => {
+      if (this.#session.ended) return;
       this.#end(new MqttError('closed'));
       this.#dialer.end(packet);
     };
     const begin = ({ resolve }: Settle<void>): void => {
       void this.closed.then(() => resolve());
-      if (this.#session.obstacle) return;
+      if (this.#session.ended) return;
       this.#session.isClosing = true;
       if (!options.drain) end();
       else {
+        if (!options.signal && !options.timeoutMs) this.#whenServerIsGone(end);
         // first the session has to have all of it
         const before = Promise.allSettled([this.#opened, ...this.#publisher.pending]);
         void before.then(() => this.#outbound.whenIdle(end));
@@ -205,12 +228,25 @@ export class SessionClient implements Client {
     return this.close();
   }
 
+  /** Calls `giveUp` when the client has been without a connection for `drainOfflineMs`. */
+  #whenServerIsGone(giveUp: () => void): void {
+    let timer: Timer | undefined;
+    const watch = (): void => {
+      if (this.#session.connection || this.#session.ended) {
+        timer?.cancel();
+        timer = undefined;
+      } else timer ??= this.#session.clock.after(limits.drainOfflineMs, giveUp);
+    };
+    this.on('up', watch);
+    this.on('down', watch);
+    if (this.state === 'waiting') this.#dialer.wake();
+  }
+
   /** CONNECT, with credentials that are asked for anew. @throws what the user's function throws */
   async #request(attempt: Attempt): Promise<ConnectPacket> {
-    const { connect, settings } = this.#session;
-    const { credentials } = settings;
+    const { credentials } = this.#session.settings;
     const given = typeof credentials === 'function' ? await credentials(attempt) : credentials;
-    return withCredentials(connect, given ?? urlCredentials(attempt.url));
+    return withCredentials(this.#session.connect, given ?? urlCredentials(attempt.url));
   }
 
   /** Goes on with the stored session, if there is one, once the store is open. */
@@ -248,7 +284,7 @@ export class SessionClient implements Client {
     const session = this.#session;
     const { cleanStart } = session.connect;
     // 3.1 does not tell: what was asked for is taken for granted
-    const isKept = server.sessionPresent || (session.version === 3 && !cleanStart);
+    const isKept = !cleanStart && (server.sessionPresent || session.version === 3);
     const isCertain = wasOnlyAttempt && !this.#isResumed;
     this.#reconnects += 1;
     this.#offline = withResolvers();
@@ -260,7 +296,9 @@ export class SessionClient implements Client {
     this.#inbound.up(isKept, isCertain);
     this.#listeners.emit('up', server);
     // subscriptions go first, so that they see what is published after them
-    if (!server.sessionPresent || !isCertain) this.#subscriptions.renew();
+    if (cleanStart || !server.sessionPresent || !isCertain) {
+      (session.adapter ?? this.#subscriptions).renew();
+    }
     this.#requests.pump();
     for (const { resolve } of this.#waiting) resolve();
     this.#waiting.clear();

@@ -90,7 +90,12 @@ export class Subscriptions {
       options,
       id,
     );
-    const inbox: Inbox = new Inbox(options, until => this.#leave(inbox, until), this.#init.offline);
+    const inbox: Inbox = new Inbox(
+      options,
+      until => this.#leave(inbox, until),
+      this.#init.offline,
+      isFull => this.#session.setBacklog(inbox, isFull),
+    );
     const routes = packet.subscriptions.map((request, at): Route => {
       const path = pathOf(request.filter);
       return { name: names[at], path, request, packet, id, inbox, isOwed: false };

@@ -16,18 +16,23 @@ const lookMs = 20;
 /**
  * Opens `ws://host:port/path`, or `wss:`; credentials in the URL are for MQTT, and left out of it.
  */
-export const webSocketTransport: Transport = (url, { signal }) =>
+export const webSocketTransport: Transport = async (
+  { protocol, host, pathname, search },
+  { signal },
+) =>
+  // [MQTT-6.0.0-3] The handshake fails unless the server selects the subprotocol.
+  openWebSocket(new WebSocket(`${protocol}//${host}${pathname}${search}`, ['mqtt']), signal);
+
+/** Resolves with the stream of a connecting WebSocket once it is open. */
+export const openWebSocket = (socket: WebSocket, signal: AbortSignal): Promise<ClientStream> =>
   new Promise((resolve, reject) => {
-    const { protocol, host, pathname, search } = url;
-    // [MQTT-6.0.0-3] a server that does not select it fails the handshake
-    const socket = new WebSocket(`${protocol}//${host}${pathname}${search}`, ['mqtt']);
     socket.binaryType = 'arraybuffer';
     socket.onclose = () => reject(signal.reason ?? new Error('the WebSocket broke off'));
     socket.onopen = () => resolve(streamOf(socket));
     signal.addEventListener('abort', () => socket.close());
   });
 
-function streamOf(socket: WebSocket): ClientStream {
+export function streamOf(socket: WebSocket): ClientStream {
   const destroy = (): void => {
     socket.onmessage = null;
     socket.close();
@@ -53,7 +58,7 @@ function streamOf(socket: WebSocket): ClientStream {
         if (isBusy) systemClock.after(lookMs, look);
         else done?.();
       };
-      look();
+      if (done) look();
     },
     end: () => socket.close(),
     destroy,

@@ -172,8 +172,8 @@ test('[MQTT-3.3.4-8] [MQTT-4.9.0-3] a full window holds up nothing else', async 
     accepting({ receiveMaximum: 1 }),
   );
   void outcome(client.publish('t', '1', { qos: 1 }));
-  void outcome(client.publish('t', '2', { qos: 1 }));
   void outcome(client.publish('t', 'free'));
+  void outcome(client.publish('t', '2', { qos: 1 }));
   void outcome(client.subscribe('t'));
   void outcome(client.unsubscribe('t'));
   server.send(publish({ qos: 1, packetId: 7 }), publish({ qos: 2, packetId: 8 }));

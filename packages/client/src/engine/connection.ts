@@ -38,7 +38,13 @@ export interface ConnectionHandlers {
 /** 'verifying': the server has accepted us, and we have yet to accept it. */
 type Phase = 'connecting' | 'verifying' | 'open' | 'ending' | 'down';
 
+const versionHint = 'if the server speaks only MQTT 3.1.1, set protocolVersion: 4';
+/** A payload of at least this size goes to the transport without being copied. */
+const uncopiedBytesMin = 16_384;
+
 export class Connection {
+  /** Whether reading is paused for a slow consumer. */
+  isPaused = false;
   readonly #session: Session;
   readonly #stream: ClientStream;
   readonly #connect: ConnectPacket;
@@ -71,7 +77,11 @@ export class Connection {
     this.#handlers = handlers;
     this.#authentication = authentication;
     const { maximumPacketSize = limits.maximumPacketSize } = session.settings;
-    this.#arrivals = new Arrivals(maximumPacketSize, session.version);
+    this.#arrivals = new Arrivals(
+      maximumPacketSize,
+      session.version,
+      session.version < 5 || !!session.adapter,
+    );
     this.#outbox = new Outbox(session, stream);
     this.#keepAlive = new KeepAlive(session.clock, this, this.#outbox);
     // before the stream is open: it may throw
@@ -105,6 +115,24 @@ export class Connection {
   reauthenticate(waiter: Settle<void>): void {
     if (!this.#authentication) throw new TypeError('no option auth was given');
     this.#authentication.again(waiter);
+  }
+
+  /**
+   * Pauses reading while a consumer is full, and resumes it otherwise. Reading never pauses while an
+   * acknowledgement is outstanding, because the consumer may be waiting for it.
+   */
+  throttle(): void {
+    const { backlogs, open } = this.#session;
+    const shouldPause = backlogs.size > 0 && open.size === 0 && this.#phase === 'open';
+    if (shouldPause === this.isPaused || !this.#stream.pause) return;
+    this.isPaused = shouldPause;
+    if (shouldPause) this.#stream.pause();
+    else this.#stream.resume?.();
+  }
+
+  /** Hands buffered packets to the transport now instead of at the end of the tick. */
+  flush(): void {
+    this.#outbox.flush();
   }
 
   /** Asks for a sign of life. */
@@ -142,15 +170,20 @@ export class Connection {
   }
 
   #append(packet: ClientPacket, onTaken?: (taken: boolean) => void): boolean {
+    const { version, adapter } = this.#session;
+    const isLarge = packet.type === packetType.publish && packet.payload.length >= uncopiedBytesMin;
     // [MQTT-3.2.2-15]
-    const bytes = encodeClientPacket(packet, this.#session.version, this.#serverPacketSize);
-    if (bytes !== null) this.#outbox.append(bytes, onTaken);
-    return bytes !== null;
+    const bytes = encodeClientPacket(packet, version, this.#serverPacketSize, isLarge);
+    if (bytes === null) return false;
+    this.#outbox.append(bytes, onTaken, isLarge ? packet.payload : undefined);
+    adapter?.onSend(packet);
+    return true;
   }
 
   /** Nothing is sent after DISCONNECT [MQTT-3.14.4-1], and the stream gets its time to end. */
   #finish(disconnect: DisconnectPacket | undefined): void {
     this.#keepAlive.stop();
+    this.throttle();
     if (disconnect) this.#append(disconnect);
     const { clock } = this.#session;
     this.#endTimer = clock.after(limits.closeTimeoutMs, () => this.destroy(undefined));
@@ -167,7 +200,9 @@ export class Connection {
 
   #onEnd(): void {
     this.#release();
-    this.fail(new MqttError('connection-lost'));
+    // Some 3.1.1 servers answer a 5.0 CONNECT by closing the connection.
+    const isUnanswered = this.#phase === 'connecting' && this.#session.version === 5;
+    this.fail(new MqttError('connection-lost', isUnanswered ? versionHint : undefined));
   }
 
   #onClose(cause: Error | null): void {
@@ -193,7 +228,9 @@ export class Connection {
       while (!this.#isHeld && (this.#phase === 'open' || this.#phase === 'connecting')) {
         const packet = this.#arrivals.next();
         if (packet === undefined) return;
-        this.#onPacket(packet);
+        this.#session.adapter?.onReceive(packet);
+        // A listener may have closed the connection.
+        if (!this.#isOver()) this.#onPacket(packet);
       }
     } catch (error) {
       this.fail(error);
@@ -217,7 +254,7 @@ export class Connection {
     const { reasonCode, properties, sessionPresent } = packet;
     if (reasonCode > 0) throw refusal('connect-refused', packet);
     // [MQTT-3.2.2-4]
-    if (sessionPresent && this.#connect.cleanStart) {
+    if (sessionPresent && this.#connect.cleanStart && !this.#session.adapter) {
       throw protocolViolation('a session that is not due');
     }
     if (this.#authentication) {
@@ -271,5 +308,8 @@ function refusal(
   code: ErrorCode,
   { reasonCode, properties }: ConnackPacket | DisconnectPacket,
 ): MqttError {
-  return new MqttError(code, undefined, { ...properties, reasonCode });
+  return new MqttError(code, reasonCode === 0x84 ? versionHint : undefined, {
+    ...properties,
+    reasonCode,
+  });
 }

@@ -37,6 +37,9 @@ export interface DialerHandlers {
   onOver(error: MqttError | undefined): void;
 }
 
+/** DISCONNECT reasons: malformed, protocol error, not authorized, bad topic, size or payload. */
+const messageFaults: readonly unknown[] = [0x81, 0x82, 0x87, 0x90, 0x95, 0x99];
+
 export class Dialer implements ConnectionHandlers {
   state: 'connecting' | 'connected' | 'waiting' | 'closed' = 'connecting';
   readonly #session: Session;
@@ -80,7 +83,7 @@ export class Dialer implements ConnectionHandlers {
     this.#abort = new AbortController();
     this.#upAt = undefined;
     this.#timer = clock.after(connectTimeoutMs, () => {
-      this.#cut(new MqttError('timeout', connectTimeoutMs));
+      this.cut(new MqttError('timeout', connectTimeoutMs));
     });
     void this.#open({ number: this.#attempts, url: this.#targets.current }, this.#abort.signal);
   }
@@ -97,11 +100,11 @@ export class Dialer implements ConnectionHandlers {
   end(packet?: DisconnectPacket): void {
     this.#isEnding = true;
     if (packet && this.state === 'connected') this.#connection?.end(packet);
-    else this.#cut(undefined);
+    else this.cut(undefined);
   }
 
   /** Ends what is going on, whatever it is. */
-  #cut(error: MqttError | undefined): void {
+  cut(error: MqttError | undefined): void {
     this.#abort.abort();
     if (this.#connection) this.#connection.destroy(error);
     else this.onDown(error);
@@ -109,11 +112,12 @@ export class Dialer implements ConnectionHandlers {
 
   async #open(attempt: Attempt, signal: AbortSignal): Promise<void> {
     const session = this.#session;
-    const { auth, connectTimeoutMs = limits.connectTimeoutMs } = session.settings;
+
     const { url } = attempt;
     let stream: ClientStream | undefined;
     try {
       const connect = await this.#handlers.request(attempt);
+      const { auth, connectTimeoutMs = limits.connectTimeoutMs } = session.settings;
       const authentication = await auth?.start(session.clock, connectTimeoutMs, connect);
       if (signal.aborted) return;
       stream = await this.#transport(url, { signal });
@@ -121,6 +125,8 @@ export class Dialer implements ConnectionHandlers {
       if (signal.aborted) throw signal.reason;
       this.#connection = new Connection(session, stream, connect, this, authentication);
       this.#unanswered += 1;
+      // A listener may have ended the attempt while CONNECT was sent.
+      if (signal.aborted) throw signal.reason;
     } catch (cause) {
       stream?.destroy();
       if (signal.aborted) return;
@@ -194,8 +200,16 @@ export class Dialer implements ConnectionHandlers {
 
   /** What the user says, or the table. Where the user's word fails, the failure is uncaught. */
   #mayRetry(error: MqttError, attempt: Attempt): boolean | number {
+    const { settings, journal, open } = this.#session;
+    // A stored message that the server objects to would end every later process, too. Retrying
+    // lets `queue.triesMax` remove it.
+    const mayBeStoredMessage =
+      !!journal &&
+      open.size > 0 &&
+      error.code === 'server-disconnected' &&
+      messageFaults.includes(error.reasonCode);
     try {
-      const answer = this.#session.settings.retry?.(error, attempt) ?? error.retryable;
+      const answer = settings.retry?.(error, attempt) ?? (error.retryable || mayBeStoredMessage);
       return typeof answer === 'number' ? milliseconds('reconnect.retry', answer, 0) : answer;
     } catch (failure) {
       uncaught(failure);

@@ -14,7 +14,7 @@ import {
 } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import { Fifo } from '../fifo.ts';
-import { Receipt } from './receipt.ts';
+import { abandoned, Receipt } from './receipt.ts';
 import type { Session } from './session.ts';
 
 /** Takes a new message. Whoever keeps it shares its receipt, which is null for QoS 0. */
@@ -119,7 +119,7 @@ export class Inbound {
     const receipt = this.#receipts.get(packetId);
     if (receipt === undefined) return undefined;
     // what is not marked as sent again is another message
-    if (receipt.isDoubtful && !(qos === 2 && dup)) {
+    if (receipt.reasonCode === abandoned || (receipt.isDoubtful && !(qos === 2 && dup))) {
       this.#forget(receipt);
       return undefined;
     }
@@ -156,6 +156,10 @@ export class Inbound {
     for (const owed of this.#owed) {
       for (let receipt = owed.peek(); receipt?.isAnswered; receipt = owed.peek()) {
         owed.shift();
+        if (receipt.reasonCode === abandoned) {
+          this.#forget(receipt);
+          continue;
+        }
         receipt.isSent = true;
         const reasonCode = this.#session.version === 5 ? receipt.reasonCode : 0;
         // [MQTT-4.3.3-9] a refused message is over, as is any of QoS 1

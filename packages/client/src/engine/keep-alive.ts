@@ -65,6 +65,8 @@ export class KeepAlive {
     else {
       // the answer may be waiting to be read, if this process was held up
       this.#clock.defer(() => {
+        // While reading is paused, PINGRESP cannot arrive.
+        if (this.#connection.isPaused) this.received();
         if (this.#pingedAt !== undefined)
           this.#connection.fail(new MqttError('keep-alive-timeout'));
         else if (this.#intervalMs > 0) this.#watch();

@@ -7,4 +7,7 @@ export interface Link {
   send(packet: ClientPacket, onTaken?: (taken: boolean) => void): boolean;
   reauthenticate(waiter: Settle<void>): void;
   fail(error: unknown): void;
+  readonly isPaused: boolean;
+  throttle(): void;
+  flush(): void;
 }

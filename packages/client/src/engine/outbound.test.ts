@@ -78,22 +78,23 @@ test('all properties of a message are sent', async t => {
   });
 });
 
-test('the Receive Maximum of the server is kept, and QoS 0 does not wait for it', async t => {
+test('the Receive Maximum of the server is kept, and QoS 0 does not overtake', async t => {
   const meeting = await meet(t, {}, accepting({ receiveMaximum: 2 }));
   const { client, server, clock } = meeting;
   const results = ['1', '2', '3'].map(text => outcome(client.publish('t', text, { qos: 1 })));
   const free = client.publish('t', 'free');
   await clock.settle();
-  await free;
+
   const texts = (): string[] =>
     server.got(PacketType.publish).map(packet => new TextDecoder().decode(packet.payload));
-  assert.deepEqual(texts(), ['1', '2', 'free']);
-  assert.equal(client.stats.queued, 1);
+  assert.deepEqual(texts(), ['1', '2']);
+  assert.equal(client.stats.queued, 2);
   assert.equal(client.stats.inFlight, 2);
   server.send(ack(PacketType.puback, 2));
   await clock.settle();
-  assert.deepEqual(texts(), ['1', '2', 'free', '3']);
-  assert.equal(server.got(PacketType.publish)[3].packetId, 3);
+  assert.deepEqual(texts(), ['1', '2', '3', 'free']);
+  await free;
+  assert.equal(server.got(PacketType.publish)[2].packetId, 3);
   assert.deepEqual(await results[1], {
     reasonCode: 0,
     reasonString: undefined,

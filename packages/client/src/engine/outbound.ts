@@ -10,7 +10,7 @@ import {
 } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import type { PublishResult } from '../call-options.ts';
-import { type ErrorCode, type MqttError, PublishError } from '../errors.ts';
+import { type ErrorCode, MqttError, PublishError } from '../errors.ts';
 import { Publication, success } from '../journal/publication.ts';
 import * as limits from '../limits.ts';
 import { Line } from '../line.ts';
@@ -20,6 +20,8 @@ import type { Session } from './session.ts';
 /** A message failed whose `publish` had resolved, or was made before the process started. */
 export type OnUndelivered = (publication: Publication, error: PublishError) => void;
 
+/** DISCONNECT reasons: server busy, shutting down, session taken over, use another, moved. */
+const unrelatedReasons: readonly unknown[] = [0x89, 0x8b, 0x8e, 0x9c, 0x9d];
 const never = Number.POSITIVE_INFINITY;
 
 export class Outbound {
@@ -33,8 +35,7 @@ export class Outbound {
   #size = 0;
   /** Its unsent end. */
   readonly #queue: Line<Publication> = new Line();
-  /** Messages of QoS 0 in that. */
-  #queuedQoS0 = 0;
+
   /** Those that wait for room in the log. */
   readonly #waiting: Line<Publication> = new Line();
   #isAdmitting = false;
@@ -47,6 +48,12 @@ export class Outbound {
   /** Undefined as long as nothing may be sent. */
   #write: PublishWriter | undefined;
   #onIdle: (() => void) | undefined;
+  /** The oldest message in flight when the last connection was lost. */
+  #suspect: Publication | undefined;
+  /** Connections lost in a row with `#suspect` as the oldest message in flight. */
+  #tries = 0;
+  /** How many more messages are sent one at a time. */
+  #isolated = 0;
 
   constructor(session: Session, onUndelivered: OnUndelivered) {
     this.#session = session;
@@ -69,7 +76,7 @@ export class Outbound {
    */
   add(publication: Publication): void {
     const { whenFull, qos0Offline = 'queue' } = this.#session.settings;
-    if (publication.packet.qos === 0 && !this.#write && qos0Offline !== 'queue') {
+    if (publication.packet.qos === 0 && !this.#session.connection && qos0Offline !== 'queue') {
       if (qos0Offline === 'reject') throw new PublishError('offline', 'no');
       this.dropped += 1;
       publication.answer();
@@ -130,7 +137,12 @@ export class Outbound {
 
   /** The connection is gone; messages of QoS 0 that were on their way perhaps with it. */
   detach(error: MqttError): void {
+    const oldest = this.#write && this.#placed.peek();
     this.#write = undefined;
+    // A silent network or a busy server says nothing about the message.
+    const isUnrelated =
+      error.code === 'keep-alive-timeout' || unrelatedReasons.includes(error.reasonCode);
+    if (oldest && !oldest.received && !isUnrelated) this.#countTry(oldest, error);
     for (const publication of this.#leaving.all()) {
       this.#settle(publication, PublishError.from(error, 'maybe'));
     }
@@ -187,6 +199,23 @@ export class Outbound {
     return [...this.#session.open.values()].filter(exchange => exchange instanceof Publication);
   }
 
+  /**
+   * Finds and fails a message that makes the server close the connection. The oldest message may
+   * only have lost its acknowledgement to a later one, so it fails only after it was sent alone.
+   */
+  #countTry(oldest: Publication, cause: MqttError): void {
+    const { triesMax = limits.triesMax } = this.#session.settings;
+    this.#tries = oldest === this.#suspect ? this.#tries + 1 : 1;
+    this.#suspect = oldest;
+    if (this.#tries >= limits.triesBeforeIsolation) this.#isolated = this.inFlight;
+    if (this.#tries < triesMax) return;
+    this.#isolated = 0;
+    this.#suspect = undefined;
+    const detail = `${oldest.packet.topic} closed the connection ${triesMax} times`;
+    const error = new MqttError('publish-refused', detail, { reasonCode: cause.reasonCode, cause });
+    this.#settle(oldest, PublishError.from(error, 'maybe'));
+  }
+
   #release(packetId: number, reasonCode: number): void {
     this.#session.connection?.send({ type: packetType.pubrel, packetId, reasonCode });
   }
@@ -208,22 +237,19 @@ export class Outbound {
 
   /** A message is in one line at most. */
   #move(publication: Publication, line?: Line<Publication>): void {
-    const { line: before, packet } = publication;
-    before?.delete(publication);
+    publication.line?.delete(publication);
     line?.push(publication);
     publication.line = line;
     publication.timer?.cancel();
-    if (packet.qos > 0) return;
-    if (before === this.#queue) this.#queuedQoS0 -= 1;
-    if (line === this.#queue) this.#queuedQoS0 += 1;
   }
 
   /** Gives a message its place in the log, and sends it if it may be sent. */
   #enter(publication: Publication): void {
     this.#size += 1;
     this.bytes += publication.size;
-    // QoS 0 takes no place in the server's window, so it waits only for those of its kind
-    if (publication.packet.qos === 0 && this.#write && this.#queuedQoS0 === 0) {
+    // QoS 0 needs no slot in the server's window, but it must not overtake earlier messages.
+    const isFirst = this.#queue.size + this.#owed.size + this.#isolated === 0;
+    if (publication.packet.qos === 0 && this.#write && isFirst) {
       this.#send(publication);
     } else {
       this.#move(publication, this.#queue);
@@ -270,7 +296,7 @@ export class Outbound {
     while (this.#write) {
       // [MQTT-4.4.0-1] what was in flight on an earlier connection goes first
       const next = this.#owed.peek() ?? this.#queue.peek();
-      if (!next) return;
+      if (!next || (this.#isolated > 0 && this.#placed.size > 0)) return;
       // [MQTT-3.3.4-7] [MQTT-4.9.0-2]
       if (next.packet.qos > 0 && !this.#hasPlace(next)) return;
       this.#send(next);
@@ -307,6 +333,7 @@ export class Outbound {
   #complete(publication: Publication, packet: AcknowledgementPacket): void {
     const { reasonCode, properties: { reasonString, userProperties } = {} } = packet;
     const result = { reasonCode, reasonString, userProperties };
+    if (this.#isolated > 0) this.#isolated -= 1;
     const isRefused = reasonCode >= 0x80;
     const error = isRefused ? new PublishError('publish-refused', 'no', result) : undefined;
     this.#settle(publication, error, result);

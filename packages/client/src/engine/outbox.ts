@@ -21,6 +21,10 @@ export class Outbox {
   #filling: Uint8Array = new Uint8Array(initialBytes);
   #filled = 0;
   #spare: Uint8Array | undefined;
+  /** The start of the next write: large payloads, and the parts of `#filling` between them. */
+  #parts: Uint8Array[] = [];
+  /** Bytes of `#filling` that are already in `#parts`. */
+  #cut = 0;
   #isWriting = false;
   #isScheduled = false;
   #isClosed = false;
@@ -36,7 +40,7 @@ export class Outbox {
   }
 
   /** Appends a packet; `onTaken` is called once, when the transport has it or never will. */
-  append(bytes: Uint8Array, onTaken?: Waiter): void {
+  append(bytes: Uint8Array, onTaken?: Waiter, payload?: Uint8Array): void {
     if (this.#isClosed) {
       onTaken?.(false);
       return;
@@ -49,19 +53,23 @@ export class Outbox {
     }
     this.#filling.set(bytes, this.#filled);
     this.#filled = end;
+    if (payload) {
+      this.#parts.push(this.#filling.subarray(this.#cut, end), payload);
+      this.#cut = end;
+    }
     if (onTaken) this.#waiters.push(onTaken);
     if (this.#isWriting || this.#isScheduled) return;
     this.#isScheduled = true;
     this.#session.clock.defer(() => {
       this.#isScheduled = false;
-      this.#write();
+      this.flush();
     });
   }
 
   /** Writes what there is and ends the stream after it. */
   end(): void {
     if (this.#isClosed) return;
-    this.#write(true);
+    this.flush(true);
     this.#session.whenStored(() => this.#stream.end());
   }
 
@@ -71,10 +79,12 @@ export class Outbox {
     for (const tell of this.#waiters.splice(0)) tell(false);
   }
 
-  #write(isLast: boolean = false): void {
+  flush(isLast: boolean = false): void {
     if (this.#filled === 0 || this.#isClosed || (this.#isWriting && !isLast)) return;
     const block = this.#filling;
-    const bytes = block.subarray(0, this.#filled);
+    const parts = this.#parts.splice(0);
+    const last = this.#cut < this.#filled ? block.subarray(this.#cut, this.#filled) : parts.pop()!;
+    this.#cut = 0;
     const waiters = this.#told + this.#waiters.length;
     this.#filling = this.#spare ?? new Uint8Array(initialBytes);
     this.#spare = undefined;
@@ -88,11 +98,13 @@ export class Outbox {
       const taken = this.#waiters.splice(0, waiters - this.#told);
       this.#told = waiters;
       for (const tell of taken) tell(true);
-      this.#write();
+      this.flush();
     };
     this.#session.whenStored(() => {
       // closed after the last bytes, or because the stream is gone
-      if (isLast || !this.#isClosed) this.#stream.write(bytes, onTaken);
+      if (this.#isClosed && !isLast) return;
+      for (const part of parts) this.#stream.write(part);
+      this.#stream.write(last, onTaken);
     });
   }
 }

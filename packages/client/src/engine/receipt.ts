@@ -1,5 +1,8 @@
 /** The acknowledgement of one message, answered once by each subscription that it went to. */
 
+/** Stands in for a reason code: send no acknowledgement. It outranks every real code. */
+export const abandoned = 0x100;
+
 export class Receipt {
   declare readonly packetId: number;
   declare readonly qos: 1 | 2;

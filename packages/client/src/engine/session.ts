@@ -2,18 +2,22 @@
  * What the parts of a client share: what they go by, the connection of the moment, how far the
  * client's life has come, and what was begun with the server and is not finished.
  */
+
 import type {
+  ClientPacket,
   ConnectPacket,
   ProtocolVersion,
   PublishPacket,
+  ServerPacket,
   SubscribePacket,
   UnsubscribePacket,
 } from '@godwit/protocol/client';
-import { type Clock, type Random, systemClock, systemRandom } from '@godwit/runtime';
+import { type Clock, type Random, systemRandom } from '@godwit/runtime';
 import { connectPacket } from '../connect-packet.ts';
 import { MqttError } from '../errors.ts';
 import type { Journal } from '../journal/journal.ts';
 import type { ClientOptions } from '../options.ts';
+import { defaultClock } from '../page-clock.ts';
 import { type Settings, settings } from '../settings.ts';
 import type { Link } from './link.ts';
 import type { ServerSettings } from './server-settings.ts';
@@ -26,13 +30,24 @@ export interface Exchange {
   readonly packet: PublishPacket | SubscribePacket | UnsubscribePacket;
 }
 
+/**
+ * The hooks of the MQTT.js entry. A session with an adapter is lenient: it accepts Session Present
+ * after a clean start, and skips oversized messages in MQTT 5.0 too.
+ */
+export interface Adapter {
+  onSend(packet: ClientPacket): void;
+  onReceive(packet: ServerPacket): void;
+  /** Subscribes again, because the server may have lost the session. */
+  renew(): void;
+}
+
 export class Session {
-  declare readonly settings: Settings;
+  declare settings: Settings;
   declare readonly clock: Clock;
   declare readonly random: Random;
-  declare readonly version: ProtocolVersion;
+  declare version: ProtocolVersion;
   /** Messages of QoS 1 and 2 that the server may send unacknowledged. */
-  declare readonly receiveMaximum: number;
+  declare receiveMaximum: number;
   /** CONNECT of the next connection, but for the credentials. */
   declare connect: ConnectPacket;
   connection: Link | undefined;
@@ -46,15 +61,24 @@ export class Session {
   ended: MqttError | undefined;
   /** By packet identifier, in the order in which they were sent. */
   readonly open: Map<number, Exchange> = new Map();
+  /** The consumers that are full and want reading to pause. */
+  readonly backlogs: Set<object> = new Set();
+  declare adapter: Adapter | undefined;
   #lastId = 0;
 
   /** @throws as `createClient` */
   constructor(options: ClientOptions) {
-    const { clock = systemClock, random = systemRandom } = options;
-    this.settings = settings(options);
+    const { clock = defaultClock(), random = systemRandom } = options;
+
     this.clock = clock;
     this.random = random;
-    this.connect = connectPacket(options, random);
+    this.configure(options);
+  }
+
+  /** Sets the options for the next connection. @throws the same errors as `createClient` */
+  configure(options: ClientOptions): void {
+    this.settings = settings(options);
+    this.connect = connectPacket(options, this.random);
     this.version = this.connect.protocolVersion;
     this.receiveMaximum = this.connect.properties?.receiveMaximum ?? 65_535;
   }
@@ -89,6 +113,14 @@ export class Session {
     while (this.open.has(this.#lastId));
     exchange.packet.packetId = this.#lastId;
     this.open.set(this.#lastId, exchange);
+    this.connection?.throttle();
+  }
+
+  /** Records whether `consumer` wants reading to pause. */
+  setBacklog(consumer: object, isFull: boolean): void {
+    if (isFull) this.backlogs.add(consumer);
+    else this.backlogs.delete(consumer);
+    this.connection?.throttle();
   }
 
   /** Goes on with one that an earlier process has begun. */

@@ -1,8 +1,10 @@
 /** What programs hand to the calls of a client, in all the forms that MQTT.js takes it in. */
+
 import type { QoS } from '@godwit/protocol/client';
+import { parseTopicFilter } from '@godwit/protocol/client';
 import type { CloseOptions } from '../call-options.ts';
 import { expiryMs } from './options.ts';
-import type { MqttJsProperties } from './properties.ts';
+import { type MqttJsProperties, publishInit } from './properties.ts';
 
 export interface IClientPublishOptions {
   qos?: QoS;
@@ -11,6 +13,8 @@ export interface IClientPublishOptions {
   properties?: MqttJsProperties;
   /** Without effect: the client knows what it sends again. */
   dup?: boolean;
+  /** Called when a QoS 1 or 2 message is in the outgoing store. */
+  cbStorePut?: () => void;
 }
 
 export interface IClientSubscribeOptions {
@@ -21,13 +25,27 @@ export interface IClientSubscribeOptions {
   properties?: Pick<MqttJsProperties, 'userProperties'> & { subscriptionIdentifier?: number };
 }
 
+export interface ISubscriptionRequest extends IClientSubscribeOptions {
+  topic: string;
+}
+
+export type IClientSubscribeProperties = Pick<IClientSubscribeOptions, 'properties'>;
+
+export interface IClientUnsubscribeProperties {
+  properties?: Pick<MqttJsProperties, 'userProperties'>;
+}
+
 /** Filters with the options of each; `resubscribe: true` asks again for those there are. */
 export type ISubscriptionMap = Readonly<Record<string, IClientSubscribeOptions | boolean>>;
 
 /** Of DISCONNECT; MQTT 5.0 only, and without effect before. */
 export interface IDisconnectOptions {
   reasonCode?: number;
-  properties?: { reasonString?: string; sessionExpiryInterval?: number };
+  properties?: {
+    reasonString?: string;
+    sessionExpiryInterval?: number;
+    userProperties?: MqttJsProperties['userProperties'];
+  };
 }
 
 export type Filters = string | readonly string[] | ISubscriptionMap;
@@ -54,7 +72,7 @@ export function wishesOf(
   if (typeof filters === 'string') return [[filters, options]];
   if (isList(filters)) return filters.map(filter => [filter, options]);
   return Object.entries(filters).flatMap(([filter, wish]) =>
-    typeof wish === 'object' ? [[filter, wish]] : [],
+    typeof wish === 'object' ? [[filter, { properties: options.properties, ...wish }]] : [],
   );
 }
 
@@ -66,7 +84,19 @@ export function closeOptions({ reasonCode, properties = {} }: IDisconnectOptions
   const { reasonString, sessionExpiryInterval: expiry } = properties;
   return {
     reasonCode,
+    userProperties: publishInit(properties).userProperties,
     reasonString,
     sessionExpiryMs: expiry === undefined ? undefined : expiryMs(expiry),
   };
+}
+
+/** Whether a topic filter is valid. */
+export function validateTopic(filter: string): boolean {
+  return parseTopicFilter(filter) !== null;
+}
+
+/** Returns the first invalid filter, 'empty_topic_list' for an empty list, or null. */
+export function validateTopics(filters: readonly string[]): string | null {
+  if (filters.length === 0) return 'empty_topic_list';
+  return filters.find(filter => !validateTopic(filter)) ?? null;
 }

@@ -1,8 +1,8 @@
 /** The ways to a client shaped like that of MQTT.js. */
 
-import { parseUrl } from '../portable.ts';
-import { MqttClient } from './mqtt-client.ts';
-import { givenOptions, type IClientOptions, serverUrls } from './options.ts';
+import { type IClientOptions, MqttClient } from './mqtt-client.ts';
+import { givenOptions } from './options.ts';
+import { serverUrls, withUrl } from './server-urls.ts';
 
 /**
  * As `connect` of MQTT.js: begins to connect, and returns the client. Without a URL, to where the
@@ -10,17 +10,18 @@ import { givenOptions, type IClientOptions, serverUrls } from './options.ts';
  * @throws TypeError, RangeError for options that make no sense, or have no counterpart here
  */
 export function connect(
-  url?: string | IClientOptions | null,
+  url?: string | URL | IClientOptions | null,
   options?: IClientOptions | null,
 ): MqttClient {
-  const address = typeof url === 'string' ? url : undefined;
-  const given = givenOptions({ ...(typeof url === 'object' && url), ...options });
+  const isUrl = typeof url === 'string' || url instanceof URL;
+  const given = withUrl(
+    givenOptions({ ...(!isUrl && url), ...options }),
+    isUrl ? String(url) : undefined,
+  );
   if (given.clean === false && !given.clientId) {
-    throw new TypeError(
-      `Missing clientId for unclean clients: with 'clean: false' the server knows the session by it`,
-    );
+    throw new TypeError('Missing clientId for unclean clients');
   }
-  return new MqttClient(serverUrls(given, address), { ...userOf(address), ...given });
+  return new MqttClient(serverUrls(given), given);
 }
 
 /**
@@ -29,12 +30,12 @@ export function connect(
  * @throws the first 'error'
  */
 export function connectAsync(
-  url?: string | IClientOptions | null,
+  url?: string | URL | IClientOptions | null,
   options?: IClientOptions | null,
   allowRetries: boolean = true,
 ): Promise<MqttClient> {
-  const client = connect(url, options);
   return new Promise((resolve, reject) => {
+    const client = connect(url, options);
     const stop = (): void => {
       client.off('connect', succeed).off('error', fail).off('close', onClose);
     };
@@ -52,11 +53,4 @@ export function connectAsync(
     };
     client.on('connect', succeed).on('error', fail).on('close', onClose);
   });
-}
-
-/** User name and password may stand in the URL. */
-function userOf(address: string | undefined): IClientOptions {
-  const { username, password } = (address && parseUrl(address)) || {};
-  if (!username) return {};
-  return { username: decodeURIComponent(username), password: decodeURIComponent(password ?? '') };
 }

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Emitter } from './emitter.ts';
 
 /** What both are asked to do; returns what was heard. */
-function tried(emitter: Emitter | EventEmitter): unknown[] {
+function tried(emitter: EventEmitter): unknown[] {
   const heard: unknown[] = [];
   const first = (value: number): unknown => heard.push(`first ${value}`);
   const second = (value: number): unknown => heard.push(`second ${value}`);

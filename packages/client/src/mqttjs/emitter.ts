@@ -4,35 +4,44 @@
 export type Listener = (...args: any[]) => void;
 type EventName = string | symbol;
 
+/** The listener of an event. A misspelled name accepts none; a name known only at run time, any. */
+type ListenerOf<Events, E> = E extends keyof Events
+  ? Extract<Events[E], Listener>
+  : string extends E
+    ? Listener
+    : E extends symbol
+      ? Listener
+      : never;
+
 interface Entry {
   readonly listener: Listener;
   readonly isOnce: boolean;
 }
 
 /** As EventEmitter, but for `setMaxListeners`, which has no effect: nobody is warned. */
-export class Emitter {
+export class Emitter<Events = Record<string, Listener>> {
   /** Lists are replaced, not changed: whoever goes through one is not disturbed. */
   readonly #entries: Map<EventName, readonly Entry[]> = new Map();
 
-  on(event: EventName, listener: Listener): this {
+  on<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this {
     return this.#set(event, [...this.#of(event), { listener, isOnce: false }]);
   }
 
-  once(event: EventName, listener: Listener): this {
+  once<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this {
     return this.#set(event, [...this.#of(event), { listener, isOnce: true }]);
   }
 
-  off(event: EventName, listener: Listener): this {
+  off<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this {
     const entries = this.#of(event);
     const last = entries.findLastIndex(entry => entry.listener === listener);
     return last < 0 ? this : this.#set(event, entries.toSpliced(last, 1));
   }
 
-  addListener(event: EventName, listener: Listener): this {
+  addListener<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this {
     return this.on(event, listener);
   }
 
-  removeListener(event: EventName, listener: Listener): this {
+  removeListener<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this {
     return this.off(event, listener);
   }
 
@@ -42,11 +51,11 @@ export class Emitter {
     return this;
   }
 
-  prependListener(event: EventName, listener: Listener): this {
+  prependListener<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this {
     return this.#set(event, [{ listener, isOnce: false }, ...this.#of(event)]);
   }
 
-  prependOnceListener(event: EventName, listener: Listener): this {
+  prependOnceListener<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this {
     return this.#set(event, [{ listener, isOnce: true }, ...this.#of(event)]);
   }
 
@@ -54,7 +63,7 @@ export class Emitter {
   emit(event: EventName, ...args: unknown[]): boolean {
     const entries = this.#of(event);
     for (const { listener, isOnce } of entries) {
-      if (isOnce) this.off(event, listener);
+      if (isOnce) this.off(event, listener as never);
       listener.apply(this, args);
     }
     return entries.length > 0;

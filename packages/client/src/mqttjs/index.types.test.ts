@@ -31,6 +31,13 @@ export class Bridge {
     };
     this.client = mqtt.connect(url, options);
     this.client.on('message', this.onMessage).on('error', (error: Error) => error.message);
+    // @ts-expect-error there is no such event
+    this.client.on('mesage', () => {});
+    // @ts-expect-error a topic is a string
+    this.client.on('message', topic => topic.toFixed());
+    this.client.on('message', (_, payload) => payload.readUInt8(0));
+    this.client.on('error', error => error.code === 'ECONNRESET');
+    this.client.on('packetsend', packet => packet.cmd === 'publish' && packet.topic);
     this.client.subscribe({ a: { qos: 1 } }, (error, granted) => [error?.message, granted?.length]);
   }
 

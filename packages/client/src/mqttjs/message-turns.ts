@@ -1,58 +1,67 @@
 /**
- * Messages for a `handleMessage` of the program's own, which gets one at a time: the next one when
- * it has called back. Those of QoS 1 and 2 are bounded by the server's window; those of QoS 0 here.
+ * Passes messages to `handleMessage` and `customHandleAcks` one at a time. When too many messages
+ * wait, it asks the connection to pause, so that the server slows down and nothing is lost.
  */
-import { unspecifiedError } from '@godwit/protocol/client';
 import { uncaught } from '../call.ts';
+import { abandoned } from '../engine/receipt.ts';
 import { Fifo } from '../fifo.ts';
-import { qos0MessagesMax } from '../limits.ts';
+import * as limits from '../limits.ts';
 import type { InboundMessage } from '../middleware/middleware.ts';
 
-/** Shows a message to the program, which says when it is done with it. */
-export type Handle = (message: InboundMessage, done: (error?: Error) => void) => void;
+/** Handles a message, then calls `done` with a reason code or `abandoned`. */
+type Handle = (message: InboundMessage, done: (reasonCode: number) => void) => void;
 
 export class MessageTurns {
-  /** Messages of QoS 0 that there was no room for. */
+  /** QoS 0 messages dropped because reading could not pause and the backlog reached its bound. */
   dropped = 0;
   readonly #handle: Handle;
+  readonly #setFull: (isFull: boolean) => void;
   readonly #waiting: Fifo<InboundMessage> = new Fifo();
-  #qos0Waiting = 0;
+  #messages = 0;
+  #bytes = 0;
   #isBusy = false;
 
-  constructor(handle: Handle) {
+  constructor(handle: Handle, setFull: (isFull: boolean) => void) {
     this.#handle = handle;
+    this.#setFull = setFull;
   }
 
   push(message: InboundMessage): void {
-    if (message.qos === 0) {
-      if (this.#qos0Waiting >= qos0MessagesMax) {
-        this.dropped += 1;
-        message.finish(0);
-        return;
-      }
-      this.#qos0Waiting += 1;
+    const isOverflowing =
+      this.#messages >= limits.backlogMessagesMax || this.#bytes >= limits.backlogBytesMax;
+    if (message.qos === 0 && isOverflowing) {
+      this.dropped += 1;
+      message.finish(0);
+      return;
     }
     this.#waiting.push(message);
+    this.#count(message, 1);
     if (!this.#isBusy) this.#next();
+  }
+
+  #count({ payload }: InboundMessage, sign: 1 | -1): void {
+    this.#messages += sign;
+    this.#bytes += sign * payload.length;
+    this.#setFull(this.#messages >= limits.qos0MessagesMax || this.#bytes >= limits.qos0BytesMax);
   }
 
   #next(): void {
     const message = this.#waiting.shift();
     this.#isBusy = message !== undefined;
     if (message === undefined) return;
-    if (message.qos === 0) this.#qos0Waiting -= 1;
+    this.#count(message, -1);
     let isDone = false;
-    const done = (error?: Error): void => {
+    const done = (reasonCode: number): void => {
       if (isDone) return;
       isDone = true;
-      message.finish(error ? unspecifiedError : 0);
-      // not deeper and deeper, where it calls back at once
+      message.finish(reasonCode);
+      // A handler that calls back at once must not grow the stack.
       queueMicrotask(() => this.#next());
     };
     try {
       this.#handle(message, done);
     } catch (error) {
-      done();
+      done(abandoned);
       uncaught(error);
     }
   }

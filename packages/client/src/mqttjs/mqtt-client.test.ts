@@ -1,23 +1,32 @@
 /** What programs hear on Node when a server refuses them, or forgets them. */
+
 import assert from 'node:assert/strict';
 import { createConnection, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
+import { systemClock } from '@godwit/runtime';
 import { listenTcp } from '@godwit/transport/node';
-import { type Script, ScriptedServer } from '../testing/scripted-server.ts';
+import {
+  accepting,
+  outcome,
+  publish,
+  type Script,
+  ScriptedServer,
+} from '../testing/scripted-server.ts';
 import { connect, connectAsync } from './connect.ts';
 import { MqttClient } from './mqtt-client.ts';
 import './node-platform.ts';
-import { Store } from './store.ts';
+import { Store, type StoredPacket } from './store.ts';
 
 /** A server of MQTT 3.1.1 that is there for one test; `servers` has one for each connection. */
 async function serve(
   t: TestContext,
   script: Script,
+  version: 4 | 5 = 4,
 ): Promise<{ servers: readonly ScriptedServer[]; url: string }> {
   const servers: ScriptedServer[] = [];
   const listener = await listenTcp({ host: '127.0.0.1', port: 0 }, stream => {
-    servers.push(new ScriptedServer(stream, 4, script));
+    servers.push(new ScriptedServer(stream, version, script));
   });
   t.after(() => listener.close());
   return { servers, url: `mqtt://127.0.0.1:${listener.port}` };
@@ -36,7 +45,7 @@ const needsPassword: Script = packet => {
 
 test('a refused connection is told with the return code, and is final', async t => {
   const { url, servers } = await serve(t, needsPassword);
-  const refused = { code: 4, message: 'Connection refused: Bad User Name or Password' };
+  const refused = { code: 4, message: 'Connection refused: Bad username or password' };
   await assert.rejects(connectAsync(url), refused);
   const client = connect(url, { reconnectPeriod: 1 });
   const events: string[] = [];
@@ -184,4 +193,165 @@ test("who ends the client when the connection closes hears 'close' once", async 
   });
   await ended;
   assert.equal(closes, 1);
+});
+
+for (const how of ['a forced end', 'the loss of the server']) {
+  test(`an end that waits for an acknowledgement finishes with ${how}`, async t => {
+    const { url, servers } = await serve(t, accepting());
+    const client = await connectAsync(url, { reconnectPeriod: 1 });
+    const sent = outcome(client.publishAsync('a', 'x', { qos: 1 }));
+    const ended = client.endAsync();
+    if (how === 'a forced end') await client.endAsync(true);
+    else servers[0].end();
+    await ended;
+    assert.equal(((await sent) as Error).message, 'Connection closed');
+    assert.equal(servers.length, 1);
+  });
+}
+
+test('end delivers everything in order, though the store finishes in reverse', async t => {
+  const { url, servers } = await serve(t, () => undefined);
+  const writes: (() => void)[] = [];
+  class Reversing extends Store {
+    override put(packet: StoredPacket, done: () => void): this {
+      writes.push(() => super.put(packet, done));
+      systemClock.defer(() => writes.pop()!());
+      return this;
+    }
+  }
+  const client = connect(url, { outgoingStore: new Reversing() });
+  for (const [at, qos] of ([1, 0, 2, 1, 0, 1] as const).entries())
+    client.publish(`${at}`, '', { qos });
+  await client.endAsync();
+  assert.equal(
+    servers[0]
+      .got(PacketType.publish)
+      .map(({ topic }) => topic)
+      .join(''),
+    '012345',
+  );
+});
+
+test("a stored message survives a refusal, and reconnect works in the 'error' listener", async t => {
+  const { url, servers } = await serve(t, needsPassword);
+  const client = connect(url, { username: 'ada', outgoingStore: new Store() });
+  client.publish('kept', '', { qos: 1 }, () => {});
+  client.once('error', () => {
+    client.options.password = 'right';
+    client.reconnect();
+  });
+  await once(client, 'connect');
+  await client.endAsync();
+  assert.deepEqual(
+    servers[1].got(PacketType.publish).map(({ topic }) => topic),
+    ['kept'],
+  );
+});
+
+test('reconnect acts at once in every state, with the options of that moment', async t => {
+  const first = await serve(t, () => undefined);
+  const { url, servers } = await serve(t, () => undefined, 5);
+  const client = connect(first.url, { reconnectPeriod: 2 ** 31 - 1 }).reconnect();
+  await client.subscribeAsync(['a', 'b']);
+  Object.assign(client.options, { port: new URL(url).port, clientId: 'new', protocolVersion: 5 });
+  await once(client.reconnect(), 'connect');
+  servers[0].destroy();
+  await once(client, 'close');
+  await once(client.reconnect(), 'connect');
+  await once(client.end().reconnect(), 'connect');
+  await client.end().reconnect().endAsync();
+  assert.equal(client.disconnected, true);
+  assert.deepEqual(
+    servers.map(each => each.got(PacketType.connect)[0].clientId),
+    ['new', 'new', 'new'],
+  );
+  assert.deepEqual(
+    servers[2].got(PacketType.subscribe).map(each => each.subscriptions.length),
+    [2],
+  );
+});
+
+test('a slow handleMessage gets every QoS 0 message', async t => {
+  const { url, servers } = await serve(t, () => undefined);
+  const client = await connectAsync(url);
+  let handled = 0;
+  await new Promise<void>(resolve => {
+    client.handleMessage = ({ topic }, done) => {
+      if (topic === 'last') resolve();
+      handled += 1;
+      systemClock.defer(done);
+    };
+    servers[0].send(...Array(30_000).fill(publish()), publish({ topic: 'last' }));
+  });
+  await client.endAsync();
+  assert.equal(handled, 30_001);
+});
+
+test('customHandleAcks refuses, and a failed handleMessage acknowledges nothing', async t => {
+  const { url, servers } = await serve(t, () => undefined, 5);
+  const client = await connectAsync(url, {
+    protocolVersion: 5,
+    customHandleAcks: (topic, _payload, _packet, done) => done(topic === 'refused' ? 0x87 : 0),
+  });
+  await new Promise<void>(resolve => {
+    client.handleMessage = ({ topic }, done) => {
+      done(topic === 'failed' ? new Error('busy') : undefined);
+      if (topic === 'fine') resolve();
+    };
+    servers[0].send(
+      ...['refused', 'failed', 'fine'].map((topic, at) =>
+        publish({ topic, qos: 1, packetId: at + 1 }),
+      ),
+    );
+  });
+  await client.endAsync();
+  assert.deepEqual(
+    servers[0].got(PacketType.puback).map(each => `${each.packetId} ${each.reasonCode}`),
+    ['1 135', '3 0'],
+  );
+});
+
+test('only maximumPacketSize limits a message, and exceeding it keeps the connection', async t => {
+  const { url, servers } = await serve(t, () => undefined, 5);
+  for (const maximumPacketSize of [undefined, 1_000]) {
+    const client = await connectAsync(url, {
+      protocolVersion: 5,
+      properties: { maximumPacketSize },
+    });
+    servers.at(-1)!.send(publish({ payload: new Uint8Array(17_000_000) }));
+    const seen = await new Promise(resolve =>
+      client
+        .on('message', (_, { length }) => resolve(length))
+        .on('error', ({ code }) => resolve(code)),
+    );
+    await client.publishAsync('a', '', { qos: 1 });
+    await client.endAsync();
+    assert.equal(seen, maximumPacketSize ? 0x95 : 17_000_000);
+  }
+  assert.equal(servers.length, 2);
+});
+
+test('handleAuth answers a challenge', async t => {
+  const properties = { authenticationMethod: 'echo', authenticationData: Uint8Array.of(7) };
+  const { url, servers } = await serve(
+    t,
+    ({ type }) => {
+      if (type === PacketType.connect)
+        return [{ type: PacketType.auth, reasonCode: 0x18, properties }];
+      return type === PacketType.auth
+        ? [{ type: PacketType.connack, sessionPresent: false, reasonCode: 0, properties }]
+        : [];
+    },
+    5,
+  );
+  const client = connect(url, { protocolVersion: 5, properties: { authenticationMethod: 'echo' } });
+  client.handleAuth = (packet, done) => done(undefined, packet);
+  await once(client, 'connect');
+  await client.endAsync();
+  assert.deepEqual(servers[0].got(PacketType.auth)[0].properties, properties);
+});
+
+test('a silent server causes the error text of MQTT.js', async t => {
+  const { url } = await serve(t, () => []);
+  await assert.rejects(connectAsync(url, { connectTimeout: 1 }), { message: 'connack timeout' });
 });

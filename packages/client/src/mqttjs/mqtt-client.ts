@@ -2,97 +2,145 @@
  * A client shaped like that of MQTT.js 5: events and callbacks, for programs written for it. What
  * it does not know it refuses, rather than doing something else.
  */
-import { type ConnackPacket, isValidTopicName, parseTopicFilter } from '@godwit/protocol/client';
-import type { PublishResult } from '../call-options.ts';
+import type { ClientPacket, PublishPacket, ServerPacket } from '@godwit/protocol/client';
+import { type ConnackPacket, isValidTopicName } from '@godwit/protocol/client';
+import * as packetType from '@godwit/protocol/packet-types';
+import { systemRandom } from '@godwit/runtime';
+import { uncaught } from '../call.ts';
+import type { CloseOptions, PublishResult } from '../call-options.ts';
 import type { Client } from '../client.ts';
+import { disconnectPacket } from '../connect-packet.ts';
 import type { MqttError } from '../errors.ts';
 import type { InboundMessage } from '../middleware/middleware.ts';
-import type { Attempt, Credentials } from '../options.ts';
-import type { Subscription } from '../subscription.ts';
+import type { ClientOptions } from '../options.ts';
 import type { Transport } from '../transport.ts';
+import { webSocketTransport } from '../web-socket-transport.ts';
 import {
   closeOptions,
   type Filters,
   type IClientPublishOptions,
   type IClientSubscribeOptions,
+  type IClientUnsubscribeProperties,
   type IDisconnectOptions,
-  isForced,
   type Payload,
   payloadOf,
-  wishesOf,
 } from './call-arguments.ts';
-import type { ClientSubscribeCallback, DoneCallback, PacketCallback } from './callbacks.ts';
+import type {
+  ClientSubscribeCallback,
+  DoneCallback,
+  GenericCallback,
+  MqttClientEventCallbacks,
+  PacketCallback,
+} from './callbacks.ts';
 import { ConnectionStream } from './connection-stream.ts';
+import { Connector } from './connector.ts';
+import { customWebSocket } from './custom-web-socket.ts';
 import { Emitter } from './emitter.ts';
+import { handleMessage } from './handle-message.ts';
 import { MessageTurns } from './message-turns.ts';
-import { clientOptions, defaults, type IClientOptions, serverUrls } from './options.ts';
+import {
+  type ConnectOptions,
+  clientOptions,
+  defaults,
+  givenOptions,
+  type IClientReconnectOptions,
+} from './options.ts';
 import { type OutgoingMessage, OutgoingMessages } from './outgoing-messages.ts';
-import type { IAckPacket, IConnackPacket, IPublishPacket, ISubscriptionGrant } from './packets.ts';
+import { packetShape, publishShape } from './packet-shapes.ts';
+import type {
+  IAckPacket,
+  IAuthPacket,
+  IConnackPacket,
+  IPublishPacket,
+  ISubscriptionGrant,
+  Packet,
+} from './packets.ts';
 import { platform } from './platform.ts';
-import { connackProperties, publishInit } from './properties.ts';
-import { isPlainEnd, isUntold, told } from './reason-error.ts';
-import { receivedPacket } from './received-packet.ts';
+import { publishInit } from './properties.ts';
+import { ErrorWithReasonCode, isPlainEnd, isUntold, told } from './reason-error.ts';
+import { addressOptions, serverUrls } from './server-urls.ts';
 import { called } from './store.ts';
+import { SubscribedFilters, type SubscribeResult } from './subscribed-filters.ts';
 import { TopicAliases } from './topic-aliases.ts';
 
-/** Called for each attempt; an 'error' of the stream ends it. */
-type StreamBuilder = (client: MqttClient) => object;
+/** Makes the Node stream for one attempt. An 'error' on the stream ends the attempt. */
+export type StreamBuilder = (client: MqttClient) => object;
 
-export class MqttClient extends Emitter {
-  connected: boolean;
-  reconnecting: boolean;
-  disconnecting: boolean;
-  disconnected: boolean;
-  /** User name and password are read from here before each attempt. */
+type Topics = string | readonly string[];
+
+/** The options of `connect`. */
+export interface IClientOptions extends ConnectOptions {
+  /** Returns the WebSocket URL for each attempt. It may also change `client.options`. */
+  transformWsUrl?: (url: string, options: IClientOptions, client: MqttClient) => string;
+  /** Makes the WebSocket for each attempt: a standard one, or one from the package `ws`. */
+  createWebsocket?: (url: string, protocols: string[], options: IClientOptions) => object;
+}
+
+export class MqttClient extends Emitter<MqttClientEventCallbacks> {
+  connected = false;
+  reconnecting = false;
+  disconnecting = false;
+  disconnected = false;
+  /** The options. Changes apply from the next attempt on. */
   readonly options: IClientOptions;
-  /** Of the present attempt, or connection: `destroy()` cuts it, and the next one follows. */
-  stream: ConnectionStream;
-  readonly #urls: readonly URL[];
-  readonly #build: StreamBuilder | undefined;
-  readonly #subscriptions: Map<string, Subscription>;
-  readonly #wanted: Map<string, IClientSubscribeOptions>;
-  /** Those that the program gave to its subscriptions; undefined when there may be others. */
-  #identifiers: ReadonlySet<number | undefined> | undefined;
+  /** The current attempt or connection. `destroy()` cuts it, and the client reconnects. */
+  stream: ConnectionStream = new ConnectionStream();
+  /** The CONNACK properties of the current connection, or of the latest refusal. */
+  serverProperties: IConnackPacket['properties'];
+  readonly #target: readonly URL[] | StreamBuilder;
+  readonly #filters: SubscribedFilters;
   readonly #turns: MessageTurns;
-  readonly #aliases: TopicAliases;
+  readonly #aliases: TopicAliases = new TopicAliases();
+  #connector: Connector;
   #outgoing: OutgoingMessages;
-  #client: Client;
-  /** An attempt, or a connection, is under way: its end is a 'close'. */
-  #isOpen: boolean;
-  /** What `transformWsUrl` made of the URL. */
-  #target: URL | undefined;
+  /** The URL of the current attempt. */
+  #url: URL;
+  #attempts = 0;
+  /** Whether an attempt or connection is open, so that a 'close' event is due. */
+  #isOpen = false;
+  /** Whether the events of a lost connection are being emitted. */
+  #isGoingDown = false;
+  /** Set by `end()`; settles after the 'end' event. */
+  #ended: Promise<void> | undefined;
+  /** Counts calls of `end()`. Each cancels a `reconnect()` that has been postponed. */
+  #endCalls = 0;
 
   /**
-   * @param target where to connect to, or what makes each connection: a Duplex of Node
-   * @throws TypeError, RangeError for options that make no sense, or none here
+   * @param target the servers, or a function that makes a Node stream for each attempt
+   * @throws TypeError, RangeError for invalid or unsupported options
    */
   constructor(target: readonly URL[] | StreamBuilder, options: IClientOptions) {
     super();
-    const isBuilt = typeof target === 'function';
-    const urls = isBuilt ? serverUrls({ ...options, protocol: 'mqtt' }) : target;
-    const random = Array.from(crypto.getRandomValues(new Uint8Array(4)));
-    const clientId = `mqttjs_${random.map(byte => byte.toString(16).padStart(2, '0')).join('')}`;
-    const [{ protocol, hostname, port }] = urls;
-    const place = { protocol: protocol.slice(0, -1), host: hostname, hostname, port };
-    this.connected = false;
-    this.reconnecting = false;
-    this.disconnecting = false;
-    this.disconnected = false;
-    this.options = { ...defaults, clientId, ...options };
-    if (!isBuilt) Object.assign(this.options, place);
-    this.#urls = urls;
-    this.#build = isBuilt ? target : undefined;
-    this.#subscriptions = new Map();
-    this.#wanted = new Map();
-    this.#turns = new MessageTurns((message, done) => {
-      const packet = this.#emitMessage(message);
-      this.handleMessage(packet, done);
-    });
-    this.stream = new ConnectionStream();
-    this.#aliases = new TopicAliases();
-    this.#isOpen = false;
-    this.#client = this.#open();
+    this.options = { ...defaults, clientId: MqttClient.defaultId(), ...givenOptions(options) };
+    this.#target = target;
+    if (typeof target === 'function') this.#url = new URL('mqtt://stream');
+    else {
+      this.#url = target[0];
+      // An unusable URL throws here, not in the first attempt.
+      platform.transport(target, clientOptions(this.options, ''));
+      this.options.defaultProtocol ??= options.protocol ?? 'mqtt';
+      Object.assign(this.options, addressOptions(this.#url));
+    }
+    this.#filters = new SubscribedFilters(this.options, packet =>
+      this.#connector.requests.ask(packet, {}),
+    );
+    this.#turns = new MessageTurns(
+      (message, done) => handleMessage(this, shapeOf(message), done),
+      isFull => this.#connector.session.setBacklog(this, isFull),
+    );
+    this.#connector = this.#newConnector();
     this.#outgoing = this.#openOutgoing();
+    if (!options.manualConnect) this.#connector.connect();
+  }
+
+  /** A random client id. */
+  static defaultId(): string {
+    return `mqttjs_${systemRandom.uint32().toString(16).padStart(8, '0')}`;
+  }
+
+  /** The keep alive in use, in seconds. */
+  get keepalive(): number {
+    return (this.connected && this.serverProperties?.serverKeepAlive) || this.options.keepalive!;
   }
 
   /** How many messages wait to be sent. */
@@ -110,6 +158,11 @@ export class MqttClient extends Emitter {
    * one comes, when `done` is called; with an error it is refused.
    */
   handleMessage(_packet: IPublishPacket, done: (error?: Error) => void): void {
+    done();
+  }
+
+  /** Override it to answer the server's challenges during enhanced authentication. */
+  handleAuth(_packet: IAuthPacket, done: GenericCallback<IAuthPacket>): void {
     done();
   }
 
@@ -146,7 +199,7 @@ export class MqttClient extends Emitter {
     message: Payload,
     options?: IClientPublishOptions | null,
   ): Promise<IAckPacket | undefined> {
-    const { qos = 0, retain = false, properties } = options ?? {};
+    const { qos = 0, retain = false, properties, cbStorePut } = options ?? {};
     const payload = payloadOf(message);
     this.#requireOpen();
     const name = this.#aliases.topicOf(topic, properties?.topicAlias);
@@ -154,12 +207,13 @@ export class MqttClient extends Emitter {
     const plain = { cmd: 'publish', topic: name, payload, qos, retain, dup: false } as const;
     const packet = properties ? { ...plain, properties } : plain;
     if (qos === 0) {
-      await this.#send(packet);
+      await this.#outgoing.publish(packet);
       return undefined;
     }
-    const published = this.#outgoing.publish(packet);
+    const published = this.#outgoing.publish(packet, cbStorePut);
     const messageId = this.#outgoing.lastId;
     const { reasonCode } = await published;
+    if (this.disconnecting && this.#outgoing.isLast(messageId)) this.emit('outgoingEmpty');
     return { ...packet, messageId, reasonCode };
   }
 
@@ -186,63 +240,47 @@ export class MqttClient extends Emitter {
     done?: ClientSubscribeCallback,
   ): this {
     const [given, then] = typeof options === 'function' ? [undefined, options] : [options, done];
-    const whenDone =
-      then && ((error?: Error, granted?: ISubscriptionGrant[]) => then(error ?? null, granted));
-    return this.#tell(this.#subscribeAll(filters, given), whenDone);
+    return this.#tell(
+      this.#subscribe(filters, given),
+      then &&
+        ((error, result) => then(error ?? result?.error ?? null, result?.granted, result?.packet)),
+    );
   }
 
   /** Filters that there are already, with the same QoS or a higher one, are not asked for again. */
-  subscribeAsync(
+  async subscribeAsync(
     filters: Filters,
     options?: IClientSubscribeOptions | null,
   ): Promise<ISubscriptionGrant[]> {
-    return this.#asTold(this.#subscribeAll(filters, options));
+    const { error, granted } = await this.#asTold(this.#subscribe(filters, options));
+    if (error) throw error;
+    return granted;
   }
 
-  async #subscribeAll(
+  async #subscribe(
     filters: Filters,
     options?: IClientSubscribeOptions | null,
-  ): Promise<ISubscriptionGrant[]> {
+  ): Promise<SubscribeResult> {
     this.#requireOpen();
-    const wishes = wishesOf(filters, options ?? {});
-    for (const [filter] of wishes) {
-      if (parseTopicFilter(filter) === null) throw new Error(`Invalid topic ${filter}`);
-    }
-    const isRenewed = this.options.resubscribe === false || isForced(filters);
-    const missing = wishes.filter(([filter, { qos = 0 }]) => {
-      const there = this.#wanted.get(filter);
-      return isRenewed || there === undefined || (there.qos ?? 0) < qos;
-    });
-    return Promise.all(missing.map(([filter, wish]) => this.#subscribe(filter, wish)));
+    return this.#filters.subscribe(filters, options ?? {});
   }
 
-  unsubscribe(filters: string | readonly string[], done?: DoneCallback): this;
-  unsubscribe(filters: string | readonly string[], options?: object, done?: DoneCallback): this;
-  unsubscribe(
-    filters: string | readonly string[],
-    options?: object | DoneCallback,
-    done?: DoneCallback,
-  ): this {
-    const then = typeof options === 'function' ? (options as DoneCallback) : done;
-    return this.#tell(this.#unsubscribe(filters), then);
+  unsubscribe(filters: Topics, done?: GenericCallback<Packet>): this;
+  unsubscribe(filters: Topics, options?: object, done?: GenericCallback<Packet>): this;
+  unsubscribe(filters: Topics, options?: object, done?: GenericCallback<Packet>): this {
+    const then = typeof options === 'function' ? (options as GenericCallback<Packet>) : done;
+    return this.#tell<Packet | undefined>(this.#unsubscribe(filters, options), then);
   }
 
-  unsubscribeAsync(filters: string | readonly string[]): Promise<void> {
-    return this.#asTold(this.#unsubscribe(filters));
+  /** Resolves with the UNSUBACK packet. */
+  // biome-ignore lint/suspicious/noExplicitAny: programs use the result as a packet or as void
+  unsubscribeAsync(filters: Topics, options?: IClientUnsubscribeProperties): Promise<any> {
+    return this.#asTold(this.#unsubscribe(filters, options));
   }
 
-  async #unsubscribe(filters: string | readonly string[]): Promise<void> {
+  async #unsubscribe(filters: Topics, options?: object): Promise<Packet | undefined> {
     this.#requireOpen();
-    const list = typeof filters === 'string' ? [filters] : filters;
-    await Promise.all(
-      list.map(async filter => {
-        const subscription = this.#subscriptions.get(filter);
-        this.#subscriptions.delete(filter);
-        this.#forget(filter);
-        if (subscription === undefined) await this.#client.unsubscribe(filter);
-        else await subscription.unsubscribe();
-      }),
-    );
+    return this.#filters.unsubscribe([filters].flat(), options ?? {});
   }
 
   /** `force` does not wait for acknowledgements of what was published. */
@@ -261,39 +299,86 @@ export class MqttClient extends Emitter {
     force: boolean | IDisconnectOptions = false,
     options: IDisconnectOptions = typeof force === 'object' ? force : {},
   ): Promise<void> {
+    const closing = this.#isVersion5 ? closeOptions(options ?? {}) : {};
+    // Invalid options throw before anything changes.
+    disconnectPacket(this.#connector.session.connect, closing);
     this.disconnecting = true;
-    // without a connection nothing could be acknowledged
-    const drain = force !== true && this.connected;
-    await this.#client.close({ drain, ...(this.#isVersion5 && closeOptions(options)) });
-    if (this.disconnected) return;
-    this.disconnected = true;
+    this.#connector.isEnding = true;
+    this.#endCalls += 1;
+    const isFirst = !this.#ended;
+    this.#ended ??= this.#closeStores();
+    const ended = this.#ended;
+    if (force === true) void this.#connector.destroy();
+    else if (isFirst) void this.#drain(closing);
+    await ended;
+  }
+
+  /** Closes once the current connection or attempt has delivered everything, or is lost. */
+  async #drain(options: CloseOptions): Promise<void> {
+    const client = this.#client;
+    const { handedOver } = this.#outgoing;
+    if (this.#isOpen && handedOver) await handedOver;
+    const { pending } = this.#filters;
+    if (this.connected && pending.size > 0) await Promise.allSettled(pending);
+    const { queued, inFlight } = client.stats;
+    await client.close({
+      ...options,
+      drain: this.connected || (this.#isOpen && queued + inFlight > 0),
+    });
+  }
+
+  async #closeStores(): Promise<void> {
+    await this.#client.closed;
     await this.#outgoing.settled();
-    const { incomingStore, outgoingStore } = this.options;
-    for (const store of [incomingStore, outgoingStore]) {
-      if (store) await called(done => store.close(done));
-    }
+    const stores = [this.options.incomingStore, this.options.outgoingStore];
+    const results = await Promise.allSettled(
+      stores.map(store => store && called(done => store.close(done))),
+    );
+    this.disconnected = true;
     this.emit('end');
+    for (const result of results) if (result.status === 'rejected') throw result.reason;
+  }
+
+  /** Connects now: for the first time with `manualConnect`, or again after `end`. */
+  connect(): this {
+    if (this.#postpone(() => this.connect())) return this;
+    if (this.#client.state === 'closed') {
+      this.#connector = this.#newConnector();
+      this.#outgoing = this.#openOutgoing();
+      this.disconnecting = false;
+      this.disconnected = false;
+      this.#ended = undefined;
+    }
+    this.#connector.connect();
+    return this;
   }
 
   /**
-   * Begins again after `end`, with the subscriptions there were; before, it does so by itself.
-   * @param stores instead of those of the options, which `end` has closed
+   * Makes a new connection now, with the current options and subscriptions.
+   * @param stores after `end`: the stores that replace those that it has closed
    */
-  reconnect(stores?: Pick<IClientOptions, 'incomingStore' | 'outgoingStore'>): this {
-    if (this.#client.state !== 'closed') return this;
-    this.disconnecting = false;
-    this.disconnected = false;
-    this.#subscriptions.clear();
-    this.emit('reconnect');
-    this.#client = this.#open();
-    this.options.incomingStore = stores?.incomingStore;
-    this.options.outgoingStore = stores?.outgoingStore;
-    this.#outgoing = this.#openOutgoing();
-    const wanted = [...this.#wanted];
-    for (const [filter] of wanted) this.#forget(filter);
-    if (this.options.resubscribe === false) return this;
-    for (const [filter, options] of wanted) this.subscribe(filter, options);
+  reconnect(stores?: IClientReconnectOptions): this {
+    if (this.#postpone(() => this.reconnect(stores))) return this;
+    if (this.#ended) {
+      this.options.incomingStore = stores?.incomingStore;
+      this.options.outgoingStore = stores?.outgoingStore;
+    }
+    this.reconnecting = true;
+    if (this.#isOpen) this.#connector.restart();
+    else this.connect();
     return this;
+  }
+
+  /** Schedules `retry` and returns true if a connection or the client is in the middle of ending. */
+  #postpone(retry: () => void): boolean {
+    if (!this.#isGoingDown && (!this.#ended || this.disconnected)) return false;
+    const endCalls = this.#endCalls;
+    void Promise.allSettled([this.#ended]).then(() => endCalls === this.#endCalls && retry());
+    return true;
+  }
+
+  get #client(): Client {
+    return this.#connector.client;
   }
 
   get #isVersion5(): boolean {
@@ -304,28 +389,43 @@ export class MqttClient extends Emitter {
     if (this.disconnecting) throw new Error('client disconnecting');
   }
 
-  #open(): Client {
-    const { reconnectOnConnackError = false, clientId = '' } = this.options;
-    const options = clientOptions(this.options, clientId);
-    // what MQTT.js tries again: all but a refused CONNECT; and two of one id must not fight
-    const mayRetry = ({ code, reasonCode }: MqttError): boolean =>
-      code === 'connect-refused' ? reconnectOnConnackError : reasonCode !== 0x8e;
-    // programs change it on the way
-    const periodMs = (): number => this.options.reconnectPeriod ?? defaults.reconnectPeriod;
-    const build = this.#build;
-    const transport: Transport = build
-      ? (_, { signal }) => platform.adopt(build(this), signal)
-      : platform.transport(this.#urls, options);
-    const client = platform.createClient(this.#urls, {
-      ...options,
-      reconnect: { retry: error => mayRetry(error) && periodMs() > 0 && periodMs() },
-      credentials: attempt => this.#onAttempt(attempt),
-      use: [{ receive: message => this.#onMessage(message) }],
-      transport: (url, { signal }) => this.stream.open(transport, this.#target ?? url, signal),
+  #newConnector(): Connector {
+    const connector = new Connector(this.#url, this.options, {
+      onAttempt: referral => this.#onAttempt(referral),
+      open: (options, signal) => this.stream.open(this.#transport(options), this.#url, signal),
+      onMessage: message => this.#onMessage(message),
+      onAuth: (packet, done) => this.handleAuth(packet, done),
+      onSend: packet => this.#onSend(packet),
+      onReceive: packet => this.#onReceive(packet),
+      renew: () => this.#filters.renew(),
     });
-    client.on('up', ({ connack }) => this.#onUp(connack));
-    client.on('down', error => this.#onDown(error));
-    return client;
+    connector.client.on('up', ({ connack }) => this.#onUp(connack));
+    connector.client.on('down', error => {
+      this.#isGoingDown = true;
+      try {
+        this.#onDown(error);
+      } finally {
+        this.#isGoingDown = false;
+      }
+    });
+    connector.client.on('oversized', ({ topic, bytes }) => {
+      const text = `exceeding packets size publish: skipped ${bytes} bytes on topic ${topic}`;
+      this.emit('error', new ErrorWithReasonCode(text, 0x95));
+    });
+    return connector;
+  }
+
+  #transport(options: ClientOptions): Transport {
+    const target = this.#target;
+    const { createWebsocket: create, forceNativeWebSocket } = this.options;
+    if (typeof target === 'function')
+      return (_, { signal }) => platform.adopt(target(this), signal);
+    if (isWebSocket(this.#url) && create) {
+      return ({ href }, { signal }) =>
+        customWebSocket(create(href, ['mqtt'], this.options), signal);
+    }
+    const isNative = isWebSocket(this.#url) && forceNativeWebSocket && 'WebSocket' in globalThis;
+    return isNative ? webSocketTransport : platform.transport([this.#url], options);
   }
 
   #openOutgoing(): OutgoingMessages {
@@ -335,44 +435,57 @@ export class MqttClient extends Emitter {
 
   #send(message: OutgoingMessage, signal?: AbortSignal): Promise<PublishResult> {
     const { topic, payload, qos, retain, properties } = message;
-    const init = { qos, retain, signal, ...(this.#isVersion5 && publishInit(properties)) };
+    const init = { qos, retain, signal };
+    if (properties && this.#isVersion5) Object.assign(init, publishInit(properties));
     return this.#client.publish(topic, payload, init);
   }
 
-  #onAttempt({ url }: Attempt): Credentials {
+  #onAttempt(referral: URL | undefined): void {
     this.#isOpen = true;
     if (this.stream.closed) this.stream = new ConnectionStream();
     if (this.reconnecting) this.emit('reconnect');
-    const { transformWsUrl } = this.options;
-    if (transformWsUrl && /^wss?:$/.test(url.protocol)) {
-      this.#target = new URL(transformWsUrl(url.href, this.options, this));
+    this.serverProperties = undefined;
+    if (typeof this.#target === 'function') return;
+    const { servers, transformWsUrl } = this.options;
+    const urls =
+      servers || this.#target.length === 1 ? serverUrls(givenOptions(this.options)) : this.#target;
+    this.#url = referral ?? urls[this.#attempts++ % urls.length];
+    if (servers) Object.assign(this.options, addressOptions(this.#url));
+    if (transformWsUrl && isWebSocket(this.#url)) {
+      this.#url = new URL(transformWsUrl(this.#url.href, this.options, this));
     }
-    const { username, password } = this.options;
-    return { username, password };
   }
 
-  #onUp({ sessionPresent, reasonCode, properties }: ConnackPacket): void {
+  #onSend(packet: ClientPacket): void {
+    if (this.listenerCount('packetsend') > 0) this.#emitPacket('packetsend', packet);
+  }
+
+  #onReceive(packet: ServerPacket): void {
+    if (this.listenerCount('packetreceive') > 0) this.#emitPacket('packetreceive', packet);
+    if (packet.type === packetType.disconnect) this.#emitPacket('disconnect', packet);
+    if (packet.type === packetType.connack) {
+      this.serverProperties = (packetShape(packet, 5) as IConnackPacket).properties;
+    }
+  }
+
+  /** A listener that throws must not disturb the engine. */
+  #emitPacket(event: string, packet: ClientPacket | ServerPacket): void {
+    try {
+      this.emit(event, packetShape(packet, this.#client.protocolVersion));
+    } catch (error) {
+      uncaught(error);
+    }
+  }
+
+  #onUp(connack: ConnackPacket): void {
     this.connected = true;
     this.reconnecting = false;
-    if (this.options.resubscribe === false && !sessionPresent) {
-      for (const [filter, subscription] of this.#subscriptions) {
-        this.#subscriptions.delete(filter);
-        this.#forget(filter);
-        subscription.unsubscribe().catch(() => {});
-      }
-    }
-    const said = properties && connackProperties(properties);
-    const answer = { sessionPresent, reasonCode, returnCode: 0, properties: said };
-    this.emit('connect', { cmd: 'connack', ...answer } satisfies IConnackPacket);
+    this.#emitPacket('connect', connack);
   }
 
   #onDown(error: MqttError | undefined): void {
+    if (this.connected) this.serverProperties = undefined;
     this.connected = false;
-    if (error?.code === 'server-disconnected') {
-      const { reasonCode, reasonString, serverReference } = error;
-      const properties = { reasonString, serverReference };
-      this.emit('disconnect', { cmd: 'disconnect', reasonCode, properties });
-    }
     const isTold = error && (!isPlainEnd(error) || error.reasonCode === 0x8e);
     if (isTold) this.#emitError(error);
     this.stream.finish(error?.cause instanceof Error ? this.#told(error) : undefined);
@@ -389,59 +502,24 @@ export class MqttClient extends Emitter {
   }
 
   #onMessage(message: InboundMessage): void {
-    if (this.handleMessage !== MqttClient.prototype.handleMessage) {
+    if (
+      this.handleMessage !== MqttClient.prototype.handleMessage ||
+      this.options.customHandleAcks
+    ) {
       this.#turns.push(message);
       return;
     }
     try {
-      this.#emitMessage(message);
+      const packet = shapeOf(message);
+      this.emit('message', packet.topic, packet.payload, packet);
     } finally {
       message.finish(0);
     }
   }
 
-  /** Each message once, however many filters match it. */
-  #emitMessage(message: InboundMessage): IPublishPacket {
-    this.#identifiers ??= new Set(
-      Array.from(this.#wanted.values(), wish => wish.properties?.subscriptionIdentifier),
-    );
-    const packet = receivedPacket(message, this.#identifiers);
-    this.emit('message', packet.topic, packet.payload, packet);
-    return packet;
-  }
-
-  async #subscribe(filter: string, wish: IClientSubscribeOptions): Promise<ISubscriptionGrant> {
-    const { qos = 0, nl, rap, rh, properties = {} } = wish;
-    const { subscriptionIdentifier, ...others } = properties;
-    this.#wanted.set(filter, wish);
-    this.#identifiers = undefined;
-    try {
-      const subscription = await this.#client.subscribe(filter, {
-        qos,
-        ...(this.#isVersion5 && {
-          noLocal: nl,
-          retainAsPublished: rap,
-          retainHandling: rh,
-          userProperties: publishInit(others).userProperties,
-          subscriptionIdentifier,
-        }),
-      });
-      if (this.#wanted.has(filter)) {
-        const before = this.#subscriptions.get(filter);
-        this.#subscriptions.set(filter, subscription);
-        // the new one holds the filter, so that the server is told nothing
-        await before?.unsubscribe();
-      } else await subscription.unsubscribe(); // `unsubscribe` was called meanwhile
-      return { topic: filter, qos: subscription.granted.get(filter) ?? qos };
-    } catch (error) {
-      if (this.#wanted.get(filter) === wish) this.#forget(filter);
-      throw error;
-    }
-  }
   /** Of a call or an event that has no one else to tell; nobody has to listen. */
   #emitError(error: Error): void {
-    // one that nobody listens to would end the program
-    if (this.listenerCount('error') > 0) this.emit('error', this.#told(error));
+    this.emit('error', this.#told(error));
   }
 
   #asTold<T>(promise: Promise<T>): Promise<T> {
@@ -454,11 +532,6 @@ export class MqttClient extends Emitter {
     return told(error, this.options.protocolVersion ?? defaults.protocolVersion);
   }
 
-  #forget(filter: string): void {
-    this.#wanted.delete(filter);
-    this.#identifiers = undefined;
-  }
-
   #tell<T>(promise: Promise<T>, done?: (error?: Error, value?: T) => void): this {
     promise.then(
       value => queueMicrotask(() => done?.(undefined, value)),
@@ -469,4 +542,13 @@ export class MqttClient extends Emitter {
     );
     return this;
   }
+}
+
+function isWebSocket({ protocol }: URL): boolean {
+  return /^wss?:$/.test(protocol);
+}
+
+/** An inbound message is its PUBLISH packet with methods added. */
+function shapeOf(message: InboundMessage): IPublishPacket {
+  return publishShape(message as InboundMessage & PublishPacket);
 }

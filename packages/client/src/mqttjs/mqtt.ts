@@ -6,26 +6,50 @@ export type {
   IDisconnectOptions,
   ISubscriptionMap,
 } from './call-arguments.ts';
+export {
+  type IClientSubscribeProperties,
+  type IClientUnsubscribeProperties,
+  type ISubscriptionRequest,
+  validateTopic,
+  validateTopics,
+} from './call-arguments.ts';
 export type {
+  AckHandler,
   ClientSubscribeCallback,
+  CloseCallback,
   DoneCallback,
+  GenericCallback,
+  MqttClientEventCallbacks,
+  OnCloseCallback,
   OnConnectCallback,
+  OnDisconnectCallback,
   OnErrorCallback,
   OnMessageCallback,
+  OnPacketCallback,
   PacketCallback,
+  StorePutCallback,
+  VoidCallback,
 } from './callbacks.ts';
 export { connect, connectAsync } from './connect.ts';
-export { MqttClient, MqttClient as Client } from './mqtt-client.ts';
-export type { IClientOptions, MqttProtocol } from './options.ts';
+export type { IClientOptions } from './mqtt-client.ts';
+export { MqttClient, MqttClient as Client, type StreamBuilder } from './mqtt-client.ts';
+export type {
+  ConnectOptions,
+  IClientReconnectOptions,
+  ISecureClientOptions,
+  MqttProtocol,
+} from './options.ts';
 export type {
   IAckPacket,
+  IAuthPacket,
   IConnackPacket,
   IDisconnectPacket,
   IPublishPacket,
+  ISubackPacket,
   ISubscriptionGrant,
-  MqttJsPayload,
   Packet,
 } from './packets.ts';
+export type { MqttJsPayload } from './payload.ts';
 export type { MqttJsProperties } from './properties.ts';
-export { ErrorWithReasonCode } from './reason-error.ts';
+export { ErrorWithReasonCode, ErrorWithSubackPacket, ReasonCodes } from './reason-error.ts';
 export { type IStore, Store, type StoredPacket } from './store.ts';

@@ -3,15 +3,22 @@ import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { duplexStream } from '@godwit/transport/connect';
 import { createClient } from '../node.ts';
-import { nodeTransport } from '../node-transport.ts';
+import { type NodeClientOptions, nodeTransport } from '../node-transport.ts';
 import { platform } from './platform.ts';
 
 platform.createClient = createClient;
-platform.transport = nodeTransport;
+platform.hasOnlyWebSocket = false;
+platform.transport = (urls, options: NodeClientOptions) => nodeTransport(urls, options);
 platform.adopt = async (stream, signal) => {
   const socket = stream as Socket;
   if (socket.connecting) {
-    await once(socket, 'encrypted' in socket ? 'secureConnect' : 'connect', { signal });
+    try {
+      await once(socket, 'encrypted' in socket ? 'secureConnect' : 'connect', { signal });
+    } catch (error) {
+      // An abandoned attempt must not keep the process alive.
+      socket.destroy();
+      throw error;
+    }
   }
   return duplexStream(socket);
 };

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect } from './connect.ts';
-import { clientOptions, type IClientOptions, serverUrls } from './options.ts';
+import type { IClientOptions } from './mqtt-client.ts';
+import { clientOptions } from './options.ts';
+import { serverUrls, withUrl } from './server-urls.ts';
 import './node-platform.ts';
 
 test('options have the same meaning under other names', () => {
@@ -64,27 +66,26 @@ test('before MQTT 5.0 its properties have no effect', () => {
 
 test('what cannot be done is refused by name', () => {
   for (const [name, value] of [
-    ['createWebsocket', () => {}],
-    ['customHandleAcks', () => {}],
-    ['manualConnect', true],
+    ['authPacket', {}],
+    ['messageIdProvider', {}],
+    ['pfx', 'x'],
   ] as const) {
     assert.throws(() => connect('mqtt://127.0.0.1', { [name]: value }), {
       name: 'TypeError',
       message: new RegExp(name),
     });
   }
-  const properties = { authenticationMethod: 'x' } as IClientOptions['properties'];
-  assert.throws(() => connect({ properties }), /authenticationMethod/);
+
   const wsOptions = { agent: {} };
   assert.throws(() => connect({ wsOptions }), /wsOptions\.agent/);
-  assert.throws(() => connect('http://127.0.0.1'), /not of the form mqtt/);
+  assert.throws(() => connect('https://127.0.0.1'), /not of the form mqtt/);
   assert.throws(() => connect('127.0.0.1:1883'), /not of the form mqtt/);
   assert.throws(() => connect('mqtt://127.0.0.1', { clean: false }), /clientId/);
 });
 
 test('servers, by URL or by parts', () => {
   const hrefs = (options: IClientOptions, url?: string): string[] =>
-    serverUrls(options, url).map(({ href }) => href);
+    serverUrls(withUrl(options, url)).map(({ href }) => href);
   assert.deepEqual(hrefs({}, 'tcp://a:1'), ['mqtt://a:1']);
   assert.deepEqual(hrefs({}, 'tls://a'), ['mqtts://a']);
   assert.deepEqual(hrefs({}), ['mqtt://localhost']);
@@ -100,10 +101,23 @@ test('servers, by URL or by parts', () => {
 });
 
 test('options go before what the URL says', () => {
-  const href = (url: string, options: IClientOptions): string => serverUrls(options, url)[0].href;
+  const href = (url: string, options: IClientOptions): string =>
+    serverUrls(withUrl(options, url))[0].href;
   assert.equal(href('mqtts://io.example', { port: 8883 }), 'mqtts://io.example:8883');
   assert.equal(href('mqtt://a:1', { host: 'b', port: 2 }), 'mqtt://b:2');
   assert.equal(href('ws://a/mqtt?key=1', { port: '9001' }), 'ws://a:9001/mqtt?key=1');
   assert.equal(href('wss://a/mqtt', { path: '/other' }), 'wss://a/other');
   assert.equal(href('mqtt://[::1]:7', { cert: 'c', key: 'k' }), 'mqtts://[::1]:7');
+});
+
+test('other spellings of a URL', () => {
+  for (const [given, expected] of [
+    [' MQTT://a:1/ ', 'mqtt://a:1'],
+    ['mqtt://:7', 'mqtt://localhost:7'],
+    ['http://a:1', 'mqtt://a:1'],
+    ['mqtt+ssl://a', 'mqtts://a'],
+    ['mqtt+unix:///run/a.sock', 'unix:/run/a.sock'],
+  ]) {
+    assert.equal(serverUrls(withUrl({}, given))[0].href, expected);
+  }
 });

@@ -1,14 +1,24 @@
 /** The options of MQTT.js's `connect`, and what they are called here. */
+import { systemClock } from '@godwit/runtime';
+import { packetBytesMax } from '../limits.ts';
 import type { ClientOptions, WillOptions } from '../options.ts';
-import { parseUrl } from '../portable.ts';
-import type { MqttClient } from './mqtt-client.ts';
+import type { AckHandler } from './callbacks.ts';
 import { type MqttJsProperties, publishInit } from './properties.ts';
 import type { IStore } from './store.ts';
 
-export type MqttProtocol = 'mqtt' | 'mqtts' | 'tcp' | 'ssl' | 'tls' | 'ws' | 'wss';
+export type MqttProtocol =
+  | 'mqtt'
+  | 'mqtts'
+  | 'tcp'
+  | 'ssl'
+  | 'tls'
+  | 'ws'
+  | 'wss'
+  | 'mqtt+unix'
+  | 'tcp+unix';
 
 /** Options of MQTT.js that mean the same here. Those it does not know either are ignored. */
-export interface IClientOptions {
+export interface ConnectOptions {
   /** This and the next four go before what the URL says. */
   protocol?: MqttProtocol;
   host?: string;
@@ -16,6 +26,20 @@ export interface IClientOptions {
   port?: number | string;
   path?: string;
   servers?: readonly { host: string; port: number; protocol?: MqttProtocol }[];
+  /** Connects to the Unix socket at `path`. */
+  unixSocket?: boolean;
+  /** The protocol of `servers` that name none. Default: `protocol`. */
+  defaultProtocol?: MqttProtocol;
+  /** `user:password`. Overrides `username` and `password`, as does a user in the URL. */
+  auth?: string;
+  /** The URL's query. Its `clientId` overrides the option `clientId`. */
+  query?: Record<string, string> | string;
+  /** Waits for `client.connect()`. Default: false. */
+  manualConnect?: boolean;
+  /** Accepts or refuses each QoS 1 and 2 message before 'message'. MQTT 5.0 only. */
+  customHandleAcks?: AckHandler;
+  /** Uses the global WebSocket on Node, too. */
+  forceNativeWebSocket?: boolean;
   clientId?: string;
   /** Asked for before each attempt, as is `password`: a new one counts from the next attempt on. */
   username?: string;
@@ -48,6 +72,9 @@ export interface IClientOptions {
     requestResponseInformation?: boolean;
     /** Without effect: the server may always say more. */
     requestProblemInformation?: boolean;
+    /** Starts enhanced authentication; `client.handleAuth` answers the challenges. */
+    authenticationMethod?: string;
+    authenticationData?: Uint8Array;
     userProperties?: MqttJsProperties['userProperties'];
   };
   /** Messages of QoS 0 published offline: false rejects them. Default: true. */
@@ -70,25 +97,43 @@ export interface IClientOptions {
   outgoingStore?: IStore;
   /** Stays empty: messages are handed over before they are acknowledged. */
   incomingStore?: IStore;
-  /** For a WebSocket: headers of the request, and an agent of `https-proxy-agent`; nothing else. */
-  wsOptions?: { headers?: Readonly<Record<string, string>>; agent?: object };
-  /** Gives the URL of each attempt, by WebSocket, and may set `client.options` before it. */
-  transformWsUrl?: (url: string, options: IClientOptions, client: MqttClient) => string;
-  /** This and the next six have no effect: what they tune does not exist here. */
+  /** For a WebSocket: request headers, an agent from `https-proxy-agent`, and TLS options. */
+  wsOptions?: {
+    headers?: Readonly<Record<string, string>>;
+    agent?: object;
+    ca?: Pem | readonly Pem[];
+    cert?: Pem | readonly Pem[];
+    key?: Pem;
+    passphrase?: string;
+    rejectUnauthorized?: boolean;
+    servername?: string;
+  };
+  /** Upper bound on filters in one SUBSCRIBE. Default: none. */
+  subscribeBatchSize?: number | null;
+  /** 'native' does without the worker that runs the timers of a background page. */
+  timerVariant?: unknown;
+  /** Ignored, like all the options after it: this client has nothing that they could tune. */
   protocolId?: string;
   reschedulePings?: boolean;
-  timerVariant?: unknown;
-  subscribeBatchSize?: number | null;
+  socksTimeout?: number;
+  browserBufferSize?: number;
+  browserBufferTimeout?: number;
   writeCache?: boolean;
   encoding?: string;
   log?: (...args: never[]) => void;
 }
 
+export type ISecureClientOptions = Pick<
+  ConnectOptions,
+  'ca' | 'cert' | 'key' | 'rejectUnauthorized' | 'ALPNProtocols'
+>;
+export type IClientReconnectOptions = Pick<ConnectOptions, 'incomingStore' | 'outgoingStore'>;
+
 type Pem = string | Uint8Array;
 
 /** As those of Node, whose own type no page would know. */
 interface MappedTls
-  extends Pick<IClientOptions, 'passphrase' | 'rejectUnauthorized' | 'minVersion'> {
+  extends Pick<ConnectOptions, 'passphrase' | 'rejectUnauthorized' | 'minVersion'> {
   ca?: string;
   cert?: string;
   key?: string;
@@ -105,18 +150,25 @@ export interface MappedOptions extends ClientOptions {
 
 /** What changes what a program does, and cannot be done here. */
 const unsupportedOptions: ReadonlySet<string> = new Set([
-  ...['customHandleAcks', 'authPacket', 'manualConnect'],
-  ...['createWebsocket', 'messageIdProvider', 'unixSocket', 'pfx', 'checkServerIdentity'],
+  ...['authPacket', 'messageIdProvider', 'pfx', 'checkServerIdentity'],
   ...['secureContext', 'ciphers', 'maxVersion', 'crl'],
 ]);
-const unsupportedProperties: readonly string[] = ['authenticationMethod', 'authenticationData'];
+const supportedWsOptions: readonly string[] = [
+  'headers',
+  'ca',
+  'cert',
+  'key',
+  'passphrase',
+  'rejectUnauthorized',
+  'servername',
+];
 
 const utf8 = new TextDecoder();
 
 /** As MQTT.js fills in what is not given. */
 export const defaults: Required<
   Pick<
-    IClientOptions,
+    ConnectOptions,
     'keepalive' | 'clean' | 'protocolVersion' | 'reconnectPeriod' | 'connectTimeout' | 'resubscribe'
   >
 > = {
@@ -129,12 +181,12 @@ export const defaults: Required<
 };
 
 /** Without those that are null or undefined, which programs hand over for what is not configured. */
-export function givenOptions(options: IClientOptions): IClientOptions {
+export function givenOptions(options: ConnectOptions): ConnectOptions {
   return Object.fromEntries(Object.entries(options).filter(([, value]) => value != null));
 }
 
 /** Options of `createClient`. @throws TypeError for an option that has no counterpart here */
-export function clientOptions(options: IClientOptions, clientId: string): MappedOptions {
+export function clientOptions(options: ConnectOptions, clientId: string): MappedOptions {
   requireSupported(options);
   const { protocolVersion, clean, keepalive, connectTimeout, will, ...rest } = {
     ...defaults,
@@ -150,8 +202,14 @@ export function clientOptions(options: IClientOptions, clientId: string): Mapped
     keepAliveMs: keepalive * 1000,
     connectTimeoutMs: connectTimeout,
     session: { cleanStart: clean, ...(isVersion5 && { expiryMs: expiryMs(expiry) }) },
-    queue: { qos0Offline: queueQoSZero ? 'queue' : 'reject' },
-    maximumPacketSize,
+    queue: {
+      qos0Offline: queueQoSZero ? 'queue' : 'reject',
+      // MQTT.js has no bound on its queue or on packets.
+      messagesMax: Number.MAX_SAFE_INTEGER,
+      bytesMax: Number.MAX_SAFE_INTEGER,
+    },
+    maximumPacketSize: maximumPacketSize ?? packetBytesMax,
+    clock: options.timerVariant === 'native' ? systemClock : undefined,
     ...(isVersion5 && {
       topicAliases: {
         outbound: autoUseTopicAlias || autoAssignTopicAlias ? 'auto' : 'off',
@@ -162,52 +220,21 @@ export function clientOptions(options: IClientOptions, clientId: string): Mapped
       userProperties: publishInit({ userProperties }).userProperties,
     }),
     ...(will !== undefined && { will: willOptions(will, isVersion5) }),
-    tls: tlsOptions(options),
+    tls: tlsOptions({ ...options, ...options.wsOptions }),
     headers: options.wsOptions?.headers,
     proxy: options.socksProxy ?? proxyOf(options.wsOptions?.agent),
   };
 }
 
-/**
- * The URLs to connect to: what `url` says, but for what the options say.
- * @throws TypeError when that is no URL of a server
- */
-export function serverUrls(options: IClientOptions, url?: string): URL[] {
-  const named = url ? parseUrl(url) : undefined;
-  if (named === null) {
-    throw new TypeError('the URL is not of the form mqtt, mqtts, ws or wss://host[:port]');
-  }
-  const { hostname = options.host ?? (named?.hostname || 'localhost'), servers } = options;
-  const { protocol = named?.protocol ?? 'mqtt', port = named?.port } = options;
-  const { path = named ? named.pathname + named.search : '' } = options;
-  const isSecure = options.cert !== undefined && options.key !== undefined;
-  const write = (scheme: string, host: string, at?: number | string): URL => {
-    const known = scheme.replace(/:$/, '');
-    const name = host.includes(':') && !host.startsWith('[') ? `[${host}]` : host;
-    const usual = schemes[known] ?? known;
-    const spoken = isSecure ? (secured[usual] ?? usual) : usual;
-    const place = `${spoken}://${name}${at ? `:${at}` : ''}`;
-    return new URL(spoken.startsWith('ws') ? place + path : place);
-  };
-  if (servers === undefined) return [write(protocol, hostname, port)];
-  return servers.map(server => write(server.protocol ?? protocol, server.host, server.port));
-}
-
-const schemes: Readonly<Record<string, string>> = { tcp: 'mqtt', ssl: 'mqtts', tls: 'mqtts' };
-/** What a certificate of our own implies. */
-const secured: Readonly<Record<string, string>> = { mqtt: 'mqtts', ws: 'wss' };
-
-function requireSupported({ properties = {}, wsOptions = {}, ...options }: IClientOptions): void {
+function requireSupported({ wsOptions = {}, ...options }: ConnectOptions): void {
   for (const name of Object.keys(options)) {
     if (unsupportedOptions.has(name)) throw unsupported(`option '${name}'`);
   }
-  for (const [name, value] of Object.entries(properties)) {
-    if (value !== undefined && unsupportedProperties.includes(name)) {
-      throw unsupported(`property '${name}'`);
-    }
-  }
+  // `createWebsocket` gets the options and may use any of them.
+  if ('createWebsocket' in options) return;
   for (const [name, value] of Object.entries(wsOptions)) {
-    const isKnown = name === 'headers' || (name === 'agent' && proxyOf(value as object));
+    const isKnown =
+      supportedWsOptions.includes(name) || (name === 'agent' && proxyOf(value as object));
     if (!isKnown) throw unsupported(`option 'wsOptions.${name}'`);
   }
 }
@@ -227,7 +254,7 @@ export function expiryMs(seconds: number | undefined): number | 'never' | undefi
 }
 
 function willOptions(
-  { topic, payload, qos, retain, properties = {} }: NonNullable<IClientOptions['will']>,
+  { topic, payload, qos, retain, properties = {} }: NonNullable<ConnectOptions['will']>,
   isVersion5: boolean,
 ): WillOptions {
   const plain = { topic, payload: payload ?? '', qos, retain };
@@ -240,7 +267,7 @@ function willOptions(
   };
 }
 
-function tlsOptions(options: IClientOptions): MappedTls | undefined {
+function tlsOptions(options: ConnectOptions): MappedTls | undefined {
   const { ca, cert, key, rejectUnauthorized, servername, passphrase, minVersion } = options;
   const tls = {
     ...{ ca: pem(ca), cert: pem(cert), key: pem(key), rejectUnauthorized },

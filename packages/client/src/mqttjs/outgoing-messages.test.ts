@@ -7,7 +7,7 @@ import { Store, type StoredPacket } from './store.ts';
 
 interface Sent {
   readonly topic: string;
-  readonly signal: AbortSignal;
+  readonly signal?: AbortSignal;
   readonly resolve: (result: { reasonCode: number }) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -17,7 +17,7 @@ function outgoing(store?: Store): { messages: OutgoingMessages; sent: Sent[] } {
   const sent: Sent[] = [];
   const messages = new OutgoingMessages(({ topic }, signal) => {
     const { promise, resolve, reject } = Promise.withResolvers<{ reasonCode: number }>();
-    signal.addEventListener('abort', () => reject(signal.reason));
+    signal?.addEventListener('abort', () => reject(signal.reason));
     sent.push({ topic, signal, resolve, reject });
     return promise;
   }, store);

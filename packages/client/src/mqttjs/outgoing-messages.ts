@@ -3,14 +3,24 @@
  * and in a store of the program's own, if it has one. What that store holds from an earlier process
  * goes out first.
  */
+
 import type { PublishResult } from '../call-options.ts';
-import { MqttError } from '../errors.ts';
+import { type ErrorCode, MqttError } from '../errors.ts';
+import { withResolvers } from '../portable.ts';
 import { called, type IStore, type StoredPacket } from './store.ts';
 
 /** A message before the store has a number for it. */
 export type OutgoingMessage = Omit<StoredPacket, 'messageId'>;
-type Send = (message: OutgoingMessage, signal: AbortSignal) => Promise<PublishResult>;
+type Send = (message: OutgoingMessage, signal?: AbortSignal) => Promise<PublishResult>;
 
+/** Failures that belong to the message. After any other, the message stays in the store. */
+const messageFaults: readonly ErrorCode[] = [
+  'aborted',
+  'expired',
+  'not-supported',
+  'packet-too-large',
+  'publish-refused',
+];
 const storedMax = 65_535;
 
 export class OutgoingMessages {
@@ -22,29 +32,58 @@ export class OutgoingMessages {
   /** Numbers that the store knows its packets by. */
   readonly #stored: Set<number> = new Set();
   #lastStored = 0;
+  #lastSettledId = 0;
   /** Resolves when the messages that the store had are on their way. */
   readonly #isRead: Promise<void> | undefined;
   /** What may still have something to tell the store. */
   readonly #pending: Set<Promise<unknown>> = new Set();
+
+  /** Settles when the latest message has been passed to the store. */
+  #putTurn: Promise<unknown> | undefined;
+  /** Resolves when every message so far has been passed to `send`; undefined without a store. */
+  handedOver: Promise<unknown> | undefined;
+  /** Wakes the message that waits for a free id in the store. */
+  #onIdFree: (() => void) | undefined;
+  #isClosed = false;
 
   constructor(send: Send, store?: IStore) {
     this.#send = send;
     this.#store = store;
     this.#isRead = store && this.#resume(store);
     // whoever publishes hears of it
-    this.#isRead?.catch(() => {});
+    this.handedOver = this.#isRead?.catch(() => {});
   }
 
   /** @throws Error of the store; those of `send` */
-  publish(message: OutgoingMessage): Promise<PublishResult> {
+  publish(message: OutgoingMessage, onStored?: () => void): Promise<PublishResult> {
+    if (message.qos === 0) {
+      return this.#store
+        ? this.#inOrder(undefined, () => this.#send(message))
+        : this.#send(message);
+    }
     this.lastId += 1;
     const id = this.lastId;
     const controller = new AbortController();
     this.#underWay.set(id, controller);
-    const sent = this.#store
-      ? this.#track(this.#storeAndSend(this.#store, message, controller.signal))
-      : this.#send(message, controller.signal);
-    return sent.finally(() => this.#underWay.delete(id));
+    const { signal } = controller;
+    const store = this.#store;
+    if (!store && onStored) queueMicrotask(onStored);
+    const sent = store
+      ? this.#track(
+          this.#inOrder(this.#put(store, message, onStored), packet =>
+            this.#sendStored(store, packet, signal),
+          ),
+        )
+      : this.#send(message, signal);
+    return sent.finally(() => {
+      this.#underWay.delete(id);
+      this.#lastSettledId = id;
+    });
+  }
+
+  /** Whether message `id` was the last to settle and no other is pending. */
+  isLast(id: number): boolean {
+    return this.#underWay.size === 0 && id === this.#lastSettledId;
   }
 
   /** Its `publish` rejects; without effect when it is over. */
@@ -54,19 +93,49 @@ export class OutgoingMessages {
 
   /** Resolves when the store has heard how all ended; the client must be closed. */
   async settled(): Promise<void> {
+    this.#isClosed = true;
+    this.#onIdFree?.();
     await Promise.allSettled([this.#isRead]);
     await Promise.allSettled(this.#pending);
   }
 
-  async #storeAndSend(
+  /** Calls `send` after `stored` and after all earlier messages, however the store orders writes. */
+  async #inOrder<T>(
+    stored: T | Promise<T>,
+    send: (value: T) => Promise<PublishResult>,
+  ): Promise<PublishResult> {
+    const previous = this.handedOver;
+    const turn = withResolvers<void>();
+    this.handedOver = turn.promise;
+    try {
+      await Promise.allSettled([previous, stored]);
+      return send(await stored);
+    } finally {
+      turn.resolve();
+    }
+  }
+
+  async #put(
     store: IStore,
     message: OutgoingMessage,
-    signal: AbortSignal,
-  ): Promise<PublishResult> {
-    await this.#isRead;
-    const packet = { ...message, messageId: this.#nextStored() };
-    await called(done => store.put(packet, done));
-    return this.#sendStored(store, packet, signal);
+    onStored?: () => void,
+  ): Promise<StoredPacket> {
+    const id = (this.#putTurn ?? this.#isRead!).then(() => this.#nextStored());
+    this.#putTurn = id;
+    const packet = { ...message, messageId: await id };
+    try {
+      await called(done => store.put(packet, done));
+    } catch (error) {
+      this.#freeId(packet.messageId);
+      throw error;
+    }
+    if (onStored) queueMicrotask(onStored);
+    return packet;
+  }
+
+  #freeId(messageId: number): void {
+    this.#stored.delete(messageId);
+    this.#onIdFree?.();
   }
 
   async #sendStored(
@@ -79,7 +148,7 @@ export class OutgoingMessages {
       return await this.#send(packet, signal);
     } catch (error) {
       // the next process is to send it
-      isOver = !(error instanceof MqttError && error.code === 'closed');
+      isOver = !(error instanceof MqttError) || messageFaults.includes(error.code);
       throw error;
     } finally {
       if (isOver) await this.#drop(store, packet);
@@ -88,7 +157,7 @@ export class OutgoingMessages {
 
   async #drop(store: IStore, { messageId }: StoredPacket): Promise<void> {
     await called(done => store.del({ messageId }, done));
-    this.#stored.delete(messageId);
+    this.#freeId(messageId);
   }
 
   async #resume(store: IStore): Promise<void> {
@@ -101,6 +170,8 @@ export class OutgoingMessages {
     });
     for (const packet of packets) {
       this.#stored.add(packet.messageId);
+      // Some stores list by id, so new messages must get higher ones.
+      this.#lastStored = Math.max(this.#lastStored, packet.messageId);
       const over: Promise<unknown> =
         packet.cmd === 'publish'
           ? this.#sendStored(store, packet, new AbortController().signal)
@@ -110,8 +181,13 @@ export class OutgoingMessages {
     }
   }
 
-  #nextStored(): number {
-    if (this.#stored.size >= storedMax) throw new MqttError('queue-full');
+  async #nextStored(): Promise<number> {
+    while (this.#stored.size >= storedMax) {
+      if (this.#isClosed) throw new MqttError('closed');
+      await new Promise<void>(resolve => {
+        this.#onIdFree = resolve;
+      });
+    }
     do this.#lastStored = (this.#lastStored % storedMax) + 1;
     while (this.#stored.has(this.#lastStored));
     this.#stored.add(this.#lastStored);

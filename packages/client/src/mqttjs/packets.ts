@@ -1,9 +1,8 @@
 /** What MQTT.js calls packets, as listeners and callbacks get them. Types only. */
-import type { QoS } from '@godwit/protocol/client';
-import type { MqttJsProperties } from './properties.ts';
 
-/** A Buffer: what MQTT.js hands to 'message'. */
-export type MqttJsPayload = Uint8Array & { toString(encoding?: string): string };
+import type { QoS } from '@godwit/protocol/client';
+import type { MqttJsPayload } from './payload.ts';
+import type { MqttJsProperties } from './properties.ts';
 
 export interface IPublishPacket {
   readonly cmd: 'publish';
@@ -17,6 +16,28 @@ export interface IPublishPacket {
   readonly properties?: MqttJsProperties;
 }
 
+/** The properties of CONNACK. */
+export interface ServerProperties extends AckProperties {
+  readonly [name: string]: unknown;
+  readonly sessionExpiryInterval?: number;
+  readonly receiveMaximum?: number;
+  readonly maximumQoS?: number;
+  readonly maximumPacketSize?: number;
+  readonly topicAliasMaximum?: number;
+  readonly serverKeepAlive?: number;
+  readonly retainAvailable?: boolean;
+  readonly wildcardSubscriptionAvailable?: boolean;
+  readonly subscriptionIdentifiersAvailable?: boolean;
+  readonly sharedSubscriptionAvailable?: boolean;
+  readonly assignedClientIdentifier?: string;
+  readonly responseInformation?: string;
+  readonly serverReference?: string;
+}
+
+interface AckProperties extends Pick<MqttJsProperties, 'userProperties'> {
+  readonly reasonString?: string;
+}
+
 export interface IConnackPacket {
   readonly cmd: 'connack';
   readonly sessionPresent: boolean;
@@ -24,13 +45,17 @@ export interface IConnackPacket {
   readonly reasonCode: number;
   /** Of MQTT 3.x. */
   readonly returnCode: number;
-  readonly properties?: Readonly<Record<string, unknown>>;
+  readonly properties?: ServerProperties;
 }
 
 export interface IDisconnectPacket {
   readonly cmd: 'disconnect';
   readonly reasonCode?: number;
-  readonly properties?: { readonly reasonString?: string; readonly serverReference?: string };
+  readonly properties?: {
+    readonly reasonString?: string;
+    readonly serverReference?: string;
+    readonly userProperties?: MqttJsProperties['userProperties'];
+  };
 }
 
 /** A message of QoS 1 or 2 as it was published, and the server's last word on it. */
@@ -44,6 +69,47 @@ export interface IAckPacket extends Omit<IPublishPacket, 'payload'> {
 export interface ISubscriptionGrant {
   readonly topic: string;
   readonly qos: number;
+  readonly nl?: boolean;
+  readonly rap?: boolean;
+  readonly rh?: number;
 }
 
-export type Packet = IPublishPacket | IConnackPacket | IDisconnectPacket | IAckPacket;
+export interface ISubackPacket {
+  readonly cmd: 'suback';
+  readonly messageId: number;
+  /** The granted QoS or the reason code of each filter. */
+  readonly granted: number[];
+  readonly properties?: AckProperties;
+}
+
+export interface IAuthPacket {
+  readonly cmd: 'auth';
+  readonly reasonCode: number;
+  readonly properties?: { authenticationMethod?: string; authenticationData?: Uint8Array };
+}
+
+type OtherPacket =
+  | {
+      cmd: 'connect';
+      clientId: string;
+      protocolVersion: number;
+      clean: boolean;
+      keepalive: number;
+      username?: string;
+    }
+  | { cmd: 'subscribe'; subscriptions: ISubscriptionGrant[] }
+  | { cmd: 'unsubscribe'; unsubscriptions: string[] }
+  | { cmd: 'unsuback'; granted?: number[] }
+  | { cmd: 'puback' | 'pubrec' | 'pubrel' | 'pubcomp'; reasonCode?: number }
+  | { cmd: 'pingreq' | 'pingresp' };
+
+/** Any packet; `cmd` says which. */
+export type Packet = (
+  | IPublishPacket
+  | IConnackPacket
+  | IDisconnectPacket
+  | IAckPacket
+  | ISubackPacket
+  | IAuthPacket
+  | (OtherPacket & { properties?: AckProperties })
+) & { readonly messageId?: number };

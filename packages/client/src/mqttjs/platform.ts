@@ -1,39 +1,35 @@
-/**
- * What a client shaped like that of MQTT.js needs of where it runs. This is a page's; Node's entry
- * puts its own in place.
- */
+/** What the MQTT.js entry needs from its platform. These are a page's; Node's entry replaces them. */
 import type { Client } from '../client.ts';
 import { createClient } from '../connect.ts';
 import type { ClientOptions } from '../options.ts';
+import type { EngineOptions } from '../session-client.ts';
 import type { ClientStream, Transport } from '../transport.ts';
 import { requireWebSocket, webSocketTransport } from '../web-socket-transport.ts';
-import type { MappedOptions } from './options.ts';
-import type { MqttJsPayload } from './packets.ts';
 import { PagePayload } from './page-payload.ts';
+import type { MqttJsPayload } from './payload.ts';
 
-export interface Platform {
-  createClient(urls: readonly URL[], options: ClientOptions): Client;
-  /** The way to the servers. @throws TypeError where there is none */
-  transport(urls: readonly URL[], options: MappedOptions): Transport;
-  /** A connection that the program made, once it stands. @throws TypeError in a page */
+interface Platform {
+  /** Whether `mqtt://` means `ws://`, as it does for MQTT.js in a page. */
+  hasOnlyWebSocket: boolean;
+  createClient(urls: readonly URL[], options: EngineOptions): Client;
+  /** @throws TypeError if the platform cannot reach one of the URLs */
+  transport(urls: readonly URL[], options: ClientOptions): Transport;
+  /** Wraps a Node stream that the program made, once it is connected. @throws TypeError in a page */
   adopt(stream: object, signal: AbortSignal): Promise<ClientStream>;
-  /** The same bytes, as 'message' has them. */
+  /** Wraps bytes for a listener, without copying them. */
   payload(bytes: Uint8Array): MqttJsPayload;
 }
 
 export const platform: Platform = {
-  createClient: (urls, options) => createClient(urls.map(ofPage), options),
+  hasOnlyWebSocket: true,
+  createClient,
   transport: urls => {
-    urls.map(ofPage).forEach(requireWebSocket);
+    urls.forEach(requireWebSocket);
     return webSocketTransport;
   },
   adopt: async () => {
-    throw new TypeError('a page has no streams of Node');
+    throw new TypeError('a page cannot use Node streams; use createWebsocket');
   },
-  payload: bytes => new PagePayload(bytes),
+  payload: ({ buffer, byteOffset, length }) =>
+    new PagePayload(buffer as ArrayBuffer, byteOffset, length),
 };
-
-/** As MQTT.js: a page has WebSocket only, whatever the URL says. */
-function ofPage({ href }: URL): URL {
-  return new URL(href.replace(/^mqtt/, 'ws'));
-}

@@ -1,5 +1,5 @@
 /** The properties of a message as MQTT.js writes them, and as they are written here. */
-import type { ConnackPacket, PublishProperties } from '@godwit/protocol/client';
+import type { Properties } from '@godwit/protocol/client';
 import type { PublishInit, UserProperties } from '../call-options.ts';
 import { platform } from './platform.ts';
 
@@ -36,35 +36,22 @@ function userProperties(byName: MqttJsProperties['userProperties']): UserPropert
   );
 }
 
-/**
- * Of a received message; undefined when it has none.
- * @param known identifiers that the program gave to its subscriptions; others are the client's own
- */
-export function mqttJsProperties(
-  properties: PublishProperties,
-  known: ReadonlySet<number | undefined>,
-): MqttJsProperties | undefined {
-  const { userProperties = [], subscriptionIdentifiers = [], ...rest } = properties;
-  const identifiers = subscriptionIdentifiers.filter(id => known.has(id));
-  const { payloadFormatIndicator, correlationData, topicAlias: _, ...plain } = rest;
-  const found: MqttJsProperties = { ...plain };
-  if (payloadFormatIndicator !== undefined) {
-    found.payloadFormatIndicator = payloadFormatIndicator === 1;
+/** The properties of any packet in the form of MQTT.js; undefined if there are none. */
+export function mqttJsProperties(properties: Properties = {}): MqttJsProperties | undefined {
+  let result: Record<string, unknown> | undefined;
+  for (const name in properties) {
+    const value = properties[name as keyof Properties];
+    if (value === undefined) continue;
+    result ??= {};
+    if (name === 'subscriptionIdentifiers') {
+      const ids = value as number[];
+      result.subscriptionIdentifier = ids.length > 1 ? ids : ids[0];
+    } else if (name === 'userProperties') result[name] = named(value as UserProperties);
+    else if (name === 'payloadFormatIndicator') result[name] = value === 1;
+    else result[name] = value instanceof Uint8Array ? platform.payload(value) : value;
+    if (name === 'subscriptionIdentifierAvailable') result.subscriptionIdentifiersAvailable = value;
   }
-  if (correlationData !== undefined) found.correlationData = platform.payload(correlationData);
-  if (identifiers.length > 0) {
-    found.subscriptionIdentifier = identifiers.length > 1 ? identifiers : identifiers[0];
-  }
-  if (userProperties.length > 0) found.userProperties = named(userProperties);
-  return Object.keys(found).length > 0 ? found : undefined;
-}
-
-/** Of the server's answer to CONNECT. */
-export function connackProperties({
-  userProperties,
-  ...properties
-}: NonNullable<ConnackPacket['properties']>): Readonly<Record<string, unknown>> {
-  return userProperties ? { ...properties, userProperties: named(userProperties) } : properties;
+  return result;
 }
 
 function named(userProperties: UserProperties): Record<string, string | readonly string[]> {

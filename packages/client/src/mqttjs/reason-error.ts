@@ -1,6 +1,8 @@
 /** Errors as programs written for MQTT.js look at them: by a `code` of the server, or the system. */
+
 import { reasonCodeName } from '@godwit/protocol/client';
 import { type ErrorCode, MqttError } from '../errors.ts';
+import type { ISubackPacket } from './packets.ts';
 
 /** The server refused something; `code` is its reason code, or the return code of MQTT 3.x. */
 export class ErrorWithReasonCode extends Error {
@@ -13,6 +15,42 @@ export class ErrorWithReasonCode extends Error {
   }
 }
 
+/** The server refused a filter. `code` is the first refusal; `packet.granted` lists all results. */
+export class ErrorWithSubackPacket extends ErrorWithReasonCode {
+  readonly packet: ISubackPacket;
+
+  constructor(message: string, packet: ISubackPacket, cause?: MqttError) {
+    super(message, packet.granted.find(code => code >= 0x80) ?? 0x80, cause);
+    this.packet = packet;
+  }
+}
+
+/** The text of each MQTT 3.x return code and MQTT 5.0 reason code, spelled as MQTT.js does. */
+export const ReasonCodes: Readonly<Record<number, string>> = {
+  ...Object.fromEntries(
+    [0x10, 0x11, ...Array.from({ length: 35 }, (_, at) => 0x80 + at)].map(code => [
+      code,
+      reasonCodeName(code),
+    ]),
+  ),
+  0: '',
+  1: 'Unacceptable protocol version',
+  2: 'Identifier rejected',
+  3: 'Server unavailable',
+  4: 'Bad username or password',
+  5: 'Not authorized',
+  145: 'Packet identifier in use',
+};
+
+/** Errors that programs recognize by their text, because MQTT.js gives them no code. */
+const texts: Partial<Record<ErrorCode, string>> = {
+  timeout: 'connack timeout',
+  'keep-alive-timeout': 'Keepalive timeout',
+  offline: 'No connection to broker',
+  closed: 'Connection closed',
+  'connection-lost': 'Connection closed',
+};
+
 const refusals: Partial<Record<ErrorCode, string>> = {
   'connect-refused': 'Connection refused',
   'publish-refused': 'Publish error',
@@ -22,6 +60,11 @@ const refusals: Partial<Record<ErrorCode, string>> = {
 /** Reason codes of CONNACK by the return codes of 3.x, from 1 on. */
 const returnCodes = [0x84, 0x85, 0x88, 0x86, 0x87];
 
+/** The MQTT 3.x return code for a CONNACK reason code. */
+export function returnCodeOf(reasonCode: number): number {
+  return returnCodes.indexOf(reasonCode) + 1;
+}
+
 /** The same error as MQTT.js would tell it; its `cause` is ours. */
 export function told(error: Error, protocolVersion: number): Error {
   if (!(error instanceof MqttError)) return error;
@@ -29,10 +72,18 @@ export function told(error: Error, protocolVersion: number): Error {
   const refusal = refusals[code];
   if (refusal !== undefined) {
     const isReturnCode = code === 'connect-refused' && protocolVersion < 5;
-    const number = isReturnCode ? returnCodes.indexOf(reasonCode) + 1 : reasonCode;
-    return new ErrorWithReasonCode(`${refusal}: ${reasonCodeName(reasonCode)}`, number, error);
+    const number = isReturnCode ? returnCodeOf(reasonCode) : reasonCode;
+    const text = isGivenUp(error) ? error.message : ReasonCodes[number];
+    return new ErrorWithReasonCode(`${refusal}: ${text}`, number, error);
   }
-  return causes.includes(code) && cause instanceof Error ? cause : error;
+  if (causes.includes(code) && cause instanceof Error) return cause;
+  error.message = texts[code] ?? error.message;
+  return error;
+}
+
+/** Whether a message failed because the server closed the connection on every try. */
+function isGivenUp({ code, cause }: MqttError): boolean {
+  return code === 'publish-refused' && cause !== undefined;
 }
 
 /** Errors that say less than their cause. */
@@ -52,10 +103,11 @@ export function isPlainEnd({ code, cause }: MqttError): boolean {
  * connection.
  */
 export function isUntold(error: Error): boolean {
-  return error instanceof MqttError && untold.includes(error.code);
+  if (error instanceof ErrorWithSubackPacket) return true;
+  return error instanceof MqttError && untold.includes(error.code) && !isGivenUp(error);
 }
 
 const untold: readonly ErrorCode[] = [
-  ...(['closed', 'aborted', 'offline', 'expired'] as const),
+  ...(['closed', 'aborted', 'offline', 'expired', 'connection-lost'] as const),
   ...(['publish-refused', 'subscribe-refused'] as const),
 ];

@@ -30,7 +30,8 @@ export async function respond(
   answer: RespondFunction,
   options: RespondInit & CallOptions = {},
 ): Promise<Responder> {
-  return new Responder(client, await client.subscribe(filter, options), answer, options);
+  const { concurrency, onError, ...init } = options;
+  return new Responder(client, await client.subscribe(filter, init), answer, options);
 }
 
 /** Answers until it is disposed of, which unsubscribes, or the client gives up. */

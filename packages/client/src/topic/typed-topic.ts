@@ -105,7 +105,10 @@ export class TypedTopic<P extends Readonly<Record<string, string>>, I, O> {
     options: PublishInit & PublishCallOptions = {},
   ): Promise<PublishResult> {
     const name = this.name(params);
-    if (this.#schema !== undefined) await check(name, this.#schema, value);
+    const validation = this.#schema?.['~standard'].validate(value);
+    // A needless `await` would let later messages overtake this one.
+    const result = validation && 'then' in validation ? await validation : validation;
+    if (result?.issues) throw new InvalidPayloadError(name, result.issues);
     const payload = this.#codec.encode(value);
     return client.publish(name, payload, { ...this.#described(client), ...this.#init, ...options });
   }

@@ -72,11 +72,13 @@ export const writer: FieldWriter = /* @__PURE__ */ new FieldWriter();
 /**
  * Encodes a packet of a client; as {@link encodePacket}, but for the memory, which is valid until the
  * next call, and for what depends on several fields: the client has seen to that.
+ * @param omitsPayload leaves out the payload of a PUBLISH, which the caller sends after the result
  */
 export function encodeClientPacket(
   packet: ClientPacket,
   version: ProtocolVersion,
   maximumPacketSize: number = Number.POSITIVE_INFINITY,
+  omitsPayload: boolean = false,
 ): Uint8Array | null {
   const { type } = packet;
   let flags = requiredFlags(type);
@@ -91,7 +93,7 @@ export function encodeClientPacket(
     if ('packetId' in packet) writer.integer('packetId', packet.packetId, 2, 1);
     if (version === 5) writeReason(writer, packet);
   }
-  const bytes = writer.finish((type << 4) | flags, maximumPacketSize, payload);
+  const bytes = writer.finish((type << 4) | flags, maximumPacketSize, payload, omitsPayload);
   if (bytes !== null || type !== disconnect || !packet.properties?.reasonString) return bytes;
   // [MQTT-3.14.2-3]
   const { reasonString, ...properties } = packet.properties;

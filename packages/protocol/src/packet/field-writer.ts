@@ -74,11 +74,16 @@ export class FieldWriter {
    * @param payload comes last
    * @returns null when it is larger than the protocol or its receiver allows
    */
-  finish(header: number, maximumPacketSize: number, payload?: Uint8Array): Uint8Array | null {
+  finish(
+    header: number,
+    maximumPacketSize: number,
+    payload?: Uint8Array,
+    omitsPayload?: boolean,
+  ): Uint8Array | null {
     const payloadBytes = payload ? payload.length : 0;
     this.measure(1, payloadBytes);
     if (this.at + payloadBytes > Math.min(maximumPacketSize, packetBytesMax)) return null;
-    if (payload) this.#append(payload);
+    if (payload && !omitsPayload) this.#append(payload);
     const bytes = this.#bytes;
     bytes[0] = header;
     if (bytes.length > writerBytesMax) this.#bytes = new Uint8Array(writerBytes);

@@ -3,7 +3,7 @@
  * something is followed or published; the client library is fetched then.
  */
 import type { Client, Message, PublishInit, SubscribeInit } from '@godwit/client';
-import { systemRandom } from '@godwit/runtime';
+import { systemClock, systemRandom } from '@godwit/runtime';
 import { effect } from '@preact/signals';
 import { me } from '../session.ts';
 
@@ -31,7 +31,8 @@ async function open(): Promise<Client> {
   url.hash = '';
   const random = Array.from(systemRandom.bytes(6), byte => byte.toString(16).padStart(2, '0'));
   const clientId = `${me.peek()?.clientIdPrefix ?? ''}${random.join('')}`;
-  const client = await connect(url.href, { clientId, timeoutMs: 10_000 });
+  // The default clock starts a worker, which the page's security policy forbids.
+  const client = await connect(url.href, { clientId, clock: systemClock, timeoutMs: 10_000 });
   void client.closed.then(() => {
     opening = undefined;
   });
