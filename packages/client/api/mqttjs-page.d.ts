@@ -59,7 +59,7 @@ export type Filters = string | readonly string[] | ISubscriptionMap;
 export type Payload = string | Uint8Array | null | undefined;
 export declare function payloadOf(message: Payload): string | Uint8Array;
 export declare function isForced(filters: Filters): boolean;
-export declare function wishesOf(filters: Filters, options: IClientSubscribeOptions): [string, IClientSubscribeOptions][];
+export declare function filterEntries(filters: Filters, options: IClientSubscribeOptions): [string, IClientSubscribeOptions][];
 export declare function closeOptions({ reasonCode, properties }: IDisconnectOptions): CloseOptions;
 export declare function validateTopic(filter: string): boolean;
 export declare function validateTopics(filters: readonly string[]): string | null;
@@ -596,7 +596,7 @@ export declare class Authentication {
     open(handlers: AuthenticationHandlers): void;
     onAuth({ reasonCode, properties }: AuthPacket, isConnected: boolean): void;
     onConnack(properties: AuthProperties | undefined, stream: ClientStream, then: () => void): void;
-    again(waiter: Settle<void>): void;
+    reauthenticate(waiter: Settle<void>): void;
     down(error: MqttError): void;
 }
 
@@ -608,9 +608,9 @@ export interface Settle<T> {
     resolve(value: T): void;
     reject(error: unknown): void;
 }
-export declare function call<T>({ clock, obstacle }: {
+export declare function call<T>({ clock, closeError }: {
     clock: Clock;
-    obstacle: MqttError | undefined;
+    closeError: MqttError | undefined;
 }, { signal, timeoutMs }: CallOptions, begin: (settle: Settle<T>) => void, giveUp?: (error: MqttError) => unknown): Promise<T>;
 export declare function uncaught(error: unknown): void;
 
@@ -695,7 +695,7 @@ export interface StoreOwner {
     readonly clock: Clock;
     readonly connect: ConnectPacket;
     journal: Journal | undefined;
-    goOn(clientId: string): void;
+    resumeAs(clientId: string): void;
 }
 export interface SessionStore {
     open(session: StoreOwner, onFailure: (error: MqttError) => void): Promise<StoredSession>;
@@ -815,6 +815,6 @@ export declare class ErrorWithSubackPacket extends ErrorWithReasonCode {
 }
 export declare const ReasonCodes: Readonly<Record<number, string>>;
 export declare function returnCodeOf(reasonCode: number): number;
-export declare function told(error: Error, protocolVersion: number): Error;
+export declare function toMqttJsError(error: Error, protocolVersion: number): Error;
 export declare function isPlainEnd({ code, cause }: MqttError): boolean;
-export declare function isUntold(error: Error): boolean;
+export declare function isForCallbackOnly(error: Error): boolean;

@@ -139,8 +139,8 @@ export interface ServerSettings {
     readonly connack: Readonly<ConnackPacket>;
 }
 export declare function serverSettings(connect: ConnectPacket, connack: ConnackPacket): ServerSettings;
-export declare function requireOffered(server: ServerSettings, packet: SubscribePacket | UnsubscribePacket): void;
-export declare function asOffered<P extends SubscribePacket | UnsubscribePacket>({ subscriptionIdentifierAvailable }: ServerSettings, packet: P): P;
+export declare function requireSupported(server: ServerSettings, packet: SubscribePacket | UnsubscribePacket): void;
+export declare function withoutUnsupported<P extends SubscribePacket | UnsubscribePacket>({ subscriptionIdentifierAvailable }: ServerSettings, packet: P): P;
 export declare function notSupported(what: string): MqttError;
 
 // errors.d.ts
@@ -231,7 +231,7 @@ export declare class Receipt {
     readonly packetId: number;
     readonly qos: 1 | 2;
     reasonCode: number;
-    isHere: boolean;
+    hasSlot: boolean;
     isSent: boolean;
     isDoubtful: boolean;
     constructor(packetId: number, qos: 1 | 2, onAnswered: () => void);
@@ -371,7 +371,7 @@ export declare class Authentication {
     open(handlers: AuthenticationHandlers): void;
     onAuth({ reasonCode, properties }: AuthPacket, isConnected: boolean): void;
     onConnack(properties: AuthProperties | undefined, stream: ClientStream, then: () => void): void;
-    again(waiter: Settle<void>): void;
+    reauthenticate(waiter: Settle<void>): void;
     down(error: MqttError): void;
 }
 
@@ -383,9 +383,9 @@ export interface Settle<T> {
     resolve(value: T): void;
     reject(error: unknown): void;
 }
-export declare function call<T>({ clock, obstacle }: {
+export declare function call<T>({ clock, closeError }: {
     clock: Clock;
-    obstacle: MqttError | undefined;
+    closeError: MqttError | undefined;
 }, { signal, timeoutMs }: CallOptions, begin: (settle: Settle<T>) => void, giveUp?: (error: MqttError) => unknown): Promise<T>;
 export declare function uncaught(error: unknown): void;
 
@@ -422,7 +422,7 @@ export interface StoreOwner {
     readonly clock: Clock;
     readonly connect: ConnectPacket;
     journal: Journal | undefined;
-    goOn(clientId: string): void;
+    resumeAs(clientId: string): void;
 }
 export interface SessionStore {
     open(session: StoreOwner, onFailure: (error: MqttError) => void): Promise<StoredSession>;

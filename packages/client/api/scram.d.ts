@@ -101,7 +101,7 @@ export declare class Authentication {
     open(handlers: AuthenticationHandlers): void;
     onAuth({ reasonCode, properties }: AuthPacket, isConnected: boolean): void;
     onConnack(properties: AuthProperties | undefined, stream: ClientStream, then: () => void): void;
-    again(waiter: Settle<void>): void;
+    reauthenticate(waiter: Settle<void>): void;
     down(error: MqttError): void;
 }
 
@@ -113,9 +113,9 @@ export interface Settle<T> {
     resolve(value: T): void;
     reject(error: unknown): void;
 }
-export declare function call<T>({ clock, obstacle }: {
+export declare function call<T>({ clock, closeError }: {
     clock: Clock;
-    obstacle: MqttError | undefined;
+    closeError: MqttError | undefined;
 }, { signal, timeoutMs }: CallOptions, begin: (settle: Settle<T>) => void, giveUp?: (error: MqttError) => unknown): Promise<T>;
 export declare function uncaught(error: unknown): void;
 

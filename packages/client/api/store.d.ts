@@ -29,7 +29,7 @@ export interface StoreOwner {
     readonly clock: Clock;
     readonly connect: ConnectPacket;
     journal: Journal | undefined;
-    goOn(clientId: string): void;
+    resumeAs(clientId: string): void;
 }
 export interface SessionStore {
     open(session: StoreOwner, onFailure: (error: MqttError) => void): Promise<StoredSession>;

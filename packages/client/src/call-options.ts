@@ -3,10 +3,12 @@ import type { QoS, UserProperty } from '@godwit/protocol/client';
 
 export type Awaitable<T> = T | Promise<T>;
 
-/** In the order sent; a name may recur. */
+/** Name and value pairs in the order sent. A name may repeat. */
 export type UserProperties = readonly UserProperty[];
 
-/** How long one call may take. When it ends early, the promise rejects; see each call. */
+/**
+ * Limits how long a call may take. A call that ends early rejects, unless it documents otherwise.
+ */
 export interface CallOptions {
   /** Aborting it ends the call with code 'aborted'. */
   signal?: AbortSignal;
@@ -14,13 +16,13 @@ export interface CallOptions {
   timeoutMs?: number;
 }
 
-/** Everything about a message but its topic and payload. */
+/** The options of a message. All except `qos` and `retain` need MQTT 5.0. */
 export interface PublishInit {
   /** Default: 0. */
   qos?: QoS;
   /** The server keeps the message for later subscribers; an empty payload clears it. */
   retain?: boolean;
-  /** 1 says that the payload is UTF-8 text. MQTT 5.0 only, as are all below. */
+  /** 1 marks the payload as UTF-8 text. */
   payloadFormatIndicator?: 0 | 1;
   /** Lifetime in milliseconds, rounded up to seconds. */
   expiryMs?: number;
@@ -33,40 +35,42 @@ export interface PublishInit {
 /** How long one `publish` waits. */
 export interface PublishCallOptions extends CallOptions {
   /**
-   * When it resolves: 'acked', when the server has taken the message over, or for QoS 0 the
-   * transport; 'sent', when the transport has taken it, of any QoS; 'stored', when the session's
-   * store has it, of QoS 1 and 2. A message that fails after that raises 'undelivered'.
-   * Default: 'acked'.
+   * When the promise resolves. 'acked': the server has acknowledged the message (QoS 0: the
+   * transport has it). 'sent': the transport has it, at any QoS. 'stored': the session store has it
+   * (QoS 1 and 2). A later failure raises the event 'undelivered'. Default: 'acked'.
    */
   until?: Until;
 }
 
 export interface SubscribeInit {
-  /** Highest QoS that messages are to come with. Default: 0. */
+  /** The highest QoS at which messages are delivered. Default: 0. */
   qos?: QoS;
-  /** Share the messages with the other clients of this name, as `$share/NAME/FILTER`. */
+  /** Joins the shared subscription `$share/NAME/FILTER`. */
   share?: string;
-  /** Leave out what this client publishes itself. MQTT 5.0 only, as are the three below. */
+  /** Leaves out this client's own messages. MQTT 5.0 only. */
   noLocal?: boolean;
-  /** Keep the retain flag as the publisher set it. */
+  /** Keeps the retain flag as the publisher set it. MQTT 5.0 only. */
   retainAsPublished?: boolean;
-  /** Retained messages: 0 send them, 1 only to a new subscription, 2 never. Default: 0. */
+  /**
+   * When retained messages are sent: 0 always, 1 only to a new subscription, 2 never. MQTT 5.0
+   * only. Default: 0.
+   */
   retainHandling?: 0 | 1 | 2;
-  /** Sent with SUBSCRIBE. */
+  /** Sent with SUBSCRIBE. MQTT 5.0 only. */
   userProperties?: UserProperties;
   /**
-   * What the server marks the messages with, for the steps of `use` to see; 1 to 268,435,455.
-   * Default: a number of the client's own.
+   * The identifier that the server adds to matching messages, where middleware can read it; 1 to
+   * 268,435,455. Default: chosen by the client.
    */
   subscriptionIdentifier?: number;
   /**
-   * Who acknowledges messages of QoS 1 and 2. 'auto' (default): asking for the next message does,
-   * and `each` when its function has returned. 'manual': only `message.ack()`.
+   * How QoS 1 and 2 messages are acknowledged. 'auto' (default): when a loop asks for the next
+   * message, or the handler of `each` returns. 'manual': only by `message.ack()`.
    */
   ack?: 'auto' | 'manual';
-  /** Messages of QoS 0 waiting to be iterated, at most; more are dropped. Default: 10,000. */
+  /** Upper bound on unread QoS 0 messages; see `whenFull`. Default: 10,000. */
   qos0MessagesMax?: number;
-  /** Their payload bytes, at most. Default: 16 MiB. */
+  /** Upper bound on the payload bytes of unread QoS 0 messages. Default: 16 MiB. */
   qos0BytesMax?: number;
   /**
    * What happens at `qos0MessagesMax` or `qos0BytesMax`: 'drop' discards and counts new QoS 0
@@ -77,9 +81,12 @@ export interface SubscribeInit {
 }
 
 export interface CloseOptions extends CallOptions {
-  /** First wait until the server has taken over all that was published. Default: false. */
+  /**
+   * First waits until the server has acknowledged every published message. Gives up after 5 s
+   * without a connection, unless `timeoutMs` or `signal` sets the limit. Default: false.
+   */
   drain?: boolean;
-  /** Told to the server (5.0); 0x04 has it publish the will. Default: 0x00. */
+  /** Sent with DISCONNECT (MQTT 5.0). 0x04 makes the server publish the will. Default: 0x00. */
   reasonCode?: number;
   reasonString?: string;
   /** Replaces the session's `expiryMs`. */
@@ -89,11 +96,14 @@ export interface CloseOptions extends CallOptions {
 }
 
 export interface EachOptions<M> {
-  /** Calls under way at the same time. Default: 1. */
+  /** How many messages are handled at once. Default: 1. */
   concurrency?: number;
-  /** Messages of an equal key are handled one after the other. */
+  /** Messages with the same key are handled one after the other. */
   keyBy?(message: M): unknown;
-  /** What to do about a failed call. Default: 'stop', which rejects; the message comes again. */
+  /**
+   * Decides what happens when the handler throws. 'ack', 'nack' and 'abandon' call that method of
+   * the message and continue. 'stop' (default) rejects and keeps the message for the next reader.
+   */
   onError?(error: unknown, message: M): 'ack' | 'nack' | 'abandon' | 'stop';
 }
 
@@ -101,7 +111,7 @@ export interface EachOptions<M> {
 export type Until = 'sent' | 'stored' | 'acked';
 
 export interface PublishResult {
-  /** 0x00, or 0x10 when the server told that nobody subscribes. Always 0x00 for QoS 0 and 3.x. */
+  /** 0x00, or 0x10 if the server reports no subscribers. Always 0x00 for QoS 0 and MQTT 3.x. */
   readonly reasonCode: number;
   readonly reasonString?: string;
   readonly userProperties?: readonly UserProperty[];

@@ -11,22 +11,21 @@ export interface Settle<T> {
 }
 
 /**
- * Begins something, unless the client begins nothing any more, and waits for it no longer than
- * `options` allow.
- *
- * @param begin starts it, unless it is too late already; what it throws rejects the call
- * @param giveUp undoes it and names the error to reject with
- * @throws RangeError when `timeoutMs` is out of range
+ * Starts an operation and waits for it as long as `options` allow.
+ * @param begin starts it, unless the client is closing or the signal is aborted; an exception
+ *   rejects the call
+ * @param giveUp undoes the operation and returns the error to reject with
+ * @throws RangeError if `timeoutMs` is out of range
  */
 export function call<T>(
-  { clock, obstacle }: { clock: Clock; obstacle: MqttError | undefined },
+  { clock, closeError }: { clock: Clock; closeError: MqttError | undefined },
   { signal, timeoutMs }: CallOptions,
   begin: (settle: Settle<T>) => void,
   giveUp: (error: MqttError) => unknown = error => error,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
     // Most calls cannot end early, and skip the cost of watching for it.
-    if (!signal && timeoutMs === undefined && !obstacle) return begin({ resolve, reject });
+    if (!signal && timeoutMs === undefined && !closeError) return begin({ resolve, reject });
     const end = (error: MqttError): void => settle.reject(giveUp(error));
     const abort = (): void => end(new MqttError('aborted', undefined, { cause: signal!.reason }));
     const timer =
@@ -50,7 +49,7 @@ export function call<T>(
     };
     signal?.addEventListener('abort', abort);
     if (signal?.aborted) abort();
-    else if (obstacle) end(obstacle);
+    else if (closeError) end(closeError);
     else {
       try {
         begin(settle);
@@ -61,7 +60,7 @@ export function call<T>(
   });
 }
 
-/** A function that the program handed in has thrown: that harms nobody else, and is seen. */
+/** Rethrows an error from the program's callback as an uncaught one, outside the client's code. */
 export function uncaught(error: unknown): void {
   queueMicrotask(() => {
     throw error;

@@ -1,4 +1,4 @@
-/** The bounds of every option that the engine goes by. */
+/** Validates the options of the client and of `close`. */
 
 import { type ConnectPacket, checkInteger } from '@godwit/protocol/client';
 import type { CloseOptions } from './call-options.ts';
@@ -15,14 +15,14 @@ const choices = {
   jitter: ['full', 'decorrelated', 'none'],
 } as const;
 
-/** [MQTT-3.14.2-1] what the list of DISCONNECT has for clients */
+/** [MQTT-3.14.2-1] The DISCONNECT reason codes that a client may send. */
 const clientReasons: readonly number[] = [
   0, 4, 0x80, 0x81, 0x82, 0x83, 0x90, 0x93, 0x94, 0x95, 0x96, 0x97, 0x98, 0x99,
 ];
 
-/** @throws TypeError, RangeError for settings that make no sense */
+/** @throws TypeError, RangeError for invalid settings */
 export function checkSettings(settings: Settings): void {
-  /** Least and greatest value. */
+  /** Allowed range of each setting: [min, max]. */
   const bounds = {
     connectTimeoutMs: [1, timeoutMsMax],
     keepAliveMs: [0, 65_535_000],
@@ -36,7 +36,7 @@ export function checkSettings(settings: Settings): void {
   } as const;
   for (const [name, [min, max]] of Object.entries(bounds)) {
     const value = settings[name as keyof typeof bounds] ?? max;
-    // parts of a millisecond do no harm
+    // Fractions of a millisecond are allowed.
     checkInteger(name, name.endsWith('Ms') ? Math.ceil(value) : value, min, max);
   }
   for (const [name, known] of Object.entries(choices)) {
@@ -44,16 +44,16 @@ export function checkSettings(settings: Settings): void {
   }
   const { protocolVersion = 5, clientId, session } = settings;
   if (protocolVersion < 5 && !clientId && session?.cleanStart === false) {
-    throw new TypeError('a session of MQTT 3.x needs a clientId');
+    throw new TypeError('a persistent MQTT 3.x session needs a clientId');
   }
 }
 
-/** @throws RangeError for what `close` cannot say, in a session begun by `connect` */
+/** @throws RangeError for `close` options that are invalid after this CONNECT */
 export function checkClose(options: CloseOptions, { properties }: ConnectPacket): void {
   const { reasonCode = 0, sessionExpiryMs } = options;
   warnOfUnknownNames('close', options);
   oneOf('reasonCode', reasonCode, clientReasons);
-  // a session that was to end with its connection cannot be kept after all
+  // MQTT forbids extending a session that was opened with an expiry of 0.
   if (sessionExpiryMs && !properties?.sessionExpiryInterval) {
     throw new RangeError('sessionExpiryMs is above 0, but the session was opened with 0');
   }

@@ -1,8 +1,8 @@
-/** Whether what somebody gave makes sense. */
+/** Validates single values. */
 import { checkInteger } from '@godwit/protocol/client';
 import { timeoutMsMax } from './limits.ts';
 
-/** Whole milliseconds, rounded up. @throws RangeError unless they are `min` to `max` */
+/** Rounds up to whole milliseconds. @throws RangeError outside `min` to `max` */
 export function milliseconds(
   name: string,
   value: number,

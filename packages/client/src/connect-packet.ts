@@ -1,4 +1,4 @@
-/** The first and the last packet of a connection, made from the options. */
+/** Builds CONNECT and DISCONNECT from the options. */
 import {
   type ConnectPacket,
   type DisconnectPacket,
@@ -12,8 +12,8 @@ import type { CloseOptions } from './call-options.ts';
 import * as limits from './limits.ts';
 import type { ClientOptions, Credentials, WillOptions } from './options.ts';
 import {
+  definedProperties,
   expirySeconds,
-  given,
   needsVersion5,
   payloadBytes,
   publishPacket,
@@ -22,9 +22,9 @@ import {
 import { checks } from './settings.ts';
 
 /**
- * CONNECT, but for the credentials.
- * @throws TypeError, RangeError for options that make no sense
- * @throws MqttError 'not-supported' for what the version does not have
+ * Builds CONNECT without credentials.
+ * @throws TypeError, RangeError for invalid options
+ * @throws MqttError 'not-supported' for a feature that the protocol version lacks
  */
 export function connectPacket(options: ClientOptions, random: Random): ConnectPacket {
   const { protocolVersion: version = 5, session = {} } = options;
@@ -36,7 +36,7 @@ export function connectPacket(options: ClientOptions, random: Random): ConnectPa
     keepAlive: Math.ceil((options.keepAliveMs ?? limits.keepAliveMs) / 1000),
     clientId: options.clientId || newClientId(version, random),
     will: options.will && will(version, options.will),
-    properties: given(version, {
+    properties: definedProperties(version, {
       sessionExpiryInterval: expirySeconds('session.expiryMs', session.expiryMs),
       receiveMaximum: options.receiveMaximum ?? (isVersion5 ? limits.receiveMaximum : undefined),
       maximumPacketSize: isVersion5
@@ -59,7 +59,7 @@ export function withCredentials(
   { username, password }: Credentials,
 ): ConnectPacket {
   const { protocolVersion } = packet;
-  // [MQTT-3.1.2-22] of 3.1.1
+  // [MQTT-3.1.2-22] Of 3.1.1.
   if (password !== undefined && username === undefined && protocolVersion < 5) {
     throw needsVersion5('a password without a user name');
   }
@@ -73,9 +73,9 @@ export function withCredentials(
 }
 
 /**
- * DISCONNECT.
- * @throws RangeError for options that make no sense
- * @throws MqttError 'not-supported' for what the version does not have
+ * Builds DISCONNECT.
+ * @throws RangeError for invalid options
+ * @throws MqttError 'not-supported' for a feature that the protocol version lacks
  */
 export function disconnectPacket(connect: ConnectPacket, options: CloseOptions): DisconnectPacket {
   checks.close(options, connect);
@@ -83,7 +83,7 @@ export function disconnectPacket(connect: ConnectPacket, options: CloseOptions):
   const { reasonCode = 0, reasonString, sessionExpiryMs, userProperties } = options;
   const sessionExpiryInterval = expirySeconds('sessionExpiryMs', sessionExpiryMs);
   if (protocolVersion < 5 && reasonCode > 0) throw needsVersion5('a reason for closing');
-  const properties = given(protocolVersion, {
+  const properties = definedProperties(protocolVersion, {
     sessionExpiryInterval,
     reasonString,
     userProperties,
@@ -95,7 +95,7 @@ export function disconnectPacket(connect: ConnectPacket, options: CloseOptions):
 
 function newClientId(version: ProtocolVersion, random: Random): string {
   if (version === 5) return '';
-  // 3.1 allows 23 characters
+  // MQTT 3.1 allows at most 23 characters.
   return `godwit-${[0, 0].map(() => random.uint32().toString(36).padStart(7, '0')).join('')}`;
 }
 
@@ -104,6 +104,6 @@ function will(version: ProtocolVersion, options: WillOptions): Will {
   const willDelayInterval = seconds('will.delayMs', options.delayMs);
   return {
     ...message,
-    properties: given(version, { ...message.properties, willDelayInterval }),
+    properties: definedProperties(version, { ...message.properties, willDelayInterval }),
   };
 }

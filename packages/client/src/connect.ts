@@ -1,4 +1,4 @@
-/** The two ways to a client. */
+/** The two functions that create a client. */
 
 import type { CallOptions } from './call-options.ts';
 import type { Client } from './client.ts';
@@ -7,21 +7,21 @@ import { withResolvers } from './portable.ts';
 import { SessionClient } from './session-client.ts';
 import { requireWebSocket, webSocketTransport } from './web-socket-transport.ts';
 
-/** One server, or several that stand in for each other, in the order in which they are tried. */
+/** One server, or several for failover, in the order in which they are tried. */
 export type ServerUrls = string | URL | readonly (string | URL)[];
 
 /**
- * Connects to a server by WebSocket, or by the option `transport`. Each URL gets one chance; once
- * connected, the client reconnects by itself.
+ * Connects over WebSocket, or over the option `transport`. It tries each URL once; after the first
+ * connection, the client reconnects by itself.
  *
  * ```ts
  * await using client = await connect('wss://broker.example/mqtt');
  * await client.publish('greeting', 'hello', { qos: 1 });
  * ```
- * Messages of a session that the server held begin to flow once the code that awaited this has run
- * to its next `await`: subscribe at once, or use {@link createClient}.
- * @throws MqttError when no server can be reached or all refuse, or the call ended early
- * @throws TypeError, RangeError for a URL or options that make no sense
+ * Messages from a resumed session start to arrive at the caller's next `await`. Subscribe before
+ * that, or use {@link createClient}.
+ * @throws MqttError if every server is unreachable or refuses, or the call ends early
+ * @throws TypeError, RangeError for an invalid URL or option
  */
 export async function connect(
   urls: ServerUrls,
@@ -47,10 +47,10 @@ export async function connect(
 }
 
 /**
- * Starts connecting, for as long as it takes, and returns the client at once: what is published and
- * subscribed meanwhile waits for the connection. A failure for good shows in `closed` and in every
- * pending call, any other in the event 'down'.
- * @throws TypeError, RangeError for a URL or options that make no sense
+ * Returns a client at once, which keeps trying to connect. `publish` and `subscribe` wait for the
+ * connection. A fatal error resolves `closed` and rejects pending calls; other errors only raise
+ * the event 'down'.
+ * @throws TypeError, RangeError for an invalid URL or option
  */
 export function createClient(urls: ServerUrls, options: ClientOptions = {}): Client {
   const { transport } = options;
@@ -59,7 +59,7 @@ export function createClient(urls: ServerUrls, options: ClientOptions = {}): Cli
   return new SessionClient(parsed, transport ?? webSocketTransport, options);
 }
 
-/** @throws TypeError when there is none, or one is not well formed */
+/** @throws TypeError for an empty list or a malformed URL */
 function parseUrls(urls: ServerUrls): URL[] {
   const list = typeof urls === 'string' || urls instanceof URL ? [urls] : urls;
   if (list.length === 0) throw new TypeError('no URL was given');

@@ -1,6 +1,6 @@
 /**
- * What a client tells Node's `diagnostics_channel`: connections always, messages when somebody
- * listened as the client was made, so that they cost nothing otherwise.
+ * Reports to Node's `diagnostics_channel`. Connections are always reported. Messages are reported
+ * only if a listener existed when the client was created, so they cost nothing otherwise.
  */
 import { channel, tracingChannel } from 'node:diagnostics_channel';
 import type { Client } from './client.ts';
@@ -13,13 +13,13 @@ const down = channel('godwit:client:down');
 const receive = channel('godwit:client:receive');
 const publish = tracingChannel('godwit:client:publish');
 
-/** Adds the step that tells of messages, innermost: it sees them as they are on the wire. */
+/** Adds the middleware that reports messages. It is innermost, so it sees their wire form. */
 export function diagnosed<O extends ClientOptions>(options: O): O {
   if (!(receive.hasSubscribers || publish.hasSubscribers)) return options;
-  return { ...options, use: [...(options.use ?? []), telling] };
+  return { ...options, use: [...(options.use ?? []), reporter] };
 }
 
-/** Tells of the client's connections. */
+/** Reports the client's connections. */
 export function diagnose(client: Client): Client {
   const onUp = (server: ServerSettings): void => {
     if (up.hasSubscribers) up.publish({ client, server });
@@ -32,7 +32,7 @@ export function diagnose(client: Client): Client {
   return client;
 }
 
-const telling: Middleware = {
+const reporter: Middleware = {
   publish(message, next) {
     const { topic, payload, options } = message;
     const context = { topic, qos: options.qos ?? 0, bytes: payload.length };

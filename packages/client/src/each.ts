@@ -4,13 +4,13 @@ import type { Awaitable, EachOptions } from './call-options.ts';
 import type { MqttError } from './errors.ts';
 import type { Message } from './message.ts';
 
-const nothing = /* @__PURE__ */ Promise.resolve();
+const resolved = /* @__PURE__ */ Promise.resolve();
 
 /**
- * Calls `handle` for each message and acknowledges it, unless the user does, when that has returned.
- * Resolves when the inbox has ended. One object waits for all messages: of many subscriptions most
- * wait at any time, and a promise for each message would outlive several garbage collections.
- * @throws what `handle` threw, when that stops it; what could not be handled goes back
+ * Calls `handle` for each message, then acknowledges it unless the inbox is manual. Resolves when
+ * the inbox ends. One reader object serves all messages: most subscriptions are idle at any time,
+ * and a promise per message would survive several garbage collections.
+ * @throws the error that stopped `handle`; unhandled messages return to the inbox
  */
 export function each(
   inbox: MessageSource,
@@ -18,9 +18,9 @@ export function each(
   { concurrency = 1, keyBy, onError }: EachOptions<Message>,
 ): Promise<void> {
   checkInteger('concurrency', concurrency, 1, 65_535);
-  /** What was not handled because of a failure. */
-  const left: { order: number; message: Message }[] = [];
-  /** Of each key the last call. */
+  /** Messages left unhandled after a failure. */
+  const unhandled: { order: number; message: Message }[] = [];
+  /** The latest call for each key. */
   const turns = new Map<unknown, Promise<void>>();
   let failure: { error: unknown } | undefined;
   let working = concurrency;
@@ -33,15 +33,14 @@ export function each(
       if (!inbox.isManual) message.ack();
     } catch (error) {
       const verdict = onError?.(error, message);
-      if (verdict === 'ack') message.ack();
+      if (verdict === 'ack' || verdict === 'abandon') message[verdict]();
       else if (verdict === 'nack') message.nack(unspecifiedError);
-      else if (verdict === 'abandon') message.abandon();
       else throw error;
     }
   };
   const runInTurn = async (message: Message): Promise<void> => {
     const key = keyBy!(message);
-    const turn = (turns.get(key) ?? nothing).then(() => run(message));
+    const turn = (turns.get(key) ?? resolved).then(() => run(message));
     turns.set(key, turn);
     await turn;
     if (turns.get(key) === turn) turns.delete(key);
@@ -52,8 +51,8 @@ export function each(
       if (working > 0) return;
       if (!failure) resolve();
       else {
-        left.sort((a, b) => a.order - b.order);
-        if (!inbox.isManual) inbox.putBack(left.map(({ message }) => message));
+        unhandled.sort((a, b) => a.order - b.order);
+        if (!inbox.isManual) inbox.putBack(unhandled.map(({ message }) => message));
         reject(failure.error);
       }
     };
@@ -63,8 +62,8 @@ export function each(
       stop();
     };
     const work = async (message: Message): Promise<void> => {
-      // not while the packet is being read
-      await nothing;
+      // The handler must not run while the packet is being read.
+      await resolved;
       await (keyBy ? runInTurn(message) : run(message));
       if (failure) stop();
       else inbox.read(reader);
@@ -74,7 +73,7 @@ export function each(
         if (!message) return stop();
         const order = taken++;
         work(message).catch(error => {
-          left.push({ order, message });
+          unhandled.push({ order, message });
           fail(error);
         });
       },
@@ -84,7 +83,7 @@ export function each(
   });
 }
 
-/** Who waits for messages. It is called once for each time that it waits. */
+/** A consumer of messages. It is called once for each `read`. */
 export interface Reader {
   resolve(result: IteratorResult<Message, undefined>): void;
   reject(error: MqttError): void;

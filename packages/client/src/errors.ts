@@ -1,6 +1,6 @@
 /**
- * What can go wrong, as values a program can decide on: one closed list of codes, the server's
- * reason where it gave one, and whether trying again can help.
+ * The client's errors. Each has a code from a closed list, the server's reason if there is one, and
+ * a flag that says whether a retry can help.
  */
 /** Every `code` of an {@link MqttError}. */
 export const ErrorCode = {
@@ -8,17 +8,17 @@ export const ErrorCode = {
   connectFailed: 'connect-failed',
   /** The server answered CONNECT with a refusal: see `reasonCode`. */
   connectRefused: 'connect-refused',
-  /** The connection broke off without a DISCONNECT. */
+  /** The connection was lost without a DISCONNECT. */
   connectionLost: 'connection-lost',
   /** The server sent DISCONNECT: see `reasonCode`. */
   serverDisconnected: 'server-disconnected',
   /** The server was silent for too long after a PINGREQ. */
   keepAliveTimeout: 'keep-alive-timeout',
-  /** The server broke the rules of MQTT; `reasonCode` is what it was told. */
+  /** The server violated the protocol; `reasonCode` is the code that the client sent to it. */
   protocolError: 'protocol-error',
   /**
-   * Enhanced authentication ended without proof: the method gave up (see `cause`), or the server
-   * did not prove itself, or was silent.
+   * Enhanced authentication failed: the method threw (see `cause`), or the server gave no valid
+   * proof or no answer.
    */
   authenticationFailed: 'authentication-failed',
   /** A fault of this client ended the connection: see `cause`. */
@@ -29,21 +29,23 @@ export const ErrorCode = {
   aborted: 'aborted',
   /** The call's `timeoutMs` has passed. */
   timeout: 'timeout',
-  /** The server, or the protocol version, does not offer what was asked for. */
+  /** The server or the protocol version lacks the requested feature. */
   notSupported: 'not-supported',
   /** The packet is larger than the server accepts. */
   packetTooLarge: 'packet-too-large',
-  /** The client's queue, or its packet identifiers, are used up. */
+  /** The client's queue is full, or no packet identifier is free. */
   queueFull: 'queue-full',
   /** A message of QoS 0 was published while there was no connection: see `qos0Offline`. */
   offline: 'offline',
-  /** A newer message took its place in the full queue: see `whenFull`. */
+  /** A newer message evicted this one from the full queue: see `whenFull`. */
   dropped: 'dropped',
   /** The session's store cannot be opened, or no longer written: see `cause`. */
   storeFailed: 'store-failed',
-  /** The message's lifetime was over before it could be sent. */
+  /** The message expired before it could be sent. */
   expired: 'expired',
-  /** The server refused the message: see `reasonCode`. */
+  /**
+   * The server refused the message: with `reasonCode`, or by closing `queue.triesMax` connections.
+   */
   publishRefused: 'publish-refused',
   /** Nobody subscribes to the topic of a request. */
   noResponder: 'no-responder',
@@ -72,21 +74,21 @@ const retryableCodes: readonly ErrorCode[] = [
 ];
 
 /**
- * Reasons that pass: the same request may succeed later. All others need a change first. Normal
- * disconnection, no matching subscribers, unspecified and implementation specific error, server
- * unavailable, busy or shutting down, keep alive timeout, Receive Maximum exceeded, message rate too
- * high, quota exceeded, use another server, connection rate exceeded, maximum connect time.
+ * Transient reasons, after which the same request may succeed: normal disconnection, no matching
+ * subscribers, unspecified or implementation specific error, server unavailable, busy or shutting
+ * down, keep alive timeout, Receive Maximum exceeded, message rate too high, quota exceeded, use
+ * another server, connection rate exceeded, maximum connect time.
  */
 const retryableReasons: readonly number[] = [
   0, 0x10, 0x80, 0x83, 0x88, 0x89, 0x8b, 0x8d, 0x93, 0x96, 0x97, 0x9c, 0x9f, 0xa0,
 ];
 
-/** Makes the message of an error out of its parts. */
+/** Formats an error message. */
 export type Wording = (code: ErrorCode, detail: unknown, reasonCode?: number) => string;
 
 /**
- * What errors say: `connect-refused: 0x87`, until `@godwit/client/explain` has brought more words.
- * Node's entry always does; a page may, while it is developed.
+ * Formats brief messages such as `connect-refused: 0x87`. Importing `@godwit/client/explain`
+ * replaces them with sentences. Node's entry always imports it; a page may during development.
  */
 export const wording: { of: Wording } = {
   of: (code, detail, reasonCode) => {
@@ -98,14 +100,14 @@ export const wording: { of: Wording } = {
 /** An operation failed, for a reason outside the program. */
 export class MqttError extends Error {
   declare readonly code: ErrorCode;
-  /** The reason code of MQTT 5.0 that came with it; return codes of 3.x are translated. */
+  /** The MQTT 5.0 reason code, if any. MQTT 3.x return codes are translated. */
   declare readonly reasonCode: number | undefined;
-  /** The server's own words, when it sent some. Not to be parsed. */
+  /** The server's explanation, if it sent one. Do not parse it. */
   declare readonly reasonString: string | undefined;
-  /** Where the server wants its clients to go, with the reasons 0x9C and 0x9D. */
+  /** The server to use instead, with reason codes 0x9C and 0x9D. */
   declare readonly serverReference: string | undefined;
 
-  /** @param detail what the code leaves open; goes into the message */
+  /** @param detail added to the error message */
   constructor(code: ErrorCode, detail?: unknown, init: MqttErrorInit = {}) {
     const { reasonCode, reasonString, serverReference } = init;
     super(wording.of(code, detail, reasonCode), init);
@@ -124,10 +126,10 @@ export class MqttError extends Error {
   }
 }
 
-/** What is known of a message whose `publish` failed. */
+/** Whether the server may have a message whose `publish` failed. */
 export type Delivered = 'no' | 'maybe';
 
-/** A message was not, or perhaps not, taken over by the server. */
+/** The server did not accept a message, or did not confirm it. */
 export class PublishError extends MqttError {
   /** 'no': the server does not have it. 'maybe': publishing it again may duplicate it. */
   declare readonly delivered: Delivered;
@@ -138,7 +140,7 @@ export class PublishError extends MqttError {
     this.delivered = delivered;
   }
 
-  /** The same failure, said of one message. */
+  /** Converts an error into the failure of one message. */
   static from(error: MqttError, delivered: Delivered): PublishError {
     const said = new PublishError(error.code, delivered, error);
     said.message = error.message;

@@ -1,7 +1,7 @@
 /**
- * Errors in whole sentences, with the names of reason codes, and the options of every client
- * checked. Import it for its effect: Node's entry does, and so may a page while it is developed.
- * `import '@godwit/client/explain';`
+ * `import '@godwit/client/explain'` turns errors into sentences with named reason codes, validates
+ * options, and warns of unknown names. Node's entry always imports it; a page may during
+ * development.
  */
 
 import { reasonCodeName } from '@godwit/protocol/client';
@@ -10,24 +10,24 @@ import { type ErrorCode, wording } from './errors.ts';
 import { checks } from './settings.ts';
 import { warnOfUnknownNames } from './unknown-names.ts';
 
-/** By code; `$` is the detail, `%` the reason. */
+/** The sentence for each code. `$` stands for the detail, `%` for the reason. */
 const sentences: Readonly<Record<ErrorCode, string>> = {
   'connect-failed': 'cannot connect to $',
   'connect-refused': 'the server refused the connection: %',
-  'connection-lost': 'the connection broke off',
+  'connection-lost': 'the connection was lost',
   'server-disconnected': 'the server disconnected: %',
-  'keep-alive-timeout': 'no answer to PINGREQ',
+  'keep-alive-timeout': 'keep alive timed out: no answer to PINGREQ',
   'protocol-error': 'the server broke the protocol: $',
   'authentication-failed': '$',
   'internal-error': 'the client failed to handle a packet',
   closed: 'the client was closed',
   aborted: 'the call was aborted',
-  timeout: 'not done within $ ms',
+  timeout: 'timed out after $ ms',
   'not-supported': 'not supported: $',
   'packet-too-large': 'the packet is larger than the server accepts',
-  'queue-full': 'there is no room',
-  offline: 'there is no connection',
-  dropped: 'a newer message took its place in the queue',
+  'queue-full': 'too many calls are pending; wait for earlier ones to finish',
+  offline: "there is no connection; set queue.qos0Offline to 'queue' to keep QoS 0 messages",
+  dropped: 'a newer message evicted this one from the full queue',
   'store-failed': "the session's store failed: $",
   expired: 'the message expired before it could be sent',
   'publish-refused': 'the server refused the message: %',
@@ -49,7 +49,7 @@ wording.of = (code, detail, reasonCode) => {
 
 function reasonText(reasonCode: number): string {
   const hex = reasonCode.toString(16).toUpperCase().padStart(2, '0');
-  // 'QoS' stays as it is
+  // Lowercases every word except 'QoS'.
   const name = reasonCodeName(reasonCode).replace(/\b[A-Z][a-z]*\b/g, word => word.toLowerCase());
   return `0x${hex}, ${name}`;
 }

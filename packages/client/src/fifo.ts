@@ -1,7 +1,7 @@
 /** A queue that takes constant time at both ends: two stacks. */
 
 export class Fifo<T> {
-  /** The older items, the first one last. */
+  /** The older items, in reverse order. */
   #first: T[] = [];
   #last: T[] = [];
 
@@ -9,7 +9,7 @@ export class Fifo<T> {
     this.#last.push(item);
   }
 
-  /** The first item; it stays. */
+  /** Returns the first item without removing it. */
   peek(): T | undefined {
     if (this.#first.length === 0) {
       this.#first = this.#last.reverse();
@@ -32,7 +32,7 @@ export class Fifo<T> {
     return this.#first.toReversed().concat(this.#last);
   }
 
-  /** Leaves only those items that `stays` is true of. */
+  /** Keeps only the items for which `stays` returns true. */
   keep(stays: (item: T) => boolean): void {
     this.#last = this.all().filter(stays);
     this.#first = [];

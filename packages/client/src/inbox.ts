@@ -1,7 +1,7 @@
 /**
- * One subscription: what has been received for it and nobody has asked for yet, and who asks.
- * Messages of QoS 1 and 2 are bounded by the window that the server keeps to, and those of sessions
- * that the server lost by `trim`; those of QoS 0 are bounded here, and dropped beyond that.
+ * Holds one subscription's unread messages and waiting readers. The server's window bounds QoS 1
+ * and 2 messages, and `trim` bounds those from lost sessions. QoS 0 messages are bounded here: at
+ * the bound they are dropped, or reading pauses.
  */
 
 import { implementationSpecificError, type QoS } from '@godwit/protocol/client';
@@ -23,7 +23,7 @@ export class Inbox implements Subscription {
   readonly granted: Map<string, QoS> = new Map();
   readonly refused: Map<string, number> = new Map();
   dropped = 0;
-  /** Nobody will read any more: what comes is refused. */
+  /** Whether reading has ended for good. New messages are then refused. */
   isReleased = false;
   readonly #options: SubscribeInit;
   readonly #leave: (options: CallOptions) => Promise<void>;
@@ -35,11 +35,12 @@ export class Inbox implements Subscription {
   #readers: Reader[] = [];
   #isEnded = false;
   #error: MqttError | undefined;
-  #left: Promise<void> | undefined;
+  #unsubscribed: Promise<void> | undefined;
 
   /**
    * @param leave unsubscribes; called once
-   * @param offline settled as long as there is no connection
+   * @param offline returns a promise that is resolved while there is no connection
+   * @param setFull asks the connection to pause or resume reading
    */
   constructor(
     options: SubscribeInit,
@@ -53,7 +54,7 @@ export class Inbox implements Subscription {
     this.#offline = offline;
   }
 
-  /** Only the user acknowledges. */
+  /** Whether only the program acknowledges messages. */
   get isManual(): boolean {
     return this.#options.ack === 'manual';
   }
@@ -76,7 +77,7 @@ export class Inbox implements Subscription {
     const messages = this.#iterate(read);
     const leave = messages.return.bind(messages);
     messages.return = value => {
-      // a call of `next` may be pending
+      // A call of `next` may be pending.
       this.cancel(reader);
       return leave(value);
     };
@@ -88,15 +89,18 @@ export class Inbox implements Subscription {
   }
 
   unsubscribe(options: CallOptions = {}): Promise<void> {
-    this.#left ??= this.#leave(options);
-    return this.#left;
+    this.#unsubscribed ??= this.#leave(options);
+    return this.#unsubscribed;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.race([this.unsubscribe().catch(() => {}), this.#offline()]);
   }
 
-  /** Takes a message in, unless it is of QoS 0 and there is no room, or nobody will read it. */
+  /**
+   * Adds a message, or refuses it after `release`.
+   * @returns false if a QoS 0 message was dropped
+   */
   push(message: Message): boolean {
     const { qos, payload } = message;
 
@@ -117,7 +121,7 @@ export class Inbox implements Subscription {
     return true;
   }
 
-  /** Puts back what was read and awaits its answer still; it comes first again. */
+  /** Returns unanswered messages to the front of the queue. */
   putBack(messages: readonly Message[]): void {
     const kept = messages.filter(message => !message.answered);
     if (this.isReleased) refuse(kept);
@@ -127,7 +131,7 @@ export class Inbox implements Subscription {
     }
   }
 
-  /** Hands over the next message, at once or later; or the error that ended the inbox. */
+  /** Gives `reader` the next message, now or later, or the error that ended the inbox. */
   read(reader: Reader): void {
     const message = this.#messages.shift();
     if (message) {
@@ -138,7 +142,7 @@ export class Inbox implements Subscription {
     else this.#readers.push(reader);
   }
 
-  /** `reader` waits no more: it is done, as often as it waited. */
+  /** Ends every pending read of `reader`. */
   cancel(reader: Reader | undefined): void {
     for (const each of this.#readers.splice(0)) {
       if (each === reader) each.resolve(done);
@@ -147,20 +151,21 @@ export class Inbox implements Subscription {
   }
 
   /**
-   * The server has lost the session, and sends as many messages again as its window holds. Of what
-   * is here of QoS 1 and 2 the newest `messagesMax` stay. @returns how many were dropped
+   * Keeps only the newest `messagesMax` QoS 1 and 2 messages. After a lost session, the server can
+   * send a full window on top of the unread ones.
+   * @returns how many were dropped
    */
   trim(messagesMax: number): number {
     const unread = this.#messages.all().filter(({ qos }) => qos > 0);
     const excess = unread.slice(0, -messagesMax);
-    // the server that sent them does not know of them any more
+    // The server has already forgotten these messages.
     for (const message of excess) message.ack();
     this.#messages.keep(({ qos, answered }) => qos === 0 || !answered);
     this.dropped += excess.length;
     return excess.length;
   }
 
-  /** No more will come. What is there can still be read, and then the error, if there is one. */
+  /** Ends the input. Readers get the remaining messages, then the error if there is one. */
   end(error?: MqttError): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
@@ -168,7 +173,7 @@ export class Inbox implements Subscription {
     for (const reader of this.#readers.splice(0)) this.read(reader);
   }
 
-  /** Nobody will read any more: what is here, and what still comes, is refused. */
+  /** Ends reading. Unread and future messages are refused. */
   release(): void {
     this.isReleased = true;
     this.#setFull?.(false);
@@ -209,7 +214,7 @@ export class Inbox implements Subscription {
   }
 }
 
-/** The server is done with them; it need not know more than that they were not used. */
+/** Refuses messages with a generic reason; the server needs to know only that they were unused. */
 function refuse(messages: readonly Message[]): void {
   for (const message of messages) message.nack(implementationSpecificError);
 }

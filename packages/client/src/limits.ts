@@ -1,14 +1,14 @@
-/** Every bound of the client, with its default. What happens at each: see the options. */
+/** The client's bounds and defaults. The options document what happens at each bound. */
 
 export const connectTimeoutMs = 30_000;
-/** Challenges of the server in one exchange of enhanced authentication. */
+/** Upper bound on server challenges in one authentication exchange. */
 export const authenticationRoundsMax = 16;
 /** How long `close` waits for the transport to end before it cuts it. */
 export const closeTimeoutMs = 5_000;
 export const keepAliveMs = 60_000;
 export const receiveMaximum = 1_000;
 export const maximumPacketSize = 16_777_216;
-/** In 3.x; a server of 5.0 names its own. */
+/** Messages in flight in MQTT 3.x. An MQTT 5.0 server announces its own limit. */
 export const inflightMax = 20;
 export const queueMessagesMax = 100_000;
 export const queueBytesMax = 67_108_864;
@@ -18,17 +18,17 @@ export const qos0BytesMax = 16_777_216;
 export const waitingMax = 10_000;
 /** SUBSCRIBE and UNSUBSCRIBE packets that await their answer; more wait to be sent. */
 export const requestsMax = 100;
-/** Requests that await their answer. */
+/** Requests of one `Requester` that await a response. */
 export const requestsOutstandingMax = 1_000;
 export const requestTimeoutMs = 30_000;
-/** Topics that have an alias on one connection, where the server allows more. */
+/** Upper bound on topic aliases per connection, even if the server allows more. */
 export const topicAliasesMax = 1_024;
 export const reconnectMinMs = 1_000;
 export const reconnectMaxMs = 60_000;
 export const reconnectResetAfterMs = 10_000;
-/** Server References followed without a pause. */
+/** Redirects followed in a row. */
 export const serverReferencesMax = 3;
-/** What a timer can wait. */
+/** The longest delay that a timer supports. */
 export const timeoutMsMax = 2_147_483_647;
 /** How long `close({ drain: true })` waits for a server that has gone away. */
 export const drainOfflineMs = 5_000;

@@ -1,12 +1,12 @@
-/** A queue whose items may leave from anywhere in it, in constant time. Each is in it once. */
+/** A queue of unique items that can remove any item in constant time. */
 
 export class Line<T> {
   #items: Set<T> = new Set();
   /**
-   * Goes on where it was, past the gaps that items leave. There is none where nobody looks for the
-   * first item: one that stands still keeps all that has left since from being collected.
+   * An iterator that remembers its position past removed items. Only `peek` creates it, because an
+   * idle iterator keeps removed items from being garbage collected.
    */
-  #rest: Iterator<T> | undefined;
+  #cursor: Iterator<T> | undefined;
   #first: T | undefined;
 
   get size(): number {
@@ -17,31 +17,31 @@ export class Line<T> {
     this.#items.add(item);
   }
 
-  /** The first item; it stays. */
+  /** Returns the first item without removing it. */
   peek(): T | undefined {
     if (this.#items.size === 0) return undefined;
     while (!this.#items.has(this.#first!)) {
-      this.#rest ??= this.#items.values();
-      const { done, value } = this.#rest.next();
-      if (done) this.#rest = undefined;
+      this.#cursor ??= this.#items.values();
+      const { done, value } = this.#cursor.next();
+      if (done) this.#cursor = undefined;
       else this.#first = value;
     }
     return this.#first;
   }
 
-  /** @returns false when it was not there */
+  /** @returns false if the item was not in the line */
   delete(item: T): boolean {
-    // it may come again, as the last one
+    // The item may be pushed again, at the end.
     if (item === this.#first) this.#first = undefined;
     const wasThere = this.#items.delete(item);
-    if (this.#items.size === 0) this.#rest = undefined;
+    if (this.#items.size === 0) this.#cursor = undefined;
     return wasThere;
   }
 
-  /** Puts items before all others, in their order; some may be in it already. */
+  /** Puts items at the front in their order, moving those that are already in the line. */
   unshift(items: readonly T[]): void {
     this.#items = new Set([...items, ...this.#items]);
-    this.#rest = undefined;
+    this.#cursor = undefined;
     this.#first = undefined;
   }
 

@@ -1,4 +1,4 @@
-/** The functions that want to hear of the client's events. */
+/** The client's event listeners. */
 import { uncaught } from './call.ts';
 import type { ClientEvents } from './client.ts';
 
@@ -28,7 +28,7 @@ export class Listeners {
     return remove;
   }
 
-  /** A listener that throws harms nobody else. */
+  /** Calls the listeners. An exception in one does not stop the others. */
   emit<E extends keyof ClientEvents>(type: E, event: Required<ClientEvents>[E]): void {
     for (const entry of [...this.#all].filter(each => each.type === type)) {
       try {

@@ -1,4 +1,4 @@
-/** A received message, and the two answers to it. */
+/** A received message and the ways to acknowledge it. */
 import { isReasonCodeOf, type PublishPacket, type QoS } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import type { PublishInit, UserProperties } from './call-options.ts';
@@ -6,17 +6,17 @@ import { abandoned, type Receipt } from './engine/receipt.ts';
 
 const utf8 = new TextDecoder();
 
-/** One message of one subscription. Its bytes are its own: they stay valid. */
+/** A message of one subscription. Its bytes stay valid; the client never reuses them. */
 export class Message implements Readonly<PublishInit> {
   declare readonly topic: string;
   declare readonly payload: Uint8Array;
   declare readonly qos: QoS;
-  /** It was retained, and sent because of a new subscription (or as published: see the options). */
+  /** Set for a retained message sent to a new subscription. See also `retainAsPublished`. */
   declare readonly retain: boolean;
-  /** The server sent it before, perhaps to a connection that broke. */
+  /** Whether the server has sent the message before, perhaps on a connection that broke. */
   declare readonly dup: boolean;
   declare readonly payloadFormatIndicator: 0 | 1 | undefined;
-  /** What is left of its lifetime, in milliseconds. */
+  /** The remaining lifetime in milliseconds. */
   declare readonly expiryMs: number | undefined;
   declare readonly contentType: string | undefined;
   declare readonly responseTopic: string | undefined;
@@ -43,12 +43,12 @@ export class Message implements Readonly<PublishInit> {
     this.#answered = receipt === null;
   }
 
-  /** Whether `ack` or `nack` was called; always true for QoS 0, which knows neither. */
+  /** Whether `ack`, `nack` or `abandon` was called. Always true for QoS 0. */
   get answered(): boolean {
     return this.#answered;
   }
 
-  /** The payload as UTF-8 text; bytes that are none become U+FFFD. */
+  /** The payload as UTF-8 text. Invalid bytes become U+FFFD. */
   text(): string {
     return utf8.decode(this.payload);
   }
@@ -61,20 +61,22 @@ export class Message implements Readonly<PublishInit> {
     return JSON.parse(this.text());
   }
 
-  /** Tells the server that it is done with, in any order; only the first answer counts. */
+  /**
+   * Acknowledges the message. Messages may be answered in any order; only the first answer counts.
+   */
   ack(): void {
     this.#answer(0);
   }
 
   /**
-   * Tells the server that it was not accepted, with a reason code of 0x80 or above. The server will
-   * not send it again. To a server of 3.x this is the same as `ack`.
-   * @throws RangeError when the code is not one of PUBACK and PUBREC
+   * Refuses the message with a reason code of 0x80 or above. The server will not send it again. In
+   * MQTT 3.x this is the same as `ack`.
+   * @throws RangeError if the code is not valid in PUBACK and PUBREC
    */
   nack(reasonCode: number): void {
     // [MQTT-3.4.2-1] [MQTT-3.5.2-1]
     if (!(reasonCode >= 0x80 && isReasonCodeOf(packetType.puback, reasonCode))) {
-      throw new RangeError(`${reasonCode} is no refusal`);
+      throw new RangeError(`reasonCode is ${reasonCode}; expected a PUBACK code from 0x80`);
     }
     this.#answer(reasonCode);
   }

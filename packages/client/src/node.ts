@@ -1,4 +1,4 @@
-/** The client on Node: the same client, with all of Node's transports behind the URL. */
+/** The entry for Node: the client with all of Node's transports. */
 import type { Client } from './client.ts';
 import { connect as connectOver, createClient as createOver, type ServerUrls } from './connect.ts';
 import { diagnose, diagnosed } from './diagnostics.ts';
@@ -12,15 +12,15 @@ export type { NodeClientOptions } from './node-transport.ts';
 
 /**
  * Connects to `mqtt://host[:1883]`, `mqtts://host[:8883]`, `ws://host[:80]/path`,
- * `wss://host[:443]/path`, `unix:/path`, or one of several. Each gets one chance; once connected,
- * the client reconnects by itself.
+ * `wss://host[:443]/path` or `unix:/path`. It tries each URL once; after the first connection, the
+ * client reconnects by itself.
  *
  * ```ts
  * await using client = await connect('mqtts://broker.example', { tls: { ca } });
  * await client.publish('greeting', 'hello', { qos: 1 });
  * ```
- * @throws MqttError when no server can be reached or all refuse, or the call ended early
- * @throws TypeError, RangeError for a URL or options that make no sense
+ * @throws MqttError if every server is unreachable or refuses, or the call ends early
+ * @throws TypeError, RangeError for an invalid URL or option
  */
 export async function connect(
   urls: ServerUrls,
@@ -30,9 +30,9 @@ export async function connect(
 }
 
 /**
- * As {@link connect}, and returns at once: it connects for as long as it takes, and what is
- * published and subscribed meanwhile waits for that.
- * @throws TypeError, RangeError for a URL or options that make no sense
+ * Like {@link connect}, but returns at once and keeps trying. `publish` and `subscribe` wait for
+ * the connection.
+ * @throws TypeError, RangeError for an invalid URL or option
  */
 export function createClient(urls: ServerUrls, options: NodeClientOptions = {}): Client {
   return diagnose(createOver(urls, withTransport(urls, options)));

@@ -1,4 +1,4 @@
-/** What the caller may ask for: the options of the client and of its calls. Types only. */
+/** The options of the client. Types only. */
 
 import type { Clock, Random } from '@godwit/runtime';
 import type { EnhancedAuth } from './auth/enhanced-auth.ts';
@@ -15,52 +15,51 @@ export interface Credentials {
 
 /** One attempt to connect. */
 export interface Attempt {
-  /** 1 for the first, and for the first after a connection that stood `resetAfterMs`. */
+  /** Counts from 1, and restarts after a connection that lasted `resetAfterMs`. */
   readonly number: number;
   readonly url: URL;
 }
 
-/** When to connect again, and how long to wait before. */
+/** Whether and when the client reconnects. */
 export interface ReconnectOptions {
-  /** Bound of the first delay, in milliseconds; it doubles each time. Default: 1,000. */
+  /** Upper bound on the first delay in milliseconds; it doubles each time. Default: 1,000. */
   minMs?: number;
-  /** Bound of every delay, in milliseconds. Default: 60,000. */
+  /** Upper bound on any delay, in milliseconds. Default: 60,000. */
   maxMs?: number;
   /**
-   * What is drawn at random: 'full', from 0 to the bound; 'decorrelated', from `minMs` to three
-   * times the last delay; 'none', nothing. Default: 'full'.
+   * How delays are randomized. 'full': from 0 to the bound. 'decorrelated': from `minMs` to three
+   * times the previous delay. 'none': not at all. Default: 'full'.
    */
   jitter?: 'full' | 'decorrelated' | 'none';
-  /** Delays begin anew after a connection that stood so long, in milliseconds. Default: 10,000. */
+  /** A connection that lasts this many milliseconds resets the delays. Default: 10,000. */
   resetAfterMs?: number;
   /**
-   * Decides instead of the error's `retryable`: false gives up, a number is a delay in
-   * milliseconds, up to 2^31-1.
+   * Overrides the error's `retryable`. Return false to give up, true to retry, or a delay in
+   * milliseconds up to 2^31-1.
    */
   retry?(error: MqttError, attempt: Attempt): boolean | number;
   /**
-   * Go where the server refers to (0x9C, 0x9D), up to three times without a pause, and never from
-   * an encrypted connection to one that is not. Default: true.
+   * Follows the server's redirects (0x9C, 0x9D), up to three in a row, and never from an encrypted
+   * connection to an unencrypted one. Default: true.
    */
   followServerReference?: boolean;
 }
 
 export interface SessionOptions {
   /**
-   * Begin afresh, even when the server still holds a session of this client id. 'first' does so
-   * with the first connection, and the following ones go on with its session; in 3.x, where that
-   * cannot be asked for, it means true. Default: 'first'.
+   * Discards any session that the server holds for this client id. 'first' does so only on the
+   * first connection; MQTT 3.x cannot express that and treats it as true. Default: 'first'.
    */
   cleanStart?: boolean | 'first';
   /**
-   * How long the server keeps the session after the connection, in milliseconds (rounded up to
-   * seconds, below 2^32-1 of them). Default: 0. MQTT 5.0 only: a session of 3.x that does not
-   * begin afresh is kept as long as the server likes.
+   * How long the server keeps the session after a disconnect, in milliseconds (rounded up to
+   * seconds, below 2^32-1 s). Default: 0. MQTT 5.0 only; an MQTT 3.x server decides itself how long
+   * it keeps a persistent session.
    */
   expiryMs?: number | 'never';
   /**
-   * Keeps messages under way, and what must not be delivered twice, beyond the process. 'first' then
-   * begins afresh only when the store holds no session yet. Default: none, all is in memory.
+   * Keeps unacknowledged messages and QoS 2 state across restarts. `cleanStart: 'first'` then
+   * applies only while the store holds no session. Default: none; the session is in memory.
    */
   store?: SessionStore;
 }
@@ -69,38 +68,41 @@ export interface SessionOptions {
 export interface WillOptions extends PublishInit {
   topic: string;
   payload: Uint8Array | string;
-  /** Milliseconds, rounded up to seconds, that the server waits first. MQTT 5.0 only. */
+  /** Delay before the will is published, in milliseconds, rounded up to seconds. MQTT 5.0 only. */
   delayMs?: number;
 }
 
-/** Bounds of what is under way, and what happens at them. */
+/** The bounds of the outgoing queue, and what happens at them. */
 export interface QueueOptions {
-  /** Messages published and not yet settled, at most. Default: 100,000. */
+  /** Upper bound on messages published and not yet settled. Default: 100,000. */
   messagesMax?: number;
-  /** Bytes of their topics and payloads, at most; one message is always taken. Default: 64 MiB. */
+  /**
+   * Upper bound on queued topic and payload bytes; a single message always fits. Default: 64 MiB.
+   */
   bytesMax?: number;
   /**
-   * What a `publish` beyond these bounds does: 'reject', with code 'queue-full'; 'wait' for room, as
-   * up to 10,000 calls may; 'drop-oldest', the oldest messages not sent yet, which reject with code
-   * 'dropped'. Default: 'reject'.
+   * What `publish` does when the queue is full. 'reject' (default) fails with code 'queue-full'.
+   * 'wait' waits for room, for up to 10,000 calls. 'drop-oldest' evicts the oldest unsent messages,
+   * which reject with code 'dropped'.
    */
   whenFull?: 'wait' | 'reject' | 'drop-oldest';
   /**
-   * What happens to messages of QoS 0 while there is no connection: 'queue' as the others, 'reject'
-   * with code 'offline', or 'drop', which counts as published. Default: 'queue'.
+   * What happens to QoS 0 messages while offline: 'queue' (default) keeps them, 'reject' fails with
+   * code 'offline', and 'drop' discards them and resolves.
    */
   qos0Offline?: 'reject' | 'drop' | 'queue';
   /**
    * Some servers refuse a message by closing the connection. A message fails with 'publish-refused'
-   * when it was the oldest in flight on this many lost connections in a row. At least 4. Default: 8.
+   * when it was the oldest in flight on this many lost connections in a row. At least 4. Default:
+   * 8.
    */
   triesMax?: number;
 }
 
 export interface TopicAliasOptions {
-  /** Send short numbers for topics used again, where the server takes them. Default: 'auto'. */
+  /** 'auto' (default) replaces repeated topics with aliases, if the server allows it. */
   outbound?: 'auto' | 'off';
-  /** Topics for which the server may do so; 0 to 65,535. Default: 0. */
+  /** How many aliases the server may use; 0 to 65,535. Default: 0. */
   inboundMaximum?: number;
 }
 
@@ -111,30 +113,30 @@ export interface ClientOptions {
   protocolVersion?: 5 | 4 | 3;
   /** Opens the connection. Default: WebSocket; in `@godwit/client/node` whatever the URL says. */
   transport?: Transport;
-  /** A function is asked before each attempt. Default: those of `mqtt://user:password@host`. */
+  /** A function is called before each attempt. Default: from `mqtt://user:password@host`. */
   credentials?: Credentials | ((attempt: Attempt) => Awaitable<Credentials>);
   /**
-   * Enhanced authentication, with CONNECT and whenever `reauthenticate` is called: `scramSha256` of
-   * `@godwit/client/scram`, or a method of your own made by `enhancedAuth`. MQTT 5.0 only.
+   * Enhanced authentication for CONNECT and `reauthenticate`: `scramSha256` from
+   * `@godwit/client/scram`, or your own method wrapped by `enhancedAuth`. MQTT 5.0 only.
    */
   auth?: EnhancedAuth;
   session?: SessionOptions;
   will?: WillOptions;
   /**
-   * Longest silence towards the server in milliseconds, rounded up to seconds, up to 65,535 s;
-   * 0 is no keep alive. The server may impose its own. Default: 60,000.
+   * The keep alive interval in milliseconds, rounded up to seconds, at most 65,535 s; 0 disables
+   * it. The server may override it. Default: 60,000.
    */
   keepAliveMs?: number;
-  /** False: the client is closed when its connection breaks, or cannot be had. */
+  /** With false, the client closes when a connection breaks or an attempt fails. */
   reconnect?: false | ReconnectOptions;
-  /** Milliseconds until the server must have accepted a connection. Default: 30,000. */
+  /** Time limit for one attempt, up to CONNACK, in milliseconds. Default: 30,000. */
   connectTimeoutMs?: number;
   /** Messages of QoS 1 and 2 that may await their `ack`; 1 to 65,535. 5.0 only. Default: 1,000. */
   receiveMaximum?: number;
   /** Largest packet accepted from the server, in bytes. Default: 16 MiB. */
   maximumPacketSize?: number;
   queue?: QueueOptions;
-  /** Ask the server where answers to requests are to come; see `Requester`. Default: false. */
+  /** Asks the server for a response topic prefix; see `Requester`. Default: false. */
   requestResponseInformation?: boolean;
   /** MQTT 5.0 only. */
   topicAliases?: TopicAliasOptions;
@@ -145,10 +147,10 @@ export interface ClientOptions {
   inflightMax?: number;
   /** Sent with CONNECT. MQTT 5.0 only. */
   userProperties?: UserProperties;
-  /** Steps around each message, the outermost first. Default: none, which costs nothing. */
+  /** Middleware, outermost first. Default: none, which costs nothing. */
   use?: readonly Middleware[];
-  /** Default: the system's. */
+  /** Default: the system clock; in a page, backed by a worker for background tabs. */
   clock?: Clock;
-  /** Default: the system's. */
+  /** Default: the system's random source. */
   random?: Random;
 }

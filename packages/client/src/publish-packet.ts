@@ -1,4 +1,4 @@
-/** A message as its user describes it, turned into what goes over the wire. */
+/** Builds PUBLISH from a topic, a payload and options. */
 import {
   checkInteger,
   checkTopicName,
@@ -15,8 +15,8 @@ const utf8 = new TextEncoder();
 const uint32Max = 0xffff_ffff;
 
 /**
- * @throws TypeError, RangeError for what no packet can hold
- * @throws MqttError 'not-supported' for what the version does not have
+ * @throws TypeError, RangeError for values that a packet cannot hold
+ * @throws MqttError 'not-supported' for a feature that the protocol version lacks
  */
 export function publishPacket(
   version: ProtocolVersion,
@@ -37,7 +37,7 @@ export function publishPacket(
     retain: !!retain,
     dup: false,
     packetId: 0,
-    properties: given(version, {
+    properties: definedProperties(version, {
       payloadFormatIndicator,
       messageExpiryInterval: seconds('expiryMs', expiryMs),
       contentType,
@@ -51,14 +51,14 @@ export function publishPacket(
 export function payloadBytes(payload: Uint8Array | string): Uint8Array {
   if (typeof payload === 'string') return utf8.encode(payload);
   if (payload instanceof Uint8Array) return payload;
-  throw new TypeError('a payload is a string or a Uint8Array');
+  throw new TypeError('the payload must be a string or a Uint8Array');
 }
 
 /**
- * The properties, if there is one that is not undefined.
- * @throws MqttError 'not-supported' in 3.x, which has none
+ * Returns the properties, or undefined if none is set.
+ * @throws MqttError 'not-supported' if one is set in MQTT 3.x
  */
-export function given<P extends Properties>(
+export function definedProperties<P extends Properties>(
   version: ProtocolVersion,
   properties: P,
 ): P | undefined {
@@ -80,7 +80,7 @@ export function seconds(name: string, valueMs: number | undefined): number | und
     : Math.ceil(milliseconds(name, valueMs, 0, (uint32Max - 1) * 1000) / 1000);
 }
 
-/** A Session Expiry Interval. */
+/** Converts milliseconds or 'never' to a Session Expiry Interval. */
 export function expirySeconds(
   name: string,
   value: number | 'never' | undefined,

@@ -1,4 +1,4 @@
-/** The way of a message from `publish` into the session: through the middleware, and checked. */
+/** Passes a published message through the middleware, validates it, and queues it. */
 import type { PublishPacket } from '@godwit/protocol/client';
 import { call } from './call.ts';
 import type { PublishCallOptions, PublishInit, PublishResult, Until } from './call-options.ts';
@@ -11,7 +11,7 @@ import type { Middleware, OutboundMessage, PublishNext } from './middleware/midd
 import { publishPacket } from './publish-packet.ts';
 
 export class Publisher {
-  /** Calls whose messages may still be with the steps. */
+  /** Pending calls, whose messages may still be in the middleware. */
   readonly pending: Set<Promise<PublishResult>> = new Set();
   readonly #session: Session;
   readonly #outbound: Outbound;
@@ -35,8 +35,8 @@ export class Publisher {
     payload: Uint8Array | string,
     options: PublishInit & PublishCallOptions,
   ): Promise<PublishResult> {
-    const { obstacle, version: protocolVersion } = this.#session;
-    if (obstacle) return Promise.reject(PublishError.from(obstacle, 'no'));
+    const { closeError, version: protocolVersion } = this.#session;
+    if (closeError) return Promise.reject(PublishError.from(closeError, 'no'));
     const result = this.#first({ protocolVersion, topic, payload, options });
     if (!this.#hasSteps) return result;
     const settle = (): boolean => this.pending.delete(result);
@@ -50,8 +50,8 @@ export class Publisher {
     const { expiryMs, until = 'acked' } = options;
     let publication: Publication | undefined;
     return call(
-      // what was published before the client was to be closed may still go out
-      { clock, obstacle: ended },
+      // A message published before `close` may still be sent.
+      { clock, closeError: ended },
       options,
       settle => {
         const packet = publishPacket(version, topic, payload, options);
@@ -62,16 +62,16 @@ export class Publisher {
         this.#outbound.add(publication);
       },
       error => {
-        const isHere = !publication || this.#outbound.withdraw(publication);
-        return PublishError.from(error, isHere ? 'no' : 'maybe');
+        const hasSlot = !publication || this.#outbound.withdraw(publication);
+        return PublishError.from(error, hasSlot ? 'no' : 'maybe');
       },
     );
   }
 }
 
 /**
- * Makes the packet fit for a `publish` that resolves early: its bytes are its own.
- * @throws RangeError when it cannot resolve then
+ * Copies the caller's bytes, because this `publish` resolves while they are still needed.
+ * @throws RangeError if `until` is invalid for this message
  */
 function prepareFor(until: Until, packet: PublishPacket, hasStore: boolean): void {
   oneOf('until', until, ['acked', 'sent', 'stored']);

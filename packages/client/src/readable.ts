@@ -1,6 +1,6 @@
 /** An iterator as a web stream, which asks for a value only when one is read. */
 
-/** Cancelling the stream leaves the iterator. */
+/** Cancelling the stream ends the iterator. */
 export function readable<T>(iterator: AsyncIterableIterator<T, undefined>): ReadableStream<T> {
   return new ReadableStream<T>(
     {
@@ -13,7 +13,7 @@ export function readable<T>(iterator: AsyncIterableIterator<T, undefined>): Read
         await iterator.return?.();
       },
     },
-    // nothing ahead: asking for a message acknowledges the one before
+    // No read-ahead: asking for a message acknowledges the previous one.
     { highWaterMark: 0 },
   );
 }

@@ -1,6 +1,6 @@
 /**
- * Filters as a tree of their levels, for the few that a client has: small to load in a page, where
- * the protocol's `FilterTree` is made for a server's millions.
+ * A tree of filter levels, sized for one client. It is smaller in a browser bundle than the
+ * protocol's `FilterTree`, which is made for a server's millions of filters.
  */
 
 class Level<T> {
@@ -11,7 +11,7 @@ class Level<T> {
 export class RouteTree<T> {
   readonly #root: Level<T> = new Level();
 
-  /** @param filter a valid one, without `$share/…/` */
+  /** @param filter a valid filter without `$share/…/` */
   add(filter: string, value: T): void {
     this.#path(filter).at(-1)!.values.add(value);
   }
@@ -31,7 +31,7 @@ export class RouteTree<T> {
     const found: T[] = [];
     let reached = [this.#root];
     for (const [depth, name] of topic.split('/').entries()) {
-      // [MQTT-4.7.2-1] a leading wildcard does not match a leading '$'
+      // [MQTT-4.7.2-1] A leading wildcard does not match a leading '$'.
       const isOpen = depth > 0 || !name.startsWith('$');
       reached = reached.flatMap(({ children }) => {
         if (isOpen) found.push(...(children.get('#')?.values ?? []));
@@ -39,7 +39,7 @@ export class RouteTree<T> {
       });
     }
     for (const { children, values } of reached) {
-      // the parent level included
+      // '#' also matches its parent level.
       found.push(...values, ...(children.get('#')?.values ?? []));
     }
     return found;

@@ -1,7 +1,7 @@
 /**
- * SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC 7677) for the option `auth`: the password never
- * travels, and the server has to prove that it knows it. Without channel binding: it is TLS that
- * has to keep others from the exchange.
+ * SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC 7677) for the option `auth`. The password is never
+ * sent, and the server must prove that it knows it. There is no channel binding, so use TLS to
+ * protect the exchange.
  */
 import { saslPrep } from '@godwit/protocol';
 import { type Random, systemRandom } from '@godwit/runtime';
@@ -11,8 +11,8 @@ import { type ScramHash, type ScramKeys, scramKeys } from './scram/scram-keys.ts
 
 export interface ScramOptions {
   /**
-   * A server that wants the password hashed more often is refused, for it could keep us busy for
-   * hours. 4,096 to 2^31-1; default: 2,000,000, some seconds.
+   * Upper bound on the hash iterations that a server may demand, since they could take hours. 4,096
+   * to 2^31-1. Default: 2,000,000, which takes a few seconds.
    */
   readonly iterationsMax?: number;
   /** Source of nonces; the system's by default. */
@@ -20,18 +20,16 @@ export interface ScramOptions {
 }
 
 const iterationsMaxDefault = 2_000_000;
-/** Makes 24 characters of base64, which are a nonce. */
+/** Random bytes per nonce: 24 characters of base64. */
 const nonceBytes = 18;
 
 /**
- * The method `SCRAM-SHA-256`. In a page it needs a secure context (https, or localhost), as all Web
- * Crypto.
+ * The method `SCRAM-SHA-256`. In a page, Web Crypto needs a secure context (https or localhost).
  *
  * ```ts
  * await connect('mqtts://broker.example', { auth: scramSha256('ada', 'engine') });
  * ```
- * @throws RangeError for a name or a password that is empty or has characters that none may have,
- *   and for options out of their range
+ * @throws RangeError for an empty name or password, forbidden characters, or an invalid option
  */
 export function scramSha256(
   username: string,
@@ -41,7 +39,7 @@ export function scramSha256(
   return scram('SHA-256', username, password, options);
 }
 
-/** The method `SCRAM-SHA-512`; as {@link scramSha256}. */
+/** The method `SCRAM-SHA-512`. See {@link scramSha256}. */
 export function scramSha512(
   username: string,
   password: string,
@@ -61,7 +59,7 @@ function scram(
   if (!Number.isInteger(iterationsMax) || iterationsMax < 4_096 || iterationsMax >= 2 ** 31) {
     throw new RangeError(`iterationsMax is ${iterationsMax}; expected 4096 to 2^31-1`);
   }
-  // a server keeps its salt, so that connecting again need not hash the password again
+  // A server keeps its salt, so a reconnect can reuse the derived keys.
   let last: { of: string; keys: Promise<ScramKeys> } | undefined;
   return enhancedAuth({
     method: `SCRAM-${hash}`,

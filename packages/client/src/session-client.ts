@@ -1,4 +1,6 @@
-/** The client: ties a session to one connection after the other, and promises to both. */
+/**
+ * Implements `Client`: joins the session, its successive connections, and the callers' promises.
+ */
 
 import { type ConnectPacket, protocolViolation, type ServerPacket } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
@@ -55,21 +57,21 @@ export class SessionClient implements Client {
   readonly #dialer: Dialer;
   /** Calls that wait for the connection. */
   readonly #waiting: Set<Settle<void>> = new Set();
-  /** Settled when the store was opened, if there is one, or could not be. */
+  /** Resolves when opening the store has succeeded or failed; undefined without a store. */
   readonly #opened: Promise<void> | undefined;
-  /** The stored session is an earlier process's, which no server has confirmed yet. */
+  /** Whether the session comes from an earlier process and no server has confirmed it yet. */
   #isResumed = false;
-  /** Settled as long as there is no connection. */
+  /** Resolved while there is no connection. */
   #offline: PromiseWithResolvers<void> = withResolvers();
   #reconnects = -1;
   #undelivered = 0;
 
-  /** Starts connecting. @throws as `createClient` */
+  /** Starts connecting. @throws the same errors as `createClient` */
   constructor(urls: readonly URL[], transport: Transport, options: EngineOptions) {
     const session = new Session(options);
     const { use = [], session: { store } = {}, credentials } = options;
     const known = typeof credentials === 'function' ? {} : credentials;
-    // what cannot be encoded is said at once
+    // A CONNECT that cannot be encoded throws here, not in the first attempt.
     for (const url of urls) withCredentials(session.connect, known ?? urlCredentials(url));
     this.#session = session;
     const deliver = receiveChain(use, (packet, receipt) =>
@@ -93,18 +95,18 @@ export class SessionClient implements Client {
     });
     this.#offline.resolve();
     this.#dialer = new Dialer(session, urls, transport, {
-      request: attempt => this.#request(attempt),
-      onUp: (server, isCertain) => this.#up(server, isCertain),
+      request: attempt => this.#connectPacket(attempt),
+      onUp: (server, isCertain) => this.#onUp(server, isCertain),
       onPacket: packet => this.#onPacket(packet),
       onDown: error => {
         this.#detach(error);
         this.#listeners.emit('down', error);
       },
-      onOver: error => void this.#over(error),
+      onClosed: error => void this.#onClosed(error),
     });
     void this.closed.then(onWake(() => this.#dialer.wake()));
-    // opened last: nothing would let it go if an option made no sense
-    this.#opened = store && this.#open(store);
+    // The store opens last, because nothing would close it if an invalid option threw.
+    this.#opened = store && this.#openStore(store);
     if (options.attach) options.attach(session, this.#dialer, this.#requests);
     else if (!store) this.#dialer.dial();
   }
@@ -210,13 +212,13 @@ export class SessionClient implements Client {
       if (!options.drain) end();
       else {
         if (!options.signal && !options.timeoutMs) this.#whenServerIsGone(end);
-        // first the session has to have all of it
+        // Messages in the store or in the middleware must reach the queue first.
         const before = Promise.allSettled([this.#opened, ...this.#publisher.pending]);
         void before.then(() => this.#outbound.whenIdle(end));
       }
     };
     try {
-      await call({ clock, obstacle: undefined }, options, begin);
+      await call({ clock, closeError: undefined }, options, begin);
     } catch (error) {
       if (!(error instanceof MqttError)) throw error;
       this.#fail(new MqttError('closed'));
@@ -242,15 +244,15 @@ export class SessionClient implements Client {
     if (this.state === 'waiting') this.#dialer.wake();
   }
 
-  /** CONNECT, with credentials that are asked for anew. @throws what the user's function throws */
-  async #request(attempt: Attempt): Promise<ConnectPacket> {
+  /** Builds CONNECT with fresh credentials. @throws the error of the `credentials` function */
+  async #connectPacket(attempt: Attempt): Promise<ConnectPacket> {
     const { credentials } = this.#session.settings;
     const given = typeof credentials === 'function' ? await credentials(attempt) : credentials;
     return withCredentials(this.#session.connect, given ?? urlCredentials(attempt.url));
   }
 
-  /** Goes on with the stored session, if there is one, once the store is open. */
-  async #open(store: SessionStore): Promise<void> {
+  /** Opens the store, restores its session if it has one, and starts connecting. */
+  async #openStore(store: SessionStore): Promise<void> {
     const session = this.#session;
     try {
       const { isKnown, inbound, messages } = await store.open(session, error => this.#fail(error));
@@ -264,55 +266,55 @@ export class SessionClient implements Client {
     }
   }
 
-  /** What cannot be mended ends the client. */
+  /** Ends the client after a fatal error. */
   #fail(error: MqttError): void {
     this.#end(error);
     this.#dialer.end();
   }
 
-  /** @throws ProtocolError when the server may not send this, or not now */
+  /** @throws ProtocolError for an invalid or unexpected packet */
   #onPacket(packet: ServerPacket): void {
     const { type } = packet;
     if (type === packetType.publish) this.#inbound.onPublish(packet);
     else if (type === packetType.pubrel) this.#inbound.onPubrel(packet);
     else if ('reasonCodes' in packet) this.#requests.onAnswer(packet);
     else if ('packetId' in packet) this.#outbound.onAnswer(packet);
-    else throw protocolViolation('a packet that is not due');
+    else throw protocolViolation('unexpected packet');
   }
 
-  #up(server: ServerSettings, wasOnlyAttempt: boolean): void {
+  #onUp(server: ServerSettings, wasOnlyAttempt: boolean): void {
     const session = this.#session;
     const { cleanStart } = session.connect;
-    // 3.1 does not tell: what was asked for is taken for granted
-    const isKept = !cleanStart && (server.sessionPresent || session.version === 3);
+    // MQTT 3.1 has no Session Present flag, so assume that the session was kept.
+    const isSessionKept = !cleanStart && (server.sessionPresent || session.version === 3);
     const isCertain = wasOnlyAttempt && !this.#isResumed;
     this.#reconnects += 1;
     this.#offline = withResolvers();
     this.#isResumed = false;
-    // [MQTT-3.2.2-16] an id that the server assigned is used from now on
-    session.goOn(server.clientId);
+    // [MQTT-3.2.2-16] An id that the server assigned is used from now on.
+    session.resumeAs(server.clientId);
     session.journal?.name(server.clientId);
-    if (!isKept || !isCertain) this.#subscriptions.lost();
-    this.#inbound.up(isKept, isCertain);
+    if (!isSessionKept || !isCertain) this.#subscriptions.lost();
+    this.#inbound.up(isSessionKept, isCertain);
     this.#listeners.emit('up', server);
-    // subscriptions go first, so that they see what is published after them
+    // Subscriptions go first, so that they match the messages published after them.
     if (cleanStart || !server.sessionPresent || !isCertain) {
       (session.adapter ?? this.#subscriptions).renew();
     }
     this.#requests.pump();
     for (const { resolve } of this.#waiting) resolve();
     this.#waiting.clear();
-    if (!session.ended) this.#outbound.up(isKept);
+    if (!session.ended) this.#outbound.up(isSessionKept);
   }
 
-  /** From now on nothing more is sent; what waits for an answer of the server fails. */
+  /** Stops sending and fails the unacknowledged messages. */
   #end(error: MqttError): void {
     if (this.#session.ended) return;
     this.#session.ended = error;
     this.#outbound.end(error);
   }
 
-  /** The connection is gone, or there was none. */
+  /** Handles a lost connection or a failed attempt. */
   #detach(error: MqttError): void {
     this.#inbound.detach();
     this.#outbound.detach(error);
@@ -320,18 +322,18 @@ export class SessionClient implements Client {
     this.#offline.resolve();
   }
 
-  async #over(error: MqttError | undefined): Promise<void> {
+  async #onClosed(error: MqttError | undefined): Promise<void> {
     const reason = this.#session.ended ?? error ?? new MqttError('closed');
-    const told = reason.code === 'closed' ? undefined : reason;
+    const reported = reason.code === 'closed' ? undefined : reason;
     this.#end(reason);
     this.#detach(reason);
     for (const { reject } of this.#waiting) reject(reason);
-    this.#subscriptions.over(told);
-    this.#requests.over(reason);
-    this.#listeners.emit('down', told);
-    let failure = told;
+    this.#subscriptions.close(reported);
+    this.#requests.close(reason);
+    this.#listeners.emit('down', reported);
+    let failure = reported;
     try {
-      // the client is closed when its store has all there is
+      // The client counts as closed only when its store is up to date.
       await this.#opened;
       await this.#session.journal?.close();
     } catch (error) {

@@ -133,7 +133,7 @@ test('the store of another client is refused', async t => {
   const client = await restarts.start(welcoming(), { clientId: 'other' });
   const error = await client.closed;
   assert.equal(error?.code, ErrorCode.storeFailed);
-  assert.match(error?.message ?? '', /is the session of meter/);
+  assert.match(error?.message ?? '', /holds the session of meter/);
   assert.equal(restarts.network.servers.length, 1);
 });
 

@@ -1,4 +1,4 @@
-/** What the engine goes by: the options in one flat object. Defaults stand where they are used. */
+/** The options as one flat object for the engine. Defaults are applied where they are used. */
 import type { ConnectPacket } from '@godwit/protocol/client';
 import type { CloseOptions } from './call-options.ts';
 import type { ClientOptions, QueueOptions, ReconnectOptions } from './options.ts';
@@ -10,17 +10,14 @@ export type Settings = ClientOptions &
   QueueOptions &
   ReconnectOptions & { outbound?: 'auto' | 'off' };
 
-/**
- * Hears of the settings of every client, and of what `close` is given, and may refuse them:
- * `@godwit/client/explain` does.
- */
+/** Hooks that validate options. They do nothing until `@godwit/client/explain` is imported. */
 export const checks: {
   of(settings: Settings): void;
   close(options: CloseOptions, connect: ConnectPacket): void;
   names(kind: NameKind, given: object): void;
 } = { names: () => {}, of: () => {}, close: () => {} };
 
-/** @throws what `checks` does */
+/** @throws the errors of `checks` */
 export function settings(options: ClientOptions): Settings {
   const { queue, reconnect, topicAliases } = options;
   const flat = { ...options, ...queue, ...reconnect, ...topicAliases };

@@ -1,4 +1,4 @@
-/** SUBSCRIBE, made from filters and options. */
+/** Builds SUBSCRIBE from filters and options. */
 import {
   type ProtocolVersion,
   parseTopicFilter,
@@ -6,7 +6,7 @@ import {
 } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import type { SubscribeInit } from './call-options.ts';
-import { given, needsVersion5 } from './publish-packet.ts';
+import { definedProperties, needsVersion5 } from './publish-packet.ts';
 
 /** @returns the filter without `$share/…/` @throws RangeError when it is not valid */
 export function pathOf(filter: string): string {
@@ -16,10 +16,10 @@ export function pathOf(filter: string): string {
 }
 
 /**
- * @param filters as the server is to see them
- * @param id that the server adds to the messages, where it does that; not sent in 3.x
- * @throws RangeError for options that make no sense
- * @throws MqttError 'not-supported' for what the version does not have
+ * @param filters the filters as sent, including `$share/…/`
+ * @param id the subscription identifier; not sent in MQTT 3.x or if the server lacks support
+ * @throws RangeError for invalid options
+ * @throws MqttError 'not-supported' for a feature that the protocol version lacks
  */
 export function subscribePacket(
   version: ProtocolVersion,
@@ -38,7 +38,7 @@ export function subscribePacket(
       return { filter, qos, noLocal, retainAsPublished, retainHandling };
     }),
     properties: {
-      ...given(version, { userProperties: init.userProperties }),
+      ...definedProperties(version, { userProperties: init.userProperties }),
       subscriptionIdentifiers: [id],
     },
   };

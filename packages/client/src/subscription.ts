@@ -1,28 +1,27 @@
-/** A granted subscription as its user sees it. Types only; `Inbox` is what stands behind it. */
+/** The public interface of a subscription. Types only; `Inbox` implements it. */
 import type { QoS } from '@godwit/protocol/client';
 import type { Awaitable, CallOptions, EachOptions } from './call-options.ts';
 import type { Message } from './message.ts';
 
 /**
- * The messages of one `subscribe`, in order, to be iterated or handed to {@link Subscription.each}.
+ * The messages of one `subscribe` call, in order. Iterate them, or use {@link Subscription.each}.
  *
  * ```ts
  * for await (const message of subscription) console.log(message.topic, message.text());
  * ```
- * Asking for the next message acknowledges the one before. Leaving the loop neither unsubscribes
- * nor acknowledges: the message at hand comes again in the next loop, unless it was answered.
- * Iteration ends after `unsubscribe` or the client's `close`. It goes on over connections; when the
- * client gives up, or the server refuses to renew the subscription, it throws that error, after the
- * messages that had come.
+ * Asking for the next message acknowledges the previous one. Leaving the loop neither unsubscribes
+ * nor acknowledges: an unanswered message comes again in the next loop. Iteration continues across
+ * reconnects and ends after `unsubscribe` or `close`. If the client gives up or the server refuses
+ * a renewal, the loop gets the buffered messages and then throws.
  */
 export interface Subscription extends AsyncIterable<Message, undefined>, AsyncDisposable {
-  /** The filters that the server grants, as they were given, with their QoS. */
+  /** The granted QoS of each filter, keyed as passed to `subscribe`. */
   readonly granted: ReadonlyMap<string, QoS>;
   /** The filters that the server refused, now or when renewing, with the reason code of each. */
   readonly refused: ReadonlyMap<string, number>;
   /**
-   * Messages that were not read in time: of QoS 0, beyond the bounds of the subscription; of QoS 1
-   * and 2, beyond `receiveMaximum` when the server had lost the session.
+   * Messages dropped unread: QoS 0 beyond the subscription's bounds, and QoS 1 and 2 beyond
+   * `receiveMaximum` after a lost session.
    */
   readonly dropped: number;
   /**
@@ -37,16 +36,17 @@ export interface Subscription extends AsyncIterable<Message, undefined>, AsyncDi
   ): Promise<void>;
   [Symbol.asyncIterator](): AsyncIterableIterator<Message, undefined>;
   /**
-   * The messages as a web stream. A read asks for the next message, as a loop would, and so
-   * acknowledges the one before; cancelling the stream leaves, and does not unsubscribe.
+   * The messages as a web stream. As in a loop, each read acknowledges the previous message.
+   * Cancelling the stream does not unsubscribe.
    */
   toReadable(): ReadableStream<Message>;
   /**
-   * Ends the subscription; messages that nobody read are given back as not accepted (0x83). Any
-   * further call does nothing.
-   * @throws MqttError when the call ended early; the subscription has ended here all the same
+   * Ends the subscription and refuses its unread messages (0x83). Later calls do nothing.
+   * @throws MqttError if the call ends early; the subscription still ends locally
    */
   unsubscribe(options?: CallOptions): Promise<void>;
-  /** As `unsubscribe`, but waits for no new connection to tell the server: that happens later. */
+  /**
+   * Like `unsubscribe`, but does not wait while offline. The server is told after the reconnect.
+   */
   [Symbol.asyncDispose](): Promise<void>;
 }

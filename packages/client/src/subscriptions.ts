@@ -1,6 +1,6 @@
 /**
- * A client's subscriptions: makes and ends them, renews them when the server has lost the session,
- * and gives each message to those that want it.
+ * Creates and ends a client's subscriptions, renews them after a lost session, and routes each
+ * message to the matching ones.
  */
 import {
   type PublishPacket,
@@ -24,7 +24,7 @@ import { pathOf, subscribePacket } from './subscribe-packet.ts';
 import type { Subscription } from './subscription.ts';
 
 export interface SubscriptionsInit {
-  /** Settled as long as there is no connection. */
+  /** Returns a promise that is resolved while there is no connection. */
   offline(): Promise<void>;
   onLost(lost: LostSubscription): void;
   onUnhandled(message: Message): void;
@@ -36,21 +36,21 @@ interface Route {
   readonly name: string;
   /** The filter without `$share/…/`. */
   readonly path: string;
-  /** As the server has it. */
+  /** The filter and its options as sent to the server. */
   readonly request: SubscriptionRequest;
-  /** What all filters of the call were asked for with. */
+  /** The SUBSCRIBE packet that all filters of the call share. */
   readonly packet: SubscribePacket;
   /** Subscription Identifier, the same for all filters of a call. */
   readonly id: number;
   readonly inbox: Inbox;
-  /** The server may not know of it: a renewal is under way. */
-  isOwed: boolean;
+  /** Whether a renewal is pending, so that the server may not know the filter. */
+  isRenewing: boolean;
 }
 
-/** Topics whose inboxes are remembered. */
-const topicsMax = 10_000;
-/** But for long ones. */
-const topicLengthMax = 256;
+/** Upper bound on topics in the routing cache. */
+const cachedTopicsMax = 10_000;
+/** Topics of this length or more are not cached. */
+const cachedTopicLengthMax = 256;
 
 export class Subscriptions {
   /** Messages of QoS 0 that an inbox had no room for. */
@@ -60,18 +60,18 @@ export class Subscriptions {
   readonly #session: Session;
   readonly #requests: Requests;
   readonly #init: SubscriptionsInit;
-  /** Of each subscription its filters, until the server knows that it has ended. */
+  /** The filters of each subscription, kept until the server has confirmed its end. */
   readonly #routes: Map<Inbox, readonly Route[]> = new Map();
   readonly #tree: RouteTree<Route> = new RouteTree();
-  /** Who wants the messages of a topic, until a filter comes or goes. */
-  readonly #wanting: Map<string, ReadonlySet<Inbox>> = new Map();
+  /** The matching inboxes by topic. Cleared when a filter is added or removed. */
+  readonly #cache: Map<string, ReadonlySet<Inbox>> = new Map();
   #lastId: number;
 
   constructor(session: Session, requests: Requests, init: SubscriptionsInit) {
     this.#session = session;
     this.#requests = requests;
     this.#init = init;
-    // below 2^27, and likely another one than the last process had
+    // A random start below 2^27 is unlikely to repeat the identifiers of an earlier process.
     this.#lastId = session.random.uint32() >>> 5;
   }
 
@@ -81,7 +81,7 @@ export class Subscriptions {
   ): Promise<Subscription> {
     const names = namesOf(filter);
     const { share } = options;
-    // [MQTT-4.8.2-2] the rest of the name would be taken for the filter's first level
+    // [MQTT-4.8.2-2] The text after a slash would become part of the filter.
     if (share?.includes('/')) throw new RangeError(`not a share name: ${JSON.stringify(share)}`);
     const id = options.subscriptionIdentifier ?? ++this.#lastId;
     const packet = subscribePacket(
@@ -92,22 +92,22 @@ export class Subscriptions {
     );
     const inbox: Inbox = new Inbox(
       options,
-      until => this.#leave(inbox, until),
+      until => this.#endSubscription(inbox, until),
       this.#init.offline,
       isFull => this.#session.setBacklog(inbox, isFull),
     );
     const routes = packet.subscriptions.map((request, at): Route => {
       const path = pathOf(request.filter);
-      return { name: names[at], path, request, packet, id, inbox, isOwed: false };
+      return { name: names[at], path, request, packet, id, inbox, isRenewing: false };
     });
-    // messages may come before SUBACK, and those of a resumed session before SUBSCRIBE
+    // Messages may come before SUBACK, and those of a resumed session before SUBSCRIBE.
     this.#routes.set(inbox, routes);
-    this.#wanting.clear();
+    this.#cache.clear();
     for (const route of routes) this.#tree.add(route.path, route);
     try {
       const answered = await this.#requests.ask(packet, options, () => {
-        // when this fails too, its messages raise 'unhandled'
-        this.#tell(routes, {}).catch(() => {});
+        // If unsubscribing fails too, the messages raise 'unhandled'.
+        this.#unsubscribeUnused(routes, {}).catch(() => {});
       });
       this.#onAnswered(routes, answered);
       const { granted, refused } = inbox;
@@ -129,12 +129,12 @@ export class Subscriptions {
     return new Map(names.map((name, at) => [name, reasonCodes[at] ?? 0]));
   }
 
-  /** Gives a message to every subscription that wants it; each has to answer its receipt. */
+  /** Gives a message to every matching subscription. Each must answer the receipt. */
   deliver(packet: PublishPacket, receipt: Receipt | null): void {
     const message = (): Message => new Message(packet, receipt?.share() ?? null);
     const ids = packet.properties?.subscriptionIdentifiers;
-    let inboxes = this.#wantingTopic(packet.topic);
-    if (ids && inboxes.size > 1) inboxes = this.#meant(packet.topic, ids);
+    let inboxes = this.#inboxesFor(packet.topic);
+    if (ids && inboxes.size > 1) inboxes = this.#addressees(packet.topic, ids);
     for (const inbox of inboxes) if (!inbox.push(message())) this.dropped += 1;
     if (inboxes.size > 0) return;
     const unhandled = message();
@@ -142,23 +142,25 @@ export class Subscriptions {
     unhandled.ack();
   }
 
-  /** The server has lost the session: what it sends now comes on top of what nobody has read. */
+  /**
+   * Trims unread messages after a lost session, because the server may now send a full window more.
+   */
   lost(): void {
     const { receiveMaximum } = this.#session;
     for (const inbox of this.#routes.keys()) this.droppedUnread += inbox.trim(receiveMaximum);
   }
 
-  /** Subscribes again to all that was granted: the server may not know of it. */
+  /** Subscribes again to all granted filters, which the server may have forgotten. */
   renew(): void {
     const requests = [...this.#routes].flatMap(([{ granted, isReleased }, routes]) => {
-      const due = routes.filter(({ name, isOwed }) => granted.has(name) && !isOwed);
+      const due = routes.filter(({ name, isRenewing }) => granted.has(name) && !isRenewing);
       return isReleased || due.length === 0 ? [] : [this.#renewal(due)];
     });
     this.#requests.askFirst(requests);
   }
 
-  /** No connection follows: after an error, which every reader gets, or as the user wished. */
-  over(error: MqttError | undefined): void {
+  /** Ends all subscriptions because the client has ended. Readers get `error`, if there is one. */
+  close(error: MqttError | undefined): void {
     for (const inbox of this.#routes.keys()) {
       if (error) inbox.end(error);
       else inbox.release();
@@ -166,15 +168,15 @@ export class Subscriptions {
     this.#routes.clear();
   }
 
-  /** @param routes of one subscription */
+  /** Builds the request that renews filters of one subscription. */
   #renewal(routes: readonly Route[]): Request {
-    for (const route of routes) route.isOwed = true;
+    for (const route of routes) route.isRenewing = true;
     return {
       packet: { ...routes[0].packet, subscriptions: routes.map(({ request }) => request) },
       resolve: answered => this.#onAnswered(routes, answered),
       reject: error => {
-        // one that cannot be had must not cost the others
-        if (routes.length === 1) this.#lose(routes[0], error as MqttError);
+        // Retry the filters one by one, so that an unsupported one does not fail the others.
+        if (routes.length === 1) this.#onRefused(routes[0], error as MqttError);
         else this.#requests.askFirst(routes.map(route => this.#renewal([route])));
       },
     };
@@ -184,19 +186,23 @@ export class Subscriptions {
     for (const [at, route] of routes.entries()) {
       const { name, inbox } = route;
       const code = reasonCodes[at];
-      route.isOwed = false;
+      route.isRenewing = false;
       if (code < 0x80) inbox.granted.set(name, code as QoS);
-      else this.#lose(route, new SubscribeError(new Map([[name, code]]), properties?.reasonString));
+      else
+        this.#onRefused(
+          route,
+          new SubscribeError(new Map([[name, code]]), properties?.reasonString),
+        );
     }
   }
 
-  /** The server refuses a filter: at once, or when it had lost the session. */
-  #lose(route: Route, error: MqttError): void {
+  /** Handles a filter that the server refused, initially or on renewal. */
+  #onRefused(route: Route, error: MqttError): void {
     const { name, inbox } = route;
     const { granted, refused } = inbox;
     const wasGranted = granted.delete(name);
     refused.set(name, error.reasonCode ?? unspecifiedError);
-    // it has ended meanwhile
+    // The subscription has ended in the meantime.
     if (inbox.isReleased || !this.#routes.has(inbox)) return;
     this.#drop(route);
     if (!wasGranted) return;
@@ -204,12 +210,12 @@ export class Subscriptions {
     this.#init.onLost({ subscription: inbox, filter: name, error });
   }
 
-  async #leave(inbox: Inbox, options: CallOptions): Promise<void> {
+  async #endSubscription(inbox: Inbox, options: CallOptions): Promise<void> {
     const routes = this.#routes.get(inbox) ?? [];
-    // what is still under way is refused silently, until the server knows
+    // Messages that arrive before UNSUBACK are refused silently.
     inbox.release();
     try {
-      await this.#tell(
+      await this.#unsubscribeUnused(
         routes.filter(({ name }) => inbox.granted.has(name)),
         options,
       );
@@ -219,7 +225,7 @@ export class Subscriptions {
   }
 
   /** Unsubscribes from those filters that no other subscription needs. */
-  async #tell(routes: readonly Route[], options: CallOptions): Promise<void> {
+  async #unsubscribeUnused(routes: readonly Route[], options: CallOptions): Promise<void> {
     const filters = routes.flatMap(({ path, inbox, request: { filter } }) => {
       const isNeeded = this.#tree
         .match(path)
@@ -229,13 +235,13 @@ export class Subscriptions {
     if (filters.length > 0) await this.#requests.ask(unsubscribePacket(filters), options);
   }
 
-  /** From now on its messages are for others, or for nobody. */
+  /** Stops routing messages to a filter. */
   #drop(route: Route): void {
     this.#tree.delete(route.path, route);
-    this.#wanting.clear();
+    this.#cache.clear();
   }
 
-  /** Ends what `inbox` holds, here; messages that nobody read are given back. */
+  /** Ends a subscription locally and refuses its unread messages. */
   #release(inbox: Inbox): void {
     for (const route of this.#routes.get(inbox) ?? []) this.#drop(route);
     this.#routes.delete(inbox);
@@ -243,33 +249,33 @@ export class Subscriptions {
   }
 
   /**
-   * Of several subscriptions that match, those that the server sent this copy for: it may send one
-   * for each, and sends retained messages for the newest only.
+   * Picks the matching subscriptions that this copy was sent for. A server may send one copy for
+   * each, and sends retained messages only for the newest.
    */
-  #meant(topic: string, ids: readonly number[]): ReadonlySet<Inbox> {
+  #addressees(topic: string, ids: readonly number[]): ReadonlySet<Inbox> {
     const routes = this.#tree.match(topic);
     const named = routes.filter(({ id }) => ids.includes(id));
-    // one that is not known here is of an earlier process, or of a call that has ended: all are meant
+    // An unknown identifier stems from an earlier process or an ended call: deliver to all matches.
     const isCertain = ids.every(id => named.some(route => route.id === id));
-    // a filter that several calls have is one subscription to the server, by the last one's name
+    // Calls with the same filter are one subscription to the server, with the latest identifier.
     const filters = new Set(named.map(({ request }) => request.filter));
-    const meant = routes.filter(({ request }) => !isCertain || filters.has(request.filter));
-    return new Set(meant.map(({ inbox }) => inbox));
+    const addressed = routes.filter(({ request }) => !isCertain || filters.has(request.filter));
+    return new Set(addressed.map(({ inbox }) => inbox));
   }
 
-  /** The inboxes that want a message of this topic, each once. */
-  #wantingTopic(topic: string): ReadonlySet<Inbox> {
-    let inboxes = this.#wanting.get(topic);
+  /** The inboxes that match a topic. */
+  #inboxesFor(topic: string): ReadonlySet<Inbox> {
+    let inboxes = this.#cache.get(topic);
     if (inboxes === undefined) {
       inboxes = new Set(this.#tree.match(topic).map(({ inbox }) => inbox));
-      if (this.#wanting.size >= topicsMax) this.#wanting.clear();
-      if (topic.length < topicLengthMax) this.#wanting.set(topic, inboxes);
+      if (this.#cache.size >= cachedTopicsMax) this.#cache.clear();
+      if (topic.length < cachedTopicLengthMax) this.#cache.set(topic, inboxes);
     }
     return inboxes;
   }
 }
 
-/** @throws RangeError when there is none */
+/** @throws RangeError for an empty list */
 function namesOf(filter: string | readonly string[]): string[] {
   const names = [...new Set(typeof filter === 'string' ? [filter] : filter)];
   if (names.length === 0) throw new RangeError('no filter was given');

@@ -1,7 +1,7 @@
-/** User name and password out of `mqtt://user:password@host`. */
+/** Reads the user name and password from `mqtt://user:password@host`. */
 import type { Credentials } from './options.ts';
 
-/** @throws URIError when they are not well encoded */
+/** @throws URIError for invalid percent-encoding */
 export function urlCredentials({ username, password }: URL): Credentials {
   return {
     username: decodeURIComponent(username) || undefined,

@@ -1,4 +1,4 @@
-/** Hears when a page has been away: the network is back, or its tab is seen again. */
+/** Detects when a page comes back online or its tab becomes visible. */
 
 interface Emitter {
   addEventListener(type: string, listener: () => void): void;
@@ -10,8 +10,8 @@ interface Page {
 }
 
 /**
- * Calls `wake` each time; never where there is no page.
- * @returns what ends that
+ * Calls `wake` on each such event; never outside a page.
+ * @returns a function that removes the listeners
  */
 export function onWake(
   wake: () => void,

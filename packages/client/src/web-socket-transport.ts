@@ -1,21 +1,18 @@
 /**
- * The transport that every platform has: the WebSocket of browsers, Node, Deno and Bun. It tells
- * nothing of its progress but a number, `bufferedAmount`, which is looked at again and again while
- * it is high.
+ * The transport over the standard WebSocket of browsers, Node, Deno and Bun. That API has no drain
+ * event, so `bufferedAmount` is polled while it is high.
  */
 import { systemClock } from '@godwit/runtime';
 import type { ClientStream, Transport } from './transport.ts';
 
-/** Larger blocks go as several messages, for a reader has to keep a message until it is whole. */
+/** Larger writes are split, because the receiver must buffer each WebSocket message whole. */
 const messageBytesMax = 65_536;
-/** With more than this waiting, blocks are kept back from their writer. */
+/** While more bytes than this are buffered, a write does not complete. */
 const bufferedBytesMax = 262_144;
-/** Time between two looks. */
-const lookMs = 20;
+/** The interval for polling `bufferedAmount`. */
+const pollMs = 20;
 
-/**
- * Opens `ws://host:port/path`, or `wss:`; credentials in the URL are for MQTT, and left out of it.
- */
+/** Opens a `ws:` or `wss:` URL. Credentials in the URL are for MQTT and stay out of the request. */
 export const webSocketTransport: Transport = async (
   { protocol, host, pathname, search },
   { signal },
@@ -27,7 +24,7 @@ export const webSocketTransport: Transport = async (
 export const openWebSocket = (socket: WebSocket, signal: AbortSignal): Promise<ClientStream> =>
   new Promise((resolve, reject) => {
     socket.binaryType = 'arraybuffer';
-    socket.onclose = () => reject(signal.reason ?? new Error('the WebSocket broke off'));
+    socket.onclose = () => reject(signal.reason ?? new Error('the WebSocket failed'));
     socket.onopen = () => resolve(streamOf(socket));
     signal.addEventListener('abort', () => socket.close());
   });
@@ -45,27 +42,27 @@ export function streamOf(socket: WebSocket): ClientStream {
         else onData(new Uint8Array(data));
       };
       socket.onclose = ({ wasClean }) => {
-        onClose(wasClean ? null : new Error('the WebSocket broke off'));
+        onClose(wasClean ? null : new Error('the WebSocket failed'));
       };
     },
     write(bytes, done) {
       for (let at = 0; at < bytes.length; at += messageBytesMax) {
-        // it copies the bytes
+        // `send` copies the bytes.
         socket.send(bytes.subarray(at, at + messageBytesMax) as Uint8Array<ArrayBuffer>);
       }
-      const look = (): void => {
+      const poll = (): void => {
         const isBusy = socket.readyState === 1 && socket.bufferedAmount > bufferedBytesMax;
-        if (isBusy) systemClock.after(lookMs, look);
+        if (isBusy) systemClock.after(pollMs, poll);
         else done?.();
       };
-      if (done) look();
+      if (done) poll();
     },
     end: () => socket.close(),
     destroy,
   };
 }
 
-/** @throws TypeError for a URL of anything else */
+/** @throws TypeError unless the URL is `ws:` or `wss:` */
 export function requireWebSocket({ protocol }: URL): void {
   if (/^wss?:$/.test(protocol)) return;
   throw new TypeError(`${protocol} needs '@godwit/client/node'`);

@@ -2,22 +2,24 @@
 import type { Awaitable } from '../call-options.ts';
 
 /**
- * One exchange in which the client proves who it is, and may have the server do the same. What a
- * function throws ends the connection: an `MqttError` as it is, anything else with code
+ * One exchange in which the client proves its identity, and may verify the server's. If a function
+ * throws, the connection ends: with that error if it is an `MqttError`, otherwise with code
  * 'authentication-failed'.
  */
 export interface AuthExchange {
-  /** Authentication Data of CONNECT, or of the AUTH that begins a re-authentication. */
+  /**
+   * Returns the Authentication Data for CONNECT, or for the AUTH that starts a re-authentication.
+   */
   first(): Awaitable<Uint8Array | undefined>;
-  /** Authentication Data of the answer to a challenge of the server, which carried `data`. */
+  /** Returns the Authentication Data that answers the server's challenge `data`. */
   answer(data: Uint8Array | undefined): Awaitable<Uint8Array | undefined>;
-  /** The server is content, and sent `data` last. Throws if the client is not. */
+  /** Checks the server's final `data` after it has accepted the client. Throws to reject it. */
   finish(data: Uint8Array | undefined): Awaitable<void>;
 }
 
-/** A method of enhanced authentication, by which a client proves who it is. */
+/** A method of enhanced authentication. */
 export interface AuthMethod {
-  /** Authentication Method, as the server knows it: `SCRAM-SHA-256`. */
+  /** The name of the Authentication Method, such as `SCRAM-SHA-256`. */
   readonly method: string;
   /** Called for every attempt to connect, and for every re-authentication. */
   begin(): AuthExchange;

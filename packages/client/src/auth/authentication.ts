@@ -1,6 +1,6 @@
 /**
- * Enhanced authentication on one connection (section 4.12): the exchange that begins with CONNECT,
- * and those that begin anew. Knows no method: what is said is up to the exchange.
+ * Runs enhanced authentication on one connection (section 4.12): the exchange that starts with
+ * CONNECT, and re-authentications. The method supplies the data; this file knows no method.
  */
 import {
   type AuthPacket,
@@ -19,7 +19,7 @@ import * as limits from '../limits.ts';
 import type { ClientStream } from '../transport.ts';
 import type { AuthExchange, AuthMethod } from './auth-method.ts';
 
-/** What an authentication does with its connection. */
+/** The part of a connection that authentication uses. */
 export interface AuthenticationHandlers {
   /** @returns false when the packet is larger than the server accepts */
   send(packet: AuthPacket): boolean;
@@ -30,15 +30,15 @@ export interface AuthenticationHandlers {
 export class Authentication {
   readonly #auth: AuthMethod;
   readonly #clock: Clock;
-  /** Bound of a re-authentication; the attempt to connect has its own. */
+  /** Time limit for a re-authentication. A connection attempt has its own timer. */
   readonly #timeoutMs: number;
   #handlers: AuthenticationHandlers | null;
-  /** The one under way. */
+  /** The exchange in progress. */
   #exchange: AuthExchange | null;
-  /** It is our turn: the server has nothing to say until we have answered. */
-  #isOurTurn: boolean;
+  /** Whether the client owes an answer. The server must send nothing until then. */
+  #owesAnswer: boolean;
   #rounds: number;
-  /** Who waits for a re-authentication. */
+  /** The pending call of `reauthenticate`. */
   #waiter: Settle<void> | null;
   #timer: Timer | null;
 
@@ -48,7 +48,7 @@ export class Authentication {
     this.#timeoutMs = timeoutMs;
     this.#handlers = null;
     this.#exchange = null;
-    this.#isOurTurn = false;
+    this.#owesAnswer = false;
     this.#rounds = 0;
     this.#waiter = null;
     this.#timer = null;
@@ -60,32 +60,33 @@ export class Authentication {
     return this.#exchange.first();
   }
 
-  /** CONNECT is about to be sent. */
+  /** Attaches the connection that sends CONNECT. */
   open(handlers: AuthenticationHandlers): void {
     this.#handlers = handlers;
   }
 
-  /** @throws ProtocolError for an AUTH that the server may not send, or not now */
+  /** @throws ProtocolError for an invalid or unexpected AUTH */
   onAuth({ reasonCode, properties }: AuthPacket, isConnected: boolean): void {
     const exchange = this.#exchange;
-    if (exchange === null || this.#isOurTurn) throw violation('an AUTH that is not due');
+    if (exchange === null || this.#owesAnswer) throw violation('unexpected AUTH');
     this.#requireMethod(properties);
     const data = properties?.authenticationData;
-    // [MQTT-3.15.2-1] servers ask for more, or end a re-authentication; CONNACK ends the first one
+    // [MQTT-3.15.2-1] AUTH is a challenge or ends a re-authentication. CONNACK ends the first
+    // exchange.
     if (reasonCode === continueAuthentication) this.#answer(exchange, data);
     else if (reasonCode === 0 && isConnected) {
       this.#finish(exchange, data, () => this.#end(null));
-    } else throw violation('an AUTH with a reason that is not due');
+    } else throw violation('unexpected reason code in AUTH');
   }
 
   /**
-   * CONNACK says that the server is content; it is read no further until we are.
-   * @param then called when we are as well; otherwise the connection fails
-   * @throws ProtocolError when it is not what the exchange was to end with
+   * Verifies the server after a successful CONNACK. Reading pauses meanwhile.
+   * @param then called if the server passes; otherwise the connection fails
+   * @throws ProtocolError if the CONNACK does not fit the exchange
    */
   onConnack(properties: AuthProperties | undefined, stream: ClientStream, then: () => void): void {
     const exchange = this.#exchange;
-    if (exchange === null || this.#isOurTurn) throw violation('a CONNACK that is not due');
+    if (exchange === null || this.#owesAnswer) throw violation('unexpected CONNACK');
     this.#requireMethod(properties);
     stream.pause?.();
     this.#finish(exchange, properties?.authenticationData, () => {
@@ -95,10 +96,10 @@ export class Authentication {
     });
   }
 
-  /** Proves it again; `waiter` hears how that ended. */
-  again(waiter: Settle<void>): void {
+  /** Starts a re-authentication and reports its result to `waiter`. */
+  reauthenticate(waiter: Settle<void>): void {
     if (this.#exchange !== null) {
-      const message = 'a re-authentication is under way';
+      const message = 'a re-authentication is already in progress';
       waiter.reject(new MqttError('queue-full', message));
       return;
     }
@@ -107,7 +108,7 @@ export class Authentication {
     this.#rounds = 0;
     this.#waiter = waiter;
     this.#timer = this.#clock.after(this.#timeoutMs, () => {
-      const message = `not authenticated again within ${this.#timeoutMs} ms`;
+      const message = `re-authentication did not finish within ${this.#timeoutMs} ms`;
       this.#handlers?.fail(new MqttError('authentication-failed', message));
     });
     this.#step(
@@ -117,7 +118,7 @@ export class Authentication {
     );
   }
 
-  /** The connection is gone. */
+  /** Fails the exchange in progress because the connection has ended. */
   down(error: MqttError): void {
     this.#handlers = null;
     this.#end(error);
@@ -126,7 +127,7 @@ export class Authentication {
   #answer(exchange: AuthExchange, data: Uint8Array | undefined): void {
     this.#rounds += 1;
     if (this.#rounds > limits.authenticationRoundsMax) {
-      throw failed('the server asks for more without end');
+      throw failed(`the server sent more than ${limits.authenticationRoundsMax} challenges`);
     }
     this.#step(
       exchange,
@@ -143,28 +144,28 @@ export class Authentication {
   #end(error: MqttError | null): void {
     const waiter = this.#waiter;
     this.#exchange = null;
-    this.#isOurTurn = false;
+    this.#owesAnswer = false;
     this.#waiter = null;
     this.#timer?.cancel();
     if (error === null) waiter?.resolve();
     else waiter?.reject(error);
   }
 
-  /** Goes on with what `run` comes to, if the exchange is still the one under way by then. */
+  /** Passes the result of `run` to `then`, unless the exchange has ended in the meantime. */
   #step<T>(exchange: AuthExchange, run: () => Awaitable<T>, then: (result: T) => void): void {
-    this.#isOurTurn = true;
+    this.#owesAnswer = true;
     const isOver = (): boolean => this.#exchange !== exchange;
     void (async () => {
       try {
         const result = await run();
         if (isOver()) return;
-        this.#isOurTurn = false;
+        this.#owesAnswer = false;
         then(result);
       } catch (error) {
         if (isOver()) return;
-        const message = 'the exchange of enhanced authentication failed';
-        const isTold = error instanceof MqttError || error instanceof ProtocolError;
-        this.#handlers?.fail(isTold ? error : failed(message, error));
+        const message = 'enhanced authentication failed';
+        const isKnownError = error instanceof MqttError || error instanceof ProtocolError;
+        this.#handlers?.fail(isKnownError ? error : failed(message, error));
       }
     })();
   }
@@ -182,7 +183,7 @@ export class Authentication {
   /** [MQTT-4.12.0-5] */
   #requireMethod(properties: AuthProperties | undefined): void {
     if (properties?.authenticationMethod === this.#auth.method) return;
-    throw violation('not the authentication method of CONNECT');
+    throw violation('the authentication method differs from that in CONNECT');
   }
 }
 

@@ -1,17 +1,17 @@
-/** Enhanced authentication as a method of it is written. */
+/** Turns an authentication method into a value for the option `auth`. */
 
 import type { ConnectPacket } from '@godwit/protocol/client';
 import type { Clock } from '@godwit/runtime';
 import type { AuthMethod } from './auth-method.ts';
 import { Authentication } from './authentication.ts';
 
-/** What the option `auth` takes. */
+/** The value of the option `auth`. */
 export interface EnhancedAuth extends AuthMethod {
-  /** @internal for one connection, whose CONNECT is given its beginning */
+  /** @internal Starts the exchange for one connection and adds its first data to CONNECT. */
   start(clock: Clock, timeoutMs: number, connect: ConnectPacket): Promise<Authentication>;
 }
 
-/** Makes a method of your own fit for the option `auth`. */
+/** Wraps your own method for use as the option `auth`. */
 export function enhancedAuth(method: AuthMethod): EnhancedAuth {
   return {
     method: method.method,

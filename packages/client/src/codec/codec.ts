@@ -1,14 +1,14 @@
-/** Payloads as values: the plain codecs, which every runtime has. Others have entries of their own. */
+/** The codecs that need no other package. Each of the others has its own entry. */
 
 /** Turns a value into the bytes of a payload, and back. */
 export interface Codec<T = unknown> {
-  /** Sent as the message's Content Type, where that is set to nothing else. */
+  /** The default Content Type of the messages. */
   readonly contentType?: string;
-  /** Whether the bytes are UTF-8 text, which the message says. */
+  /** Whether the bytes are UTF-8 text. Sets the Payload Format Indicator. */
   readonly isText?: boolean;
-  /** @throws Error for what the format cannot hold */
+  /** @throws Error if the format cannot express the value */
   encode(value: T): Uint8Array | string;
-  /** @throws Error for bytes that are not of the format */
+  /** @throws Error if the bytes are not in this format */
   decode(bytes: Uint8Array): T;
 }
 
@@ -21,7 +21,7 @@ export function json<T = unknown>(): Codec<T> {
     isText: true,
     encode(value) {
       const encoded: string | undefined = JSON.stringify(value);
-      if (encoded === undefined) throw new TypeError('the value has no JSON');
+      if (encoded === undefined) throw new TypeError('the value cannot be encoded as JSON');
       return encoded;
     },
     decode: bytes => JSON.parse(utf8.decode(bytes)),

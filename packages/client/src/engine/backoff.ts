@@ -1,4 +1,4 @@
-/** How long to wait before the next attempt: longer each time, and not as long as everybody else. */
+/** Computes reconnect delays: exponential, with jitter so that clients do not retry together. */
 import type { Random } from '@godwit/runtime';
 import * as limits from '../limits.ts';
 import type { ReconnectOptions } from '../options.ts';
@@ -8,7 +8,7 @@ export class Backoff {
   readonly #jitter: ReconnectOptions['jitter'];
   readonly #minMs: number;
   readonly #maxMs: number;
-  /** Bound of the next delay; the last delay where they are decorrelated. */
+  /** Upper bound on the next delay. With decorrelated jitter: the previous delay. */
   #boundMs = 0;
 
   constructor({ minMs, maxMs, jitter }: ReconnectOptions, random: Random) {
@@ -31,7 +31,7 @@ export class Backoff {
     return Math.max(1, Math.round(isDecorrelated ? this.#boundMs : fraction * boundMs));
   }
 
-  /** The next delay is a first one again. */
+  /** Starts again from the shortest delay. */
   reset(): void {
     this.#boundMs = this.#minMs;
   }

@@ -1,6 +1,6 @@
 /**
- * The life of one stream: CONNECT and its answer, packets in and out, keep alive, the end. Knows
- * nothing of messages and subscriptions; what outlives the stream is the session's.
+ * Runs one network connection: handshake, packets, keep alive and closing. It knows nothing about
+ * messages or subscriptions; state that outlives the connection belongs to the session.
  */
 import {
   type ClientPacket,
@@ -27,15 +27,17 @@ import { type ServerSettings, serverSettings } from './server-settings.ts';
 import type { Session } from './session.ts';
 
 export interface ConnectionHandlers {
-  /** The server accepted. */
+  /** The server has accepted the connection. */
   onUp(server: ServerSettings): void;
-  /** Any packet but those of the connection itself. May throw ProtocolError. */
+  /** Gets each packet that the connection does not handle itself. May throw ProtocolError. */
   onPacket(packet: ServerPacket): void;
-  /** It is over, once; undefined when the user wished it. */
+  /** Called once when the connection ends; without an error if the user closed it. */
   onDown(error: MqttError | undefined): void;
 }
 
-/** 'verifying': the server has accepted us, and we have yet to accept it. */
+/**
+ * In 'verifying', the server has accepted the client, which is still checking the server's proof.
+ */
 type Phase = 'connecting' | 'verifying' | 'open' | 'ending' | 'down';
 
 const versionHint = 'if the server speaks only MQTT 3.1.1, set protocolVersion: 4';
@@ -54,15 +56,15 @@ export class Connection {
   readonly #outbox: Outbox;
   readonly #keepAlive: KeepAlive;
   #phase: Phase = 'connecting';
-  /** The rest of what came with CONNACK waits until those who waited for it have run. */
+  /** Holds back packets that arrived with CONNACK until the code that awaits it has run. */
   #isHeld = false;
   #serverPacketSize: number | undefined;
   #endTimer: Timer | undefined;
 
   /**
-   * Takes over a stream that is not open yet, and sends CONNECT.
-   * @param authentication whose beginning is in `connect`, where it has one
-   * @throws RangeError when that cannot be encoded
+   * Takes an unopened stream and sends CONNECT.
+   * @param authentication the exchange whose first data is in `connect`, if any
+   * @throws RangeError if CONNECT cannot be encoded
    */
   constructor(
     session: Session,
@@ -84,7 +86,7 @@ export class Connection {
     );
     this.#outbox = new Outbox(session, stream);
     this.#keepAlive = new KeepAlive(session.clock, this, this.#outbox);
-    // before the stream is open: it may throw
+    // Encoding may throw, so it comes before the stream is opened.
     this.send(connect);
     stream.open({
       onData: chunk => this.#onData(chunk),
@@ -96,30 +98,29 @@ export class Connection {
   }
 
   /**
-   * Sends a packet with what else is sent in this tick; `onTaken` is called once, when the
-   * transport has it or never will.
-   * @returns false when it is larger than the server accepts, and was not sent
-   * @throws RangeError when it cannot be encoded
+   * Sends a packet in this tick's batch. Calls `onTaken` once: with true when the transport has the
+   * packet, with false if it never will.
+   * @returns false if the packet exceeds the server's limit and was not sent
+   * @throws RangeError if the packet cannot be encoded
    */
   send(packet: ClientPacket, onTaken?: (taken: boolean) => void): boolean {
-    if (!this.#isOver()) return this.#append(packet, onTaken);
+    if (!this.#isClosing()) return this.#append(packet, onTaken);
     onTaken?.(false);
     return true;
   }
 
   /**
-   * Has the client prove again who it is; `waiter` hears how that ended. Should it fail, so does
-   * the connection.
-   * @throws TypeError where CONNECT had no authentication method [MQTT-4.12.0-7]
+   * Authenticates again and reports the result to `waiter`. A failure ends the connection.
+   * @throws TypeError if CONNECT had no authentication method [MQTT-4.12.0-7]
    */
   reauthenticate(waiter: Settle<void>): void {
-    if (!this.#authentication) throw new TypeError('no option auth was given');
-    this.#authentication.again(waiter);
+    if (!this.#authentication) throw new TypeError('reauthenticate needs the option auth');
+    this.#authentication.reauthenticate(waiter);
   }
 
   /**
-   * Pauses reading while a consumer is full, and resumes it otherwise. Reading never pauses while an
-   * acknowledgement is outstanding, because the consumer may be waiting for it.
+   * Pauses reading while a consumer is full, and resumes it otherwise. Reading never pauses while
+   * an acknowledgement is outstanding, because the consumer may be waiting for it.
    */
   throttle(): void {
     const { backlogs, open } = this.#session;
@@ -135,37 +136,37 @@ export class Connection {
     this.#outbox.flush();
   }
 
-  /** Asks for a sign of life. */
+  /** Sends PINGREQ to check that the server is still there. */
   probe(): void {
     this.#keepAlive.probe();
   }
 
-  /** Says DISCONNECT behind all that was sent, and closes. */
+  /** Sends DISCONNECT after all earlier packets, then closes. */
   end(packet: DisconnectPacket): void {
     this.#phase = 'ending';
     this.#finish(packet);
   }
 
-  /** Closes now, and does not wait for the stream to be closed; what was not taken over is lost. */
+  /** Closes without waiting for the stream. Unsent data is lost. */
   destroy(error: MqttError | undefined): void {
     this.#down(error);
     this.#outbox.close();
     this.#stream.destroy();
   }
 
-  /** Ends the connection because of `error`; the server is told what it does not know. */
+  /** Ends the connection. For a fault that the client detected, DISCONNECT tells the server why. */
   fail(error: unknown): void {
-    if (this.#isOver()) return;
+    if (this.#isClosing()) return;
     const failure = asMqttError(error);
     const { code, reasonCode = 0x80 } = failure;
     this.#down(failure);
     // [MQTT-4.12.1-2]
-    const isNews = /^(protocol|internal|auth)/.test(code) && this.#session.version === 5;
-    this.#finish(isNews ? { type: packetType.disconnect, reasonCode } : undefined);
+    const isLocalFault = /^(protocol|internal|auth)/.test(code) && this.#session.version === 5;
+    this.#finish(isLocalFault ? { type: packetType.disconnect, reasonCode } : undefined);
     this.#outbox.close();
   }
 
-  #isOver(): boolean {
+  #isClosing(): boolean {
     return this.#phase === 'ending' || this.#phase === 'down';
   }
 
@@ -180,7 +181,7 @@ export class Connection {
     return true;
   }
 
-  /** Nothing is sent after DISCONNECT [MQTT-3.14.4-1], and the stream gets its time to end. */
+  /** Ends the stream within `closeTimeoutMs`. Nothing is sent after DISCONNECT [MQTT-3.14.4-1]. */
   #finish(disconnect: DisconnectPacket | undefined): void {
     this.#keepAlive.stop();
     this.throttle();
@@ -199,30 +200,32 @@ export class Connection {
   }
 
   #onEnd(): void {
-    this.#release();
+    this.#readHeld();
     // Some 3.1.1 servers answer a 5.0 CONNECT by closing the connection.
     const isUnanswered = this.#phase === 'connecting' && this.#session.version === 5;
     this.fail(new MqttError('connection-lost', isUnanswered ? versionHint : undefined));
   }
 
   #onClose(cause: Error | null): void {
-    this.#release();
+    this.#readHeld();
     this.#endTimer?.cancel();
-    const isOurs = this.#phase === 'ending';
-    this.#down(isOurs ? undefined : new MqttError('connection-lost', undefined, { cause }));
+    const isRequested = this.#phase === 'ending';
+    this.#down(isRequested ? undefined : new MqttError('connection-lost', undefined, { cause }));
     this.#outbox.close();
   }
 
   #onData(chunk: Uint8Array): void {
-    if (this.#isOver()) return;
+    if (this.#isClosing()) return;
     this.#keepAlive.received();
     this.#arrivals.push(chunk);
     this.#read();
-    // the chunk's memory is used again after this call
+    // The transport reuses the chunk's memory after this call.
     this.#arrivals.keep();
   }
 
-  /** The one place where what the server sent may go wrong: it costs the connection, no more. */
+  /**
+   * Handles all complete packets. Any error caused by the server's data ends only the connection.
+   */
   #read(): void {
     try {
       while (!this.#isHeld && (this.#phase === 'open' || this.#phase === 'connecting')) {
@@ -230,7 +233,7 @@ export class Connection {
         if (packet === undefined) return;
         this.#session.adapter?.onReceive(packet);
         // A listener may have closed the connection.
-        if (!this.#isOver()) this.#onPacket(packet);
+        if (!this.#isClosing()) this.#onPacket(packet);
       }
     } catch (error) {
       this.fail(error);
@@ -243,7 +246,7 @@ export class Connection {
     if (type === packetType.auth && this.#authentication) {
       this.#authentication.onAuth(packet, isOpen);
     } else if (!isOpen) {
-      if (type !== packetType.connack) throw protocolViolation('a packet that is not due');
+      if (type !== packetType.connack) throw protocolViolation('unexpected packet');
       this.#onConnack(packet);
     } else if (type === packetType.disconnect && this.#session.version === 5) {
       throw disconnected(packet);
@@ -255,7 +258,7 @@ export class Connection {
     if (reasonCode > 0) throw refusal('connect-refused', packet);
     // [MQTT-3.2.2-4]
     if (sessionPresent && this.#connect.cleanStart && !this.#session.adapter) {
-      throw protocolViolation('a session that is not due');
+      throw protocolViolation('unexpected session');
     }
     if (this.#authentication) {
       this.#phase = 'verifying';
@@ -263,7 +266,7 @@ export class Connection {
     } else {
       // [MQTT-4.12.0-6]
       if (properties?.authenticationMethod !== undefined) {
-        throw protocolViolation('authentication that is not due');
+        throw protocolViolation('unexpected authentication');
       }
       this.#accept(packet);
     }
@@ -276,10 +279,10 @@ export class Connection {
     this.#keepAlive.start(server.keepAliveMs);
     this.#isHeld = true;
     this.#handlers.onUp(server);
-    this.#session.clock.defer(() => this.#release());
+    this.#session.clock.defer(() => this.#readHeld());
   }
 
-  #release(): void {
+  #readHeld(): void {
     if (!this.#isHeld) return;
     this.#isHeld = false;
     this.#read();
@@ -297,9 +300,9 @@ function asMqttError(cause: unknown): MqttError {
 }
 
 function disconnected(packet: DisconnectPacket): Error {
-  // [MQTT-3.14.2-2] 0x04 is for clients to say
+  // [MQTT-3.14.2-2] Only a client may send a session expiry, or reason 0x04.
   if (packet.properties?.sessionExpiryInterval !== undefined || packet.reasonCode === 0x04) {
-    return protocolViolation('a DISCONNECT that is not due');
+    return protocolViolation('invalid DISCONNECT');
   }
   return refusal('server-disconnected', packet);
 }

@@ -14,7 +14,7 @@ test('waking ends a pause, and asks a connection that stands for a sign of life'
     onUp() {},
     onPacket() {},
     onDown() {},
-    onOver() {},
+    onClosed() {},
   });
   network.missing.add('a');
   dialer.dial();

@@ -1,6 +1,6 @@
 /**
- * Brings up one connection after the other: attempts at one URL after another, pauses in between,
- * and the decision when to stop. What a connection carries is no concern of it.
+ * Makes connection attempts: picks the URL, waits between attempts, and decides when to give up. It
+ * does not look at the packets.
  */
 import {
   type ConnectPacket,
@@ -23,18 +23,18 @@ import type { Session } from './session.ts';
 import { Targets } from './targets.ts';
 
 export interface DialerHandlers {
-  /** CONNECT, made anew for each attempt. */
+  /** Builds CONNECT for an attempt. */
   request(attempt: Attempt): Promise<ConnectPacket>;
   /**
-   * The server accepted `session.connection`. `isCertain` is false when it may have
-   * accepted before, unheard: the session that it says it has may have begun only then.
+   * The server has accepted `session.connection`. `isCertain` is false if an earlier CONNECT went
+   * unanswered: the session that the server reports may stem from that attempt.
    */
   onUp(server: ServerSettings, isCertain: boolean): void;
   onPacket(packet: ServerPacket): void;
-  /** A connection, or an attempt at one, failed; another will be made. */
+  /** A connection or attempt has failed, and another attempt will follow. */
   onDown(error: MqttError): void;
-  /** It was the last one; called once. Undefined when the user wished it. */
-  onOver(error: MqttError | undefined): void;
+  /** Called once, when no attempt will follow; without an error if the user closed the client. */
+  onClosed(error: MqttError | undefined): void;
 }
 
 /** DISCONNECT reasons: malformed, protocol error, not authorized, bad topic, size or payload. */
@@ -47,18 +47,18 @@ export class Dialer implements ConnectionHandlers {
   readonly #handlers: DialerHandlers;
   readonly #targets: Targets;
   readonly #backoff: Backoff;
-  /** Attempts since a connection that stood. */
+  /** Attempts since the last stable connection. */
   #attempts = 0;
-  /** Of the attempt under way; aborted when its outcome does not matter any more. */
+  /** Cancels the current attempt. */
   #abort: AbortController = new AbortController();
-  /** That of the attempt, or the one that stands. */
+  /** The current connection, accepted or not. */
   #connection: Connection | undefined;
-  /** Ends the attempt, or the pause. */
+  /** The timeout of the attempt, or the delay before the next one. */
   #timer: Timer | undefined;
   /** When the connection was accepted. */
-  #upAt: number | undefined;
+  #connectedAt: number | undefined;
   #isEnding = false;
-  /** CONNECT packets sent since the server accepted one, but for those refused. */
+  /** CONNECT packets since the last accepted one, not counting refused ones. */
   #unanswered = 0;
 
   constructor(
@@ -81,14 +81,16 @@ export class Dialer implements ConnectionHandlers {
     this.state = 'connecting';
     this.#attempts += 1;
     this.#abort = new AbortController();
-    this.#upAt = undefined;
+    this.#connectedAt = undefined;
     this.#timer = clock.after(connectTimeoutMs, () => {
       this.cut(new MqttError('timeout', connectTimeoutMs));
     });
     void this.#open({ number: this.#attempts, url: this.#targets.current }, this.#abort.signal);
   }
 
-  /** This machine may have been away: a pause is over, and a connection has to prove itself. */
+  /**
+   * Skips the reconnect delay or probes the connection, for example after the machine has slept.
+   */
   wake(): void {
     if (this.state === 'waiting') {
       this.#timer?.cancel();
@@ -96,14 +98,14 @@ export class Dialer implements ConnectionHandlers {
     } else if (this.state === 'connected') this.#connection?.probe();
   }
 
-  /** Ends all; `packet` is the last word to the server, if there is one. */
+  /** Stops for good. Sends `packet` first, if it is given and the client is connected. */
   end(packet?: DisconnectPacket): void {
     this.#isEnding = true;
     if (packet && this.state === 'connected') this.#connection?.end(packet);
     else this.cut(undefined);
   }
 
-  /** Ends what is going on, whatever it is. */
+  /** Ends the current connection, attempt or delay at once. */
   cut(error: MqttError | undefined): void {
     this.#abort.abort();
     if (this.#connection) this.#connection.destroy(error);
@@ -121,7 +123,7 @@ export class Dialer implements ConnectionHandlers {
       const authentication = await auth?.start(session.clock, connectTimeoutMs, connect);
       if (signal.aborted) return;
       stream = await this.#transport(url, { signal });
-      // what aborted it has ended it
+      // The code that aborted the attempt has already reported its end.
       if (signal.aborted) throw signal.reason;
       this.#connection = new Connection(session, stream, connect, this, authentication);
       this.#unanswered += 1;
@@ -130,8 +132,8 @@ export class Dialer implements ConnectionHandlers {
     } catch (cause) {
       stream?.destroy();
       if (signal.aborted) return;
-      const isTold = cause instanceof MqttError;
-      this.onDown(isTold ? cause : new MqttError('connect-failed', url.host, { cause }));
+      const isMqttError = cause instanceof MqttError;
+      this.onDown(isMqttError ? cause : new MqttError('connect-failed', url.host, { cause }));
     }
   }
 
@@ -143,7 +145,7 @@ export class Dialer implements ConnectionHandlers {
     const session = this.#session;
     const isCertain = this.#unanswered === 1;
     this.#timer?.cancel();
-    this.#upAt = session.clock.monotonicMs();
+    this.#connectedAt = session.clock.monotonicMs();
     this.#unanswered = 0;
     this.state = 'connected';
     session.connection = this.#connection;
@@ -151,7 +153,7 @@ export class Dialer implements ConnectionHandlers {
     this.#handlers.onUp(server, isCertain);
   }
 
-  /** The connection, the attempt or the pause is over. */
+  /** Handles the end of a connection, attempt or delay. */
   onDown(error: MqttError | undefined): void {
     if (this.state === 'closed') return;
     this.#timer?.cancel();
@@ -161,7 +163,7 @@ export class Dialer implements ConnectionHandlers {
     const delayMs = this.#isEnding || !error ? undefined : this.#delayAfter(error);
     if (delayMs === undefined) {
       this.state = 'closed';
-      this.#handlers.onOver(error);
+      this.#handlers.onClosed(error);
       return;
     }
     this.state = delayMs > 0 ? 'waiting' : 'connecting';
@@ -177,10 +179,11 @@ export class Dialer implements ConnectionHandlers {
     if (reconnect === false) return undefined;
     const attempt = { number: this.#attempts, url: this.#targets.current };
     const { reasonCode, serverReference } = error;
-    const hasStood = this.#upAt !== undefined && clock.monotonicMs() - this.#upAt >= resetAfterMs;
-    if (hasStood) {
+    const wasStable =
+      this.#connectedAt !== undefined && clock.monotonicMs() - this.#connectedAt >= resetAfterMs;
+    if (wasStable) {
       this.#backoff.reset();
-      this.#targets.rest();
+      this.#targets.reset();
       this.#attempts = 0;
     }
     const isMoved = reasonCode === serverMoved;
@@ -190,15 +193,15 @@ export class Dialer implements ConnectionHandlers {
     }
     const retry = this.#mayRetry(error, attempt);
     if (retry === false) return undefined;
-    // where it stood well, it is tried first
-    const hasMore = !hasStood && this.#targets.advance();
+    // A server that gave a stable connection is tried again first.
+    const hasMore = !wasStable && this.#targets.advance();
     if (typeof retry === 'number') return retry;
     if (hasMore) return 0;
-    this.#targets.rest();
+    this.#targets.reset();
     return this.#backoff.next();
   }
 
-  /** What the user says, or the table. Where the user's word fails, the failure is uncaught. */
+  /** Asks the option `retry`, or else the error. An exception from `retry` becomes uncaught. */
   #mayRetry(error: MqttError, attempt: Attempt): boolean | number {
     const { settings, journal, open } = this.#session;
     // A stored message that the server objects to would end every later process, too. Retrying

@@ -1,7 +1,7 @@
 /**
- * Messages from the server: takes each over once, keeps the server within our Receive Maximum, and
- * owes it the acknowledgements, also those of earlier connections, in the order of arrival
- * [MQTT-4.6.0-2] [MQTT-4.6.0-3]. It never makes the server wait for anything else.
+ * Receives messages: delivers each once, enforces the client's Receive Maximum, and acknowledges in
+ * order of arrival, across connections [MQTT-4.6.0-2] [MQTT-4.6.0-3]. It never delays any other
+ * packet.
  */
 import {
   type AcknowledgementPacket,
@@ -17,18 +17,20 @@ import { Fifo } from '../fifo.ts';
 import { abandoned, Receipt } from './receipt.ts';
 import type { Session } from './session.ts';
 
-/** Takes a new message. Whoever keeps it shares its receipt, which is null for QoS 0. */
+/**
+ * Takes a new message. A receiver that keeps it must share its receipt, which is null for QoS 0.
+ */
 export type Deliver = (packet: PublishPacket, receipt: Receipt | null) => void;
 
 export class Inbound {
   readonly #session: Session;
   readonly #deliver: Deliver;
-  /** Of QoS 1 until they are acknowledged, of QoS 2 until they are released. */
+  /** Receipts by packet identifier: QoS 1 until PUBACK, QoS 2 until PUBREL. */
   readonly #receipts: Map<number, Receipt> = new Map();
-  /** Acknowledgements owed on this connection, for QoS 1 and 2 each in the order of arrival. */
-  #owed: readonly [Fifo<Receipt>, Fifo<Receipt>] = [new Fifo(), new Fifo()];
-  /** Messages of this connection that take a place in our Receive Maximum. */
-  #places = 0;
+  /** Pending acknowledgements of this connection in order of arrival: [QoS 1, QoS 2]. */
+  #pendingAcks: readonly [Fifo<Receipt>, Fifo<Receipt>] = [new Fifo(), new Fifo()];
+  /** Slots of the client's Receive Maximum in use on this connection. */
+  #usedSlots = 0;
   #aliases: Map<number, string> = new Map();
 
   constructor(session: Session, deliver: Deliver) {
@@ -41,7 +43,7 @@ export class Inbound {
     return [...this.#receipts.values()].filter(({ isSent }) => !isSent).length;
   }
 
-  /** What an earlier process has passed on. */
+  /** Restores the identifiers of QoS 2 messages that an earlier process has delivered. */
   restore(packetIds: readonly number[]): void {
     for (const packetId of packetIds) {
       const receipt = new Receipt(packetId, 2, () => {});
@@ -51,15 +53,15 @@ export class Inbound {
   }
 
   /**
-   * A connection stands.
-   * @param isKept whether the server still knows what was not acknowledged
-   * @param isCertain false: it says so, but perhaps of another session
+   * Starts on a new connection.
+   * @param isSessionKept whether the server has kept the session
+   * @param isCertain false if the session that the server reports may be a newer one
    */
-  up(isKept: boolean, isCertain: boolean): void {
+  up(isSessionKept: boolean, isCertain: boolean): void {
     for (const receipt of this.#receipts.values()) {
-      // of QoS 1 a message may rather come twice than be taken for another
-      if (!isKept || (!isCertain && receipt.qos === 1)) this.#forget(receipt);
-      // a doubt remains until the identifier is used
+      // For QoS 1, a duplicate is better than mistaking a new message for an old one.
+      if (!isSessionKept || (!isCertain && receipt.qos === 1)) this.#forget(receipt);
+      // The doubt remains until the server uses the identifier.
       else receipt.isDoubtful ||= !isCertain;
     }
     // [MQTT-3.3.2-7]
@@ -71,16 +73,16 @@ export class Inbound {
     const { qos, packetId } = packet;
     let receipt: Receipt | null = null;
     if (qos > 0) {
-      const before = this.#before(packet);
-      if (before !== undefined) {
-        this.#onRepeat(before);
+      const original = this.#originalOf(packet);
+      if (original !== undefined) {
+        this.#onRetransmission(original);
         return;
       }
-      receipt = new Receipt(packetId, qos as 1 | 2, () => this.#answer());
+      receipt = new Receipt(packetId, qos as 1 | 2, () => this.#sendReadyAcks());
       this.#receipts.set(packetId, receipt);
-      this.#take(receipt);
+      this.#takeSlot(receipt);
     }
-    // the payload is a view of memory that is used again
+    // The payload is a view of memory that will be reused.
     packet.payload = new Uint8Array(packet.payload);
     this.#deliver(packet, receipt);
     receipt?.answer(0);
@@ -88,18 +90,18 @@ export class Inbound {
 
   onPubrel({ packetId }: AcknowledgementPacket): void {
     const receipt = this.#receipts.get(packetId);
-    if (receipt?.isSent === false) throw protocolViolation('a PUBREL that is not due');
+    if (receipt?.isSent === false) throw protocolViolation('unexpected PUBREL');
     if (receipt !== undefined) this.#forget(receipt);
     // [MQTT-4.3.3-11]
     const reasonCode = receipt ? 0 : packetIdentifierNotFound;
     this.#session.connection?.send({ type: packetType.pubcomp, packetId, reasonCode });
   }
 
-  /** The connection is gone; what is not acknowledged will come again. */
+  /** Handles a lost connection. The server will resend unacknowledged messages. */
   detach(): void {
-    for (const receipt of this.#receipts.values()) receipt.isHere = false;
-    this.#owed = [new Fifo(), new Fifo()];
-    this.#places = 0;
+    for (const receipt of this.#receipts.values()) receipt.hasSlot = false;
+    this.#pendingAcks = [new Fifo(), new Fifo()];
+    this.#usedSlots = 0;
   }
 
   /** [MQTT-3.3.2-8] [MQTT-3.3.2-9] [MQTT-3.3.2-11] [MQTT-3.3.2-12] */
@@ -107,62 +109,63 @@ export class Inbound {
     const alias = packet.properties?.topicAlias;
     if (alias === undefined) return;
     const { topicAliasMaximum = 0 } = this.#session.connect.properties ?? {};
-    if (alias > topicAliasMaximum) throw new ProtocolError(topicAliasInvalid, 'alias');
+    if (alias > topicAliasMaximum)
+      throw new ProtocolError(topicAliasInvalid, 'invalid topic alias');
     if (packet.topic !== '') this.#aliases.set(alias, packet.topic);
     const topic = this.#aliases.get(alias);
-    if (topic === undefined) throw protocolViolation('an alias of nothing');
+    if (topic === undefined) throw protocolViolation('unknown topic alias');
     packet.topic = topic;
   }
 
-  /** The message that this one repeats. */
-  #before({ qos, packetId, dup }: PublishPacket): Receipt | undefined {
+  /** Returns the receipt of the original, if this packet is a retransmission. */
+  #originalOf({ qos, packetId, dup }: PublishPacket): Receipt | undefined {
     const receipt = this.#receipts.get(packetId);
     if (receipt === undefined) return undefined;
-    // what is not marked as sent again is another message
+    // An abandoned message is delivered again. In doubt, a packet without DUP is a new message.
     if (receipt.reasonCode === abandoned || (receipt.isDoubtful && !(qos === 2 && dup))) {
       this.#forget(receipt);
       return undefined;
     }
     receipt.isDoubtful = false;
     const isSame = receipt.qos === qos;
-    if (isSame && (qos === 2 || (dup && !receipt.isHere))) return receipt;
-    // [MQTT-2.2.1-4] in 3.x anything may be repeated
-    if (this.#session.version === 5 && (receipt.isHere || receipt.qos === 2)) {
-      throw protocolViolation('an identifier in use');
+    if (isSame && (qos === 2 || (dup && !receipt.hasSlot))) return receipt;
+    // [MQTT-2.2.1-4] MQTT 3.x allows a retransmission at any time.
+    if (this.#session.version === 5 && (receipt.hasSlot || receipt.qos === 2)) {
+      throw protocolViolation('packet identifier in use');
     }
     return undefined;
   }
 
-  /** [MQTT-4.3.3-10] answered again, unless the answer to the first is still to come. */
-  #onRepeat(receipt: Receipt): void {
-    const wasHere = receipt.isHere;
-    if (!wasHere) this.#take(receipt);
+  /** [MQTT-4.3.3-10] Acknowledges a retransmission, unless the original is still being handled. */
+  #onRetransmission(receipt: Receipt): void {
+    const hadSlot = receipt.hasSlot;
+    if (!hadSlot) this.#takeSlot(receipt);
     if (receipt.isSent) this.#acknowledge(receipt, 0);
-    else if (!wasHere) this.#answer();
+    else if (!hadSlot) this.#sendReadyAcks();
   }
 
   /** [MQTT-3.3.4-7] [MQTT-3.3.4-9] */
-  #take(receipt: Receipt): void {
-    if (this.#places >= this.#session.receiveMaximum) {
-      throw new ProtocolError(receiveMaximumExceeded, 'too many messages');
+  #takeSlot(receipt: Receipt): void {
+    if (this.#usedSlots >= this.#session.receiveMaximum) {
+      throw new ProtocolError(receiveMaximumExceeded, 'receiveMaximum exceeded');
     }
-    this.#places += 1;
-    receipt.isHere = true;
-    if (!receipt.isSent) this.#owed[receipt.qos - 1].push(receipt);
+    this.#usedSlots += 1;
+    receipt.hasSlot = true;
+    if (!receipt.isSent) this.#pendingAcks[receipt.qos - 1].push(receipt);
   }
 
-  /** Acknowledges from the front what has been answered. */
-  #answer(): void {
-    for (const owed of this.#owed) {
-      for (let receipt = owed.peek(); receipt?.isAnswered; receipt = owed.peek()) {
-        owed.shift();
+  /** Sends the acknowledgements that are ready at the front of each queue. */
+  #sendReadyAcks(): void {
+    for (const pending of this.#pendingAcks) {
+      for (let receipt = pending.peek(); receipt?.isAnswered; receipt = pending.peek()) {
+        pending.shift();
         if (receipt.reasonCode === abandoned) {
           this.#forget(receipt);
           continue;
         }
         receipt.isSent = true;
         const reasonCode = this.#session.version === 5 ? receipt.reasonCode : 0;
-        // [MQTT-4.3.3-9] a refused message is over, as is any of QoS 1
+        // [MQTT-4.3.3-9] A refusal ends the exchange, as does any PUBACK.
         if (receipt.qos === 1 || reasonCode >= 0x80) this.#forget(receipt);
         else this.#session.journal?.remember(receipt.packetId);
         this.#acknowledge(receipt, reasonCode);
@@ -177,8 +180,8 @@ export class Inbound {
 
   #forget(receipt: Receipt): void {
     const { packetId, qos } = receipt;
-    if (receipt.isHere) this.#places -= 1;
-    receipt.isHere = false;
+    if (receipt.hasSlot) this.#usedSlots -= 1;
+    receipt.hasSlot = false;
     if (this.#receipts.get(packetId) === receipt) this.#receipts.delete(packetId);
     if (qos === 2) this.#session.journal?.forget(packetId);
   }

@@ -1,6 +1,6 @@
 /**
- * Keeps the connection alive in both directions with one deadline on the monotonic clock, moved
- * only when it is reached: traffic costs two stamps and no timer.
+ * Watches both directions with one deadline on the monotonic clock. The deadline moves only when it
+ * is reached, so traffic costs two timestamps and no timer.
  */
 import * as packetType from '@godwit/protocol/packet-types';
 import type { Clock, Timer } from '@godwit/runtime';
@@ -14,11 +14,11 @@ const answerMsMax = 30_000;
 export class KeepAlive {
   readonly #clock: Clock;
   readonly #connection: Link;
-  /** What knows when we wrote last. */
+  /** Provides the time of the last write. */
   readonly #outbox: Outbox;
   #intervalMs = 0;
   #receivedAt = 0;
-  /** When the PINGREQ that nothing followed yet was sent. */
+  /** When the unanswered PINGREQ was sent. */
   #pingedAt: number | undefined;
   #timer: Timer | undefined;
 
@@ -28,14 +28,14 @@ export class KeepAlive {
     this.#outbox = outbox;
   }
 
-  /** CONNACK has come, and says how long; with an interval of 0 nothing is done. */
+  /** Starts with the interval agreed in CONNACK; 0 disables keep alive. */
   start(intervalMs: number): void {
     this.#intervalMs = intervalMs;
-    // not at once: those who waited for the connection may have something to send
+    // The delay lets code that awaits the connection send first.
     if (intervalMs > 0) this.#timer = this.#clock.after(1, () => this.#watch());
   }
 
-  /** After a pause of which the timer may know nothing: is the server still there? */
+  /** Pings now, because the timer may have missed a suspension of the machine. */
   probe(): void {
     if (this.#intervalMs > 0 && this.#pingedAt === undefined) this.#ping();
   }
@@ -50,7 +50,7 @@ export class KeepAlive {
     this.#pingedAt = undefined;
   }
 
-  /** Waits for the deadline, or does what is due. */
+  /** Waits for the deadline, then pings or times out. */
   #watch(): void {
     const intervalMs = this.#intervalMs;
     const pingedAt = this.#pingedAt;
@@ -60,10 +60,10 @@ export class KeepAlive {
         : pingedAt + Math.min(intervalMs, answerMsMax);
     const leftMs = Math.ceil(deadline - this.#clock.monotonicMs());
     if (leftMs > 0) this.#timer = this.#clock.after(leftMs, () => this.#watch());
-    // [MQTT-3.1.2-20] the longest silence; a server that only reads is asked for a sign of life
+    // [MQTT-3.1.2-20] The client pings when either side has been silent for the interval.
     else if (pingedAt === undefined) this.#ping();
     else {
-      // the answer may be waiting to be read, if this process was held up
+      // If this process was blocked, PINGRESP may still be waiting to be read.
       this.#clock.defer(() => {
         // While reading is paused, PINGRESP cannot arrive.
         if (this.#connection.isPaused) this.received();

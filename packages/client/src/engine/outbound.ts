@@ -1,7 +1,6 @@
 /**
- * The session's log of published messages, in order: those in flight, then those not sent yet. A
- * message gets its packet identifier when it is sent, and leaves when its exchange is over; a
- * connection that breaks is no reason to leave.
+ * The ordered log of published messages: first those in flight, then the unsent ones. A message
+ * gets its packet identifier when it is sent. It stays across reconnects until its exchange ends.
  */
 import {
   type AcknowledgementPacket,
@@ -17,7 +16,7 @@ import { Line } from '../line.ts';
 import { type PublishWriter, publishWriter } from './publish-writer.ts';
 import type { Session } from './session.ts';
 
-/** A message failed whose `publish` had resolved, or was made before the process started. */
+/** Reports a failed message whose `publish` has resolved or belonged to an earlier process. */
 export type OnUndelivered = (publication: Publication, error: PublishError) => void;
 
 /** DISCONNECT reasons: server busy, shutting down, session taken over, use another, moved. */
@@ -25,7 +24,7 @@ const unrelatedReasons: readonly unknown[] = [0x89, 0x8b, 0x8e, 0x9c, 0x9d];
 const never = Number.POSITIVE_INFINITY;
 
 export class Outbound {
-  /** Messages of QoS 0 that were published offline, and not sent for that. */
+  /** QoS 0 messages dropped because they were published offline. */
   dropped = 0;
   /** Bytes of topics and payloads of all messages in the log. */
   bytes = 0;
@@ -33,19 +32,19 @@ export class Outbound {
   readonly #onUndelivered: OnUndelivered;
   /** Messages in the log. */
   #size = 0;
-  /** Its unsent end. */
+  /** Messages in the log that are not sent yet. */
   readonly #queue: Line<Publication> = new Line();
 
-  /** Those that wait for room in the log. */
+  /** Messages that wait for room in the log. */
   readonly #waiting: Line<Publication> = new Line();
   #isAdmitting = false;
-  /** Those of QoS 0 that the transport has not taken over. */
-  readonly #leaving: Line<Publication> = new Line();
-  /** Those in flight from an earlier connection that are to be sent again. */
-  readonly #owed: Line<Publication> = new Line();
-  /** Those that take a place in the server's window. */
-  readonly #placed: Line<Publication> = new Line();
-  /** Undefined as long as nothing may be sent. */
+  /** QoS 0 messages that the transport has not taken yet. */
+  readonly #writing: Line<Publication> = new Line();
+  /** Messages from an earlier connection that must be resent. */
+  readonly #toResend: Line<Publication> = new Line();
+  /** Messages that occupy a slot in the server's window. */
+  readonly #inWindow: Line<Publication> = new Line();
+  /** Writes to the current connection; undefined while nothing may be sent. */
   #write: PublishWriter | undefined;
   #onIdle: (() => void) | undefined;
   /** The oldest message in flight when the last connection was lost. */
@@ -67,12 +66,12 @@ export class Outbound {
 
   /** Messages of QoS 1 and 2 sent and not acknowledged. */
   get inFlight(): number {
-    return this.#size - this.#queue.size - this.#leaving.size;
+    return this.#size - this.#queue.size - this.#writing.size;
   }
 
   /**
-   * Takes a message into the log and sends it when it may be sent.
-   * @throws PublishError when the log is full, or it is of QoS 0 and there is no connection
+   * Adds a message to the log and sends it as soon as possible.
+   * @throws PublishError if the log is full, or `qos0Offline` rejects the message
    */
   add(publication: Publication): void {
     const { whenFull, qos0Offline = 'queue' } = this.#session.settings;
@@ -86,14 +85,18 @@ export class Outbound {
       const oldest = this.#queue.peek()!;
       this.#settle(oldest, failed('dropped', oldest));
     }
-    if (this.#waiting.size === 0 && this.#hasRoom(publication)) this.#enter(publication);
+    if (this.#waiting.size === 0 && this.#hasRoom(publication)) this.#append(publication);
     else if (whenFull === 'wait' && this.#waiting.size < limits.waitingMax) {
       this.#move(publication, this.#waiting);
-      this.#watch(publication);
-    } else throw new PublishError('queue-full', 'no');
+      this.#watchExpiry(publication);
+    } else
+      throw PublishError.from(
+        new MqttError('queue-full', `${this.#size} messages, ${this.bytes} bytes`),
+        'no',
+      );
   }
 
-  /** What an earlier process left comes before all that was published meanwhile. */
+  /** Puts the messages of an earlier process before those published since the start. */
   restore(publications: readonly Publication[]): void {
     const recent = this.#queue.all();
     for (const publication of publications) {
@@ -105,96 +108,96 @@ export class Outbound {
     for (const publication of recent) this.#store(publication);
   }
 
-  /** Takes a message out. @returns false when the server may have it */
+  /** Cancels a message. @returns false if the server may have it */
   withdraw(publication: Publication): boolean {
     const { line, packet, wasSent } = publication;
     publication.waiter = undefined;
-    // what is in flight stays there until the server has answered
-    const isHere = line !== this.#leaving && packet.packetId === 0;
-    if (isHere) this.#settle(publication);
-    return isHere && !wasSent;
+    // A message in flight stays until the server answers.
+    const isUnsent = line !== this.#writing && packet.packetId === 0;
+    if (isUnsent) this.#settle(publication);
+    return isUnsent && !wasSent;
   }
 
   /**
-   * The connection stands: what was in flight goes out again, then what is queued, as far as the
-   * server's window allows.
-   * @param isKept whether the server still knows what was in flight
+   * Starts on a new connection: resends the messages in flight, then sends queued ones, as far as
+   * the server's window allows.
+   * @param isSessionKept whether the server has kept the session
    */
-  up(isKept: boolean): void {
-    if (!isKept) this.#startAnew();
+  up(isSessionKept: boolean): void {
+    if (!isSessionKept) this.#requeueAsNew();
     this.#write = publishWriter(
       this.#session,
       this.#session.settings.outbound === 'off' ? 0 : limits.topicAliasesMax,
     );
     for (const publication of this.#sent()) {
       const { received, packet } = publication;
-      // [MQTT-4.4.0-1] PUBREL stands for the message, and takes no place in the window
-      this.#move(publication, received ? undefined : this.#owed);
-      if (received) this.#release(packet.packetId, 0);
+      // [MQTT-4.4.0-1] PUBREL replaces the message and needs no slot in the window.
+      this.#move(publication, received ? undefined : this.#toResend);
+      if (received) this.#sendPubrel(packet.packetId, 0);
     }
     this.#pump();
   }
 
-  /** The connection is gone; messages of QoS 0 that were on their way perhaps with it. */
+  /** Handles a lost connection. QoS 0 messages that were being written may be lost. */
   detach(error: MqttError): void {
-    const oldest = this.#write && this.#placed.peek();
+    const oldest = this.#write && this.#inWindow.peek();
     this.#write = undefined;
     // A silent network or a busy server says nothing about the message.
     const isUnrelated =
       error.code === 'keep-alive-timeout' || unrelatedReasons.includes(error.reasonCode);
     if (oldest && !oldest.received && !isUnrelated) this.#countTry(oldest, error);
-    for (const publication of this.#leaving.all()) {
+    for (const publication of this.#writing.all()) {
       this.#settle(publication, PublishError.from(error, 'maybe'));
     }
   }
 
   /**
-   * No more is sent. Messages of QoS 0 on their way may still make it; the rest fails here, and
-   * what the store has stays there for the next start.
+   * Stops sending. QoS 0 messages that are being written may still arrive. All others fail, but
+   * stored ones remain in the store for the next start.
    */
   end(error: MqttError): void {
     this.#write = undefined;
     for (const publication of [...this.#waiting.all(), ...this.#queue.all(), ...this.#sent()]) {
       const { sequence, wasSent, isAnswered } = publication;
-      // what the store keeps is sent after the next start
-      const isKept = sequence > 0;
-      const failure = PublishError.from(error, wasSent || isKept ? 'maybe' : 'no');
-      this.#settle(publication, isKept && isAnswered ? undefined : failure);
+      // A stored message is sent after the next start.
+      const isStored = sequence > 0;
+      const failure = PublishError.from(error, wasSent || isStored ? 'maybe' : 'no');
+      this.#settle(publication, isStored && isAnswered ? undefined : failure);
     }
   }
 
-  /** Calls once, when the log is empty. */
+  /** Calls back once, when the log is empty. */
   whenIdle(call: () => void): void {
     this.#onIdle = call;
     this.#admit();
   }
 
-  /** What the server answers to a message of QoS 1 or 2. */
+  /** Handles PUBACK, PUBREC and PUBCOMP. */
   onAnswer(packet: AcknowledgementPacket): void {
     const { type, packetId, reasonCode } = packet;
     const exchange = this.#session.open.get(packetId);
     const publication = exchange instanceof Publication ? exchange : undefined;
-    // one that nothing waits for is let pass, unless the exchange is another one
-    const isDue =
+    // An unknown identifier is tolerated; the wrong packet for a known one is not.
+    const isExpected =
       publication?.packet.qos === (type === packetType.puback ? 1 : 2) &&
       (type !== packetType.pubcomp || publication.received);
-    if (exchange && !isDue) throw protocolViolation('an answer that is not due');
-    // [MQTT-4.3.3-4] a refusal ends the exchange
+    if (exchange && !isExpected) throw protocolViolation('unexpected acknowledgement');
+    // [MQTT-4.3.3-4] A refusal ends the exchange.
     if (type === packetType.pubrec && reasonCode < 0x80) {
       if (publication) {
         publication.received = packet;
         this.#session.journal?.received(publication);
-        // it came before the message was sent again
-        if (publication.line === this.#owed) this.#move(publication);
+        // PUBREC arrived before the message was resent.
+        if (publication.line === this.#toResend) this.#move(publication);
       }
-      this.#release(packetId, publication ? 0 : packetIdentifierNotFound);
+      this.#sendPubrel(packetId, publication ? 0 : packetIdentifierNotFound);
     } else if (publication) {
       this.#complete(publication, type === packetType.pubcomp ? publication.received! : packet);
       this.#pump();
     }
   }
 
-  /** Those of QoS 1 and 2 in flight, in the order of sending. */
+  /** The QoS 1 and 2 messages in flight, in the order sent. */
   #sent(): Publication[] {
     return [...this.#session.open.values()].filter(exchange => exchange instanceof Publication);
   }
@@ -216,7 +219,7 @@ export class Outbound {
     this.#settle(oldest, PublishError.from(error, 'maybe'));
   }
 
-  #release(packetId: number, reasonCode: number): void {
+  #sendPubrel(packetId: number, reasonCode: number): void {
     this.#session.connection?.send({ type: packetType.pubrel, packetId, reasonCode });
   }
 
@@ -227,15 +230,15 @@ export class Outbound {
   }
 
   /** Whether a message of QoS 1 or 2 may be sent now. */
-  #hasPlace({ packet }: Publication): boolean {
+  #hasSlot({ packet }: Publication): boolean {
     const { server, hasRoom, version, settings } = this.#session;
     const { inflightMax = version === 5 ? Number.POSITIVE_INFINITY : limits.inflightMax } =
       settings;
-    const placesMax = Math.min(server!.receiveMaximum, inflightMax);
-    return this.#placed.size < placesMax && (hasRoom || packet.packetId > 0);
+    const slotsMax = Math.min(server!.receiveMaximum, inflightMax);
+    return this.#inWindow.size < slotsMax && (hasRoom || packet.packetId > 0);
   }
 
-  /** A message is in one line at most. */
+  /** Moves a message to `line`. A message is in at most one line. */
   #move(publication: Publication, line?: Line<Publication>): void {
     publication.line?.delete(publication);
     line?.push(publication);
@@ -243,29 +246,29 @@ export class Outbound {
     publication.timer?.cancel();
   }
 
-  /** Gives a message its place in the log, and sends it if it may be sent. */
-  #enter(publication: Publication): void {
+  /** Appends a message to the log and sends it if possible. */
+  #append(publication: Publication): void {
     this.#size += 1;
     this.bytes += publication.size;
     // QoS 0 needs no slot in the server's window, but it must not overtake earlier messages.
-    const isFirst = this.#queue.size + this.#owed.size + this.#isolated === 0;
+    const isFirst = this.#queue.size + this.#toResend.size + this.#isolated === 0;
     if (publication.packet.qos === 0 && this.#write && isFirst) {
       this.#send(publication);
     } else {
       this.#move(publication, this.#queue);
       this.#store(publication);
       this.#pump();
-      if (publication.line === this.#queue) this.#watch(publication);
+      if (publication.line === this.#queue) this.#watchExpiry(publication);
     }
   }
 
   #queueFirst(publications: readonly Publication[]): void {
     for (const publication of publications) this.#move(publication, this.#queue);
     this.#queue.unshift(publications);
-    for (const publication of publications) this.#watch(publication);
+    for (const publication of publications) this.#watchExpiry(publication);
   }
 
-  /** Tells the journal of a queued message; one of QoS 0 is stored only while it cannot be sent. */
+  /** Stores a queued message. A QoS 0 message is stored only while offline. */
   #store(publication: Publication): void {
     if (publication.packet.qos === 0 && this.#write) return;
     try {
@@ -275,11 +278,11 @@ export class Outbound {
     }
   }
 
-  /** The server has forgotten all: what it did not acknowledge are new messages, the first to go. */
-  #startAnew(): void {
+  /** After a lost session, queues the unacknowledged messages first, as new ones. */
+  #requeueAsNew(): void {
     const again = this.#sent().filter(publication => {
       const { received, packet, waiter, isAnswered } = publication;
-      // it said that it has the message; only the rest of the exchange is lost
+      // PUBREC has confirmed the message; only the rest of the exchange is lost.
       if (received) this.#complete(publication, received);
       else if (!waiter && !isAnswered) this.#settle(publication);
       else {
@@ -294,11 +297,11 @@ export class Outbound {
 
   #pump(): void {
     while (this.#write) {
-      // [MQTT-4.4.0-1] what was in flight on an earlier connection goes first
-      const next = this.#owed.peek() ?? this.#queue.peek();
-      if (!next || (this.#isolated > 0 && this.#placed.size > 0)) return;
+      // [MQTT-4.4.0-1] Messages from an earlier connection go first.
+      const next = this.#toResend.peek() ?? this.#queue.peek();
+      if (!next || (this.#isolated > 0 && this.#inWindow.size > 0)) return;
       // [MQTT-3.3.4-7] [MQTT-4.9.0-2]
-      if (next.packet.qos > 0 && !this.#hasPlace(next)) return;
+      if (next.packet.qos > 0 && !this.#hasSlot(next)) return;
       this.#send(next);
     }
   }
@@ -308,8 +311,8 @@ export class Outbound {
     const { packet, until, wasSent } = publication;
     const { journal } = this.#session;
     const isFirst = packet.packetId === 0;
-    this.#move(publication, packet.qos > 0 ? this.#placed : this.#leaving);
-    if (isFirst && this.#isExpired(publication)) return;
+    this.#move(publication, packet.qos > 0 ? this.#inWindow : this.#writing);
+    if (isFirst && this.#failIfExpired(publication)) return;
     // [MQTT-3.3.1-1]
     packet.dup = !isFirst;
     if (isFirst) {
@@ -322,9 +325,9 @@ export class Outbound {
       else if (taken) publication.answer();
     };
     try {
-      const isTold = packet.qos === 0 || until === 'sent';
-      const obstacle = this.#write!(publication, isTold ? onTaken : undefined);
-      if (obstacle) throw PublishError.from(obstacle, wasSent ? 'maybe' : 'no');
+      const awaitsWrite = packet.qos === 0 || until === 'sent';
+      const refusal = this.#write!(publication, awaitsWrite ? onTaken : undefined);
+      if (refusal) throw PublishError.from(refusal, wasSent ? 'maybe' : 'no');
     } catch (error) {
       this.#settle(publication, error as PublishError);
     }
@@ -339,7 +342,7 @@ export class Outbound {
     this.#settle(publication, error, result);
   }
 
-  /** It is over: leaves the log, where others may come in, and whoever waits for it hears why. */
+  /** Removes a message from the log, reports its result, and admits waiting messages. */
   #settle(publication: Publication, error?: PublishError, result: PublishResult = success): void {
     const { packet, waiter, size, line, isAnswered, isSettled } = publication;
     if (isSettled) return;
@@ -357,7 +360,7 @@ export class Outbound {
     this.#admit();
   }
 
-  /** Lets in those that wait for room, as far as there is some. */
+  /** Moves waiting messages into the log while there is room. */
   #admit(): void {
     if (this.#isAdmitting) return;
     this.#isAdmitting = true;
@@ -366,7 +369,7 @@ export class Outbound {
       next && this.#hasRoom(next);
       next = this.#waiting.peek()
     ) {
-      this.#enter(next);
+      this.#append(next);
     }
     this.#isAdmitting = false;
     if (this.#size + this.#waiting.size > 0) return;
@@ -375,19 +378,19 @@ export class Outbound {
     call?.();
   }
 
-  /** Lets a message that waits fail when its lifetime is over. */
-  #watch(publication: Publication): void {
+  /** Sets the timer that fails a waiting message when it expires. */
+  #watchExpiry(publication: Publication): void {
     const { expiresAt } = publication;
-    if (expiresAt === never || this.#isExpired(publication)) return;
+    if (expiresAt === never || this.#failIfExpired(publication)) return;
     const { clock } = this.#session;
     const delayMs = Math.ceil(expiresAt - clock.monotonicMs()) + 1;
     publication.timer = clock.after(Math.min(delayMs, limits.timeoutMsMax), () => {
-      this.#watch(publication);
+      this.#watchExpiry(publication);
     });
   }
 
-  /** Whether a message has waited for too long, and so has failed. */
-  #isExpired(publication: Publication): boolean {
+  /** Fails the message and returns true if it has expired. */
+  #failIfExpired(publication: Publication): boolean {
     const { expiresAt } = publication;
     const isExpired = expiresAt < never && expiresAt < this.#session.clock.monotonicMs();
     if (isExpired) this.#settle(publication, failed('expired', publication));

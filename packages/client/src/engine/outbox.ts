@@ -1,6 +1,6 @@
 /**
- * Bytes on their way out: packets appended in one tick leave in one write, and while a write is
- * being taken over the next one gathers.
+ * Batches outgoing bytes. The packets of one tick are written together, and the next batch collects
+ * while the transport is busy.
  */
 import type { ClientStream } from '../transport.ts';
 import type { Session } from './session.ts';
@@ -9,12 +9,12 @@ const initialBytes = 4_096;
 /** A buffer that grew beyond this is not kept for the next write. */
 const keptBytesMax = 256 * 1024;
 
-/** `taken`: the transport has the bytes; otherwise they may be lost. */
+/** Gets true when the transport has the bytes, false if they may be lost. */
 type Waiter = (taken: boolean) => void;
 
-/** The writing side of one stream. Nothing leaves before the session is stored as it is by then. */
+/** The writing side of one stream. It writes only after the session's changes are stored. */
 export class Outbox {
-  /** When it wrote last, on the monotonic clock. */
+  /** The time of the last write, on the monotonic clock. */
   declare writtenAt: number;
   readonly #stream: ClientStream;
   readonly #session: Session;
@@ -28,10 +28,10 @@ export class Outbox {
   #isWriting = false;
   #isScheduled = false;
   #isClosed = false;
-  /** In the order of their bytes. */
+  /** Callbacks in the order of their packets. */
   #waiters: Waiter[] = [];
-  /** Waiters that were told, since the beginning. */
-  #told = 0;
+  /** How many waiters have been called so far. */
+  #notified = 0;
 
   constructor(session: Session, stream: ClientStream) {
     this.writtenAt = session.clock.monotonicMs();
@@ -39,7 +39,10 @@ export class Outbox {
     this.#session = session;
   }
 
-  /** Appends a packet; `onTaken` is called once, when the transport has it or never will. */
+  /**
+   * Appends a copy of `bytes`, then `payload` without copying it. Calls `onTaken` once, when the
+   * transport has them or never will.
+   */
   append(bytes: Uint8Array, onTaken?: Waiter, payload?: Uint8Array): void {
     if (this.#isClosed) {
       onTaken?.(false);
@@ -66,26 +69,27 @@ export class Outbox {
     });
   }
 
-  /** Writes what there is and ends the stream after it. */
+  /** Writes the remaining bytes, then ends the stream. */
   end(): void {
     if (this.#isClosed) return;
     this.flush(true);
     this.#session.whenStored(() => this.#stream.end());
   }
 
-  /** The stream is gone, or no longer written to. */
+  /** Stops writing and reports all unsent packets as lost. */
   close(): void {
     this.#isClosed = true;
-    for (const tell of this.#waiters.splice(0)) tell(false);
+    for (const notify of this.#waiters.splice(0)) notify(false);
   }
 
+  /** Starts the next write. `isLast` does not wait for the previous one. */
   flush(isLast: boolean = false): void {
     if (this.#filled === 0 || this.#isClosed || (this.#isWriting && !isLast)) return;
     const block = this.#filling;
     const parts = this.#parts.splice(0);
     const last = this.#cut < this.#filled ? block.subarray(this.#cut, this.#filled) : parts.pop()!;
     this.#cut = 0;
-    const waiters = this.#told + this.#waiters.length;
+    const waiters = this.#notified + this.#waiters.length;
     this.#filling = this.#spare ?? new Uint8Array(initialBytes);
     this.#spare = undefined;
     this.#filled = 0;
@@ -95,13 +99,13 @@ export class Outbox {
       this.#isWriting = false;
       if (this.#isClosed) return;
       if (block.length <= keptBytesMax) this.#spare = block;
-      const taken = this.#waiters.splice(0, waiters - this.#told);
-      this.#told = waiters;
-      for (const tell of taken) tell(true);
+      const taken = this.#waiters.splice(0, waiters - this.#notified);
+      this.#notified = waiters;
+      for (const notify of taken) notify(true);
       this.flush();
     };
     this.#session.whenStored(() => {
-      // closed after the last bytes, or because the stream is gone
+      // The final write goes out even after `close`.
       if (this.#isClosed && !isLast) return;
       for (const part of parts) this.#stream.write(part);
       this.#stream.write(last, onTaken);

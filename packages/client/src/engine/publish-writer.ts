@@ -5,9 +5,9 @@ import { notSupported } from './server-settings.ts';
 import type { Session } from './session.ts';
 
 /**
- * Sends a message; `onTaken` is as for {@link Connection.send}.
- * @returns why it was not sent, if it was not
- * @throws RangeError when it cannot be encoded
+ * Sends a message. See {@link Connection.send} for `onTaken`.
+ * @returns the error if the message was not sent
+ * @throws RangeError if the message cannot be encoded
  */
 export type PublishWriter = (
   publication: Publication,
@@ -18,7 +18,7 @@ export function publishWriter(session: Session, topicAliasesMax: number): Publis
   const connection = session.connection!;
   const server = session.server!;
   const aliasesMax = Math.min(server.topicAliasMaximum, topicAliasesMax);
-  /** By topic; 0 for one that was used once, which earns an alias by its second use. */
+  /** The alias of each topic. 0 marks a topic used once; its second use assigns an alias. */
   const aliases = new Map<string, number>();
   let lastAlias = 0;
   return ({ packet, expiresAt }, onTaken) => {
@@ -28,7 +28,7 @@ export function publishWriter(session: Session, topicAliasesMax: number): Publis
     if (retain && !server.retainAvailable) return notSupported('retained messages');
     let plain = packet;
     if (expiresAt < Number.POSITIVE_INFINITY) {
-      // at least 1 for what was in flight when its time ran out
+      // A message that expired in flight is resent with 1 second left.
       const leftMs = Math.max(1, expiresAt - session.clock.monotonicMs());
       const messageExpiryInterval = Math.ceil(leftMs / 1000);
       plain = { ...packet, properties: { ...packet.properties, messageExpiryInterval } };
@@ -37,7 +37,7 @@ export function publishWriter(session: Session, topicAliasesMax: number): Publis
     const isNew = known === 0 && lastAlias < aliasesMax;
     const topicAlias = isNew ? lastAlias + 1 : known;
     if (topicAlias) {
-      // [MQTT-3.3.2-12] the first time it goes along with its topic
+      // [MQTT-3.3.2-12] The first use of an alias includes the topic.
       const properties = { ...plain.properties, topicAlias };
       if (connection.send({ ...plain, topic: isNew ? topic : '', properties }, onTaken)) {
         aliases.set(topic, topicAlias);
@@ -45,7 +45,7 @@ export function publishWriter(session: Session, topicAliasesMax: number): Publis
         return undefined;
       }
     } else if (aliasesMax > 0 && known === undefined) {
-      // with that many topics, those of today may be others: all begin anew
+      // With this many topics the aliases may be stale, so start over.
       if (aliases.size > aliasesMax * 2) {
         aliases.clear();
         lastAlias = 0;

@@ -1,4 +1,4 @@
-/** The acknowledgement of one message, answered once by each subscription that it went to. */
+/** The pending acknowledgement of one message. Each subscription that got it answers once. */
 
 /** Stands in for a reason code: send no acknowledgement. It outranks every real code. */
 export const abandoned = 0x100;
@@ -6,13 +6,13 @@ export const abandoned = 0x100;
 export class Receipt {
   declare readonly packetId: number;
   declare readonly qos: 1 | 2;
-  /** The highest that was answered. */
+  /** The highest reason code among the answers. */
   reasonCode = 0;
-  /** The message came on this connection. */
-  isHere = false;
-  /** The server has its PUBACK or PUBREC. */
+  /** Whether the message counts against the Receive Maximum of the current connection. */
+  hasSlot = false;
+  /** Whether PUBACK or PUBREC has been sent. */
   isSent = false;
-  /** The server may mean another message by this identifier. */
+  /** Whether the server may have reused the identifier for another message. */
   isDoubtful = false;
   #awaited = 1;
   readonly #onAnswered: () => void;
@@ -27,7 +27,7 @@ export class Receipt {
     return this.#awaited === 0;
   }
 
-  /** One more has to answer. */
+  /** Waits for one more answer. */
   share(): this {
     this.#awaited += 1;
     return this;

@@ -1,11 +1,11 @@
-/** The way of a received message through every step of the middleware to the subscriptions. */
+/** Passes a received message through the middleware to the subscriptions. */
 import { implementationSpecificError } from '@godwit/protocol/client';
 import { uncaught } from '../call.ts';
 import type { InboundMessage, Middleware } from '../middleware/middleware.ts';
 import type { Deliver } from './inbound.ts';
 import { Receipt } from './receipt.ts';
 
-/** Delivers through the steps; this is `deliver` itself when none wants to see what is received. */
+/** Wraps `deliver` in the middleware. Returns it unchanged if no step has `receive`. */
 export function receiveChain(use: readonly Middleware[], deliver: Deliver): Deliver {
   const steps = use.filter(step => step.receive).reverse();
   if (steps.length === 0) return deliver;

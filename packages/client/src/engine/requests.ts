@@ -1,6 +1,6 @@
 /**
- * SUBSCRIBE and UNSUBSCRIBE packets until they are answered, over as many connections as that
- * takes; some at a time.
+ * Tracks SUBSCRIBE and UNSUBSCRIBE until they are answered, across reconnects. At most
+ * `requestsMax` are in flight.
  */
 import {
   protocolViolation,
@@ -15,18 +15,18 @@ import type { CallOptions } from '../call-options.ts';
 import { MqttError } from '../errors.ts';
 import { Fifo } from '../fifo.ts';
 import * as limits from '../limits.ts';
-import { asOffered, requireOffered } from './server-settings.ts';
+import { requireSupported, withoutUnsupported } from './server-settings.ts';
 import type { Exchange, Session } from './session.ts';
 
-/** The server's answer to a request: a reason code for each filter, in order; UNSUBACK of 3.x has none. */
+/** The answer to a request, with a reason code per filter. An MQTT 3.x UNSUBACK has none. */
 export type Answered = SubackPacket | UnsubackPacket;
 
 export interface Request extends Exchange {
   readonly packet: SubscribePacket | UnsubscribePacket;
   resolve(answered: Answered): void;
-  /** It cannot be sent, to this server or at all; or no connection follows. */
+  /** Called if the packet cannot be sent, or the client has ended. */
   reject(error: unknown): void;
-  /** Set when nobody waits any longer. Called in place of the others, if the server may have it. */
+  /** Set when the caller gives up. Replaces `resolve` and `reject` if the packet was sent. */
   onLate?: () => void;
 }
 
@@ -39,7 +39,9 @@ export class Requests {
     this.#session = session;
   }
 
-  /** Sends a packet and waits for its answer; one that comes too late is told to `onLate`. */
+  /**
+   * Sends a packet and resolves with the answer. Calls `onLate` if the caller has given up by then.
+   */
   ask(packet: Request['packet'], options: CallOptions, onLate = (): void => {}): Promise<Answered> {
     let request: Request | undefined;
     return call<Answered>(
@@ -57,7 +59,7 @@ export class Requests {
     );
   }
 
-  /** Sends these before all that wait. */
+  /** Puts requests at the front of the queue. */
   askFirst(requests: readonly Request[]): void {
     this.#waiting.unshift(requests);
     this.pump();
@@ -67,13 +69,13 @@ export class Requests {
     const { type, packetId, reasonCodes } = answered;
     const request = this.#session.open.get(packetId) as Request | undefined;
     const packet = request?.packet;
-    // the types of answers follow those of the requests
-    if (packet?.type !== type - 1) throw protocolViolation('an answer that is not due');
+    // The packet type of an answer is that of its request plus one.
+    if (packet?.type !== type - 1) throw protocolViolation('unexpected acknowledgement');
     const filters = packet.type === packetType.subscribe ? packet.subscriptions : packet.filters;
     const isBare = type === packetType.unsuback && reasonCodes.length === 0;
-    // [MQTT-3.8.4-6] one for each filter; UNSUBACK of 3.x has none
+    // [MQTT-3.8.4-6] One reason code per filter. An MQTT 3.x UNSUBACK has none.
     if (!isBare && reasonCodes.length !== filters.length) {
-      throw protocolViolation('an answer that is not due');
+      throw protocolViolation('unexpected acknowledgement');
     }
     this.#end(request!);
     if (request!.onLate) request!.onLate();
@@ -81,7 +83,7 @@ export class Requests {
     this.pump();
   }
 
-  /** The connection is gone, and with it the answers: the next one is asked again. */
+  /** Queues the unanswered requests again after a lost connection. */
   detach(): void {
     const sent = [...this.#sent];
     for (const request of sent) this.#end(request);
@@ -89,25 +91,25 @@ export class Requests {
     for (const { onLate } of sent) onLate?.();
   }
 
-  /** No connection follows. */
-  over(error: MqttError): void {
+  /** Rejects all requests because the client has ended. */
+  close(error: MqttError): void {
     for (const request of this.#waiting.all()) if (!request.onLate) request.reject(error);
     this.#waiting.keep(() => false);
   }
 
-  /** Sends what waits, as far as there may be more at a time. */
+  /** Sends queued requests, up to `requestsMax` in flight. */
   pump(): void {
     const { connection, server, hasRoom } = this.#session;
     while (connection && hasRoom && this.#sent.size < limits.requestsMax) {
       const request = this.#waiting.shift();
       if (request === undefined) return;
-      // given up before it was sent
+      // The caller gave up before the request was sent.
       if (request.onLate) continue;
       try {
-        requireOffered(server!, request.packet);
+        requireSupported(server!, request.packet);
         this.#session.begin(request);
         this.#sent.add(request);
-        if (!connection.send(asOffered(server!, request.packet)))
+        if (!connection.send(withoutUnsupported(server!, request.packet)))
           throw new MqttError('packet-too-large');
       } catch (error) {
         this.#end(request);

@@ -1,4 +1,4 @@
-/** What CONNACK settled, with the defaults filled in; and what therefore is not to be sent. */
+/** Reads the server's settings from CONNACK and checks requests against them. */
 import type {
   ConnackPacket,
   ConnectPacket,
@@ -11,7 +11,7 @@ import { MqttError } from '../errors.ts';
 
 const neverExpires = 0xffff_ffff;
 
-/** What holds on this connection: the server's CONNACK, with the defaults filled in. */
+/** The settings of a connection: the server's CONNACK, with defaults filled in. */
 export interface ServerSettings {
   readonly sessionPresent: boolean;
   /** The client id in use; assigned by the server when none was given. */
@@ -20,9 +20,9 @@ export interface ServerSettings {
   readonly keepAliveMs: number;
   /** How long the session outlives the connection; Infinity is for ever. 0 in 3.x. */
   readonly sessionExpiryMs: number;
-  /** Messages of QoS 1 and 2 that the server lets be in flight. */
+  /** How many QoS 1 and 2 messages the server allows in flight. */
   readonly receiveMaximum: number;
-  /** Bytes; Infinity when the server named no limit. */
+  /** The largest packet that the server accepts, in bytes; Infinity if it set no limit. */
   readonly maximumPacketSize: number;
   readonly maximumQoS: QoS;
   readonly topicAliasMaximum: number;
@@ -30,11 +30,10 @@ export interface ServerSettings {
   readonly wildcardSubscriptionAvailable: boolean;
   readonly subscriptionIdentifierAvailable: boolean;
   readonly sharedSubscriptionAvailable: boolean;
-  /** The packet itself, with whatever else the server said. */
+  /** The complete CONNACK packet. */
   readonly connack: Readonly<ConnackPacket>;
 }
 
-/** Reads the server's side of the agreement off its answer. */
 export function serverSettings(connect: ConnectPacket, connack: ConnackPacket): ServerSettings {
   const { properties = {} } = connack;
   const expiry = properties.sessionExpiryInterval ?? connect.properties?.sessionExpiryInterval ?? 0;
@@ -49,17 +48,17 @@ export function serverSettings(connect: ConnectPacket, connack: ConnackPacket): 
     sharedSubscriptionAvailable: true,
     ...properties,
     sessionPresent: connack.sessionPresent,
-    // [MQTT-3.2.2-16] an id that the server assigned is used from now on
+    // [MQTT-3.2.2-16] An id that the server assigned is used from now on.
     clientId: properties.assignedClientIdentifier ?? connect.clientId,
-    // [MQTT-3.1.2-21] the server's keep alive goes before ours
+    // [MQTT-3.1.2-21] The server's keep alive overrides the client's.
     keepAliveMs: (properties.serverKeepAlive ?? connect.keepAlive) * 1000,
     sessionExpiryMs: expiry === neverExpires ? Number.POSITIVE_INFINITY : expiry * 1000,
     connack,
   };
 }
 
-/** @throws MqttError when the server would refuse it */
-export function requireOffered(
+/** @throws MqttError if a filter needs a feature that the server lacks */
+export function requireSupported(
   server: ServerSettings,
   packet: SubscribePacket | UnsubscribePacket,
 ): void {
@@ -74,8 +73,8 @@ export function requireOffered(
   }
 }
 
-/** [MQTT-3.8.2.1.2] without the identifier, where the server has none. */
-export function asOffered<P extends SubscribePacket | UnsubscribePacket>(
+/** [MQTT-3.8.2.1.2] Removes the subscription identifier if the server does not support it. */
+export function withoutUnsupported<P extends SubscribePacket | UnsubscribePacket>(
   { subscriptionIdentifierAvailable }: ServerSettings,
   packet: P,
 ): P {

@@ -1,6 +1,6 @@
 /**
- * What the parts of a client share: what they go by, the connection of the moment, how far the
- * client's life has come, and what was begun with the server and is not finished.
+ * The state that all parts of a client share: settings, the current connection, whether the client
+ * is closing, and the open exchanges with the server.
  */
 
 import type {
@@ -26,7 +26,7 @@ const idsMax = 65_535;
 
 /** A message of QoS 1 or 2, a SUBSCRIBE or an UNSUBSCRIBE. */
 export interface Exchange {
-  /** Its packet identifier is set while the exchange is open. */
+  /** The packet. It has an identifier while the exchange is open. */
   readonly packet: PublishPacket | SubscribePacket | UnsubscribePacket;
 }
 
@@ -48,25 +48,25 @@ export class Session {
   declare version: ProtocolVersion;
   /** Messages of QoS 1 and 2 that the server may send unacknowledged. */
   declare receiveMaximum: number;
-  /** CONNECT of the next connection, but for the credentials. */
+  /** The CONNECT for the next connection, without credentials. */
   declare connect: ConnectPacket;
   connection: Link | undefined;
-  /** What was agreed upon last. */
+  /** The settings from the latest CONNACK. */
   server: ServerSettings | undefined;
-  /** Told of what happens, once the session's store is open, if it has one. */
+  /** Records changes in the session store; undefined until a store is open. */
   journal: Journal | undefined;
-  /** `close` was called: nothing new begins, what is under way may still be finished. */
+  /** Set by `close`: new calls fail, pending ones may still finish. */
   isClosing = false;
-  /** Why nothing can be sent any longer; set before the connection is quite gone. */
+  /** The reason why sending has stopped for good. It is set before the connection has closed. */
   ended: MqttError | undefined;
-  /** By packet identifier, in the order in which they were sent. */
+  /** Open exchanges by packet identifier, in the order sent. */
   readonly open: Map<number, Exchange> = new Map();
   /** The consumers that are full and want reading to pause. */
   readonly backlogs: Set<object> = new Set();
   declare adapter: Adapter | undefined;
   #lastId = 0;
 
-  /** @throws as `createClient` */
+  /** @throws the same errors as `createClient` */
   constructor(options: ClientOptions) {
     const { clock = defaultClock(), random = systemRandom } = options;
 
@@ -83,8 +83,8 @@ export class Session {
     this.receiveMaximum = this.connect.properties?.receiveMaximum ?? 65_535;
   }
 
-  /** Why nothing new may begin, if so. */
-  get obstacle(): MqttError | undefined {
+  /** The error that new calls fail with, once the client is closing. */
+  get closeError(): MqttError | undefined {
     return this.ended ?? (this.isClosing ? new MqttError('closed') : undefined);
   }
 
@@ -93,21 +93,21 @@ export class Session {
     return this.open.size < idsMax;
   }
 
-  /** The next connection goes on with the session that the server knows by this name. */
-  goOn(clientId: string): void {
-    // what begins with Clean Session in 3.x ends with its connection
+  /** Makes the next connection resume the session of this client id. */
+  resumeAs(clientId: string): void {
+    // In MQTT 3.x, a clean session ends with its connection and cannot be resumed.
     const startsAfresh = this.version < 5 || this.settings.session?.cleanStart === true;
     const cleanStart = this.connect.cleanStart && startsAfresh;
     this.connect = { ...this.connect, clientId, cleanStart };
   }
 
-  /** Calls once what happened so far is stored; at once if it is, or there is no store. */
+  /** Calls back when all changes so far are stored; at once without a store. */
   whenStored(call: () => void): void {
     if (this.journal) this.journal.whenStored(call);
     else call();
   }
 
-  /** [MQTT-2.2.1-3] [MQTT-2.2.1-4] with the next identifier in turn that is free. */
+  /** [MQTT-2.2.1-3] [MQTT-2.2.1-4] Opens an exchange with the next free packet identifier. */
   begin(exchange: Exchange): void {
     do this.#lastId = (this.#lastId % idsMax) + 1;
     while (this.open.has(this.#lastId));
@@ -123,7 +123,7 @@ export class Session {
     this.connection?.throttle();
   }
 
-  /** Goes on with one that an earlier process has begun. */
+  /** Reopens an exchange from an earlier process. */
   restore(exchange: Exchange): void {
     this.#lastId = exchange.packet.packetId;
     this.open.set(this.#lastId, exchange);

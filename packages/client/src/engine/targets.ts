@@ -1,17 +1,17 @@
 /**
- * Where to connect next: the URLs that were given, in turn, and those that a server refers to. It
- * never leads from an encrypted connection to one that is not.
+ * Picks the next URL: the given ones in rotation, or a server's redirect. A redirect never leads
+ * from an encrypted connection to an unencrypted one.
  */
 import * as limits from '../limits.ts';
 import { parseUrl } from '../portable.ts';
 
 export class Targets {
-  /** The one in turn first. */
+  /** The URLs, rotated so that the current one is first. */
   readonly #urls: URL[];
-  /** Where a server sent us for the time being. */
-  #detour: URL | undefined;
-  /** References followed, and URLs given up, since the last rest. */
-  #hops = 0;
+  /** The target of a temporary redirect. */
+  #redirect: URL | undefined;
+  /** Redirects followed since the last reset. */
+  #redirects = 0;
   #tried = 0;
 
   /** @param urls at least one */
@@ -20,44 +20,44 @@ export class Targets {
   }
 
   get current(): URL {
-    return this.#detour ?? this.#urls[0];
+    return this.#redirect ?? this.#urls[0];
   }
 
-  /** Gives the current one up. @returns false when each has been tried since the last rest */
+  /** Moves to the next URL. @returns false if all have been tried since the last reset */
   advance(): boolean {
-    this.#detour = undefined;
+    this.#redirect = undefined;
     this.#urls.push(this.#urls.shift()!);
     this.#tried += 1;
     return this.#tried < this.#urls.length;
   }
 
   /**
-   * Goes where the server refers to, or returns false: it is no address, less secure, or too far.
-   * @param isMoved for good: the new address replaces the old one
+   * Follows a redirect. Returns false if it is invalid, less secure, or one too many.
+   * @param isMoved whether the new address replaces the old one permanently
    */
   follow(reference: string, isMoved: boolean): boolean {
     const url = referredTo(reference, this.current);
-    if (url === undefined || this.#hops >= limits.serverReferencesMax) return false;
-    this.#hops += 1;
-    this.#detour = url;
+    if (url === undefined || this.#redirects >= limits.serverReferencesMax) return false;
+    this.#redirects += 1;
+    this.#redirect = url;
     if (isMoved) this.#urls[0] = url;
     return true;
   }
 
-  /** A pause, or a connection that stood: all may be tried anew. */
-  rest(): void {
-    this.#hops = 0;
+  /** Resets the counters, after a delay or a stable connection. */
+  reset(): void {
+    this.#redirects = 0;
     this.#tried = 0;
   }
 }
 
-/** The first acceptable one of the addresses, `host:port` or URLs, with spaces between. */
+/** The first acceptable address in a space-separated list of URLs or `host:port`. */
 function referredTo(reference: string, from: URL): URL | undefined {
   const { protocol, username, password, pathname, search } = from;
   for (const address of reference.split(' ')) {
     const isUrl = address.includes('://');
     const url = parseUrl(isUrl ? address : `${protocol}//${address}${pathname}${search}`);
-    // under other schemes anybody may read along
+    // A redirect may change the scheme only to an encrypted one.
     const isSafe = (to: string): boolean =>
       to === protocol || /^(mqtts|wss|tls|ssl|https):$/.test(to);
     if (url?.hostname && isSafe(url.protocol)) return Object.assign(url, { username, password });

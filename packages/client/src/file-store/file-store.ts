@@ -3,8 +3,8 @@ import { systemRandom } from '@godwit/runtime';
 import type { SessionStore } from '../journal/journal.ts';
 
 /**
- * Keeps one client's session in `directory`, which is made when it is missing. What is stored
- * survives a crash and a power cut; a second process is refused.
+ * Stores one client's session in `directory`, which is created if necessary. The data survives a
+ * crash or power cut. A second process cannot open the store.
  *
  * ```ts
  * const client = createClient('mqtt://127.0.0.1', {
@@ -16,7 +16,7 @@ import type { SessionStore } from '../journal/journal.ts';
 export function fileStore(directory: string): SessionStore {
   return {
     async open(session, onFailure) {
-      // loaded when it is needed, as most programs have no store
+      // Loaded on demand, because most programs have no store.
       const [{ tableStore }, { FileTable }] = await Promise.all([
         import('../store/table-store.ts'),
         import('./file-table.ts'),

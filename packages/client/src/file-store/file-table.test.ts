@@ -107,7 +107,7 @@ test('a log of another format is refused', async t => {
   header.writeUInt32LE(2, 4);
   header.writeUInt32LE(crc32(header.subarray(0, 12)), 12);
   await writeFile(path, header);
-  await assert.rejects(keysIn(directory), /session\.log: of format 2; expected 1$/);
+  await assert.rejects(keysIn(directory), /session\.log: the log has format 2; expected 1$/);
   await writeFile(path, 'something else entirely');
   await assert.rejects(keysIn(directory), /session\.log: not a session log$/);
 });

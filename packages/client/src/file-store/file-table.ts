@@ -1,6 +1,6 @@
 /**
- * A session's table in a directory: a log of batches, rewritten when most of it is outdated. One
- * process at a time.
+ * Stores a session's table in a directory, as a log of batches. The log is compacted when most of
+ * it is outdated. Only one process can open it.
  */
 import { mkdir, open, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -10,12 +10,12 @@ import { lockStore } from './lock-store.ts';
 import { LogFile, type OpenFile } from './log-file.ts';
 import { changeHeadBytes } from './log-format.ts';
 
-/** A log smaller than this is left alone. */
+/** A smaller log is never compacted. */
 const compactBytesMin = 1024 * 1024;
-/** Values are copied in runs of about so many bytes. */
+/** Approximate bytes copied per step of a compaction. */
 const runBytes = 1024 * 1024;
 
-interface Place {
+interface Location {
   readonly at: number;
   readonly size: number;
 }
@@ -24,7 +24,7 @@ export class FileTable implements StoreTable {
   readonly #directory: string;
   readonly #random: Random;
   readonly #openFile: OpenFile;
-  #places: Map<number, Place>;
+  #locations: Map<number, Location>;
   /** Bytes of the log that are not outdated. */
   #liveBytes: number;
   #log: LogFile | null;
@@ -35,7 +35,7 @@ export class FileTable implements StoreTable {
     this.#directory = directory;
     this.#random = random;
     this.#openFile = openFile;
-    this.#places = new Map();
+    this.#locations = new Map();
     this.#liveBytes = 0;
     this.#log = null;
     this.#unlock = null;
@@ -61,7 +61,7 @@ export class FileTable implements StoreTable {
       let at = await this.#log!.append(changes);
       for (const [key, value] of changes) {
         at += changeHeadBytes;
-        this.#place(key, value, at);
+        this.#index(key, value, at);
         at += value?.length ?? 0;
       }
       if (this.#log!.size > Math.max(compactBytesMin, 2 * this.#liveBytes)) await this.#compact();
@@ -91,13 +91,13 @@ export class FileTable implements StoreTable {
   }
 
   async #load(): Promise<[number, Uint8Array][]> {
-    this.#places = new Map();
+    this.#locations = new Map();
     this.#liveBytes = 0;
     this.#isBroken = false;
     const values = new Map<number, Uint8Array>();
     try {
       this.#log = await LogFile.open(this.#path, this.#openFile, (key, value, at) => {
-        this.#place(key, value, at);
+        this.#index(key, value, at);
         if (value === null) values.delete(key);
         else values.set(key, new Uint8Array(value));
       });
@@ -110,27 +110,27 @@ export class FileTable implements StoreTable {
     return [...values].sort(([a], [b]) => a - b);
   }
 
-  #place(key: number, value: Uint8Array | null, at: number): void {
-    const outdated = this.#places.get(key);
+  #index(key: number, value: Uint8Array | null, at: number): void {
+    const outdated = this.#locations.get(key);
     if (outdated !== undefined) this.#liveBytes -= changeHeadBytes + outdated.size;
     if (value === null) {
-      this.#places.delete(key);
+      this.#locations.delete(key);
       return;
     }
-    this.#places.set(key, { at, size: value.length });
+    this.#locations.set(key, { at, size: value.length });
     this.#liveBytes += changeHeadBytes + value.length;
   }
 
-  /** Copies what is not outdated to a new log, and puts that in place of the old one. */
+  /** Copies the live values to a new log, which replaces the old one. */
   async #compact(): Promise<void> {
     const log = await LogFile.create(this.#newPath, this.#openFile, this.#random.uint32());
     try {
-      const places = [...this.#places].sort(([, a], [, b]) => a.at - b.at);
-      for (let from = 0; from < places.length; ) {
-        const start = places[from][1].at;
+      const locations = [...this.#locations].sort(([, a], [, b]) => a.at - b.at);
+      for (let from = 0; from < locations.length; ) {
+        const start = locations[from][1].at;
         let to = from + 1;
-        while (to < places.length && endOf(places[to][1]) <= start + runBytes) to += 1;
-        await this.#copy(places.slice(from, to), log);
+        while (to < locations.length && endOf(locations[to][1]) <= start + runBytes) to += 1;
+        await this.#copy(locations.slice(from, to), log);
         from = to;
       }
     } catch (error) {
@@ -140,24 +140,24 @@ export class FileTable implements StoreTable {
     await this.#replace(log);
   }
 
-  async #copy(places: readonly (readonly [number, Place])[], log: LogFile): Promise<void> {
-    const start = places[0][1].at;
-    const length = endOf(places[places.length - 1][1]) - start;
+  async #copy(locations: readonly (readonly [number, Location])[], log: LogFile): Promise<void> {
+    const start = locations[0][1].at;
+    const length = endOf(locations[locations.length - 1][1]) - start;
     const bytes = await this.#log!.read(start, length);
-    if (bytes.length < length) throw new Error(`ends before byte ${start + length}`);
+    if (bytes.length < length) throw new Error(`the log ends before byte ${start + length}`);
     const changes = new Map<number, Uint8Array>();
-    for (const [key, place] of places) {
-      changes.set(key, bytes.subarray(place.at - start, endOf(place) - start));
+    for (const [key, location] of locations) {
+      changes.set(key, bytes.subarray(location.at - start, endOf(location) - start));
     }
     let at = await log.append(changes);
-    for (const [key, { size }] of places) {
+    for (const [key, { size }] of locations) {
       at += changeHeadBytes;
-      this.#places.set(key, { at, size });
+      this.#locations.set(key, { at, size });
       at += size;
     }
   }
 
-  /** The log that was written last takes the place of the one before. */
+  /** Makes a newly written log the current one. */
   async #replace(log: LogFile): Promise<void> {
     const old = this.#log;
     this.#log = log;
@@ -167,7 +167,7 @@ export class FileTable implements StoreTable {
   }
 
   async #syncDirectory(): Promise<void> {
-    // Windows has no such call; NTFS keeps its directories in a journal
+    // Windows cannot sync a directory; NTFS journals directory changes.
     if (process.platform === 'win32') return;
     const directory = await open(this.#directory, 'r');
     try {
@@ -178,6 +178,6 @@ export class FileTable implements StoreTable {
   }
 }
 
-function endOf({ at, size }: Place): number {
+function endOf({ at, size }: Location): number {
   return at + size;
 }

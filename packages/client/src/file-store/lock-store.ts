@@ -1,6 +1,7 @@
 /**
  * Keeps a second process out of a store's directory. The file lock needs `node:sqlite`, which Node
- * 20 lacks, so every version of Node also claims a name that the kernel frees when the process ends.
+ * 20 lacks, so every version of Node also claims a name that the kernel frees when the process
+ * ends.
  */
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';

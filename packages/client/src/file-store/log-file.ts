@@ -1,6 +1,6 @@
 /**
- * One log file: reads what it holds, and appends a record a batch, synced before it counts. A torn
- * end is cut off; any other damage is an error that says where.
+ * Reads a log file and appends one synced record per batch. A torn last record is cut off. Any
+ * other damage is an error that names the offset.
  */
 import type { FileHandle, open } from 'node:fs/promises';
 import type { StoreChanges } from '../store/store-table.ts';
@@ -11,7 +11,7 @@ import {
   fileHeaderBytes,
   forEachChange,
   hasRecord,
-  isSound,
+  hasValidChecksum,
   type RecordHeader,
   recordHeaderAt,
   recordHeaderBytes,
@@ -20,7 +20,7 @@ import {
 /** Opens a file, as `open` of `node:fs/promises` does. */
 export type OpenFile = typeof open;
 
-/** What a record changes, and where in the file the value begins. */
+/** Gets one change and the file offset of its value. */
 export type VisitChange = (key: number, value: Buffer | null, valueAt: number) => void;
 
 export class LogFile {
@@ -36,7 +36,7 @@ export class LogFile {
     this.#end = fileHeaderBytes;
   }
 
-  /** A new, empty one, in place of any that was there. */
+  /** Creates an empty log, replacing any existing file. */
   static async create(path: string, openFile: OpenFile, salt: number): Promise<LogFile> {
     const log = new LogFile(path, await openFile(path, 'w+', 0o600), salt);
     await log.#closeOnFailure(async () => {
@@ -47,8 +47,8 @@ export class LogFile {
   }
 
   /**
-   * Opens one that exists, and shows its changes in their order.
-   * @throws Error with path and offset when it is damaged
+   * Opens an existing log and visits its changes in order.
+   * @throws Error with path and offset if the log is damaged
    */
   static async open(path: string, openFile: OpenFile, visit: VisitChange): Promise<LogFile> {
     const log = new LogFile(path, await openFile(path, 'r+'), 0);
@@ -61,7 +61,7 @@ export class LogFile {
     return this.#end;
   }
 
-  /** Appends a record. @returns where its body begins */
+  /** Appends a record. @returns the offset of its body */
   async append(changes: StoreChanges): Promise<number> {
     const record = encodeRecord(changes, this.#salt);
     const at = this.#end;
@@ -71,7 +71,7 @@ export class LogFile {
     return at + recordHeaderBytes;
   }
 
-  /** The bytes from `at` on; fewer at the file's end. */
+  /** Reads `length` bytes at offset `at`, or fewer at the end of the file. */
   async read(at: number, length: number): Promise<Buffer> {
     const bytes = Buffer.allocUnsafe(length);
     let done = 0;
@@ -116,15 +116,15 @@ export class LogFile {
     }
   }
 
-  /** Null when it is not all there, or not as it was written. */
+  /** Reads a record's body; null if it is incomplete or fails its checksum. */
   async #body(at: number, header: RecordHeader, size: number): Promise<Buffer | null> {
     const bodyAt = at + recordHeaderBytes;
     if (bodyAt + header.bodyBytes > size) return null;
     const body = await this.read(bodyAt, header.bodyBytes);
-    return isSound(body, header) ? body : null;
+    return hasValidChecksum(body, header) ? body : null;
   }
 
-  /** A record is begun when the one before is stored: only the last one can be torn. */
+  /** Cuts off a torn record. Only the last can be torn, because each is synced before the next. */
   async #cut(at: number, size: number): Promise<void> {
     if (hasRecord(await this.read(at + 1, size - at - 1), this.#salt)) {
       throw new Error(`${this.#path}: damaged at byte ${at}`);

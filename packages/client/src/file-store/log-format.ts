@@ -1,12 +1,12 @@
 /**
- * How a session's log lies in its file: a header, then one record a batch. Each file has a secret of
- * its own in the checksums of its record headers, so that no payload can look like a record.
+ * The format of a session log: a header, then one record per batch. Each file salts the checksums
+ * of its record headers with its own secret, so that no payload can pass for a record.
  *
  *     file     magic u32, format u32, salt u32, checksum u32
  *     record   magic u32, body bytes u32, checksum of the body u32, salted checksum u32, body
  *     body     changes: key f64, value bytes u32 (or 'removed'), value
  *
- * Numbers are little-endian, checksums CRC-32.
+ * Numbers are little-endian; checksums are CRC-32.
  */
 import { crc32 } from 'node:zlib';
 import type { StoreChanges } from '../store/store-table.ts';
@@ -18,7 +18,7 @@ const removed = 0xffff_ffff;
 
 export const fileHeaderBytes = 16;
 export const recordHeaderBytes = 16;
-/** What a change takes besides its value. */
+/** The size of a change without its value. */
 export const changeHeadBytes = 12;
 
 export interface RecordHeader {
@@ -35,7 +35,7 @@ export function encodeFileHeader(salt: number): Buffer {
   return bytes;
 }
 
-/** The file's salt. @throws RangeError when it is no such file, or of another format */
+/** Returns the file's salt. @throws RangeError if the file is not a session log in this format */
 export function decodeFileHeader(bytes: Buffer): number {
   if (bytes.length < fileHeaderBytes || bytes.readUInt32LE(0) !== fileMagic) {
     throw new RangeError('not a session log');
@@ -44,11 +44,10 @@ export function decodeFileHeader(bytes: Buffer): number {
     throw new RangeError('damaged at byte 0');
   }
   const found = bytes.readUInt32LE(4);
-  if (found !== format) throw new RangeError(`of format ${found}; expected ${format}`);
+  if (found !== format) throw new RangeError(`the log has format ${found}; expected ${format}`);
   return bytes.readUInt32LE(8);
 }
 
-/** A record of these changes. */
 export function encodeRecord(changes: StoreChanges, salt: number): Buffer {
   let bodyBytes = 0;
   for (const value of changes.values()) bodyBytes += changeHeadBytes + (value?.length ?? 0);
@@ -67,7 +66,7 @@ export function encodeRecord(changes: StoreChanges, salt: number): Buffer {
   return bytes;
 }
 
-/** The header of the record that begins at `at`; null when none does. */
+/** Decodes the record header at offset `at`; null if there is no valid one. */
 export function recordHeaderAt(bytes: Buffer, at: number, salt: number): RecordHeader | null {
   if (at + recordHeaderBytes > bytes.length || bytes.readUInt32LE(at) !== recordMagic) return null;
   if (crc32(bytes.subarray(at, at + 12), salt) !== bytes.readUInt32LE(at + 12)) return null;
@@ -84,7 +83,7 @@ export function hasRecord(bytes: Buffer, salt: number): boolean {
   return false;
 }
 
-/** Shows each change of a sound body, and where in it its value begins. */
+/** Visits each change of a verified body, with the offset of its value in that body. */
 export function forEachChange(
   body: Buffer,
   visit: (key: number, value: Buffer | null, valueAt: number) => void,
@@ -101,6 +100,6 @@ export function forEachChange(
   }
 }
 
-export function isSound(body: Buffer, { bodyChecksum }: RecordHeader): boolean {
+export function hasValidChecksum(body: Buffer, { bodyChecksum }: RecordHeader): boolean {
   return crc32(body) === bodyChecksum;
 }

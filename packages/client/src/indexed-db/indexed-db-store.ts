@@ -5,16 +5,15 @@ import type { IdbFactory, LockManager } from './indexed-db.ts';
 import { IndexedDbTable } from './indexed-db-table.ts';
 
 /**
- * Keeps one client's session in the database `name`, which is made when it is missing. A second
- * page or worker of the same origin is refused as long as it is open.
+ * Stores one client's session in the database `name`, which is created if necessary. While it is
+ * open, no other page or worker of the origin can open it.
  *
  * ```ts
  * const client = createClient('wss://broker.example/mqtt', {
  *   session: { expiryMs: 'never', store: indexedDbStore('meter-7') },
  * });
  * ```
- * @throws TypeError without IndexedDB and Web Locks; browsers have both for pages of `https:` and of
- *   the machine itself
+ * @throws TypeError without IndexedDB and Web Locks; browsers have both on `https:` and localhost
  */
 export function indexedDbStore(name: string): SessionStore {
   const { indexedDB, navigator } = globalThis as {
@@ -22,7 +21,9 @@ export function indexedDbStore(name: string): SessionStore {
     navigator?: { locks?: LockManager };
   };
   if (indexedDB === undefined || navigator?.locks === undefined) {
-    throw new TypeError('a store needs IndexedDB and Web Locks, which are missing here');
+    throw new TypeError(
+      'a store needs IndexedDB and Web Locks, which browsers offer on https and localhost',
+    );
   }
   return tableStore(new IndexedDbTable(name, indexedDB, navigator.locks));
 }

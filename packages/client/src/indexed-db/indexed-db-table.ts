@@ -1,4 +1,4 @@
-/** A session's table in a database of the browser: one entry a record, one transaction a batch. */
+/** Stores a session's table in IndexedDB: one record per entry, one transaction per batch. */
 import type { StoreChanges, StoreTable } from '../store/store-table.ts';
 import type {
   IdbDatabase,
@@ -46,7 +46,7 @@ export class IndexedDbTable implements StoreTable {
 
   write(changes: StoreChanges): Promise<void> {
     return new Promise((resolve, reject) => {
-      // without 'strict' the browser may say that it is done before it is on the disk
+      // Without 'strict', the browser may report success before the data is on disk.
       const options = { durability: 'strict' } as const;
       const transaction = this.#database!.transaction(entries, 'readwrite', options);
       transaction.oncomplete = () => resolve();
@@ -68,7 +68,7 @@ export class IndexedDbTable implements StoreTable {
     return resultOf(request);
   }
 
-  /** Held until the function given is called, or the page is gone. */
+  /** Takes the lock. It is held until the returned function is called or the page closes. */
   #lock(): Promise<() => void> {
     return new Promise((resolve, reject) => {
       const name = `godwit session ${this.#name}`;

@@ -1,4 +1,4 @@
-/** As much of the browser's IndexedDB and Web Locks as a table of bytes needs. Types only. */
+/** The parts of IndexedDB and Web Locks that the store uses. Types only. */
 
 export interface IdbRequest<T> {
   readonly result: T;

@@ -1,6 +1,6 @@
 /**
- * What the session asks of a store that outlives the process: it is told of every change before
- * the server can see it, and gives the session back at the next start. Types only.
+ * The interface between a session and its persistent store. The store records each change before
+ * the server can see it, and restores the session at the next start. Types only.
  */
 
 import type { ConnectPacket } from '@godwit/protocol/client';
@@ -9,41 +9,38 @@ import type { MqttError } from '../errors.ts';
 import type { Publication } from './publication.ts';
 
 export interface StoredSession {
-  /** False when no server has accepted it yet. */
+  /** Whether a server has ever accepted the session. */
   readonly isKnown: boolean;
-  /** As they were when the process ended, in the order of the log. */
+  /** The unfinished messages of the earlier process, in order. */
   readonly messages: readonly Publication[];
-  /** Identifiers of QoS 2 messages that were passed on, and not released by the server yet. */
+  /** Identifiers of delivered QoS 2 messages that still await PUBREL. */
   readonly inbound: readonly number[];
 }
 
-/**
- * Writes the session down. Changes are gathered and written in batches, in their order: what a
- * crash leaves is what the session was at one moment.
- */
+/** Records the session's changes in ordered batches, so a crash leaves a consistent snapshot. */
 export interface Journal {
   /**
-   * A message enters the log; a call that waits until it is stored is answered then. The changes
-   * below are nothing to a message that did not.
-   * @throws RangeError when it cannot be encoded
+   * Stores a message, then resolves a `publish` with `until: 'stored'`. The other methods ignore
+   * messages that were never added.
+   * @throws RangeError if the message cannot be encoded
    */
   add(publication: Publication): void;
-  /** It is about to be sent for the first time; one of QoS 0 is thereby over. */
+  /** Records that a message is about to be sent for the first time. A QoS 0 message is removed. */
   sent(publication: Publication): void;
-  /** The server has taken it over, of QoS 2: PUBREL is owed. */
+  /** Records the PUBREC of a QoS 2 message, so that PUBREL is sent next. */
   received(publication: Publication): void;
-  /** It is to be sent as a new message. */
+  /** Records that a message must be sent as a new one. */
   unsent(publication: Publication): void;
-  /** It is over. */
+  /** Removes a finished message. */
   remove(publication: Publication): void;
-  /** A QoS 2 message of this identifier was passed on, and is not to be again. */
+  /** Records that the QoS 2 message with this identifier must not be delivered again. */
   remember(packetId: number): void;
   forget(packetId: number): void;
-  /** The server knows the session by this name. */
+  /** Records the session's client id. */
   name(clientId: string): void;
-  /** Calls once all changes so far are stored; at once if they are. Never after a failure. */
+  /** Calls back as soon as all changes so far are stored; never after a failure. */
   whenStored(call: () => void): void;
-  /** Stores what is not stored yet, and lets the store go. @throws MqttError 'store-failed' */
+  /** Stores pending changes and releases the store. @throws MqttError 'store-failed' */
   close(): Promise<void>;
 }
 
@@ -53,18 +50,18 @@ export interface StoreOwner {
   readonly connect: ConnectPacket;
   journal: Journal | undefined;
   /** Makes the next connection resume the session of this client id. */
-  goOn(clientId: string): void;
+  resumeAs(clientId: string): void;
 }
 
 /**
- * Keeps one session beyond the process: `fileStore` of the entry `./node`, `indexedDbStore` of
- * `./indexed-db`, or one of your own by `tableStore` of `./store`.
+ * Keeps one session across restarts. Use `fileStore` from `./node`, `indexedDbStore` from
+ * `./indexed-db`, or build your own with `tableStore` from `./store`.
  */
 export interface SessionStore {
   /**
-   * Takes the store, for one client at a time, and gives `session` its journal.
-   * @param onFailure called at most once, when changes cannot be stored
-   * @throws MqttError 'store-failed' when it is in use, damaged, or out of reach
+   * Opens the store exclusively and sets `session.journal`.
+   * @param onFailure called at most once, if changes cannot be stored
+   * @throws MqttError 'store-failed' if the store is in use, damaged or unreachable
    */
   open(session: StoreOwner, onFailure: (error: MqttError) => void): Promise<StoredSession>;
 }

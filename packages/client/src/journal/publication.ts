@@ -1,11 +1,11 @@
-/** One published message on its way: what it is, how far it has come, and who waits for it. */
+/** A published message with its delivery state and its pending call. */
 
 import type { AcknowledgementPacket, PublishPacket } from '@godwit/protocol/client';
 import type { Timer } from '@godwit/runtime';
 import type { PublishResult, Until } from '../call-options.ts';
 import type { Line } from '../line.ts';
 
-/** The calls that wait for it. */
+/** The pending `publish` call. */
 interface Waiter {
   resolve(result: PublishResult): void;
   reject(error: unknown): void;
@@ -15,23 +15,23 @@ export const success: PublishResult = { reasonCode: 0 };
 
 export class Publication {
   declare readonly packet: PublishPacket;
-  /** When its lifetime ends, on the monotonic clock; Infinity where it has no end. */
+  /** When the message expires, on the monotonic clock; Infinity for never. */
   declare readonly expiresAt: number;
   declare readonly until: Until;
-  /** Undefined when nobody waits for it any longer. */
+  /** The pending call; undefined once the caller has given up. */
   declare waiter: Waiter | undefined;
-  /** It was sent on some connection: the server may have it. */
+  /** Whether the message was ever sent, so that the server may have it. */
   wasSent = false;
-  /** Where it waits, or is on its way on this connection. */
+  /** The queue that holds the message now. */
   line: Line<Publication> | undefined;
-  /** For when it waits too long. */
+  /** Fails the message if it expires while waiting. */
   timer: Timer | undefined;
   isSettled = false;
-  /** Its promise is resolved: what becomes of it is told otherwise. */
+  /** Whether `publish` has already resolved. A failure then raises 'undelivered'. */
   isAnswered = false;
-  /** Its place in the store's log, from 1 on; 0 while it is not in there. */
+  /** The position in the store's log, from 1; 0 if the message is not stored. */
   sequence = 0;
-  /** PUBREC of a QoS 2 message: the server's word on it, which PUBCOMP only confirms. */
+  /** The PUBREC of a QoS 2 message. It carries the result; PUBCOMP only confirms it. */
   received: AcknowledgementPacket | undefined;
 
   constructor(packet: PublishPacket, expiresAt: number, until: Until, waiter?: Waiter) {
@@ -41,12 +41,12 @@ export class Publication {
     this.waiter = waiter;
   }
 
-  /** Bytes of topic and payload, near enough. */
+  /** Approximate bytes of topic and payload. */
   get size(): number {
     return this.packet.topic.length + this.packet.payload.length;
   }
 
-  /** Its caller has waited long enough. */
+  /** Resolves `publish` before the exchange has ended. */
   answer(): void {
     if (this.isSettled) return;
     this.isAnswered = true;

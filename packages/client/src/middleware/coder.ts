@@ -1,4 +1,4 @@
-/** The runtime's compression: node:zlib where there is one, else the streams of the web. */
+/** The platform's compression: `node:zlib` if available, otherwise web streams. */
 
 export const encodings = ['gzip', 'deflate', 'zstd'] as const;
 export type Encoding = (typeof encodings)[number];
@@ -12,10 +12,10 @@ export interface Coder {
 type Zlib = typeof import('node:zlib');
 
 const { process } = globalThis as { process?: { getBuiltinModule?(id: string): unknown } };
-// asked for by name, so that bundles for browsers do without it
+// Loaded at run time, so that browser bundles leave it out.
 const zlib = process?.getBuiltinModule?.('node:zlib') as Zlib | undefined;
 
-/** @returns undefined when this runtime has none for it */
+/** @returns undefined if the platform lacks the encoding */
 export function coder(encoding: Encoding): Coder | undefined {
   if (!encodings.includes(encoding)) return undefined;
   return zlib === undefined ? webCoder(encoding) : nodeCoder(zlib, encoding);
@@ -26,7 +26,7 @@ type Expand = (bytes: Uint8Array, options: { maxOutputLength: number }, done: Do
 function nodeCoder(zlib: Zlib, encoding: Encoding): Coder | undefined {
   const compress = { gzip: zlib.gzip, deflate: zlib.deflate, zstd: zlib.zstdCompress }[encoding];
   const expand = { gzip: zlib.gunzip, deflate: zlib.inflate, zstd: zlib.zstdDecompress }[encoding];
-  // not every version of Node has Zstandard
+  // Not every version of Node has Zstandard.
   if (compress === undefined || expand === undefined) return undefined;
   return {
     compress: bytes => called(done => compress(bytes, done)),
@@ -61,14 +61,15 @@ async function through(
   bytesMax: number,
 ): Promise<Uint8Array> {
   const writer = writable.getWriter();
-  // a failure to write fails the reading, too
+  // A write error also fails the read, which reports it.
   writer.write(new Uint8Array(bytes)).catch(() => {});
   writer.close().catch(() => {});
   const chunks: Uint8Array[] = [];
   let length = 0;
   for await (const chunk of readable as AsyncIterable<Uint8Array>) {
     length += chunk.length;
-    if (length > bytesMax) throw new RangeError(`more than ${bytesMax} bytes`);
+    if (length > bytesMax)
+      throw new RangeError(`the payload expands to more than ${bytesMax} bytes`);
     chunks.push(chunk);
   }
   const whole = new Uint8Array(length);

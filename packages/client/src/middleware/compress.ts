@@ -1,6 +1,6 @@
 /**
- * Compresses payloads above a threshold, and says so in a user property; whoever does not know it
- * sees the compressed bytes. What is received is expanded up to a bound.
+ * Compresses payloads above a threshold and marks them with a user property. Clients without this
+ * middleware see the compressed bytes. Received payloads are expanded up to a bound.
  */
 import { type PublishProperties, payloadFormatInvalid } from '@godwit/protocol/client';
 import type { UserProperties } from '../call-options.ts';
@@ -9,22 +9,22 @@ import { coder, type Encoding } from './coder.ts';
 import { InOrder } from './in-order.ts';
 import type { Middleware, OutboundMessage } from './middleware.ts';
 
-/** Its value is the encoding. */
+/** The user property that names the encoding. */
 const encodingProperty = 'content-encoding';
-/** Present, with this value, when the payload is UTF-8 text once it is expanded. */
+/** The user property that marks the expanded payload as UTF-8 text. */
 const formatProperty: readonly [string, string] = ['content-format', 'utf-8'];
 const utf8 = new TextEncoder();
 
 export interface CompressOptions {
   /** Zstandard needs Node, at both ends. Default: 'gzip'. */
   encoding?: Encoding;
-  /** Payload bytes from which on it is tried. Default: 1,024. */
+  /** The smallest payload to compress, in bytes. Default: 1,024. */
   thresholdBytes?: number;
   /** Bytes that a received payload may expand to; a larger one is refused. Default: 16 MiB. */
   expandedBytesMax?: number;
   /**
-   * Payload bytes being worked on, in each direction. Beyond it `publish` rejects with code
-   * 'queue-full', and received messages of QoS 0 are dropped. Default: 64 MiB.
+   * Upper bound on payload bytes being processed in each direction. Beyond it, `publish` rejects
+   * with code 'queue-full' and received QoS 0 messages are dropped. Default: 64 MiB.
    */
   pendingBytesMax?: number;
 }
@@ -36,14 +36,14 @@ export interface Compress extends Middleware {
   readonly expanded: number;
   /** Messages received and refused (0x99): damaged, or too large when expanded. */
   readonly invalid: number;
-  /** Messages of QoS 0 received and dropped, with too much under way. */
+  /** Received QoS 0 messages dropped at `pendingBytesMax`. */
   readonly dropped: number;
 }
 
 /**
- * A middleware that compresses. Give it to each client that is to read such messages; messages of
- * 3.x, which have no user properties, stay as they are. Order is kept.
- * @throws RangeError for options that make no sense, and an encoding that is not to be had here
+ * A middleware that compresses payloads and keeps their order. Receivers need it too. MQTT 3.x has
+ * no user properties, so its messages stay uncompressed.
+ * @throws RangeError for invalid options, or an encoding that the platform lacks
  */
 export function compress(options: CompressOptions = {}): Compress {
   return new Compressing(options);
@@ -65,7 +65,9 @@ class Compressing implements Compress {
     const { encoding = 'gzip', thresholdBytes = 1_024 } = options;
     const { expandedBytesMax = 16_777_216, pendingBytesMax = 67_108_864 } = options;
     if (coder(encoding) === undefined) {
-      throw new RangeError(`encoding is ${encoding}; expected one that this runtime has`);
+      throw new RangeError(
+        `encoding is ${encoding}; expected gzip, deflate or zstd, if this platform supports it`,
+      );
     }
     this.compressed = 0;
     this.expanded = 0;
@@ -87,7 +89,7 @@ class Compressing implements Compress {
       bytes.length < this.#thresholdBytes ||
       propertyOf(options.userProperties, encodingProperty) !== undefined;
     if (isPlain && this.#outbound.isIdle) return next(message);
-    // one message is always taken
+    // A single message is accepted whatever its size.
     if (!this.#outbound.isIdle && this.#outbound.bytes + bytes.length > this.#pendingBytesMax) {
       const text = `${this.#outbound.bytes} bytes are being compressed`;
       return Promise.reject(PublishError.from(new MqttError('queue-full', text), 'no'));
@@ -106,7 +108,7 @@ class Compressing implements Compress {
       return;
     }
     const { length } = message.payload;
-    // the server keeps the others within our Receive Maximum
+    // Receive Maximum already bounds QoS 1 and 2.
     if (message.qos === 0 && this.#inbound.bytes + length > this.#pendingBytesMax) {
       this.dropped += 1;
       message.finish(0x97);
@@ -122,7 +124,7 @@ class Compressing implements Compress {
       if (expanded !== undefined) {
         this.expanded += 1;
         message.payload = expanded;
-        message.properties = asBefore(message.properties);
+        message.properties = originalProperties(message.properties);
       }
       next();
     });
@@ -145,8 +147,8 @@ class Compressing implements Compress {
   }
 }
 
-/** What a message said before it was compressed. */
-function asBefore(properties: PublishProperties): PublishProperties {
+/** Restores the properties that a message had before compression. */
+function originalProperties(properties: PublishProperties): PublishProperties {
   const { userProperties = [] } = properties;
   const isText = propertyOf(userProperties, formatProperty[0]) === formatProperty[1];
   return {

@@ -1,8 +1,8 @@
-/** Lets work on messages overlap, and what follows it happen in the order in which it began. */
+/** Runs work on messages concurrently, but passes on the results in the original order. */
 import { withResolvers } from '../portable.ts';
 
 export class InOrder {
-  /** Bytes that are being worked on, as far as the callers say. */
+  /** Bytes being processed, as reported by the callers. */
   bytes: number;
   #tail: Promise<void> | undefined;
 
@@ -11,19 +11,19 @@ export class InOrder {
     this.#tail = undefined;
   }
 
-  /** Nothing is under way: what needs no work may go at once. */
+  /** Whether no work is pending, so that a message that needs none may skip the queue. */
   get isIdle(): boolean {
     return this.#tail === undefined;
   }
 
-  /** Calls `then` after the work, and after the `then` of all before. */
+  /** Calls `then` when `work` is done and every earlier `then` has run. */
   async run<T, R>(bytes: number, work: T | Promise<T>, then: (done: T) => R): Promise<Awaited<R>> {
     const before = this.#tail;
     const turn = withResolvers<void>();
     this.#tail = turn.promise;
     this.bytes += bytes;
     let result: R;
-    // its failure is looked at in turn
+    // A rejection is handled later, in order.
     const settled = Promise.resolve(work);
     settled.catch(() => {});
     try {

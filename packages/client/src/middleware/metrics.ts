@@ -1,4 +1,4 @@
-/** Counts what a client publishes and receives, and writes it down as Prometheus reads it. */
+/** Counts a client's messages and formats the counters for Prometheus. */
 import type { Middleware } from './middleware.ts';
 
 export interface Metrics extends Middleware {
@@ -12,13 +12,16 @@ export interface Metrics extends Middleware {
   /** Messages received, by QoS. */
   readonly received: readonly [number, number, number];
   readonly receivedBytes: number;
-  /** Messages received of QoS 1 and 2 that were refused, by `nack` or unread. */
+  /** Received QoS 1 and 2 messages that were refused, abandoned or never read. */
   readonly refused: number;
-  /** All of it in Prometheus' text format. @param prefix of the names. Default: 'mqtt_client' */
+  /**
+   * Returns all counters in the Prometheus text format.
+   * @param prefix starts each metric name. Default: 'mqtt_client'
+   */
   text(prefix?: string): string;
 }
 
-/** A middleware that counts. Payloads count as this step sees them: see the order of `use`. */
+/** A middleware that counts messages. Payload sizes depend on its position in `use`. */
 export function metrics(): Metrics {
   return new Counting();
 }

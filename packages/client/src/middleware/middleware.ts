@@ -2,7 +2,7 @@
 import type { PublishProperties, QoS } from '@godwit/protocol/client';
 import type { PublishCallOptions, PublishInit, PublishResult } from '../call-options.ts';
 
-/** A message on its way out. */
+/** A message being published. */
 export interface OutboundMessage {
   readonly protocolVersion: 5 | 4 | 3;
   readonly topic: string;
@@ -12,7 +12,7 @@ export interface OutboundMessage {
 
 export type PublishNext = (message: OutboundMessage) => Promise<PublishResult>;
 
-/** A message on its way in, before the subscriptions have it; a step may replace what it carries. */
+/** A received message before delivery. Middleware may replace its payload and properties. */
 export interface InboundMessage {
   readonly topic: string;
   readonly qos: QoS;
@@ -21,27 +21,27 @@ export interface InboundMessage {
   payload: Uint8Array;
   properties: Readonly<PublishProperties>;
   /**
-   * Is done with it instead of passing it on: acknowledges it with 0, or refuses it with a reason
-   * code of PUBACK, 0x80 or above.
+   * Consumes the message instead of passing it on. 0 acknowledges it; a PUBACK reason code of 0x80
+   * or above refuses it.
    */
   finish(reasonCode: number): void;
-  /** Calls `listener` when it is done with: acknowledged, or passed on at QoS 0. */
+  /** Calls `listener` when the message is answered (0x100: abandoned), or delivered at QoS 0. */
   onDone(listener: (reasonCode: number) => void): void;
 }
 
 /**
- * A step around each message. The first of `use` is the outermost: it sees what is published first,
- * and what is received last, so that both ends can list the same steps.
+ * A step around each message. The first step in `use` is the outermost: it sees outgoing messages
+ * first and incoming messages last, so both ends can list the same steps.
  */
 export interface Middleware {
   /**
-   * Around each `publish`: calls `next` once, with this message or one made of it. Messages of one
-   * client have to reach `next` in the order in which they came.
+   * Wraps each `publish`. It must call `next` once, with this message or a changed one, and keep
+   * the order of the client's messages.
    */
   publish?(message: OutboundMessage, next: PublishNext): Promise<PublishResult>;
   /**
-   * Before each message is delivered: calls `next` once, in the order of arrival, now or later, or
-   * else `message.finish`.
+   * Runs before each delivery. It must call either `message.finish`, or `next` once, now or later,
+   * in order of arrival.
    */
   receive?(message: InboundMessage, next: () => void): void;
 }

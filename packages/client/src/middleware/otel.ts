@@ -17,7 +17,7 @@ import type { UserProperties } from '../call-options.ts';
 import type { Middleware } from './middleware.ts';
 
 export interface OtelOptions {
-  /** Default: the global one, for `@godwit/client`. */
+  /** Default: the global tracer named `@godwit/client`. */
   tracer?: Tracer;
 }
 
@@ -30,7 +30,10 @@ export function otel({ tracer }: OtelOptions = {}): Middleware {
   return {
     async publish(message, next) {
       const { topic, payload, options, protocolVersion } = message;
-      const attributes = { ...described(topic, 'send'), 'messaging.mqtt.qos': options.qos ?? 0 };
+      const attributes = {
+        ...spanAttributes(topic, 'send'),
+        'messaging.mqtt.qos': options.qos ?? 0,
+      };
       const span = current().startSpan(
         `send ${topic}`,
         { kind: SpanKind.PRODUCER, attributes: { ...attributes, ...sizeOf(payload) } },
@@ -57,7 +60,7 @@ export function otel({ tracer }: OtelOptions = {}): Middleware {
     },
     receive(message, next) {
       const { topic, qos, properties, payload } = message;
-      const attributes = { ...described(topic, 'process'), 'messaging.mqtt.qos': qos };
+      const attributes = { ...spanAttributes(topic, 'process'), 'messaging.mqtt.qos': qos };
       const span = current().startSpan(
         `process ${topic}`,
         { kind: SpanKind.CONSUMER, attributes: { ...attributes, ...sizeOf(payload) } },
@@ -78,14 +81,14 @@ const getter: TextMapGetter<UserProperties> = {
 };
 
 /**
- * The trace that a received message belongs to, for spans of one's own:
+ * The trace context of a received message, for your own spans:
  * `context.with(traceContext(message), run)`.
  */
 export function traceContext(message: { readonly userProperties?: UserProperties }): Context {
   return propagation.extract(context.active(), message.userProperties ?? [], getter);
 }
 
-function described(topic: string, operation: string): Record<string, string> {
+function spanAttributes(topic: string, operation: string): Record<string, string> {
   return {
     'messaging.system': 'mqtt',
     'messaging.destination.name': topic,

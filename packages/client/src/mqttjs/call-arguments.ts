@@ -1,4 +1,4 @@
-/** What programs hand to the calls of a client, in all the forms that MQTT.js takes it in. */
+/** The arguments of the client's methods, in every form that MQTT.js accepts. */
 
 import type { QoS } from '@godwit/protocol/client';
 import { parseTopicFilter } from '@godwit/protocol/client';
@@ -9,9 +9,9 @@ import { type MqttJsProperties, publishInit } from './properties.ts';
 export interface IClientPublishOptions {
   qos?: QoS;
   retain?: boolean;
-  /** Of MQTT 5.0, and without effect before. */
+  /** Ignored in MQTT 3.x. */
   properties?: MqttJsProperties;
-  /** Without effect: the client knows what it sends again. */
+  /** Ignored: the client sets DUP itself when it resends. */
   dup?: boolean;
   /** Called when a QoS 1 or 2 message is in the outgoing store. */
   cbStorePut?: () => void;
@@ -35,10 +35,10 @@ export interface IClientUnsubscribeProperties {
   properties?: Pick<MqttJsProperties, 'userProperties'>;
 }
 
-/** Filters with the options of each; `resubscribe: true` asks again for those there are. */
+/** Options by filter. `resubscribe: true` also sends filters that are already subscribed. */
 export type ISubscriptionMap = Readonly<Record<string, IClientSubscribeOptions | boolean>>;
 
-/** Of DISCONNECT; MQTT 5.0 only, and without effect before. */
+/** The contents of DISCONNECT. Ignored in MQTT 3.x. */
 export interface IDisconnectOptions {
   reasonCode?: number;
   properties?: {
@@ -51,7 +51,7 @@ export interface IDisconnectOptions {
 export type Filters = string | readonly string[] | ISubscriptionMap;
 export type Payload = string | Uint8Array | null | undefined;
 
-/** @throws TypeError */
+/** @throws TypeError for a payload that is neither a string nor bytes */
 export function payloadOf(message: Payload): string | Uint8Array {
   if (message == null) return '';
   if (typeof message === 'string' || message instanceof Uint8Array) return message;
@@ -65,14 +65,16 @@ export function isForced(filters: Filters): boolean {
 }
 
 /** Every filter with its options. */
-export function wishesOf(
+export function filterEntries(
   filters: Filters,
   options: IClientSubscribeOptions,
 ): [string, IClientSubscribeOptions][] {
   if (typeof filters === 'string') return [[filters, options]];
   if (isList(filters)) return filters.map(filter => [filter, options]);
-  return Object.entries(filters).flatMap(([filter, wish]) =>
-    typeof wish === 'object' ? [[filter, { properties: options.properties, ...wish }]] : [],
+  return Object.entries(filters).flatMap(([filter, filterOptions]) =>
+    typeof filterOptions === 'object'
+      ? [[filter, { properties: options.properties, ...filterOptions }]]
+      : [],
   );
 }
 

@@ -1,4 +1,4 @@
-/** What programs hand over to be called, by MQTT.js's names. Types only. */
+/** The callback types, named as in MQTT.js. Types only. */
 
 import type {
   IAckPacket,
@@ -32,7 +32,9 @@ export type CloseCallback = (error?: Error) => void;
 export type VoidCallback = () => void;
 export type OnCloseCallback = () => void;
 export type StorePutCallback = () => void;
-/** Decides the reason code of PUBACK or PUBREC: `done(code)`, `done(null, code)` or `done(error)`. */
+/**
+ * Decides the reason code of PUBACK or PUBREC: `done(code)`, `done(null, code)` or `done(error)`.
+ */
 export type AckHandler = (
   topic: string,
   payload: MessagePayload,

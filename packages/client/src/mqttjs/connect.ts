@@ -1,13 +1,13 @@
-/** The ways to a client shaped like that of MQTT.js. */
+/** The functions that create an MQTT.js-compatible client. */
 
 import { type IClientOptions, MqttClient } from './mqtt-client.ts';
 import { givenOptions } from './options.ts';
 import { serverUrls, withUrl } from './server-urls.ts';
 
 /**
- * As `connect` of MQTT.js: begins to connect, and returns the client. Without a URL, to where the
- * options say, or to localhost.
- * @throws TypeError, RangeError for options that make no sense, or have no counterpart here
+ * Starts connecting and returns the client. Without a URL it uses the address in the options, or
+ * localhost.
+ * @throws TypeError, RangeError for invalid or unsupported options
  */
 export function connect(
   url?: string | URL | IClientOptions | null,
@@ -25,9 +25,9 @@ export function connect(
 }
 
 /**
- * As `connect`, and resolves with the client once it is connected.
- * @param allowRetries false rejects after the first attempt, whatever ended it
- * @throws the first 'error'
+ * Like `connect`, but resolves with the client once it is connected.
+ * @param allowRetries false rejects if the first attempt fails for any reason
+ * @throws the error of the first 'error' event
  */
 export function connectAsync(
   url?: string | URL | IClientOptions | null,

@@ -1,19 +1,17 @@
 /**
- * What programs find as `client.stream`: there they hear of the errors of a connection, or cut it.
- * The bytes of it they do not get.
+ * `client.stream`: reports a connection's errors and can cut it. It gives no access to the bytes.
  */
 import { MqttError } from '../errors.ts';
 import type { ClientStream, Transport } from '../transport.ts';
 import { Emitter } from './emitter.ts';
 
-/** Of one attempt, and the connection that it leads to. Emits 'error', then 'close'. */
+/** One attempt and the connection that results. Emits 'error', then 'close'. */
 export class ConnectionStream extends Emitter {
-  /** Whether it is over. */
   closed = false;
   readonly #cut: AbortController = new AbortController();
   #stream: ClientStream | undefined;
 
-  /** Opens the connection that this object stands for. */
+  /** Opens the connection. */
   async open(transport: Transport, url: URL, signal: AbortSignal): Promise<ClientStream> {
     // React Native has no AbortSignal.any().
     const abort = (): void => this.#cut.abort(signal.reason);
@@ -31,14 +29,14 @@ export class ConnectionStream extends Emitter {
     return this;
   }
 
-  /** As `destroy`, after what was written before. */
+  /** Like `destroy`, but first sends the bytes already written. */
   end(): this {
     if (this.#stream) this.#stream.end();
     else this.destroy();
     return this;
   }
 
-  /** To be called when the connection, or the attempt, is over; only the first time counts. */
+  /** Reports the end of the connection or attempt. Later calls do nothing. */
   finish(error: Error | undefined): void {
     if (this.closed) return;
     this.closed = true;

@@ -1,4 +1,4 @@
-/** Node's EventEmitter as far as clients need it: there is none in a page. */
+/** A replacement for Node's EventEmitter, which pages lack. */
 
 // biome-ignore lint/suspicious/noExplicitAny: programs say what their listeners take
 export type Listener = (...args: any[]) => void;
@@ -18,9 +18,9 @@ interface Entry {
   readonly isOnce: boolean;
 }
 
-/** As EventEmitter, but for `setMaxListeners`, which has no effect: nobody is warned. */
+/** Works like EventEmitter, but never warns of many listeners; `setMaxListeners` does nothing. */
 export class Emitter<Events = Record<string, Listener>> {
-  /** Lists are replaced, not changed: whoever goes through one is not disturbed. */
+  /** Listeners by event. A list is replaced, never changed, so `emit` can iterate safely. */
   readonly #entries: Map<EventName, readonly Entry[]> = new Map();
 
   on<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this {
@@ -59,7 +59,7 @@ export class Emitter<Events = Record<string, Listener>> {
     return this.#set(event, [{ listener, isOnce: true }, ...this.#of(event)]);
   }
 
-  /** @returns whether anybody listens */
+  /** @returns whether the event has listeners */
   emit(event: EventName, ...args: unknown[]): boolean {
     const entries = this.#of(event);
     for (const { listener, isOnce } of entries) {
@@ -89,7 +89,7 @@ export class Emitter<Events = Record<string, Listener>> {
     return this;
   }
 
-  /** 0: there is no bound. */
+  /** Returns 0, which means unlimited. */
   getMaxListeners(): number {
     return 0;
   }

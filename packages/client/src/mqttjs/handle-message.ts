@@ -1,4 +1,6 @@
-/** Takes one received message through `customHandleAcks`, the 'message' event and `handleMessage`. */
+/**
+ * Takes one received message through `customHandleAcks`, the 'message' event and `handleMessage`.
+ */
 import { isReasonCodeOf } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import { uncaught } from '../call.ts';
@@ -15,7 +17,9 @@ interface Receiver {
   handleMessage(packet: IPublishPacket, done: DoneCallback): unknown;
 }
 
-/** Calls `done` with the reason code of the acknowledgement, or with `abandoned` after a failure. */
+/**
+ * Calls `done` with the reason code of the acknowledgement, or with `abandoned` after a failure.
+ */
 export function handleMessage(
   client: Receiver,
   packet: IPublishPacket,

@@ -1,6 +1,6 @@
 /**
- * A client shaped like that of MQTT.js 5: events and callbacks, for programs written for it. What
- * it does not know it refuses, rather than doing something else.
+ * A client with the events and callbacks of MQTT.js 5. It throws for an MQTT.js option that it
+ * cannot honor, instead of behaving differently.
  */
 import type { ClientPacket, PublishPacket, ServerPacket } from '@godwit/protocol/client';
 import { type ConnackPacket, isValidTopicName } from '@godwit/protocol/client';
@@ -57,7 +57,12 @@ import type {
 } from './packets.ts';
 import { platform } from './platform.ts';
 import { publishInit } from './properties.ts';
-import { ErrorWithReasonCode, isPlainEnd, isUntold, told } from './reason-error.ts';
+import {
+  ErrorWithReasonCode,
+  isForCallbackOnly,
+  isPlainEnd,
+  toMqttJsError,
+} from './reason-error.ts';
 import { addressOptions, serverUrls } from './server-urls.ts';
 import { called } from './store.ts';
 import { SubscribedFilters, type SubscribeResult } from './subscribed-filters.ts';
@@ -148,14 +153,18 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     return { length: this.#client.stats.queued };
   }
 
-  /** Messages of QoS 0 that had to wait for `handleMessage`, and that there was no room for. */
+  /**
+   * QoS 0 messages dropped because the `handleMessage` backlog was full and reading could not
+   * pause.
+   */
   get dropped(): number {
     return this.#turns.dropped;
   }
 
   /**
-   * To be overridden by programs that want one message at a time: it is acknowledged, and the next
-   * one comes, when `done` is called; with an error it is refused.
+   * Override it to handle one message at a time. `done()` acknowledges the message and starts the
+   * next. `done(error)` leaves it unacknowledged, so the server resends it when the session
+   * resumes.
    */
   handleMessage(_packet: IPublishPacket, done: (error?: Error) => void): void {
     done();
@@ -166,7 +175,7 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     done();
   }
 
-  /** @throws TypeError for a payload that is neither text nor bytes; null is an empty one */
+  /** A null payload is sent as empty. @throws TypeError if the payload is not a string or bytes */
   publish(topic: string, message: Payload, done?: PacketCallback): this;
   publish(
     topic: string,
@@ -181,9 +190,9 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     done?: PacketCallback,
   ): this {
     const [given, then] = typeof options === 'function' ? [undefined, options] : [options, done];
-    // a mistake of the program is not for a callback that it may not have
+    // A wrong payload type throws, because there may be no callback to report it to.
     const published = this.#publish(topic, payloadOf(message), given);
-    return this.#tell<IAckPacket | undefined>(published, then);
+    return this.#callBack<IAckPacket | undefined>(published, then);
   }
 
   publishAsync(
@@ -191,7 +200,7 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     message: Payload,
     options?: IClientPublishOptions | null,
   ): Promise<IAckPacket | undefined> {
-    return this.#asTold(this.#publish(topic, message, options));
+    return this.#withMqttJsErrors(this.#publish(topic, message, options));
   }
 
   async #publish(
@@ -217,12 +226,12 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     return { ...packet, messageId, reasonCode };
   }
 
-  /** The number of the message of QoS 1 or 2 that was published last; 0 before the first. */
+  /** The id of the latest QoS 1 or 2 message; 0 before the first. */
   getLastMessageId(): number {
     return this.#outgoing.lastId;
   }
 
-  /** Gives up a message of QoS 1 or 2; its callback gets an error. */
+  /** Cancels a QoS 1 or 2 message. Its callback gets an error. */
   removeOutgoingMessage(messageId: number): this {
     this.#outgoing.remove(messageId);
     return this;
@@ -240,19 +249,19 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     done?: ClientSubscribeCallback,
   ): this {
     const [given, then] = typeof options === 'function' ? [undefined, options] : [options, done];
-    return this.#tell(
+    return this.#callBack(
       this.#subscribe(filters, given),
       then &&
         ((error, result) => then(error ?? result?.error ?? null, result?.granted, result?.packet)),
     );
   }
 
-  /** Filters that there are already, with the same QoS or a higher one, are not asked for again. */
+  /** Subscribes, skipping filters that already have the same or a higher QoS. */
   async subscribeAsync(
     filters: Filters,
     options?: IClientSubscribeOptions | null,
   ): Promise<ISubscriptionGrant[]> {
-    const { error, granted } = await this.#asTold(this.#subscribe(filters, options));
+    const { error, granted } = await this.#withMqttJsErrors(this.#subscribe(filters, options));
     if (error) throw error;
     return granted;
   }
@@ -269,13 +278,13 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
   unsubscribe(filters: Topics, options?: object, done?: GenericCallback<Packet>): this;
   unsubscribe(filters: Topics, options?: object, done?: GenericCallback<Packet>): this {
     const then = typeof options === 'function' ? (options as GenericCallback<Packet>) : done;
-    return this.#tell<Packet | undefined>(this.#unsubscribe(filters, options), then);
+    return this.#callBack<Packet | undefined>(this.#unsubscribe(filters, options), then);
   }
 
   /** Resolves with the UNSUBACK packet. */
   // biome-ignore lint/suspicious/noExplicitAny: programs use the result as a packet or as void
   unsubscribeAsync(filters: Topics, options?: IClientUnsubscribeProperties): Promise<any> {
-    return this.#asTold(this.#unsubscribe(filters, options));
+    return this.#withMqttJsErrors(this.#unsubscribe(filters, options));
   }
 
   async #unsubscribe(filters: Topics, options?: object): Promise<Packet | undefined> {
@@ -283,7 +292,10 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     return this.#filters.unsubscribe([filters].flat(), options ?? {});
   }
 
-  /** `force` does not wait for acknowledgements of what was published. */
+  /**
+   * Waits for acknowledgements while the connection lasts, then disconnects. `force` cuts the
+   * connection at once, even during an earlier `end`, and the server publishes the will.
+   */
   end(done?: DoneCallback): this;
   end(force?: boolean, done?: DoneCallback): this;
   end(options?: IDisconnectOptions, done?: DoneCallback): this;
@@ -292,7 +304,7 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     const force = given.includes(true);
     const options = given.find(value => value && typeof value === 'object');
     const done = given.find(value => typeof value === 'function');
-    return this.#tell(this.endAsync(force, options as IDisconnectOptions | undefined), done);
+    return this.#callBack(this.endAsync(force, options as IDisconnectOptions | undefined), done);
   }
 
   async endAsync(
@@ -332,7 +344,7 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     await this.#outgoing.settled();
     const stores = [this.options.incomingStore, this.options.outgoingStore];
     const results = await Promise.allSettled(
-      stores.map(store => store && called(done => store.close(done))),
+      stores.map(async store => store && called(done => store.close(done))),
     );
     this.disconnected = true;
     this.emit('end');
@@ -369,7 +381,9 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     return this;
   }
 
-  /** Schedules `retry` and returns true if a connection or the client is in the middle of ending. */
+  /**
+   * Schedules `retry` and returns true if a connection or the client is in the middle of ending.
+   */
   #postpone(retry: () => void): boolean {
     if (!this.#isGoingDown && (!this.#ended || this.disconnected)) return false;
     const endCalls = this.#endCalls;
@@ -486,17 +500,17 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
   #onDown(error: MqttError | undefined): void {
     if (this.connected) this.serverProperties = undefined;
     this.connected = false;
-    const isTold = error && (!isPlainEnd(error) || error.reasonCode === 0x8e);
-    if (isTold) this.#emitError(error);
-    this.stream.finish(error?.cause instanceof Error ? this.#told(error) : undefined);
-    // a listener may have ended it
+    const isReported = error && (!isPlainEnd(error) || error.reasonCode === 0x8e);
+    if (isReported) this.#emitError(error);
+    this.stream.finish(error?.cause instanceof Error ? this.#mqttJsError(error) : undefined);
+    // A listener may have ended the client.
     if (this.#client.state === 'closed') this.reconnecting = false;
     else if (!this.reconnecting) {
       this.emit('offline');
       this.reconnecting = true;
     }
     const wasOpen = this.#isOpen;
-    // a listener may end the client
+    // Cleared first, because a 'close' listener may end the client.
     this.#isOpen = false;
     if (wasOpen) this.emit('close');
   }
@@ -517,27 +531,27 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     }
   }
 
-  /** Of a call or an event that has no one else to tell; nobody has to listen. */
+  /** Reports an error that has no callback. Without a listener it is ignored. */
   #emitError(error: Error): void {
-    this.emit('error', this.#told(error));
+    this.emit('error', this.#mqttJsError(error));
   }
 
-  #asTold<T>(promise: Promise<T>): Promise<T> {
+  #withMqttJsErrors<T>(promise: Promise<T>): Promise<T> {
     return promise.catch(error => {
-      throw this.#told(error);
+      throw this.#mqttJsError(error);
     });
   }
 
-  #told(error: Error): Error {
-    return told(error, this.options.protocolVersion ?? defaults.protocolVersion);
+  #mqttJsError(error: Error): Error {
+    return toMqttJsError(error, this.options.protocolVersion ?? defaults.protocolVersion);
   }
 
-  #tell<T>(promise: Promise<T>, done?: (error?: Error, value?: T) => void): this {
+  #callBack<T>(promise: Promise<T>, done?: (error?: Error, value?: T) => void): this {
     promise.then(
       value => queueMicrotask(() => done?.(undefined, value)),
       error => {
-        if (done === undefined && !isUntold(error)) this.#emitError(error);
-        else queueMicrotask(() => done?.(this.#told(error)));
+        if (done === undefined && !isForCallbackOnly(error)) this.#emitError(error);
+        else queueMicrotask(() => done?.(this.#mqttJsError(error)));
       },
     );
     return this;

@@ -1,4 +1,4 @@
-/** All that programs find by MQTT.js's names. */
+/** All exports, named as in MQTT.js. */
 export type { QoS } from '@godwit/protocol/client';
 export type {
   IClientPublishOptions,

@@ -1,4 +1,4 @@
-/** Has clients shaped like that of MQTT.js use all of Node's transports. Import it for its effect. */
+/** Importing this file gives the MQTT.js entry Node's transports. */
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { duplexStream } from '@godwit/transport/connect';

@@ -1,4 +1,4 @@
-/** The options of MQTT.js's `connect`, and what they are called here. */
+/** The options of MQTT.js and their translation into this client's options. */
 import { systemClock } from '@godwit/runtime';
 import { packetBytesMax } from '../limits.ts';
 import type { ClientOptions, WillOptions } from '../options.ts';
@@ -17,9 +17,9 @@ export type MqttProtocol =
   | 'mqtt+unix'
   | 'tcp+unix';
 
-/** Options of MQTT.js that mean the same here. Those it does not know either are ignored. */
+/** Options that mean the same as in MQTT.js. Unknown options are ignored. */
 export interface ConnectOptions {
-  /** This and the next four go before what the URL says. */
+  /** `protocol`, `host`, `hostname`, `port` and `path` override the URL. */
   protocol?: MqttProtocol;
   host?: string;
   hostname?: string;
@@ -41,7 +41,7 @@ export interface ConnectOptions {
   /** Uses the global WebSocket on Node, too. */
   forceNativeWebSocket?: boolean;
   clientId?: string;
-  /** Asked for before each attempt, as is `password`: a new one counts from the next attempt on. */
+  /** Like the other options, `username` and `password` are read before each attempt. */
   username?: string;
   password?: string | Uint8Array;
   /** Seconds. Default: 60. */
@@ -63,21 +63,21 @@ export interface ConnectOptions {
     retain?: boolean;
     properties?: MqttJsProperties & { willDelayInterval?: number };
   };
-  /** Of MQTT 5.0, and without effect before; but `maximumPacketSize` always counts. */
+  /** CONNECT properties. MQTT 3.x ignores all except `maximumPacketSize`. */
   properties?: {
     sessionExpiryInterval?: number;
     receiveMaximum?: number;
     maximumPacketSize?: number;
     topicAliasMaximum?: number;
     requestResponseInformation?: boolean;
-    /** Without effect: the server may always say more. */
+    /** Ignored: the server may always send problem information. */
     requestProblemInformation?: boolean;
     /** Starts enhanced authentication; `client.handleAuth` answers the challenges. */
     authenticationMethod?: string;
     authenticationData?: Uint8Array;
     userProperties?: MqttJsProperties['userProperties'];
   };
-  /** Messages of QoS 0 published offline: false rejects them. Default: true. */
+  /** Whether QoS 0 messages are queued while offline; false rejects them. Default: true. */
   queueQoSZero?: boolean;
   /** Subscribe again when the server has lost the session. Default: true. */
   resubscribe?: boolean;
@@ -93,9 +93,9 @@ export interface ConnectOptions {
   ALPNProtocols?: readonly string[];
   /** `socks5://[user:password@]host[:1080]` */
   socksProxy?: string;
-  /** Keeps messages of QoS 1 and 2 beyond the process, until they are acknowledged. */
+  /** Keeps QoS 1 and 2 messages across restarts until they are acknowledged. */
   outgoingStore?: IStore;
-  /** Stays empty: messages are handed over before they are acknowledged. */
+  /** Stays empty, because messages are delivered before they are acknowledged. */
   incomingStore?: IStore;
   /** For a WebSocket: request headers, an agent from `https-proxy-agent`, and TLS options. */
   wsOptions?: {
@@ -131,7 +131,7 @@ export type IClientReconnectOptions = Pick<ConnectOptions, 'incomingStore' | 'ou
 
 type Pem = string | Uint8Array;
 
-/** As those of Node, whose own type no page would know. */
+/** The TLS options of Node's entry, declared here because a page lacks Node's types. */
 interface MappedTls
   extends Pick<ConnectOptions, 'passphrase' | 'rejectUnauthorized' | 'minVersion'> {
   ca?: string;
@@ -141,14 +141,14 @@ interface MappedTls
   alpnProtocols?: readonly string[];
 }
 
-/** As those of Node's `createClient`; a page has no use for the three. */
+/** The options of Node's `createClient`. A page ignores `tls`, `headers` and `proxy`. */
 export interface MappedOptions extends ClientOptions {
   tls?: MappedTls;
   headers?: Readonly<Record<string, string>>;
   proxy?: string;
 }
 
-/** What changes what a program does, and cannot be done here. */
+/** Options that would change a program's behavior and that this client cannot honor. */
 const unsupportedOptions: ReadonlySet<string> = new Set([
   ...['authPacket', 'messageIdProvider', 'pfx', 'checkServerIdentity'],
   ...['secureContext', 'ciphers', 'maxVersion', 'crl'],
@@ -165,7 +165,7 @@ const supportedWsOptions: readonly string[] = [
 
 const utf8 = new TextDecoder();
 
-/** As MQTT.js fills in what is not given. */
+/** The defaults of MQTT.js. */
 export const defaults: Required<
   Pick<
     ConnectOptions,
@@ -180,12 +180,12 @@ export const defaults: Required<
   resubscribe: true,
 };
 
-/** Without those that are null or undefined, which programs hand over for what is not configured. */
+/** Removes null and undefined options, which programs pass for unset configuration. */
 export function givenOptions(options: ConnectOptions): ConnectOptions {
   return Object.fromEntries(Object.entries(options).filter(([, value]) => value != null));
 }
 
-/** Options of `createClient`. @throws TypeError for an option that has no counterpart here */
+/** Translates the options for `createClient`. @throws TypeError for an unsupported option */
 export function clientOptions(options: ConnectOptions, clientId: string): MappedOptions {
   requireSupported(options);
   const { protocolVersion, clean, keepalive, connectTimeout, will, ...rest } = {
@@ -245,7 +245,7 @@ function proxyOf(agent: { proxy?: { href?: string } } | undefined): string | und
 }
 
 function unsupported(what: string): TypeError {
-  return new TypeError(`${what} of MQTT.js has no counterpart here; see @godwit/client itself`);
+  return new TypeError(`${what} of MQTT.js is not supported; see the guide "Coming from MQTT.js"`);
 }
 
 export function expiryMs(seconds: number | undefined): number | 'never' | undefined {
@@ -277,7 +277,7 @@ function tlsOptions(options: ConnectOptions): MappedTls | undefined {
   return given.length > 0 ? Object.fromEntries(given) : undefined;
 }
 
-/** Several certificates stand one after the other in one text. */
+/** Joins certificates into one PEM text. */
 function pem(value: Pem | readonly Pem[] | undefined): string | undefined {
   if (value === undefined) return undefined;
   const parts = typeof value === 'string' || value instanceof Uint8Array ? [value] : value;

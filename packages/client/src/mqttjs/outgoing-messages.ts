@@ -1,7 +1,6 @@
 /**
- * Messages of QoS 1 and 2 that are not acknowledged yet: by the numbers that programs know them by,
- * and in a store of the program's own, if it has one. What that store holds from an earlier process
- * goes out first.
+ * Tracks unacknowledged QoS 1 and 2 messages by the ids that programs see, and keeps them in the
+ * program's store if it has one. Messages stored by an earlier process are sent first.
  */
 
 import type { PublishResult } from '../call-options.ts';
@@ -9,7 +8,7 @@ import { type ErrorCode, MqttError } from '../errors.ts';
 import { withResolvers } from '../portable.ts';
 import { called, type IStore, type StoredPacket } from './store.ts';
 
-/** A message before the store has a number for it. */
+/** A message that has no id in the store yet. */
 export type OutgoingMessage = Omit<StoredPacket, 'messageId'>;
 type Send = (message: OutgoingMessage, signal?: AbortSignal) => Promise<PublishResult>;
 
@@ -24,18 +23,18 @@ const messageFaults: readonly ErrorCode[] = [
 const storedMax = 65_535;
 
 export class OutgoingMessages {
-  /** Of the message published last; 0 before the first. */
+  /** The id of the latest message; 0 before the first. */
   lastId = 0;
   readonly #send: Send;
   readonly #store: IStore | undefined;
-  readonly #underWay: Map<number, AbortController> = new Map();
-  /** Numbers that the store knows its packets by. */
+  readonly #controllers: Map<number, AbortController> = new Map();
+  /** The ids in use in the store. */
   readonly #stored: Set<number> = new Set();
   #lastStored = 0;
   #lastSettledId = 0;
-  /** Resolves when the messages that the store had are on their way. */
-  readonly #isRead: Promise<void> | undefined;
-  /** What may still have something to tell the store. */
+  /** Resolves when the messages from an earlier process have been queued. */
+  readonly #restored: Promise<void> | undefined;
+  /** Operations that may still write to the store. */
   readonly #pending: Set<Promise<unknown>> = new Set();
 
   /** Settles when the latest message has been passed to the store. */
@@ -49,12 +48,12 @@ export class OutgoingMessages {
   constructor(send: Send, store?: IStore) {
     this.#send = send;
     this.#store = store;
-    this.#isRead = store && this.#resume(store);
-    // whoever publishes hears of it
-    this.handedOver = this.#isRead?.catch(() => {});
+    this.#restored = store && this.#resume(store);
+    // A read error is reported by each `publish` that needs the store.
+    this.handedOver = this.#restored?.catch(() => {});
   }
 
-  /** @throws Error of the store; those of `send` */
+  /** @throws the errors of the store and of `send` */
   publish(message: OutgoingMessage, onStored?: () => void): Promise<PublishResult> {
     if (message.qos === 0) {
       return this.#store
@@ -64,7 +63,7 @@ export class OutgoingMessages {
     this.lastId += 1;
     const id = this.lastId;
     const controller = new AbortController();
-    this.#underWay.set(id, controller);
+    this.#controllers.set(id, controller);
     const { signal } = controller;
     const store = this.#store;
     if (!store && onStored) queueMicrotask(onStored);
@@ -76,30 +75,32 @@ export class OutgoingMessages {
         )
       : this.#send(message, signal);
     return sent.finally(() => {
-      this.#underWay.delete(id);
+      this.#controllers.delete(id);
       this.#lastSettledId = id;
     });
   }
 
   /** Whether message `id` was the last to settle and no other is pending. */
   isLast(id: number): boolean {
-    return this.#underWay.size === 0 && id === this.#lastSettledId;
+    return this.#controllers.size === 0 && id === this.#lastSettledId;
   }
 
-  /** Its `publish` rejects; without effect when it is over. */
+  /** Rejects the `publish` of message `id`, if it is still pending. */
   remove(id: number): void {
-    this.#underWay.get(id)?.abort(new Error('Message removed'));
+    this.#controllers.get(id)?.abort(new Error('Message removed'));
   }
 
-  /** Resolves when the store has heard how all ended; the client must be closed. */
+  /** Resolves when the store is up to date. The client must already be closed. */
   async settled(): Promise<void> {
     this.#isClosed = true;
     this.#onIdFree?.();
-    await Promise.allSettled([this.#isRead]);
+    await Promise.allSettled([this.#restored]);
     await Promise.allSettled(this.#pending);
   }
 
-  /** Calls `send` after `stored` and after all earlier messages, however the store orders writes. */
+  /**
+   * Calls `send` after `stored` and after all earlier messages, however the store orders writes.
+   */
   async #inOrder<T>(
     stored: T | Promise<T>,
     send: (value: T) => Promise<PublishResult>,
@@ -120,7 +121,7 @@ export class OutgoingMessages {
     message: OutgoingMessage,
     onStored?: () => void,
   ): Promise<StoredPacket> {
-    const id = (this.#putTurn ?? this.#isRead!).then(() => this.#nextStored());
+    const id = (this.#putTurn ?? this.#restored!).then(() => this.#nextStored());
     this.#putTurn = id;
     const packet = { ...message, messageId: await id };
     try {
@@ -147,7 +148,7 @@ export class OutgoingMessages {
     try {
       return await this.#send(packet, signal);
     } catch (error) {
-      // the next process is to send it
+      // If the client has ended, the next process sends the message.
       isOver = !(error instanceof MqttError) || messageFaults.includes(error.code);
       throw error;
     } finally {
@@ -176,7 +177,7 @@ export class OutgoingMessages {
         packet.cmd === 'publish'
           ? this.#sendStored(store, packet, new AbortController().signal)
           : this.#drop(store, packet);
-      // nobody else waits for it
+      // A restored message has no caller to report to.
       this.#track(over).catch(() => {});
     }
   }

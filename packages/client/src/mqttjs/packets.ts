@@ -1,4 +1,4 @@
-/** What MQTT.js calls packets, as listeners and callbacks get them. Types only. */
+/** Packets as MQTT.js passes them to listeners and callbacks. Types only. */
 
 import type { QoS } from '@godwit/protocol/client';
 import type { MqttJsPayload } from './payload.ts';
@@ -11,7 +11,7 @@ export interface IPublishPacket {
   readonly qos: QoS;
   readonly retain: boolean;
   readonly dup: boolean;
-  /** Of QoS 1 and 2 only. */
+  /** Only for QoS 1 and 2. */
   readonly messageId?: number;
   readonly properties?: MqttJsProperties;
 }
@@ -41,9 +41,9 @@ interface AckProperties extends Pick<MqttJsProperties, 'userProperties'> {
 export interface IConnackPacket {
   readonly cmd: 'connack';
   readonly sessionPresent: boolean;
-  /** Of MQTT 5.0. */
+  /** The result in MQTT 5.0. */
   readonly reasonCode: number;
-  /** Of MQTT 3.x. */
+  /** The result in MQTT 3.x. */
   readonly returnCode: number;
   readonly properties?: ServerProperties;
 }
@@ -58,14 +58,14 @@ export interface IDisconnectPacket {
   };
 }
 
-/** A message of QoS 1 or 2 as it was published, and the server's last word on it. */
+/** A published QoS 1 or 2 message with the server's reason code. */
 export interface IAckPacket extends Omit<IPublishPacket, 'payload'> {
   readonly payload: string | Uint8Array;
   readonly messageId: number;
   readonly reasonCode: number;
 }
 
-/** What the server granted for one filter. */
+/** The server's result for one filter. */
 export interface ISubscriptionGrant {
   readonly topic: string;
   readonly qos: number;

@@ -1,4 +1,4 @@
-/** As much of a Buffer as programs use in pages: bytes that read as their text. */
+/** The part of Buffer that programs use in pages: bytes whose `toString` decodes them. */
 const utf8 = new TextDecoder();
 
 export class PagePayload extends Uint8Array {

@@ -1,4 +1,4 @@
-/** The door for programs written for MQTT.js, in a page: change the import, keep the program. */
+/** The drop-in replacement for MQTT.js in a page. */
 import '../explain.ts';
 import * as mqtt from './mqtt.ts';
 
@@ -55,5 +55,5 @@ export {
   validateTopic,
   validateTopics,
 } from './mqtt.ts';
-// `import mqtt from 'mqtt'` is how most programs begin, and go on with `mqtt.MqttClient`
+// Most programs write `import mqtt from 'mqtt'` and then use types such as `mqtt.MqttClient`.
 export { mqtt as default };

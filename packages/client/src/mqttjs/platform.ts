@@ -1,4 +1,6 @@
-/** What the MQTT.js entry needs from its platform. These are a page's; Node's entry replaces them. */
+/**
+ * What the MQTT.js entry needs from its platform. These are a page's; Node's entry replaces them.
+ */
 import type { Client } from '../client.ts';
 import { createClient } from '../connect.ts';
 import type { ClientOptions } from '../options.ts';
@@ -14,7 +16,10 @@ interface Platform {
   createClient(urls: readonly URL[], options: EngineOptions): Client;
   /** @throws TypeError if the platform cannot reach one of the URLs */
   transport(urls: readonly URL[], options: ClientOptions): Transport;
-  /** Wraps a Node stream that the program made, once it is connected. @throws TypeError in a page */
+  /**
+   * Wraps a Node stream that the program made, once it is connected.
+   * @throws TypeError in a page
+   */
   adopt(stream: object, signal: AbortSignal): Promise<ClientStream>;
   /** Wraps bytes for a listener, without copying them. */
   payload(bytes: Uint8Array): MqttJsPayload;

@@ -1,19 +1,19 @@
-/** The properties of a message as MQTT.js writes them, and as they are written here. */
+/** Converts properties between the form of MQTT.js and this client's form. */
 import type { Properties } from '@godwit/protocol/client';
 import type { PublishInit, UserProperties } from '../call-options.ts';
 import { platform } from './platform.ts';
 
 export interface MqttJsProperties {
   payloadFormatIndicator?: boolean;
-  /** Seconds. */
+  /** The lifetime in seconds. */
   messageExpiryInterval?: number;
   responseTopic?: string;
   correlationData?: Uint8Array;
   userProperties?: Readonly<Record<string, string | readonly string[]>>;
   contentType?: string;
-  /** 1 to 65,535; a later message with the same one, and the topic '', goes to the same topic. */
+  /** 1 to 65,535. A later message with this alias and an empty topic goes to the same topic. */
   topicAlias?: number;
-  /** Of received messages only. */
+  /** Only in received messages. */
   subscriptionIdentifier?: number | readonly number[];
 }
 

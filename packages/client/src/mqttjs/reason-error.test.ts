@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MqttError, PublishError, SubscribeError } from '../errors.ts';
-import { ErrorWithReasonCode, isPlainEnd, told } from './reason-error.ts';
+import { ErrorWithReasonCode, isPlainEnd, toMqttJsError } from './reason-error.ts';
 
 test('a refusal has the code of the server, in the words of its version', () => {
   const refused = new MqttError('connect-refused', undefined, { reasonCode: 0x87 });
-  const error = told(refused, 4);
+  const error = toMqttJsError(refused, 4);
   assert.ok(error instanceof ErrorWithReasonCode);
   assert.equal(error.code, 5);
   assert.equal(error.message, 'Connection refused: Not authorized');
   assert.equal(error.cause, refused);
   const codeOf = (failure: MqttError, version: number): unknown =>
-    (told(failure, version) as { code?: unknown }).code;
+    (toMqttJsError(failure, version) as { code?: unknown }).code;
   assert.equal(codeOf(refused, 5), 0x87);
   assert.equal(codeOf(new MqttError('connect-refused', '', { reasonCode: 0x86 }), 3), 4);
   assert.equal(codeOf(new SubscribeError(new Map([['a', 0x80]])), 4), 0x80);
@@ -20,9 +20,9 @@ test('a refusal has the code of the server, in the words of its version', () => 
 
 test('an error of the system is told as it is', () => {
   const cause = Object.assign(new Error('connect ECONNREFUSED'), { code: 'ECONNREFUSED' });
-  assert.equal(told(new MqttError('connect-failed', 'a:1', { cause }), 4), cause);
+  assert.equal(toMqttJsError(new MqttError('connect-failed', 'a:1', { cause }), 4), cause);
   const closed = new MqttError('closed');
-  assert.equal(told(closed, 4), closed);
+  assert.equal(toMqttJsError(closed, 4), closed);
 });
 
 test("a connection's end is an error when the system has a code for it", () => {

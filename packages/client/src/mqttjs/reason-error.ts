@@ -1,4 +1,4 @@
-/** Errors as programs written for MQTT.js look at them: by a `code` of the server, or the system. */
+/** Errors in the form that MQTT.js programs check: by text, or by a server or system `code`. */
 
 import { reasonCodeName } from '@godwit/protocol/client';
 import { type ErrorCode, MqttError } from '../errors.ts';
@@ -57,7 +57,7 @@ const refusals: Partial<Record<ErrorCode, string>> = {
   'subscribe-refused': 'Subscribe error',
 };
 
-/** Reason codes of CONNACK by the return codes of 3.x, from 1 on. */
+/** The CONNACK reason codes for MQTT 3.x return codes 1 to 5. */
 const returnCodes = [0x84, 0x85, 0x88, 0x86, 0x87];
 
 /** The MQTT 3.x return code for a CONNACK reason code. */
@@ -65,8 +65,8 @@ export function returnCodeOf(reasonCode: number): number {
   return returnCodes.indexOf(reasonCode) + 1;
 }
 
-/** The same error as MQTT.js would tell it; its `cause` is ours. */
-export function told(error: Error, protocolVersion: number): Error {
+/** Converts an error to the one MQTT.js would report. A refusal keeps the original as `cause`. */
+export function toMqttJsError(error: Error, protocolVersion: number): Error {
   if (!(error instanceof MqttError)) return error;
   const { code, reasonCode = 0x80, cause } = error;
   const refusal = refusals[code];
@@ -86,12 +86,12 @@ function isGivenUp({ code, cause }: MqttError): boolean {
   return code === 'publish-refused' && cause !== undefined;
 }
 
-/** Errors that say less than their cause. */
+/** Errors whose `cause` is more informative than they are. */
 const causes: readonly ErrorCode[] = ['connect-failed', 'connection-lost', 'aborted'];
 
 /**
- * A connection that ends without an error code of the system, as every WebSocket of a page does, is
- * no 'error' to MQTT.js, but a 'close': programs end the client when they hear of an 'error'.
+ * Whether a connection ended without a system error code, as every WebSocket in a page does.
+ * MQTT.js then emits only 'close'. That matters because many programs end the client on 'error'.
  */
 export function isPlainEnd({ code, cause }: MqttError): boolean {
   if (code === 'server-disconnected') return true;
@@ -99,15 +99,15 @@ export function isPlainEnd({ code, cause }: MqttError): boolean {
 }
 
 /**
- * Whether MQTT.js tells an error to a callback only: programs take an 'error' for the end of the
+ * Whether MQTT.js reports an error only to the callback. Programs take an 'error' event for a lost
  * connection.
  */
-export function isUntold(error: Error): boolean {
+export function isForCallbackOnly(error: Error): boolean {
   if (error instanceof ErrorWithSubackPacket) return true;
-  return error instanceof MqttError && untold.includes(error.code) && !isGivenUp(error);
+  return error instanceof MqttError && callbackOnlyCodes.includes(error.code) && !isGivenUp(error);
 }
 
-const untold: readonly ErrorCode[] = [
+const callbackOnlyCodes: readonly ErrorCode[] = [
   ...(['closed', 'aborted', 'offline', 'expired', 'connection-lost'] as const),
   ...(['publish-refused', 'subscribe-refused'] as const),
 ];

@@ -1,12 +1,12 @@
-/** Stores as MQTT.js has them, for messages that are not acknowledged yet. */
+/** MQTT.js-compatible stores for unacknowledged messages. */
 import type { QoS } from '@godwit/protocol/client';
 import { Emitter, type Listener } from './emitter.ts';
 import type { MqttJsProperties } from './properties.ts';
 
 export interface StoredPacket {
-  /** 'publish'; what else MQTT.js may have left in a store has no meaning here. */
+  /** 'publish'. Other packets that MQTT.js has left in a store are discarded. */
   readonly cmd: string;
-  /** 1 to 65,535; the store knows the packet by it. */
+  /** The packet's key in the store, 1 to 65,535. */
   readonly messageId: number;
   readonly topic: string;
   readonly payload: string | Uint8Array;
@@ -18,7 +18,7 @@ export interface StoredPacket {
 
 type Done = (error?: Error | null, packet?: StoredPacket) => void;
 
-/** What packages such as `mqtt-jsonl-store` and `mqtt-level-store` provide. */
+/** The interface of packages such as `mqtt-jsonl-store` and `mqtt-level-store`. */
 export interface IStore {
   put(packet: StoredPacket, done: Done): unknown;
   del(packet: Pick<StoredPacket, 'messageId'>, done: Done): unknown;
@@ -27,7 +27,7 @@ export interface IStore {
   close(done: Done): unknown;
 }
 
-/** In memory. With `clean: false` it can be given to `reconnect` after it was closed. */
+/** A store in memory. With `clean: false` it survives `close` and can be passed to `reconnect`. */
 export class Store implements IStore {
   readonly #packets: Map<number, StoredPacket> = new Map();
   readonly #isClean: boolean;
@@ -71,7 +71,7 @@ export class Store implements IStore {
   }
 }
 
-/** A promise of what calls back, as all methods of stores do. */
+/** Turns a store method with a callback into a promise. */
 export function called(act: (done: Done) => void): Promise<void> {
   return new Promise((resolve, reject) => {
     act(error => (error ? reject(error) : resolve()));

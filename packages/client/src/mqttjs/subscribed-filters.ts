@@ -8,11 +8,11 @@ import type { Answered, Request } from '../engine/requests.ts';
 import { SubscribeError } from '../errors.ts';
 import {
   type Filters,
+  filterEntries,
   type IClientSubscribeOptions,
   type IClientUnsubscribeProperties,
   isForced,
   validateTopics,
-  wishesOf,
 } from './call-arguments.ts';
 import type { ConnectOptions } from './options.ts';
 import { packetShape, subscriptionShape } from './packet-shapes.ts';
@@ -52,7 +52,7 @@ export class SubscribedFilters {
 
   /** Subscribes to the filters that are new or ask for a higher QoS. */
   async subscribe(filters: Filters, options: IClientSubscribeOptions): Promise<SubscribeResult> {
-    const entries = wishesOf(filters, options);
+    const entries = filterEntries(filters, options);
     requireValid(entries.map(([filter]) => filter));
     const sendsAll = this.#options.resubscribe === false || isForced(filters);
     const missing = entries.filter(
@@ -95,7 +95,9 @@ export class SubscribedFilters {
     return packetShape(answer, this.#version);
   }
 
-  /** Subscribes again, grouped as the first time, so that no packet outgrows the server's limits. */
+  /**
+   * Subscribes again, grouped as the first time, so that no packet outgrows the server's limits.
+   */
   renew(): void {
     if (this.#options.resubscribe === false) return;
     for (const packet of new Set(Array.from(this.#filters.values(), each => each.packet))) {

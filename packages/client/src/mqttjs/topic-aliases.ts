@@ -1,9 +1,9 @@
-/** Topics by the numbers that a program gives them, to name them by the number alone later. */
+/** Resolves the topic aliases that a program assigns itself. */
 export class TopicAliases {
-  /** Up to 65,535, as there are numbers. */
+  /** Topics by alias; at most 65,535. */
   readonly #topics: Map<number, string> = new Map();
 
-  /** @throws Error for a number that is none, or stands for no topic yet */
+  /** @throws Error for an invalid or unassigned alias */
   topicOf(topic: string, alias: number | undefined): string {
     if (alias === undefined) return topic;
     if (!Number.isInteger(alias) || alias < 1 || alias > 65_535) {

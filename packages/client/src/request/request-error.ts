@@ -1,4 +1,4 @@
-/** How a responder says that it failed, and what becomes of that at the other end. */
+/** The errors of a failed request, on the responder's side and on the requester's. */
 
 import type { UserProperties } from '../call-options.ts';
 import { MqttError } from '../errors.ts';
@@ -14,7 +14,7 @@ export function isFailure({ userProperties }: Message): boolean {
   return userProperties.some(([key, value]) => key === name && value === failure);
 }
 
-/** Thrown by a function given to `respond`: its message is what the requester is told. */
+/** Throw it in a `respond` handler to send its message to the requester. */
 export class ResponseError extends Error {
   constructor(message: string, options?: ErrorOptions) {
     super(message, options);
@@ -22,7 +22,7 @@ export class ResponseError extends Error {
   }
 }
 
-/** The responder answered with an error: its words are the `message`. Not to be parsed. */
+/** The responder answered with an error. `message` is its text; do not parse it. */
 export class RequestError extends MqttError {
   readonly response: Message;
 

@@ -18,35 +18,35 @@ import { isFailure, RequestError } from './request-error.ts';
 const utf8 = new TextEncoder();
 const fromUtf8 = new TextDecoder();
 
-/** Where the answers come in. */
+/** The subscription that receives responses. */
 interface Replies {
   readonly topic: string;
-  /** The server's word on where that is to be. */
+  /** The server's Response Information. */
   readonly information: string | undefined;
   readonly subscribed: Promise<void>;
 }
 
-/** How a {@link Requester} works. */
+/** The options of a {@link Requester}. */
 export interface RequesterOptions {
   /**
-   * Where answers are to come. It must be this client's alone, and nobody else should know it.
-   * Default: at random, below what the server names where the client's option
-   * `requestResponseInformation` asks for that, or else below `response/`.
+   * The topic for responses. It must be unique to this client and should be secret. Default: a
+   * random topic under `response/`, or under the server's prefix if the client has the option
+   * `requestResponseInformation`.
    */
   responseTopic?: string;
   /** Requests that await their answer; more reject with code 'queue-full'. Default: 1,000. */
   outstandingMax?: number;
-  /** Milliseconds until a request ends with code 'timeout', unless it says. Default: 30,000. */
+  /** The default time limit of a request, in milliseconds (code 'timeout'). Default: 30,000. */
   timeoutMs?: number;
-  /** Default: the system's. */
+  /** Default: the system clock. */
   clock?: Clock;
-  /** Default: the system's. */
+  /** Default: the system's random source. */
   random?: Random;
 }
 
 /**
- * Asks over one client, of MQTT 5.0. All answers come over one subscription, made with the first
- * request: one requester is enough for a program.
+ * Sends requests over an MQTT 5.0 client. All responses arrive on one subscription, made with the
+ * first request, so one requester is enough for a program.
  *
  * ```ts
  * const requester = new Requester(client);
@@ -54,7 +54,7 @@ export interface RequesterOptions {
  * ```
  */
 export class Requester {
-  /** Answers that came after their request had ended, or a second time. */
+  /** Responses that were duplicates, or arrived after their request had ended. */
   late: number;
   readonly #client: Client;
   readonly #clock: Clock;
@@ -66,7 +66,7 @@ export class Requester {
   #count: number;
   #replies: Replies | undefined;
 
-  /** @throws RangeError for options that make no sense */
+  /** @throws RangeError for invalid options */
   constructor(client: Client, options: RequesterOptions = {}) {
     const { responseTopic, outstandingMax = limits.requestsOutstandingMax } = options;
     const { timeoutMs = limits.requestTimeoutMs, clock = systemClock } = options;
@@ -86,11 +86,11 @@ export class Requester {
   }
 
   /**
-   * Publishes a message and waits for the answer to it. QoS is 1 and the lifetime `timeoutMs`
-   * unless given.
-   * @throws RequestError when the responder failed
-   * @throws MqttError 'no-responder' when the server says that nobody subscribes; 'timeout';
-   *   'queue-full'; or what kept the request from being published
+   * Publishes a request and resolves with the response. By default the request has QoS 1 and
+   * expires after `timeoutMs`.
+   * @throws RequestError if the responder failed
+   * @throws MqttError 'no-responder' if the server reports no subscribers, 'timeout', 'queue-full',
+   *   or the error of `publish`
    */
   async request(
     topic: string,
@@ -112,12 +112,16 @@ export class Requester {
     const ended = new AbortController();
     const clock = this.#clock;
     try {
-      return await call<Message>({ clock, obstacle: undefined }, { signal, timeoutMs }, settle => {
-        this.#outstanding.set(id, settle);
-        // nobody waits for the answer to a request that comes later than that
-        const message = { qos: 1, expiryMs: timeoutMs, ...init, signal: ended.signal } as const;
-        this.#send(topic, payload, id, message).catch(settle.reject);
-      });
+      return await call<Message>(
+        { clock, closeError: undefined },
+        { signal, timeoutMs },
+        settle => {
+          this.#outstanding.set(id, settle);
+          // The request expires when its caller stops waiting.
+          const message = { qos: 1, expiryMs: timeoutMs, ...init, signal: ended.signal } as const;
+          this.#send(topic, payload, id, message).catch(settle.reject);
+        },
+      );
     } finally {
       this.#outstanding.delete(id);
       ended.abort();
@@ -153,7 +157,7 @@ export class Requester {
     const replies: Replies = { topic, information, subscribed: subscribed.promise };
     this.#replies = replies;
     this.#listen(topic, subscribed.resolve).then(
-      // the client was closed, which tells all who wait
+      // The client was closed, and `#listen` has rejected the pending requests.
       () => {},
       error => {
         subscribed.reject(error);

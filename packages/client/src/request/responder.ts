@@ -1,4 +1,4 @@
-/** Answers requests: what a function returns goes to the Response Topic of each. */
+/** Answers requests by publishing a handler's result to each Response Topic. */
 
 import type { Awaitable, CallOptions, SubscribeInit } from '../call-options.ts';
 import type { Client } from '../client.ts';
@@ -9,20 +9,20 @@ import { failureProperties, ResponseError } from './request-error.ts';
 export interface RespondInit extends Omit<SubscribeInit, 'ack'> {
   /** Requests handled at the same time. Default: 1. */
   concurrency?: number;
-  /** Hears what the function threw, or why its answer could not be published. */
+  /** Gets the handler's exception, or the error of publishing the response. */
   onError?(error: unknown, request: Message): void;
 }
 
 export type RespondFunction = (request: Message) => Awaitable<Uint8Array | string>;
 
 /**
- * Answers requests: with what `answer` returns, or, when it throws, with an error. Only the text of
- * a `ResponseError` is told. Requests are acknowledged once they were answered.
+ * Answers each request with the result of `answer`, or with an error if it throws. Only the text of
+ * a `ResponseError` is disclosed. A request is acknowledged after its response.
  *
  * ```ts
  * await using responder = await respond(client, 'sum', request => String(sum(request.json())));
  * ```
- * @throws SubscribeError, MqttError as `Client.subscribe`
+ * @throws SubscribeError, MqttError like `Client.subscribe`
  */
 export async function respond(
   client: Client,
@@ -34,15 +34,15 @@ export async function respond(
   return new Responder(client, await client.subscribe(filter, init), answer, options);
 }
 
-/** Answers until it is disposed of, which unsubscribes, or the client gives up. */
+/** Answers requests until the client gives up or it is disposed of, which unsubscribes. */
 export class Responder implements AsyncDisposable {
-  /** Resolves when no more requests come: with the error that ended it, if one did. */
+  /** Resolves when the responder has ended, with the error if there was one. */
   readonly closed: Promise<unknown>;
-  /** Requests answered with what the function returned. */
+  /** Requests answered with the handler's result. */
   answered: number;
-  /** Requests that the function failed for, and answers that could not be published. */
+  /** Requests whose handler threw, or whose response could not be published. */
   failed: number;
-  /** Messages that named no Response Topic; the function did not see them. */
+  /** Messages without a Response Topic. They do not reach the handler. */
   ignored: number;
   readonly #client: Client;
   readonly #subscription: Subscription;
@@ -83,7 +83,7 @@ export class Responder implements AsyncDisposable {
       payload = await this.#answer(request);
     } catch (error) {
       thrown = { error };
-      // what else went wrong is nobody else's business
+      // Other errors may contain internal details.
       payload = error instanceof ResponseError ? error.message : 'the responder failed';
     }
     const userProperties = thrown === undefined ? undefined : failureProperties;

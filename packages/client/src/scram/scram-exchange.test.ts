@@ -62,10 +62,10 @@ suite('ScramExchange', () => {
     ['our nonce alone', `r=${ours},s=${salt},i=4096`, /nonce/],
     ['few iterations', `r=${nonce},s=${salt},i=4095`, /4095 iterations/],
     ['many iterations', `r=${nonce},s=${salt},i=10001`, /10001 iterations/],
-    ['a count that is none', `r=${nonce},s=${salt},i=-1`, /not one of SCRAM/],
-    ['an extension that must be known', `m=1,${challenge}`, /not one of SCRAM/],
+    ['a count that is none', `r=${nonce},s=${salt},i=-1`, /not valid SCRAM/],
+    ['an extension that must be known', `m=1,${challenge}`, /not valid SCRAM/],
     ['a salt that is not base64', `r=${nonce},s=*,i=4096`, /base64/],
-    ['nothing', '', /not one of SCRAM/],
+    ['nothing', '', /not valid SCRAM/],
   ] as const) {
     test(`refuses ${what}`, () => assert.rejects(exchange().answer(heard(message)), expected));
   }
@@ -76,7 +76,7 @@ suite('ScramExchange', () => {
   for (const [what, message, expected] of [
     ['another signature', signature.replace('6', '7'), /does not know our password/],
     ['a shorter one', 'v=6rri', /does not know our password/],
-    ['none', '', /has not proved/],
+    ['none', '', /sent no signature/],
     ['an error', 'e=other-error', /refuses: other-error/],
   ] as const) {
     test(`does not take a server with ${what}`, async () => {
@@ -87,14 +87,14 @@ suite('ScramExchange', () => {
   }
 
   test('does not take a server that never asked', async () => {
-    await assert.rejects(exchange().finish(heard(signature)), /without our proof/);
-    await assert.rejects(exchange().finish(undefined), /without our proof/);
+    await assert.rejects(exchange().finish(heard(signature)), /before its proof/);
+    await assert.rejects(exchange().finish(undefined), /before its proof/);
   });
 
   test('says nothing twice', async () => {
     const client = exchange();
     await client.answer(heard(challenge));
-    await assert.rejects(client.answer(heard(challenge)), /after our proof/);
+    await assert.rejects(client.answer(heard(challenge)), /after the proof/);
   });
 });
 

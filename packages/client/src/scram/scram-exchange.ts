@@ -1,6 +1,6 @@
 /**
- * The client's side of one SCRAM exchange (RFC 5802, section 5): a name, a proof that we know its
- * password, and the check that the server knew it as well.
+ * The client's side of one SCRAM exchange (RFC 5802, section 5): it sends a name, proves that it
+ * knows the password, and checks that the server knows it too.
  */
 import type { AuthExchange } from '../auth/auth-method.ts';
 import { hmac, isEqual, type ScramHash, type ScramKeys } from './scram-keys.ts';
@@ -13,10 +13,10 @@ import {
   textOf,
 } from './scram-messages.ts';
 
-/** No channel binding: what carries MQTT gives us none to bind to. */
+/** The GS2 header for no channel binding; the transports offer none. */
 const header = 'n,,';
 
-/** RFC 7677, section 4: fewer make a stolen exchange too easy to guess from. */
+/** RFC 7677, section 4: fewer iterations make it too easy to crack a captured exchange. */
 const iterationsMin = 4_096;
 
 const utf8 = new TextEncoder();
@@ -25,14 +25,14 @@ export interface ScramExchangeInit {
   readonly hash: ScramHash;
   /** Prepared by SASLprep. */
   readonly username: string;
-  /** Ours: printable ASCII without commas, never used before. */
+  /** The client's nonce: unique, printable ASCII without commas. */
   readonly nonce: string;
-  /** A server that wants more iterations is not obeyed: each costs us time. */
+  /** Upper bound on the iterations that the server may demand, since each costs time. */
   readonly iterationsMax: number;
   keys(salt: ServerFirst['salt'], iterations: number): Promise<ScramKeys>;
 }
 
-/** What the server's signature has to be made with. */
+/** The inputs for verifying the server's signature. */
 interface Proved {
   readonly serverKey: ScramKeys['serverKey'];
   readonly authMessage: string;
@@ -41,7 +41,7 @@ interface Proved {
 export class ScramExchange implements AuthExchange {
   readonly #init: ScramExchangeInit;
   readonly #firstBare: string;
-  /** Null before our proof. */
+  /** Null until the client has sent its proof. */
   #proved: Proved | null;
 
   constructor(init: ScramExchangeInit) {
@@ -55,7 +55,7 @@ export class ScramExchange implements AuthExchange {
   }
 
   async answer(data: Uint8Array | undefined): Promise<Uint8Array> {
-    if (this.#proved !== null) throw new Error('the server asks for more after our proof');
+    if (this.#proved !== null) throw new Error('the server sent another challenge after the proof');
     const { hash, nonce: ours, iterationsMax } = this.#init;
     const serverFirst = textOf(data);
     const { nonce, salt, iterations } = parseServerFirst(serverFirst);
@@ -77,7 +77,7 @@ export class ScramExchange implements AuthExchange {
 
   async finish(data: Uint8Array | undefined): Promise<void> {
     const proved = this.#proved;
-    if (proved === null) throw new Error('the server is content without our proof');
+    if (proved === null) throw new Error('the server accepted the client before its proof');
     const signature = parseServerFinal(textOf(data));
     const expected = await hmac(this.#init.hash, proved.serverKey, proved.authMessage);
     if (!isEqual(signature, expected)) throw new Error('the server does not know our password');

@@ -1,10 +1,10 @@
-/** The cryptography of SCRAM (RFC 5802, section 3), by Web Crypto, which browsers have as well. */
+/** The cryptography of SCRAM (RFC 5802, section 3). It uses Web Crypto, so it runs in browsers. */
 
 export type ScramHash = 'SHA-256' | 'SHA-512';
 
 type Bytes = Uint8Array<ArrayBuffer>;
 
-/** What a password comes to with a server's salt: enough to log in, as the password itself. */
+/** The keys derived from a password and salt. Like the password, they are enough to log in. */
 export interface ScramKeys {
   readonly clientKey: Bytes;
   readonly storedKey: Bytes;
@@ -14,7 +14,7 @@ export interface ScramKeys {
 const hashBits = { 'SHA-256': 256, 'SHA-512': 512 } as const;
 const utf8 = new TextEncoder();
 
-/** Takes as long as the server wants it to: it is the number of iterations that makes it slow. */
+/** Derives the keys. The time grows with `iterations`, which the server chooses. */
 export async function scramKeys(
   hash: ScramHash,
   password: string,
@@ -22,7 +22,7 @@ export async function scramKeys(
   iterations: number,
 ): Promise<ScramKeys> {
   const subtle: typeof crypto.subtle | undefined = crypto.subtle;
-  if (subtle === undefined) throw new Error('there is no Web Crypto: a page needs https for it');
+  if (subtle === undefined) throw new Error('Web Crypto is missing; serve the page over https');
   const secret = await subtle.importKey('raw', utf8.encode(password), 'PBKDF2', false, [
     'deriveBits',
   ]);
@@ -43,7 +43,7 @@ export async function hmac(hash: ScramHash, key: Bytes, text: string): Promise<B
   return new Uint8Array(await crypto.subtle.sign('HMAC', imported, utf8.encode(text)));
 }
 
-/** Whether they are the same, in a time that does not tell where they differ. */
+/** Compares bytes in constant time. */
 export function isEqual(one: Bytes, other: Bytes): boolean {
   let difference = one.length ^ other.length;
   one.forEach((byte, at) => {

@@ -1,11 +1,8 @@
-/**
- * What a server of SCRAM says, taken apart by the grammar of RFC 5802, section 7; and names as a
- * client writes them.
- */
+/** Parses the server's SCRAM messages (RFC 5802, section 7) and escapes user names. */
 
 /** The server's first message. */
 export interface ServerFirst {
-  /** The client's nonce, and the server's behind it. */
+  /** The client's nonce followed by the server's. */
   readonly nonce: string;
   readonly salt: Uint8Array<ArrayBuffer>;
   readonly iterations: number;
@@ -17,30 +14,30 @@ const serverFinal = /^(?:v=(?<signature>[^,]+)|e=(?<error>[^,]+))(?:,.*)?$/s;
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** @throws Error where it is none, or asks for extensions (`m=`), which there are none of */
+/** @throws Error if the message is malformed or demands an extension (`m=`); none is supported */
 export function parseServerFirst(text: string): ServerFirst {
   const { nonce, salt, iterations } = serverFirst.exec(text)?.groups ?? {};
-  if (nonce === undefined) throw new Error('the first message of the server is not one of SCRAM');
+  if (nonce === undefined) throw new Error('the first message of the server is not valid SCRAM');
   return { nonce, salt: bytesOf(salt), iterations: Number(iterations) };
 }
 
 /**
- * The signature of the server's last message.
- * @throws Error where it has none, or says what is wrong
+ * Returns the signature in the server's final message.
+ * @throws Error if the message has no signature or reports an error
  */
 export function parseServerFinal(text: string): Uint8Array<ArrayBuffer> {
   const { signature, error } = serverFinal.exec(text)?.groups ?? {};
   if (error !== undefined) throw new Error(`the server refuses: ${error}`);
-  if (signature === undefined) throw new Error('the server has not proved that it knows us');
+  if (signature === undefined) throw new Error('the server sent no signature');
   return bytesOf(signature);
 }
 
-/** A prepared name in the first message of a client. */
+/** Escapes a prepared user name for the client's first message. */
 export function escapedName(name: string): string {
   return name.replaceAll('=', '=3D').replaceAll(',', '=2C');
 }
 
-/** @throws Error where it is not UTF-8 */
+/** @throws Error if the data is not UTF-8 */
 export function textOf(data: Uint8Array | undefined): string {
   try {
     return utf8.decode(data);
@@ -57,6 +54,6 @@ function bytesOf(text: string): Uint8Array<ArrayBuffer> {
   try {
     return Uint8Array.from(atob(text), character => character.charCodeAt(0));
   } catch {
-    throw new Error('a message of the server has what is not base64');
+    throw new Error('the server sent invalid base64');
   }
 }

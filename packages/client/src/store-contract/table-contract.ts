@@ -1,18 +1,18 @@
 /**
- * What every {@link StoreTable} promises, as tests: run them for each adapter. They need `node:test`
- * and no access to the inside of a table.
+ * The contract of {@link StoreTable} as tests, to run for each adapter. They need `node:test` and
+ * use only the table's public interface.
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { StoreTable } from '../store/store-table.ts';
 
-/** A table over no data, and the hands that move its world. */
+/** An empty table, and the operations that the tests perform around it. */
 export interface TableUnderTest {
-  /** Not open. */
+  /** The table, not yet open. */
   readonly table: StoreTable;
-  /** Another one over the same data, not open, while the first lives on. */
+  /** Returns a second, unopened table on the same data, while the first still exists. */
   another(): StoreTable;
-  /** Ends the open table as a crash does, after its last write; another one can be opened then. */
+  /** Simulates a crash after the last write. Another table can then open the data. */
   crash(): Promise<void>;
   /** Frees everything. */
   close(): Promise<void>;

@@ -1,12 +1,12 @@
 /**
- * How a session lies in a table.
+ * The layout of a session in a table.
  *
  *     key 0                client id: format u8, UTF-8
  *     key 1 to 65,535      inbound identifier of QoS 2: empty
  *     key 2^16 + 2n        message n: format u8, end of its lifetime f64 (wall clock), PUBLISH
  *     key 2^16 + 2n + 1    message n is in flight: state u8, packet identifier u16
  *
- * PUBLISH is that of MQTT 5.0, without an identifier of its own. Numbers are big-endian.
+ * PUBLISH is in MQTT 5.0 format, with a placeholder identifier. Numbers are big-endian.
  */
 import { encodeClientPacket, type PublishPacket } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
@@ -20,14 +20,14 @@ const frameBytesMax = 2 ** 28 + 4;
 
 const utf8 = { encoder: new TextEncoder(), decoder: new TextDecoder('utf-8', { fatal: true }) };
 
-/** What a message in flight waits for. */
+/** The packet that a message in flight waits for. */
 export const awaiting = { puback: 2, pubrec: 3, pubcomp: 4 } as const;
 export type Awaiting = (typeof awaiting)[keyof typeof awaiting];
 
 export const clientIdKey = 0;
 const messageKeys = 2 ** 16;
 
-/** Of the message itself; that it is in flight comes under the next key. */
+/** The key of a message. The next key holds its in-flight state. */
 export function messageKey(sequence: number): number {
   return messageKeys + 2 * sequence;
 }
@@ -36,7 +36,7 @@ export function encodeClientId(clientId: string): Uint8Array {
   return Uint8Array.of(format, ...utf8.encoder.encode(clientId));
 }
 
-/** @throws RangeError when it cannot be encoded */
+/** @throws RangeError if the message cannot be encoded */
 export function encodeMessage(packet: PublishPacket, expiresAtWallMs: number): Uint8Array {
   const frame = encodeClientPacket({ ...packet, packetId: packet.qos === 0 ? 0 : 1 }, 5)!;
   const value = new Uint8Array(messageHeadBytes + frame.length);
@@ -51,15 +51,15 @@ export function encodeInflight(state: Awaiting, packetId: number): Uint8Array {
 }
 
 export interface SessionRecords {
-  /** Undefined when no server has accepted it yet. */
+  /** Undefined if no server has accepted the session yet. */
   readonly clientId: string | undefined;
   readonly messages: readonly Publication[];
   readonly inbound: readonly number[];
 }
 
 /**
- * The session in a table, whose lifetimes go on from what the wall clock says.
- * @throws RangeError, ProtocolError when it is none
+ * Decodes a session. Message lifetimes continue by the wall clock.
+ * @throws RangeError, ProtocolError if the entries are not a valid session
  */
 export function readSession(
   entries: readonly (readonly [number, Uint8Array])[],
@@ -69,7 +69,7 @@ export function readSession(
   const inbound: number[] = [];
   const messages = new Map<number, Publication>();
   for (const [key, value] of entries) {
-    if (key === clientIdKey) clientId = utf8.decoder.decode(formatted(value).subarray(1));
+    if (key === clientIdKey) clientId = utf8.decoder.decode(checkFormat(value).subarray(1));
     else if (key < messageKeys) inbound.push(key);
     else {
       const sequence = Math.floor((key - messageKeys) / 2);
@@ -84,24 +84,24 @@ export function readSession(
   return { clientId, messages: [...messages.values()], inbound };
 }
 
-/** One that nobody waits for any more. */
+/** A stored message, which has no pending `publish` call. */
 function restored(packet: PublishPacket, expiresAt: number): Publication {
   const message = new Publication(packet, expiresAt, 'stored');
   message.isAnswered = true;
   return message;
 }
 
-function formatted(value: Uint8Array): Uint8Array {
+function checkFormat(value: Uint8Array): Uint8Array {
   if (value[0] === format) return value;
-  throw new RangeError(`the session is of format ${value[0]}; expected ${format}`);
+  throw new RangeError(`the session has format ${value[0]}; expected ${format}`);
 }
 
 function storedMessage(value: Uint8Array, clock: Clock): Publication {
   const view = new DataView(value.buffer, value.byteOffset, value.length);
-  const expiresAtWallMs = formatted(value) && view.getFloat64(1);
+  const expiresAtWallMs = checkFormat(value) && view.getFloat64(1);
   const packet = publishOf(value.slice(messageHeadBytes));
   if (expiresAtWallMs === Number.POSITIVE_INFINITY) return restored(packet, expiresAtWallMs);
-  // a wall clock that was put back does not prolong it
+  // Setting the wall clock back must not extend the lifetime.
   const wholeMs = (packet.properties?.messageExpiryInterval ?? 0) * 1000;
   const leftMs = Math.min(expiresAtWallMs - clock.wallMs(), wholeMs);
   return restored(packet, clock.monotonicMs() + leftMs);
@@ -111,18 +111,20 @@ function publishOf(frame: Uint8Array): PublishPacket {
   const arrivals = new Arrivals(frameBytesMax, 5);
   arrivals.push(frame);
   const packet = arrivals.next();
-  if (packet?.type !== packetType.publish) throw new RangeError('a stored message is none');
+  if (packet?.type !== packetType.publish)
+    throw new RangeError('a stored message is not a valid PUBLISH');
   packet.packetId = 0;
   return packet;
 }
 
-/** Of a message that the server has taken over only the rest of the exchange is stored. */
+/** Decodes the in-flight state. After PUBREC, only this state is stored, not the message. */
 function inFlight(value: Uint8Array, message: Publication | undefined): Publication {
   const state = value[0] as Awaiting;
   const packetId = (value[1] << 8) | value[2];
-  const isTakenOver = state === awaiting.pubcomp;
-  const isKnown = isTakenOver || (message !== undefined && state === awaitedFirst(message.packet));
-  if (value.length !== 3 || !isKnown) throw new RangeError('a stored message in flight is none');
+  const hasPubrec = state === awaiting.pubcomp;
+  const isKnown = hasPubrec || (message !== undefined && state === awaitedFirst(message.packet));
+  if (value.length !== 3 || !isKnown)
+    throw new RangeError('a stored message has an invalid in-flight state');
   const packet: PublishPacket = {
     type: packetType.publish,
     topic: '',
@@ -135,11 +137,11 @@ function inFlight(value: Uint8Array, message: Publication | undefined): Publicat
   };
   const sent = restored(packet, message?.expiresAt ?? Number.POSITIVE_INFINITY);
   sent.wasSent = true;
-  if (isTakenOver) sent.received = { type: packetType.pubrec, packetId, reasonCode: 0 };
+  if (hasPubrec) sent.received = { type: packetType.pubrec, packetId, reasonCode: 0 };
   return sent;
 }
 
-/** What a message of QoS 1 or 2 waits for first. */
+/** The first acknowledgement that a QoS 1 or 2 message waits for. */
 export function awaitedFirst({ qos }: PublishPacket): Awaiting {
   return qos === 1 ? awaiting.puback : awaiting.pubrec;
 }

@@ -1,21 +1,21 @@
-/** What an adapter provides: a table of bytes by number, written in batches. Types only. */
+/** The interface of a store adapter: bytes by numeric key, written in batches. Types only. */
 
 /** Values by key; null removes the key. Keys are integers from 0 to 2^53-1. */
 export type StoreChanges = ReadonlyMap<number, Uint8Array | null>;
 
-/** One session's table. Calls are made one after the other, each once the one before is done. */
+/** One session's table. Calls never overlap. */
 export interface StoreTable {
   /**
-   * Takes the table, for one holder at a time, and gives all it holds by ascending key.
-   * @throws when it is in use, damaged, or out of reach
+   * Opens the table exclusively and returns all entries by ascending key.
+   * @throws if the table is in use, damaged or unreachable
    */
   open(): Promise<readonly (readonly [key: number, value: Uint8Array])[]>;
   /**
-   * Applies a batch as a whole or not at all; when the promise resolves, it survives a crash. The
-   * values are not to be kept after that.
-   * @throws when it cannot be stored; then neither can what follows
+   * Applies a batch atomically. Once the promise resolves, the batch must survive a crash, and the
+   * table must hold no reference to the values.
+   * @throws if the batch cannot be stored; later batches then fail too
    */
   write(changes: StoreChanges): Promise<void>;
-  /** Lets the table go. */
+  /** Releases the table. */
   close(): Promise<void>;
 }

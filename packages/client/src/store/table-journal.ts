@@ -1,6 +1,6 @@
 /**
- * Turns changes of the session into batches for a table: what is told in one turn of the event
- * loop, or while a batch is being written, is the next batch. One promise a batch.
+ * Batches the session's changes for a table. The changes made in one turn of the event loop, or
+ * during a write, form the next batch. Each batch costs one promise.
  */
 import type { Clock } from '@godwit/runtime';
 import { MqttError } from '../errors.ts';
@@ -32,10 +32,10 @@ export class TableJournal implements Journal {
   #lastSequence: number;
   /** Changes for the next batch. */
   #pending: Map<number, Uint8Array | null>;
-  /** Changes told, and those of them stored, since the beginning. */
-  #told: number;
+  /** How many changes have been recorded so far; `#stored` counts the durable ones. */
+  #recorded: number;
   #stored: number;
-  /** In the order of their positions. */
+  /** Callbacks of `whenStored`, by ascending position. */
   #waiters: Waiter[];
   #isScheduled: boolean;
   #writing: Promise<void> | null;
@@ -54,7 +54,7 @@ export class TableJournal implements Journal {
     this.#clientId = clientId;
     this.#lastSequence = lastSequence;
     this.#pending = new Map();
-    this.#told = 0;
+    this.#recorded = 0;
     this.#stored = 0;
     this.#waiters = [];
     this.#isScheduled = false;
@@ -68,7 +68,7 @@ export class TableJournal implements Journal {
     const value = encodeMessage(packet, wallMs);
     this.#lastSequence += 1;
     publication.sequence = this.#lastSequence;
-    this.#tell(messageKey(publication.sequence), value);
+    this.#record(messageKey(publication.sequence), value);
     if (publication.until === 'stored') this.whenStored(() => publication.answer());
   }
 
@@ -77,55 +77,55 @@ export class TableJournal implements Journal {
     if (sequence === 0) return;
     if (packet.qos === 0) this.remove(publication);
     else {
-      this.#tell(messageKey(sequence) + 1, encodeInflight(awaitedFirst(packet), packet.packetId));
+      this.#record(messageKey(sequence) + 1, encodeInflight(awaitedFirst(packet), packet.packetId));
     }
   }
 
   received({ packet, sequence }: Publication): void {
     if (sequence === 0) return;
     const key = messageKey(sequence);
-    this.#tell(key, null);
-    this.#tell(key + 1, encodeInflight(awaiting.pubcomp, packet.packetId));
+    this.#record(key, null);
+    this.#record(key + 1, encodeInflight(awaiting.pubcomp, packet.packetId));
   }
 
   unsent({ sequence }: Publication): void {
-    if (sequence > 0) this.#tell(messageKey(sequence) + 1, null);
+    if (sequence > 0) this.#record(messageKey(sequence) + 1, null);
   }
 
   remove(publication: Publication): void {
     if (publication.sequence === 0) return;
     const key = messageKey(publication.sequence);
     publication.sequence = 0;
-    // what is added and removed while the disk is busy never gets there
+    // A message added and removed within one batch is never written.
     const isNew = this.#pending.get(key) instanceof Uint8Array;
-    this.#tell(key, null);
-    this.#tell(key + 1, null);
+    this.#record(key, null);
+    this.#record(key + 1, null);
     if (!isNew) return;
     this.#pending.delete(key);
     this.#pending.delete(key + 1);
   }
 
   remember(packetId: number): void {
-    this.#tell(packetId, noBytes);
+    this.#record(packetId, noBytes);
   }
 
   forget(packetId: number): void {
-    this.#tell(packetId, null);
+    this.#record(packetId, null);
   }
 
   name(clientId: string): void {
     if (clientId === this.#clientId) return;
     this.#clientId = clientId;
-    this.#tell(clientIdKey, encodeClientId(clientId));
+    this.#record(clientIdKey, encodeClientId(clientId));
   }
 
   whenStored(call: () => void): void {
-    if (this.#stored === this.#told) call();
-    else this.#waiters.push({ position: this.#told, call });
+    if (this.#stored === this.#recorded) call();
+    else this.#waiters.push({ position: this.#recorded, call });
   }
 
   async close(): Promise<void> {
-    while (this.#error === undefined && this.#stored < this.#told) {
+    while (this.#error === undefined && this.#stored < this.#recorded) {
       this.#write();
       await this.#writing;
     }
@@ -139,10 +139,10 @@ export class TableJournal implements Journal {
     if (error !== undefined) throw error;
   }
 
-  #tell(key: number, value: Uint8Array | null): void {
+  #record(key: number, value: Uint8Array | null): void {
     if (this.#error !== undefined) return;
     this.#pending.set(key, value);
-    this.#told += 1;
+    this.#recorded += 1;
     if (this.#isScheduled || this.#writing !== null) return;
     this.#isScheduled = true;
     this.#clock.defer(() => {
@@ -152,9 +152,10 @@ export class TableJournal implements Journal {
   }
 
   #write(): void {
-    if (this.#writing !== null || this.#stored === this.#told || this.#error !== undefined) return;
+    if (this.#writing !== null || this.#stored === this.#recorded || this.#error !== undefined)
+      return;
     const batch = this.#pending;
-    const position = this.#told;
+    const position = this.#recorded;
     if (batch.size === 0) {
       this.#onStored(position);
       return;
@@ -185,7 +186,7 @@ export class TableJournal implements Journal {
   }
 }
 
-/** The failure of a table, in the client's words. */
+/** Wraps a table's error in an `MqttError`. */
 export function storeFailed(cause: unknown): MqttError {
   const message = cause instanceof Error ? cause.message : String(cause);
   return new MqttError('store-failed', message, { cause });

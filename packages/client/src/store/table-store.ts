@@ -1,4 +1,4 @@
-/** A session store made of a table: what every adapter has in common. */
+/** Builds a session store on a table. All adapters share this code. */
 
 import type { MqttError } from '../errors.ts';
 import type { SessionStore, StoredSession, StoreOwner } from '../journal/journal.ts';
@@ -7,7 +7,7 @@ import type { StoreTable } from './store-table.ts';
 import { storeFailed, TableJournal } from './table-journal.ts';
 
 /**
- * Makes a store of your own for `session.store`; `@godwit/client/store-contract` tests its table.
+ * Turns your own table into a `session.store`. Test the table with `@godwit/client/store-contract`.
  *
  * ```ts
  * const client = createClient(url, { session: { store: tableStore(new RedisTable('meter-7')) } });
@@ -32,11 +32,13 @@ async function open(
     const { clock, connect } = session;
     const { clientId, messages, inbound } = readSession(entries, clock);
     if (clientId && connect.clientId && clientId !== connect.clientId) {
-      throw new RangeError(`it is the session of ${clientId}`);
+      throw new RangeError(
+        `it holds the session of ${clientId}; use that clientId or another store`,
+      );
     }
     const last = messages.at(-1)?.sequence ?? 0;
     session.journal = new TableJournal(table, clock, clientId, last, onFailure);
-    if (clientId !== undefined) session.goOn(clientId);
+    if (clientId !== undefined) session.resumeAs(clientId);
     return { isKnown: clientId !== undefined, messages, inbound };
   } catch (error) {
     await table.close();

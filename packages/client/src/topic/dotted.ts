@@ -1,6 +1,6 @@
 /**
- * Dotted topics, as AMQP writes them: `logs.app.error` for `logs/app/error`, where `*` is one word
- * and `#`, at the end, any number of them. Only what means exactly the same is mapped.
+ * Converts AMQP-style dotted topics: `logs.app.error` is `logs/app/error`. `*` matches one word,
+ * and a final `#` any number of words. Only exact equivalents are converted.
  */
 import { isValidTopicName, parseTopicFilter } from '@godwit/protocol/client';
 
@@ -20,7 +20,7 @@ export function fromDotted(dotted: string): string {
       return word;
     }
     const found = /[*#/+]/.exec(word)?.[0];
-    if (found !== undefined) throw refusal(dotted, `'${found}' stands within a word`);
+    if (found !== undefined) throw refusal(dotted, `'${found}' is not allowed inside a word`);
     return word;
   });
   if (levels[0] === '$share') throw refusal(dotted, `it begins with '$share'`);
@@ -28,9 +28,9 @@ export function fromDotted(dotted: string): string {
 }
 
 /**
- * A topic or filter of MQTT as dotted words: the inverse of {@link fromDotted}.
- * @throws RangeError for an empty level, `.` or `*` in a level, a shared subscription, and what is
- *   neither a topic nor a filter
+ * Converts an MQTT topic or filter to dotted words: the inverse of {@link fromDotted}.
+ * @throws RangeError for an empty level, `.` or `*` in a level, a shared subscription, or an
+ *   invalid topic or filter
  */
 export function toDotted(topic: string): string {
   valid(topic, topic);
@@ -39,7 +39,7 @@ export function toDotted(topic: string): string {
     if (level === '') throw refusal(topic, 'a level is empty');
     if (level === '+') return '*';
     const found = /[.*]/.exec(level)?.[0];
-    if (found !== undefined) throw refusal(topic, `'${found}' stands within a level`);
+    if (found !== undefined) throw refusal(topic, `'${found}' is not allowed inside a level`);
     return level;
   });
   return words.join('.');
@@ -47,7 +47,7 @@ export function toDotted(topic: string): string {
 
 function valid(given: string, topic: string): string {
   if (isValidTopicName(topic) || parseTopicFilter(topic) !== null) return topic;
-  throw refusal(given, 'it is no topic and no filter of MQTT');
+  throw refusal(given, 'it is not a valid MQTT topic or filter');
 }
 
 function refusal(given: string, why: string): RangeError {

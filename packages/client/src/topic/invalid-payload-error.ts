@@ -1,10 +1,10 @@
-/** A payload that is not what its topic promises. */
+/** The error for a payload that does not fit its typed topic. */
 import type { SchemaIssue } from './standard-schema.ts';
 
-/** A value that the schema refuses, or bytes that the codec cannot decode: then with a `cause`. */
+/** The schema rejected a value, or the codec could not decode the bytes (see `cause`). */
 export class InvalidPayloadError extends Error {
   readonly topic: string;
-  /** What the schema found; empty when the payload could not be decoded. */
+  /** The schema's findings; empty if the payload could not be decoded. */
   readonly issues: readonly SchemaIssue[];
 
   constructor(topic: string, issues: readonly SchemaIssue[], init?: { cause: unknown }) {

@@ -1,41 +1,43 @@
 /**
- * A topic with parameters, `site/{site}/device/{id}`: each stands for one level, and fills in to a
- * topic name, or, left out, to `+` in a filter.
+ * A topic with parameters, such as `site/{site}/device/{id}`. Each parameter is one level. In a
+ * filter, an omitted parameter becomes `+`.
  */
 import { parseTopicFilter } from '@godwit/protocol/client';
 
 type Levels<T extends string> = T extends `${infer Level}/${infer Rest}` ? Level | Levels<Rest> : T;
 type NameOf<Level> = Level extends `{${infer Name}}` ? Name : never;
 
-/** The parameters of a template, by name: `TopicParams<'a/{b}/{c}'>` is `{ b: string; c: string }`. */
+/**
+ * The parameters of a template, by name: `TopicParams<'a/{b}/{c}'>` is `{ b: string; c: string }`.
+ */
 export type TopicParams<T extends string> = string extends T
   ? Record<string, string>
   : { [Name in NameOf<Levels<T>>]: string };
 
 interface Level {
   readonly text: string;
-  /** Null for a level that is always the same. */
+  /** The parameter's name; null for a fixed level. */
   readonly param: string | null;
 }
 
 export class TopicTemplate {
   readonly #levels: readonly Level[];
 
-  /** @throws RangeError for a wildcard, braces that are no whole level, and names used twice */
+  /** @throws RangeError for a wildcard, braces around part of a level, or a repeated name */
   constructor(template: string) {
     this.#levels = template.split('/').map(text => ({ text, param: paramOf(template, text) }));
     const names = this.#levels.flatMap(({ param }) => param ?? []);
     const twice = names.find((name, at) => names.indexOf(name) !== at);
     if (twice !== undefined) throw refusal(template, `the parameter '${twice}' occurs twice`);
     if (parseTopicFilter(template) === null || template.startsWith('$share/')) {
-      throw refusal(template, 'it is no topic');
+      throw refusal(template, 'it is not a valid topic');
     }
   }
 
   /**
-   * The topic name of these parameters.
-   * @throws TypeError for a parameter that is missing, unknown or no string
-   * @throws RangeError for one that is empty or holds `/`, `+`, `#` or U+0000
+   * Builds the topic name.
+   * @throws TypeError if a parameter is missing, unknown or not a string
+   * @throws RangeError if a parameter is empty or contains `/`, `+`, `#` or U+0000
    */
   name(params: Readonly<Record<string, string | undefined>>): string {
     return this.#fill(params, name => {
@@ -43,15 +45,18 @@ export class TopicTemplate {
     });
   }
 
-  /** The filter of these parameters: those left out are `+`. @throws as `name` */
+  /**
+   * Builds the filter; omitted parameters become `+`.
+   * @throws like `name`, for invalid parameters
+   */
   filter(params: Readonly<Record<string, string | undefined>>): string {
     return this.#fill(params, () => '+');
   }
 
-  /** The parameters of a topic that its filter matched. */
+  /** Extracts the parameters from a matching topic. */
   params(topic: string): Record<string, string> {
     const texts = topic.split('/');
-    // a name such as '__proto__' is a name as any other
+    // `fromEntries` treats '__proto__' as an ordinary name.
     return Object.fromEntries(
       this.#levels.flatMap(({ param }, at) => (param === null ? [] : [[param, texts[at]]])),
     );
@@ -84,7 +89,7 @@ function paramOf(template: string, text: string): string | null {
 }
 
 function checked(name: string, value: string): string {
-  if (typeof value !== 'string') throw new TypeError(`the parameter '${name}' is no string`);
+  if (typeof value !== 'string') throw new TypeError(`the parameter '${name}' is not a string`);
   if (value === '') throw new RangeError(`the parameter '${name}' is empty`);
   // biome-ignore lint/suspicious/noControlCharactersInRegex: U+0000 is what is looked for
   if (/[/+#\u0000]/.test(value)) {

@@ -1,4 +1,4 @@
-/** The messages of a typed topic: decoded and checked, and without those that are not valid. */
+/** Decodes and validates the messages of a typed topic, and filters out invalid ones. */
 import type { QoS } from '@godwit/protocol/client';
 import type { Awaitable, CallOptions, EachOptions } from '../call-options.ts';
 import type { Message } from '../message.ts';
@@ -6,7 +6,7 @@ import { readable } from '../readable.ts';
 import type { Subscription } from '../subscription.ts';
 import { InvalidPayloadError } from './invalid-payload-error.ts';
 
-/** As {@link Subscription}, which it wraps; M is a typed message. */
+/** Wraps a {@link Subscription} and yields typed messages `M`. */
 export class TypedSubscription<M> implements AsyncIterable<M>, AsyncDisposable {
   /** Messages that were not delivered because their payload is not valid. */
   invalid: number;
@@ -33,7 +33,7 @@ export class TypedSubscription<M> implements AsyncIterable<M>, AsyncDisposable {
     return this.#subscription.dropped;
   }
 
-  /** As `Subscription.each`; `keyBy` and `onError` are given the message as it came. */
+  /** Like `Subscription.each`. `keyBy` and `onError` get the undecoded message. */
   each(handle: (typed: M) => Awaitable<void>, options?: EachOptions<Message>): Promise<void> {
     return this.#subscription.each(async message => {
       const typed = await this.#typed(message);
@@ -47,12 +47,12 @@ export class TypedSubscription<M> implements AsyncIterable<M>, AsyncDisposable {
     );
   }
 
-  /** As `Subscription.toReadable`. */
+  /** See `Subscription.toReadable`. */
   toReadable(): ReadableStream<M> {
     return readable(this[Symbol.asyncIterator]());
   }
 
-  /** As `Subscription.unsubscribe`. */
+  /** See `Subscription.unsubscribe`. */
   unsubscribe(options?: CallOptions): Promise<void> {
     return this.#subscription.unsubscribe(options);
   }
@@ -61,7 +61,7 @@ export class TypedSubscription<M> implements AsyncIterable<M>, AsyncDisposable {
     return this.#subscription[Symbol.asyncDispose]();
   }
 
-  /** Undefined when the payload is not valid; then it has been answered. */
+  /** Decodes a message. For an invalid payload it answers the message and returns undefined. */
   async #typed(message: Message): Promise<M | undefined> {
     try {
       return await this.#read(message);

@@ -1,4 +1,4 @@
-/** Topics of which a program knows the parameters and the type of the payload. */
+/** Topics with typed parameters and payloads. */
 import { payloadFormatInvalid } from '@godwit/protocol/client';
 import type {
   CallOptions,
@@ -15,17 +15,17 @@ import type { StandardSchema } from './standard-schema.ts';
 import { type TopicParams, TopicTemplate } from './topic-template.ts';
 import { TypedSubscription } from './typed-subscription.ts';
 
-/** What is the same for all messages of a typed topic. */
+/** The options shared by all messages of a typed topic. */
 export interface TopicOptions<C, S> extends PublishInit {
   codec: C;
-  /** Checks each value: before it is encoded, as it is, and after it was decoded. */
+  /** Validates each value before encoding, without transforming it, and after decoding. */
   schema?: S;
 }
 
 export interface TypedSubscribeInit extends SubscribeInit {
   /**
-   * A payload that cannot be decoded, or that the schema refuses, is counted (`invalid`) and never
-   * delivered. 'nack' (default) tells the server so (0x99); 'skip' acknowledges it all the same.
+   * A payload that fails the codec or schema is counted in `invalid` and never delivered. 'nack'
+   * (default) refuses it with 0x99; 'skip' acknowledges it.
    */
   onInvalid?: OnInvalid | ((error: InvalidPayloadError, message: Message) => OnInvalid);
 }
@@ -39,7 +39,7 @@ export interface TypedMessage<P, O> {
   readonly message: Message;
 }
 
-/** Type of the values that are published: what the schema takes, or else the codec. */
+/** The type of published values: the schema's input type, or else the codec's type. */
 type InputOf<C, S> =
   S extends StandardSchema<infer I, infer _> ? I : C extends Codec<infer V> ? V : never;
 /** Type of the values that are received. */
@@ -47,13 +47,13 @@ type OutputOf<C, S> =
   S extends StandardSchema<infer _, infer O> ? O : C extends Codec<infer V> ? V : never;
 
 /**
- * Describes a topic: its parameters, and what its payloads are.
+ * Defines a topic with its parameters and payload type.
  *
  * ```ts
  * const temperature = topic('site/{site}/temperature', { codec: json<number>(), qos: 1 });
  * await temperature.publish(client, { site: 'north' }, 21.5);
  * ```
- * @throws RangeError when the template is none
+ * @throws RangeError for an invalid template
  */
 export function topic<
   const T extends string,
@@ -82,12 +82,15 @@ export class TypedTopic<P extends Readonly<Record<string, string>>, I, O> {
     this.#init = init;
   }
 
-  /** The topic name of these parameters. @throws as `publish` */
+  /** Builds the topic name. @throws TypeError, RangeError for invalid parameters */
   name(params: P): string {
     return this.#template.name(params);
   }
 
-  /** The filter of these parameters; those left out match anything. @throws as `subscribe` */
+  /**
+   * Builds the filter; omitted parameters match anything.
+   * @throws TypeError, RangeError for invalid parameters
+   */
   filter(params: Partial<P> = {}): string {
     return this.#template.filter(params);
   }
@@ -110,14 +113,17 @@ export class TypedTopic<P extends Readonly<Record<string, string>>, I, O> {
     const result = validation && 'then' in validation ? await validation : validation;
     if (result?.issues) throw new InvalidPayloadError(name, result.issues);
     const payload = this.#codec.encode(value);
-    return client.publish(name, payload, { ...this.#described(client), ...this.#init, ...options });
+    return client.publish(name, payload, {
+      ...this.#formatProperties(client),
+      ...this.#init,
+      ...options,
+    });
   }
 
   /**
-   * Subscribes to the topics of these parameters; those left out match anything. The QoS is that
-   * of the topic, unless given.
-   * @throws TypeError, RangeError for parameters that do not make a filter
-   * @throws SubscribeError, MqttError as `Client.subscribe`
+   * Subscribes; omitted parameters match anything. The QoS defaults to the topic's.
+   * @throws TypeError, RangeError for invalid parameters
+   * @throws SubscribeError, MqttError like `Client.subscribe`
    */
   async subscribe(
     client: Client,
@@ -153,8 +159,8 @@ export class TypedTopic<P extends Readonly<Record<string, string>>, I, O> {
     return { params, value: value as O, message };
   }
 
-  /** 3.x has no properties to say so. */
-  #described(client: Client): PublishInit {
+  /** The properties that describe the payload's format. MQTT 3.x has none. */
+  #formatProperties(client: Client): PublishInit {
     const { contentType, isText = false } = this.#codec;
     if (client.protocolVersion < 5) return {};
     return { contentType, payloadFormatIndicator: isText ? 1 : undefined };
