@@ -152,7 +152,7 @@ export type StorePutCallback = () => void;
 export type AckHandler = (topic: string, payload: MessagePayload, packet: IPublishPacket, done: (error: Error | number | null, code?: number) => void) => void;
 export interface MqttClientEventCallbacks {
     connect(packet: IConnackPacket): void;
-    message(topic: string, payload: MessagePayload, packet: IPublishPacket): void;
+    message(topic: string, payload: any, packet: IPublishPacket): void;
     packetsend(packet: Packet): void;
     packetreceive(packet: Packet): void;
     disconnect(packet: IDisconnectPacket): void;

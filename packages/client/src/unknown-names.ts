@@ -42,6 +42,7 @@ const counterparts: ReadonlyMap<string, string> = new Map(
     outgoingStore: 'session.store',
     socksProxy: 'proxy',
     wsOptions: 'headers',
+    messageExpiryInterval: 'expiryMs',
     nl: 'noLocal',
     rap: 'retainAsPublished',
     rh: 'retainHandling',

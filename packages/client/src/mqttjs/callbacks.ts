@@ -45,7 +45,8 @@ export type AckHandler = (
 /** The events of a client and the arguments of their listeners. */
 export interface MqttClientEventCallbacks {
   connect(packet: IConnackPacket): void;
-  message(topic: string, payload: MessagePayload, packet: IPublishPacket): void;
+  // biome-ignore lint/suspicious/noExplicitAny: existing programs rely on it, as in JSON.parse(payload)
+  message(topic: string, payload: any, packet: IPublishPacket): void;
   packetsend(packet: Packet): void;
   packetreceive(packet: Packet): void;
   disconnect(packet: IDisconnectPacket): void;
