@@ -118,8 +118,8 @@ export class MqttTarget implements Target {
       retain: retain && retainAvailable && this.#allowsRetain,
     };
     if (client.protocolVersion === 5) {
-      const seconds = properties.messageExpiryInterval;
-      Object.assign(options, properties);
+      const { messageExpiryInterval: seconds, ...others } = properties;
+      Object.assign(options, others);
       if (seconds !== undefined) options.expiryMs = Math.min(seconds, 0xffff_fffe) * 1000;
     }
     await client.publish(place, payload, options);
