@@ -1,5 +1,5 @@
 /** Trials in which the log servers fail. */
-import { equal, match, ok } from 'node:assert/strict';
+import { equal, match, ok, rejects } from 'node:assert/strict';
 import { cpSync, rmSync } from 'node:fs';
 import { NatsLogs } from '@godwit/cluster-nats';
 import { systemClock as clock } from '@godwit/runtime';
@@ -41,7 +41,12 @@ export const logServerTrials: Trials = {
       for (; acknowledged < 1_500; acknowledged += 1)
         await writer.publishAsync('queued', payload, { qos: 1 });
     };
-    equal(await fill().catch(error => error.code), quotaExceeded);
+    // As on a full disk, the message that hits the limit waits for room, and later ones are refused.
+    void fill().catch(error => equal(error.code, quotaExceeded));
+    while (!home.node.output.includes('storage is full')) await pause(clock, 200);
+    await rejects((await clientOf(door)).publishAsync('queued', payload, { qos: 1 }), {
+      code: quotaExceeded,
+    });
     equal(site.takeovers, 1);
     console.log(`refused after ${acknowledged} messages of 900 kB`);
     await home.node.stop();

@@ -6,9 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { ClusterStatus } from '@godwit/admin';
 
-export const launcher: string = fileURLToPath(
-  new URL('../../packages/cli/bin/godwit.js', import.meta.url),
-);
+const launcher = fileURLToPath(new URL('../../packages/cli/bin/godwit.js', import.meta.url));
 export const token = 'a-token-for-the-cluster-tests-0123456789';
 const faults = new URL('./machine-faults.ts', import.meta.url).href;
 

@@ -1,5 +1,5 @@
 /** Trials of starting a cluster, of moving data in and out, and of what its nodes tell. */
-import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { once } from 'node:events';
 import { appendFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -143,6 +143,51 @@ export const setupTrials: Trials = {
     );
     door.ip(`route del blackhole ${home.host}`);
     await site.served(door);
+  },
+
+  async access(site) {
+    const listener = (name: string, port: number, more = ''): string =>
+      `listeners = [\n{ name = "${name}", host = "0.0.0.0", port = ${port}${more} },`;
+    for (const machine of site.machines) {
+      machine.edit(
+        'godwit.toml',
+        'listeners = [',
+        listener('staff', 1900, ', allowAnonymous = "never"'),
+      );
+    }
+    const home = await site.start();
+    const [door] = site.others(home);
+    await site.served(door);
+    await rejects(clientOf(door, { port: 1900 }), { code: 0x87 });
+    door.edit('godwit.toml', 'listeners = [', listener('extra', 1901));
+    door.node.signal('SIGHUP');
+    await until('the listener is open', () => door.node.output.includes(':1901'));
+    await rejects(clientOf(door, { port: 1901 }));
+    await until('the home says why', () => /no listener named .*extra/.test(home.node.output));
+    for (const machine of site.machines) writeFileSync(machine.path('token'), `${token}-new`);
+    const headers = { authorization: `Bearer ${token}-new`, connection: 'close' };
+    for (const path of ['/metrics', '/api/v1/clients']) {
+      await until('the old token is refused', async () => (await door.get(path)).status === 401);
+      equal((await fetch(`http://${door.host}:9090${path}`, { headers })).status, 200);
+    }
+  },
+
+  async flows(site) {
+    const [a] = site.machines;
+    const flow =
+      '[remotes.far]\nurl = "mqtt://192.0.2.50:2883"\n[[flows]]\nname = "out"\nfrom = "queued"\nto = "far:arrived"\n';
+    for (const machine of site.machines) machine.edit('godwit.toml', /$/, flow);
+    a.godwit('serve', '-h', '0.0.0.0', '-p', '2883', '--set', 'auth.allowAnonymous=always').start();
+    const home = await site.start();
+    await queue(home, 'one', 'two');
+    await home.node.stop();
+    await queue(site.others(home)[0], 'three');
+    const arrived: string[] = [];
+    const far = await clientOf(a, { port: 2883 });
+    await far.on('message', (_, payload) => arrived.push(`${payload}`)).subscribeAsync('arrived');
+    a.ip('addr add 192.0.2.50/24 dev eth0');
+    await until('the backlog has arrived', () => arrived.includes('three'));
+    deepEqual(arrived, ['one', 'two', 'three']);
   },
 
   async 'power-returns'(site) {

@@ -8,6 +8,8 @@ import {
   type ReplicatedDisk,
 } from '@godwit/storage-local/replicated';
 import type { ByteStream } from '@godwit/transport';
+import type { ListenerConfig } from '../config/config.ts';
+import { FrequentLog } from '../log/frequent-log.ts';
 import { isLoopback } from '../loopback.ts';
 import { Server } from '../server.ts';
 import type { HomeRoute } from './door.ts';
@@ -28,6 +30,7 @@ export class HomeTerm implements HomeRoute {
   behind: readonly string[] = [];
   readonly #parts: NodeParts;
   readonly #lease: HomeLease;
+  readonly #often: FrequentLog;
   readonly #ending = new AbortController();
   readonly #entrances = new Map<string, (stream: ByteStream) => void>();
   #disk: ReplicatedDisk | null = null;
@@ -36,6 +39,7 @@ export class HomeTerm implements HomeRoute {
   constructor(parts: NodeParts, lease: HomeLease) {
     this.#parts = parts;
     this.#lease = lease;
+    this.#often = new FrequentLog(parts.log);
   }
 
   get position(): number {
@@ -77,20 +81,9 @@ export class HomeTerm implements HomeRoute {
   }
 
   serve(stream: ByteStream, listener: string): void {
-    let entrance = this.#entrances.get(listener);
-    try {
-      if (entrance === undefined && this.#entrances.size >= entrancesMax) this.#entrances.clear();
-      entrance ??= this.server!.entrance(JSON.parse(listener));
-    } catch (error) {
-      const { message } = error as Error;
-      entrance = refused => refused.destroy();
-      this.#parts.log.error('cannot serve a listener of another node', {
-        listener,
-        error: message,
-      });
-    }
-    this.#entrances.set(listener, entrance);
-    entrance(stream);
+    const entrance = this.#entrances.get(listener) ?? this.#newEntrance(listener);
+    if (entrance === null) stream.destroy();
+    else entrance(stream);
   }
 
   administer(stream: ByteStream, port: number): void {
@@ -99,6 +92,27 @@ export class HomeTerm implements HomeRoute {
     const isAllowed = tokens.length + users.length > 0 || isLoopback(stream.remoteAddress);
     if (this.#admin !== null && isAllowed) this.#admin.accept(stream, port);
     else stream.destroy();
+  }
+
+  #newEntrance(settings: string): ((stream: ByteStream) => void) | null {
+    const server = this.server!;
+    try {
+      const listener: ListenerConfig = JSON.parse(settings);
+      const { name } = listener;
+      // Access rules go by the listener's name, so its clients would escape them here.
+      if (name !== undefined && !server.config.listeners.some(own => own.name === name)) {
+        throw new Error(`this node has no listener named "${name}"`);
+      }
+      const entrance = server.entrance(listener);
+      if (this.#entrances.size >= entrancesMax) this.#entrances.clear();
+      this.#entrances.set(settings, entrance);
+      return entrance;
+    } catch (error) {
+      this.#often.write('error', 'cannot serve a client of another node', {
+        error: (error as Error).message,
+      });
+      return null;
+    }
   }
 
   async #startServer(disk: ReplicatedDisk, dataId: string): Promise<Server> {
