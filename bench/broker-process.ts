@@ -14,7 +14,7 @@ export type Transport = 'mqtt' | 'mqtts' | 'ws' | 'wss';
 export interface RunningBroker {
   readonly pid: number;
   readonly port: number;
-  /** Lower bound on the warm-up of each measurement. */
+  /** Lower bound on the warm-up of each measurement, for a broker with a JIT compiler. */
   readonly warmUpSecondsMin?: number;
   stop(): Promise<void>;
 }

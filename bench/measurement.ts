@@ -23,9 +23,9 @@ export async function measure(
 ): Promise<Measured> {
   const server = transportArgs(scenario.transport ?? 'mqtt', broker.port);
   // At a low rate, a JIT compiler would still be at work during the measurement.
-  if (scenario.args.includes('-r')) {
+  if (scenario.args.includes('-r') && broker.warmUpSecondsMin !== undefined) {
     const burst = ['pair', '-n', '2', '-w', '1', '-V', '311', ...server];
-    await load(burst, broker, { warmUpSeconds: 0, seconds: times.warmUpSeconds });
+    await load(burst, broker, { warmUpSeconds: 0, seconds: 1 });
   }
   const warmUpSeconds = Math.max(times.warmUpSeconds, broker.warmUpSecondsMin ?? 0);
   const measured = await load([...scenario.args, '-V', '311', ...server], broker, {

@@ -17,7 +17,8 @@ import { HandshakeQueue } from './handshake-queue.ts';
 import { loadTlsCodec } from './tls-codec.ts';
 
 /** Options of {@link listenNativeTls}. */
-export interface ListenNativeTlsOptions extends Omit<ListenTlsOptions, 'proxyProtocol'> {
+export interface ListenNativeTlsOptions
+  extends Omit<ListenTlsOptions, 'proxyProtocol' | 'ipv6Only'> {
   /**
    * Threads of Node's pool that may compute handshakes at once; 0 keeps them on the calling thread.
    * By default all listeners share one less than the number of cores, and at most half of the pool.
