@@ -75,13 +75,14 @@ describe('PostgreSQL', { skip }, () => {
   test('a payload never becomes SQL or a second row', async () => {
     await using target = await table(
       'texts',
-      't text, j jsonb, l int[], id int generated always as identity',
+      't text, j jsonb, l int[], id int generated always as identity, v tsvector',
     );
     const text = "'); drop table texts; --";
     await target.append(...rows(JSON.stringify({ t: text, j: { a: 1 }, l: [1, 2] })));
     for (const bad of [
       '{"t":"a"},{"t":"b"}',
       '[{}]',
+      `{"v":"'a"}`,
       '',
       '{"t\\") --":1}',
       '{"t":"\\u0000"}',
@@ -91,7 +92,7 @@ describe('PostgreSQL', { skip }, () => {
     ]) {
       await assert.rejects(target.append(...rows(bad)), { kind: 'refused' }, bad);
     }
-    assert.deepEqual(await db.sql('table texts'), [`${text}|{"a": 1}|{1,2}|1`]);
+    assert.deepEqual(await db.sql('table texts'), [`${text}|{"a": 1}|{1,2}|1|`]);
   });
 
   test('a trigger, a policy, a view or an index refuses one row', async () => {

@@ -109,6 +109,18 @@ export function remoteContract(kind: RemoteUnderTest, remote: () => TestRemote):
   });
 
   if (kind.hasSource) {
+    test('a source notices a server that stops answering', async t => {
+      const { place } = await remote().source!('silent_inbound');
+      const clock = new SkippingClock();
+      const source = await openSource(remote(), place, { clock });
+      remote().server!.signal('SIGSTOP');
+      t.after(() => remote().server!.signal('SIGCONT'));
+      await assert.rejects(clock.hurry(source.read().finally(() => source.close())), {
+        kind: 'down',
+        message: /no answer for 30 s|keep.alive|PINGREQ/i,
+      });
+    });
+
     test('a source delivers in order, and again whatever was not acknowledged', async () => {
       const { place, send } = await remote().source!('inbound');
       await using first = await openSource(remote(), place);

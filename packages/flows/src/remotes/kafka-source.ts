@@ -40,6 +40,7 @@ export async function openKafkaSource(
     });
     stream.on('error', fail);
     buffer.fill(stream, toRecord).catch(fail);
+    buffer.keepPinging(() => consumer.metadata({ topics: [topic], forceUpdate: true })).catch(fail);
   } catch (error) {
     await close();
     throw kafkaError(error);

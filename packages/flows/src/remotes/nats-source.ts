@@ -101,6 +101,7 @@ async function consume(
     };
   };
   buffer.fill(messages, convert).catch(error => buffer.fail(natsError(error)));
+  buffer.keepPinging(() => consumer.info()).catch(error => buffer.fail(natsError(error)));
   void client.closed().then(() => messages.stop());
   return {
     read: () => buffer.read(),

@@ -183,9 +183,10 @@ function postgresError(error: unknown, recordCount: number): RemoteError {
   if (!(error instanceof DatabaseError)) return toRemoteError(error);
   const { code = '', routine = '' } = error;
   const message = `${error.message} (${code})`;
-  // These routines report a row policy and a trigger's RAISE, whatever the server's language.
+  // 42601, a syntax error, can only come from a value of a type such as tsvector.
+  // The routines report a row policy and a trigger's RAISE, whatever the server's language.
   const blamesRow =
-    /^(2[123]|44|54|P0)/.test(code) ||
+    /^(2[123]|42601|44|54|P0)/.test(code) ||
     ['ExecWithCheckOptions', 'exec_stmt_raise'].includes(routine);
   // A refusal makes the flow halve the batch, which also helps against a statement timeout.
   if ((blamesRow && recordCount > 0) || (code === queryCanceled && recordCount > 1)) {

@@ -7,8 +7,8 @@ import { RemoteError, toRemoteError } from './remote-error.ts';
 import { withTimeout } from './waiting.ts';
 
 export interface RedisConnection {
-  /** Aborted when the connection has ended; the reason is the error. */
-  readonly ended: AbortSignal;
+  /** Calls `listener` when the connection is lost. */
+  onError(listener: (error: RemoteError) => void): void;
   command<Reply>(...args: (string | Buffer)[]): Promise<Reply>;
   subscribe(pattern: string, listener: (payload: Buffer, channel: Buffer) => void): Promise<void>;
   close(): Promise<void>;
@@ -43,21 +43,20 @@ export function connectRedis<T>(
       disableClientInfo: true,
       commandOptions: { timeout: undefined },
     });
-    const ending = new AbortController();
-    client.on('error', error => ending.abort(redisError(error)));
+    // Pending commands reject with the same error.
+    client.on('error', () => {});
     const connection: RedisConnection = {
-      ended: ending.signal,
+      onError: listener => client.once('error', error => listener(redisError(error))),
       command: (...args) => call(() => client.sendCommand(args, asBytes)),
       subscribe: (pattern, listener) => call(() => client.pSubscribe(pattern, listener, true)),
       async close() {
-        ending.abort();
         if (client.isOpen) client.destroy();
       },
     };
     try {
       await call(() => client.connect());
       const result = await prepare(connection);
-      client.once('error', error => flow.onLost?.(redisError(error)));
+      if (flow.onLost) connection.onError(flow.onLost);
       return result;
     } catch (error) {
       await connection.close();

@@ -4,7 +4,6 @@ import { decodeProperties } from './record-encoding.ts';
 import { connectRedis, type RedisConnection, splitPlace } from './redis-connection.ts';
 import type { FlowContext, RemoteConfig, Source, SourceRecord } from './remote.ts';
 import { type Received, SourceBuffer } from './source-buffer.ts';
-import { pause } from './waiting.ts';
 
 /** The server has to answer this often even without messages, so a dead connection is noticed. */
 const idleMs = 10_000;
@@ -52,14 +51,8 @@ async function channelSource(
     if (buffer.isFull) flow.onDropped?.(1);
     else buffer.push({ topic: String(channel), payload, retain: false, properties: {} });
   });
-  const pingUntilEnded = async (): Promise<never> => {
-    for (;;) {
-      await pause(flow.clock, idleMs, connection.ended);
-      connection.ended.throwIfAborted();
-      await connection.command('PING');
-    }
-  };
-  pingUntilEnded().catch(error => buffer.fail(error));
+  connection.onError(error => buffer.fail(error));
+  buffer.keepPinging(() => connection.command('PING')).catch(error => buffer.fail(error));
   return {
     read: () => buffer.read(),
     done: async () => {},

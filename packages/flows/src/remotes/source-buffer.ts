@@ -1,7 +1,9 @@
 /** Collects the messages that a library delivers one by one into the batches that a flow reads. */
 import type { Clock } from '@godwit/runtime';
 import type { SourceRecord } from './remote.ts';
+import { pause, withTimeout } from './waiting.ts';
 
+const pingIntervalMs = 10_000;
 const batchMessagesMax = 1000;
 const messagesMax = 10_000;
 const bytesMax = 4 * 1024 ** 2;
@@ -14,8 +16,8 @@ export interface Received<Message> extends SourceRecord {
 export class SourceBuffer<Item extends SourceRecord> {
   readonly #clock: Clock;
   readonly #items: Item[] = [];
+  readonly #closing: AbortController = new AbortController();
   #bytes = 0;
-  #isClosed = false;
   #error: Error | null = null;
   #change: PromiseWithResolvers<void> | null = null;
 
@@ -51,6 +53,15 @@ export class SourceBuffer<Item extends SourceRecord> {
     if (!this.#isClosed) throw new Error('the connection was closed');
   }
 
+  /** Pings every 10 s until `close`, to tell a quiet remote from a dead one. Rejects if it is dead. */
+  async keepPinging(ping: () => Promise<unknown>): Promise<void> {
+    for (;;) {
+      await pause(this.#clock, pingIntervalMs, this.#closing.signal);
+      if (this.#isClosed) return;
+      await withTimeout(this.#clock, ping);
+    }
+  }
+
   /** Waits for a batch; null after `close`. After `fail` it rejects once the buffer is empty. */
   async read(): Promise<Item[] | null> {
     while (!this.#isClosed && this.#items.length === 0) {
@@ -70,8 +81,12 @@ export class SourceBuffer<Item extends SourceRecord> {
   }
 
   close(): void {
-    this.#isClosed = true;
+    this.#closing.abort();
     this.#wake();
+  }
+
+  get #isClosed(): boolean {
+    return this.#closing.signal.aborted;
   }
 
   #changed(): Promise<void> {
