@@ -50,6 +50,35 @@ keyfile key.pem
     () => accepts(tlsPort),
     { cwd: folder },
   ).start();
+  const { watch, publish } = mosquittoClient(port, username);
+  return {
+    url: `mqtt://127.0.0.1:${port}?version=${version}`,
+    tlsUrl: `mqtts://127.0.0.1:${tlsPort}`,
+    username,
+    password,
+    certificate,
+    watch,
+    publish,
+    log: () => server.output,
+    server: {
+      start: () => server.start(),
+      // After SIGKILL, Mosquitto itself loses messages that it has acknowledged.
+      kill: () => server.kill('SIGTERM'),
+      signal: (signal: NodeJS.Signals) => server.signal(signal),
+    },
+    async target(place: string) {
+      const packets = await watch(place);
+      return { place, stored: async () => (await packets()).map(({ payload }) => String(payload)) };
+    },
+    source: async (place: string) => ({
+      place,
+      send: (payloads: string[]) => publish(place, payloads),
+    }),
+    close: () => server.kill(),
+  };
+}
+
+function mosquittoClient(port: number, username: string) {
   const connect = (options: IClientOptions = {}): MqttClient =>
     mqtt.connect({
       host: '127.0.0.1',
@@ -100,29 +129,5 @@ keyfile key.pem
     withClient({}, client =>
       Promise.all(payloads.map(payload => client.publishAsync(topic, payload, { qos: 1 }))),
     );
-  return {
-    url: `mqtt://127.0.0.1:${port}?version=${version}`,
-    tlsUrl: `mqtts://127.0.0.1:${tlsPort}`,
-    username,
-    password,
-    certificate,
-    watch,
-    publish,
-    log: () => server.output,
-    server: {
-      start: () => server.start(),
-      // After SIGKILL, Mosquitto itself loses messages that it has acknowledged.
-      kill: () => server.kill('SIGTERM'),
-      signal: (signal: NodeJS.Signals) => server.signal(signal),
-    },
-    async target(place: string) {
-      const packets = await watch(place);
-      return { place, stored: async () => (await packets()).map(({ payload }) => String(payload)) };
-    },
-    source: async (place: string) => ({
-      place,
-      send: (payloads: string[]) => publish(place, payloads),
-    }),
-    close: () => server.kill(),
-  };
+  return { watch, publish };
 }

@@ -27,9 +27,11 @@ export async function startNats(certificate?: Certificate) {
       reconnect: false,
       tls,
     });
-    return jetstreamManager(client, { timeout: 30_000 })
-      .then(use)
-      .finally(() => client.close());
+    try {
+      return await use(await jetstreamManager(client, { timeout: 30_000 }));
+    } finally {
+      await client.close();
+    }
   };
   const args = [
     ...`-a 127.0.0.1 -p ${port} --user godwit --pass ${password} -js -sd`.split(' '),

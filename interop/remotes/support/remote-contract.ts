@@ -1,5 +1,6 @@
 /** The tests that every kind of remote passes against its real server. */
 import assert from 'node:assert/strict';
+import dns from 'node:dns';
 import { test } from 'node:test';
 import { eventually } from './server-process.ts';
 import { SkippingClock } from './skipping-clock.ts';
@@ -94,6 +95,28 @@ export function remoteContract(kind: RemoteUnderTest, remote: () => TestRemote):
     await assert.rejects(write, { kind: 'failed', message: /^(?!.*guessed)./ });
   });
 
+  test('each attempt looks up the name of the server', async t => {
+    const { place, records, numbers } = await prepare('named');
+    const url = remote().url.replace('127.0.0.1', 'localhost');
+    const write = async (n: number): Promise<void> => {
+      await using target = await openTarget({ ...remote(), url }, place);
+      await target.append(...records(n, n));
+    };
+    let error: Error | null = null;
+    t.mock.method(
+      dns,
+      'lookup',
+      (_name: string, _options: object, done: (...args: unknown[]) => void) =>
+        queueMicrotask(() => done(error, [{ address: '127.0.0.1', family: 4 }])),
+    );
+    await write(1);
+    error = new Error('getaddrinfo EAI_AGAIN');
+    await assert.rejects(write(2), { kind: 'down', message: /EAI_AGAIN/ });
+    error = null;
+    await write(2);
+    assert.deepEqual(ascending(await numbers()), [1, 2]);
+  });
+
   test('a server that stops answering is `down` after 30 s', async t => {
     const { place, records } = await prepare('silent');
     const clock = new SkippingClock();
@@ -102,23 +125,43 @@ export function remoteContract(kind: RemoteUnderTest, remote: () => TestRemote):
     remote().server!.signal('SIGSTOP');
     t.after(() => remote().server!.signal('SIGCONT'));
     const writing = target.write(records(2, 2), positionOf(1), positionOf(2));
-    await assert.rejects(clock.hurry(writing.finally(() => target.close())), {
+    await assert.rejects(clock.hurry(writing), {
       kind: 'down',
       message: 'no answer for 30 s',
     });
+    await clock.hurry(target.close());
   });
 
   if (kind.hasSource) {
+    test('a source reads a backlog that is larger than its buffer', async () => {
+      const { place, send } = await remote().source!('backlog');
+      await (await openSource(remote(), place)).close();
+      for (let n = 0; n < 3000; n += 250) {
+        await send(range(n + 1, n + 250).map(number => payloadOf(number).padEnd(2000)));
+      }
+      await using source = await openSource(remote(), place);
+      const numbers = new Set<number>();
+      while (numbers.size < 3000) {
+        const batch = (await source.read())!;
+        // A round trip to the server stands for the broker's disk: more arrives meanwhile.
+        if (numbers.size < 1000) await send([payloadOf(1)]);
+        for (const { payload } of batch) numbers.add(numberOf(payload));
+        await source.done(batch);
+      }
+      assert.deepEqual([...numbers], range(1, 3000));
+    });
+
     test('a source notices a server that stops answering', async t => {
       const { place } = await remote().source!('silent_inbound');
       const clock = new SkippingClock();
       const source = await openSource(remote(), place, { clock });
       remote().server!.signal('SIGSTOP');
       t.after(() => remote().server!.signal('SIGCONT'));
-      await assert.rejects(clock.hurry(source.read().finally(() => source.close())), {
+      await assert.rejects(clock.hurry(source.read()), {
         kind: 'down',
         message: /no answer for 30 s|keep.alive|PINGREQ/i,
       });
+      await clock.hurry(source.close());
     });
 
     test('a source delivers in order, and again whatever was not acknowledged', async () => {

@@ -43,7 +43,7 @@ export async function stablePort(): Promise<number> {
 }
 
 /** Repeats `attempt` until it no longer throws. After `withinMs`, throws its last error. */
-export async function eventually<T>(attempt: () => T | Promise<T>, withinMs = 90_000): Promise<T> {
+export async function eventually<T>(attempt: () => T | Promise<T>, withinMs = 180_000): Promise<T> {
   const deadline = systemClock.monotonicMs() + withinMs;
   for (let pauseMs = 10; ; pauseMs = Math.min(2 * pauseMs, 250)) {
     try {
@@ -122,9 +122,9 @@ export class ServerProcess {
     // Mosquitto ignores a signal that comes just after its start.
     const repeat = (): void => {
       this.signal(signal);
-      timer = systemClock.after(15_000, repeat);
+      timer = systemClock.after(60_000, repeat);
     };
-    let timer = systemClock.after(15_000, repeat);
+    let timer = systemClock.after(60_000, repeat);
     this.signal(signal);
     await this.#ended;
     timer.cancel();

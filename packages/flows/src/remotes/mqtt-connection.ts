@@ -3,6 +3,8 @@ import { createHash } from 'node:crypto';
 import { type Client, MqttError } from '@godwit/client';
 import { createClient } from '@godwit/client/node';
 import { type QoS, ReasonCode } from '@godwit/protocol';
+import type { ByteStream } from '@godwit/transport';
+import { connectUrl } from '@godwit/transport/connect';
 import { flowId } from './connecting.ts';
 import type { FlowContext, RemoteConfig } from './remote.ts';
 import { RemoteError, toRemoteError } from './remote-error.ts';
@@ -14,6 +16,7 @@ export class MqttConnection {
   /** The QoS of publications and subscriptions. */
   readonly qos: QoS;
   readonly #stateTopic: string | null;
+  #stream: ByteStream | undefined;
 
   /** Starts to connect. */
   constructor(remote: RemoteConfig, url: URL, flow: FlowContext, keepsSession: boolean) {
@@ -28,7 +31,13 @@ export class MqttConnection {
       protocolVersion,
       clientId: clientIdOf(remote, url, flow),
       credentials: { username: remote.username, password: remote.password },
-      tls: ['mqtts:', 'wss:'].includes(url.protocol) ? remote.tls : undefined,
+      transport: async (address, { signal }) => {
+        const tls = ['mqtts:', 'wss:'].includes(url.protocol) ? remote.tls : undefined;
+        this.#stream = await connectUrl(address, { tls, signal });
+        return this.#stream;
+      },
+      // Mosquitto 2.0 exceeds a lower limit when it has a backlog. `setPaused` bounds the memory.
+      receiveMaximum: protocolVersion === 5 ? 65_535 : undefined,
       keepAliveMs: Number(options.get('keepAlive') ?? 30) * 1000,
       session: {
         cleanStart: !keepsSession,
@@ -45,6 +54,12 @@ export class MqttConnection {
     await this.client.ready().catch(error => Promise.reject(mqttError(error)));
     void this.#publishState('1');
     return this;
+  }
+
+  /** Stops or resumes reading from the network, which makes the remote wait. */
+  setPaused(isPaused: boolean): void {
+    if (isPaused) this.#stream?.pause();
+    else this.#stream?.resume();
   }
 
   async close(): Promise<void> {

@@ -57,7 +57,9 @@ function sourceOf(
   flow: FlowContext,
 ): Source {
   const buffer = new SourceBuffer<Received<Message>>(flow.clock);
-  buffer.fill(subscription, toRecord).catch(error => buffer.fail(mqttError(error)));
+  buffer
+    .fill(subscription, toRecord, isFull => connection.setPaused(isFull))
+    .catch(error => buffer.fail(mqttError(error)));
   let dropped = 0;
   return {
     read: () => buffer.read(),

@@ -24,6 +24,8 @@ export function connectNats(remote: RemoteConfig, flow: FlowContext): Promise<Je
       servers: `${url.hostname}:${port}`,
       name: flowId(flow),
       reconnect: false,
+      // The library's own lookup would bypass the system's hosts file and search domains.
+      resolve: false,
       pingInterval: 10_000,
       noAsyncTraces: true,
       ...credentialsOf(remote),

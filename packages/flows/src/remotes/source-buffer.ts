@@ -39,15 +39,21 @@ export class SourceBuffer<Item extends SourceRecord> {
   /**
    * Takes messages while there is room. Rejects if they end before `close`.
    * @param convert returns null for a message that is to be left out
+   * @param onFull is called when the buffer becomes full, and when it has room again
    */
   async fill<Message>(
     messages: AsyncIterable<Message>,
     convert: (message: Message) => Item | null,
+    onFull?: (isFull: boolean) => void,
   ): Promise<void> {
     for await (const message of messages) {
       const item = convert(message);
       if (item !== null) this.push(item);
-      while (this.isFull && !this.#isClosed) await this.#changed();
+      if (this.isFull) {
+        onFull?.(true);
+        while (this.isFull && !this.#isClosed) await this.#changed();
+        onFull?.(false);
+      }
       if (this.#isClosed) return;
     }
     if (!this.#isClosed) throw new Error('the connection was closed');
