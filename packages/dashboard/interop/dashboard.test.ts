@@ -9,6 +9,7 @@ import { connect } from '@godwit/client/node';
 import { dashboardFolder } from '@godwit/dashboard';
 import type { Browser } from 'playwright-core';
 import { chromiumMissing, type Look, Visitor } from './browser.ts';
+import { testFlowPages } from './flow-pages.ts';
 import { Godwit, reader, root, user } from './godwit.ts';
 import { Plant, staff, staffPassword } from './plant.ts';
 
@@ -33,6 +34,7 @@ const pages = [
   ['/subscriptions', '4 of 4'],
   ['/group?filter=$share/analysis/plant/%2B/%2B/vibration', 'analysis-1'],
   ['/slow', 'Every client keeps up.'],
+  ['/flows', 'No flows'],
   ['/users', 'hall-north'],
   ['/bans', '198.51.100.0/24'],
   ['/explain', 'May a client do this?'],
@@ -106,6 +108,8 @@ suite('dashboard', { skip: chromiumMissing }, () => {
       deepEqual(visitor.complaints, []);
     });
   }
+
+  testFlowPages(() => browser);
 
   test('it comes compressed, and may run only what is its own', async () => {
     const page = await fetch(godwit.adminUrl);

@@ -68,10 +68,11 @@ export class Godwit implements AsyncDisposable {
   readonly #process: ChildProcess;
   readonly #folder: string;
 
-  static async start(): Promise<Godwit> {
+  /** @param moreConfig TOML that is appended to the configuration */
+  static async start(moreConfig = ''): Promise<Godwit> {
     const folder = await mkdtemp(join(tmpdir(), 'godwit-dashboard-'));
     const file = join(folder, 'godwit.toml');
-    await writeFile(file, config(folder));
+    await writeFile(file, config(folder) + moreConfig);
     await writeFile(join(folder, 'acl.toml'), rules);
     const launcher = join(root, 'packages', 'cli', 'bin', 'godwit.js');
     const options = ['serve', '--config', file, '--port', '0', '--admin', '0'];

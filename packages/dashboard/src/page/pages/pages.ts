@@ -8,6 +8,8 @@ import { Clients } from './clients.tsx';
 import { Cluster } from './cluster.tsx';
 import { Configuration } from './configuration.tsx';
 import { Explain } from './explain.tsx';
+import { FlowPage } from './flow.tsx';
+import { Flows } from './flows.tsx';
 import { GroupPage } from './group.tsx';
 import { Limits } from './limits.tsx';
 import { Live } from './live.tsx';
@@ -50,6 +52,8 @@ export const pages: readonly PageEntry[] = [
     within: '/subscriptions',
   },
   { path: '/slow', title: 'Slow clients', icon: 'slow', Component: SlowClients },
+  { path: '/flows', title: 'Flows', icon: 'flows', Component: Flows },
+  { path: '/flow', title: 'Flow', icon: 'flows', Component: FlowPage, within: '/flows' },
   { path: '/users', title: 'Users', icon: 'users', Component: Users, isApart: true },
   { path: '/bans', title: 'Bans', icon: 'bans', Component: Bans },
   { path: '/explain', title: 'Permissions', icon: 'access', Component: Explain },

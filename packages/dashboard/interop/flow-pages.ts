@@ -1,0 +1,70 @@
+/** The pages for flows, in Debian's chromium, with a flow to a webhook. */
+import { deepEqual, equal } from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { test } from 'node:test';
+import { connect } from '@godwit/client/node';
+import type { Browser } from 'playwright-core';
+import { Visitor } from './browser.ts';
+import { Godwit, user } from './godwit.ts';
+
+export function testFlowPages(browser: () => Browser): void {
+  test('a flow is watched, retried, paused and skipped, and a rule is tried', async () => {
+    let status = 422;
+    await using hook = createServer((_, response) => response.writeHead(status).end());
+    await once(hook.listen(0, '127.0.0.1'), 'listening');
+    await using godwit = await Godwit.start(`
+[remotes.alarms]
+url = "http://127.0.0.1:${(hook.address() as AddressInfo).port}"
+[[flows]]
+name = "hot"
+from = "site/+/temp"
+to = "alarms:/alert"
+when = "payload.value > 80"
+`);
+    await using client = await connect(godwit.mqttUrl);
+    await using visitor = await Visitor.come(browser(), godwit.adminUrl, {
+      width: 1360,
+      height: 850,
+      colorScheme: 'light',
+    });
+    const { page } = visitor;
+    const publish = () =>
+      client.publish('site/a/temp', '{"value":90,"note":"<b>hot</b>"}', { qos: 1 });
+    const see = (text: string) => page.getByText(text).first().waitFor();
+    const click = (name: string) => page.getByRole('button', { name, exact: true }).click();
+
+    await publish();
+    await visitor.goTo('/flow?name=hot');
+    await visitor.signIn(user.name, user.password);
+    await see('HTTP 422');
+    await see('<b>hot</b>');
+    await page.getByLabel('payload', { exact: true }).fill('{"twice": payload.value * 2}');
+    await click('Try');
+    await see('{"twice":180}');
+    deepEqual(await visitor.barriers(), []);
+
+    status = 204;
+    await click('Retry all');
+    await see('no dead letters');
+    await see('Delivered1');
+    status = 401;
+    await publish();
+    await visitor.goTo('/flows');
+    await see('HTTP 401');
+    deepEqual(await visitor.barriers(), []);
+
+    await page.setViewportSize({ width: 390, height: 844 });
+    await page.getByRole('link', { name: 'hot', exact: true }).click();
+    await see('1 message');
+    equal(await visitor.overhang(), 0);
+    await click('Pause');
+    await click('Skip backlog');
+    await page.getByRole('dialog').getByRole('button', { name: 'Skip backlog' }).click();
+    await see('0 messages');
+    await click('Resume');
+    await see('hot is resumed');
+    deepEqual(visitor.complaints, []);
+  });
+}

@@ -1,0 +1,62 @@
+/** The calls of the HTTP API that concern flows, and their responses. */
+import { request } from './request.ts';
+
+export const ruleKeys = ['to', 'when', 'payload', 'key', 'changed'] as const;
+
+export interface Flow extends Readonly<Record<(typeof ruleKeys)[number], string | null>> {
+  readonly name: string;
+  readonly from: string | null;
+  readonly state: 'starting' | 'flowing' | 'waiting' | 'failed' | 'paused' | 'gone';
+  readonly waitingMessages: number;
+  readonly waitingBytes: number;
+  readonly bytesMax: number;
+  /** The free share of `bytesMax`, from 0 to 1. */
+  readonly room: number;
+  readonly behindSeconds: number;
+  readonly perSecond: number;
+  readonly deadLetters: number;
+  readonly counts: Readonly<Record<'done' | 'filtered' | 'dropped' | 'loop', number>>;
+  /** The error that stops the flow now. */
+  readonly error: string | null;
+  readonly lastError: { readonly message: string; readonly atMs: number } | null;
+  readonly retryInSeconds: number | null;
+}
+
+export type FlowSample = Readonly<Record<'atMs' | 'perSecond' | 'waitingMessages', number>>;
+
+export interface DeadLetter {
+  readonly atMs: number;
+  readonly topic: string;
+  readonly reason: string;
+  /** The first KiB, as text. */
+  readonly payload: string;
+}
+
+export interface RuleResult {
+  readonly message: { readonly topic: string; readonly payload: string };
+  readonly result: 'sent' | 'filtered' | 'dead';
+  readonly to: string | null;
+  readonly key: string | null;
+  readonly payload: string | null;
+  readonly reason: string | null;
+}
+
+const pathOf = (name: string): string => `/flows/${encodeURIComponent(name)}`;
+
+export const flowsApi = {
+  list: (signal: AbortSignal) =>
+    request<{ isCopy: boolean; items: Flow[] }>('GET', '/flows', { signal }),
+  get: (name: string, signal: AbortSignal) =>
+    request<Flow & { samples: FlowSample[] }>('GET', pathOf(name), { signal }),
+  act: (name: string, action: 'pause' | 'resume' | 'skip' | 'retry') =>
+    request<unknown>('POST', `${pathOf(name)}/${action}`),
+  remove: (name: string) => request<{ warning: string | null }>('DELETE', pathOf(name)),
+  decideCopy: (decision: 'continue' | 'new') =>
+    request<unknown>('POST', '/flows/copy', { body: { decision } }),
+  deadLetters: (flow: string, limit: number, signal: AbortSignal) =>
+    request<{ items: DeadLetter[] }>('GET', '/dead-letters', { query: { flow, limit }, signal }),
+  deleteDeadLetters: (name: string) => request<unknown>('DELETE', `${pathOf(name)}/dead-letters`),
+  /** Without `message`, the rule is tried on the flow's latest message. */
+  tryRule: (name: string, rule: object, message?: RuleResult['message']) =>
+    request<RuleResult>('POST', `${pathOf(name)}/test`, { body: { rule, message } }),
+};

@@ -1,0 +1,25 @@
+/** A button that changes something and reports the result. Users who may only read do not see it. */
+import { mayWrite } from '../session.ts';
+import { attempt } from './notices.tsx';
+import { ask } from './question.tsx';
+
+interface Props {
+  readonly label: string;
+  /** The notice after success. */
+  readonly done: string;
+  /** If set, the user has to confirm this text first. */
+  readonly warning?: string;
+  readonly run: () => Promise<unknown>;
+}
+
+export function ActionButton({ label, done, warning, run }: Props) {
+  if (!mayWrite.value) return null;
+  const click = async (): Promise<void> => {
+    if (warning === undefined || (await ask(`${label}?`, warning, label))) await attempt(done, run);
+  };
+  return (
+    <button type="button" onClick={() => void click()}>
+      {label}
+    </button>
+  );
+}
