@@ -125,10 +125,13 @@ suite('a migrated Mosquitto', {
         'PATH=$PATH:/usr/sbin exec mosquitto -c "$0" 2>&1',
         path,
       ]);
-      const expected = await mosquitto
-        .line(/ running$/)
-        .then(() => outcomes(urls))
-        .finally(() => mosquitto.stop('SIGKILL'));
+      let expected: string[];
+      try {
+        await mosquitto.line(/ running$/);
+        expected = await outcomes(urls);
+      } finally {
+        await mosquitto.stop('SIGKILL');
+      }
       ok(name.endsWith('nothing else') || expected.some(line => line.includes('home/')));
       const { toml, closed } = mapMosquittoConf(
         await readMosquittoConf(path),

@@ -69,49 +69,7 @@ log.cleaner.enable=false
     () => Promise.all([plain, sasl, tls].map(accepts)),
     { cwd: folder },
   ).start();
-  const options = {
-    clientId: 'test',
-    bootstrapBrokers: [`127.0.0.1:${plain}`],
-    retries: 20,
-    retryDelay: 100,
-  };
-  const createTopic = async (topic: string): Promise<void> => {
-    const admin = new Admin(options);
-    await admin
-      .createTopics({ topics: [topic], partitions: 3, replicas: 1 })
-      .finally(() => admin.close());
-  };
-  let readers = 0;
-  const readAll = async (topic: string): Promise<Message[]> => {
-    const consumer = new Consumer({
-      ...options,
-      groupId: `test-${++readers}`,
-      autocommit: false,
-      maxWaitTime: 50,
-    });
-    try {
-      const ends = (await consumer.listOffsets({ topics: [topic] })).get(topic)!;
-      const count = Number(ends.reduce((sum, end) => sum + end));
-      const found: Message[] = [];
-      if (count === 0) return found;
-      for await (const message of await consumer.consume({ topics: [topic], mode: 'earliest' })) {
-        if (found.push(message) >= count) break;
-      }
-      return found;
-    } finally {
-      await consumer.close(true);
-    }
-  };
-  const messages = (topic: string): Promise<Message[]> => eventually(() => readAll(topic));
-  const produce = (topic: string, key: string, values: string[]): Promise<unknown> => {
-    const producer = new Producer({ ...options, autocreateTopics: true });
-    const messages = values.map(value => ({
-      topic,
-      key: Buffer.from(key),
-      value: Buffer.from(value),
-    }));
-    return producer.send({ messages, acks: -1 }).finally(() => producer.close());
-  };
+  const { createTopic, messages, produce } = kafkaClient(plain);
   return {
     url: `kafka://127.0.0.1:${sasl}`,
     tlsUrl: `kafkas://127.0.0.1:${tls}`,
@@ -135,4 +93,57 @@ log.cleaner.enable=false
     },
     close: () => server.kill(),
   };
+}
+
+function kafkaClient(plain: number) {
+  const options = {
+    clientId: 'test',
+    bootstrapBrokers: [`127.0.0.1:${plain}`],
+    retries: 20,
+    retryDelay: 100,
+  };
+  const createTopic = async (topic: string): Promise<void> => {
+    const admin = new Admin(options);
+    try {
+      await admin.createTopics({ topics: [topic], partitions: 3, replicas: 1 });
+    } finally {
+      await admin.close();
+    }
+  };
+  let readers = 0;
+  const readAll = async (topic: string): Promise<Message[]> => {
+    const consumer = new Consumer({
+      ...options,
+      groupId: `test-${++readers}`,
+      autocommit: false,
+      maxWaitTime: 50,
+    });
+    try {
+      const ends = (await consumer.listOffsets({ topics: [topic] })).get(topic)!;
+      const count = Number(ends.reduce((sum, end) => sum + end));
+      const found: Message[] = [];
+      if (count === 0) return found;
+      for await (const message of await consumer.consume({ topics: [topic], mode: 'earliest' })) {
+        if (found.push(message) >= count) break;
+      }
+      return found;
+    } finally {
+      await consumer.close(true);
+    }
+  };
+  const messages = (topic: string): Promise<Message[]> => eventually(() => readAll(topic));
+  const produce = async (topic: string, key: string, values: string[]): Promise<unknown> => {
+    const producer = new Producer({ ...options, autocreateTopics: true });
+    const messages = values.map(value => ({
+      topic,
+      key: Buffer.from(key),
+      value: Buffer.from(value),
+    }));
+    try {
+      return await producer.send({ messages, acks: -1 });
+    } finally {
+      await producer.close();
+    }
+  };
+  return { createTopic, messages, produce };
 }

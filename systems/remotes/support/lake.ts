@@ -78,22 +78,7 @@ export async function startS3() {
   const server = await new ServerProcess([...weed, 's3', ...gatewayFlags], () => accepts(port), {
     cwd,
   }).start();
-  /** Copies the Parquet files of a folder of the bucket to the disk, and returns their folder. */
-  const download = async (path: string): Promise<string> => {
-    const [remote, local] = [`${filer}/buckets/lake/${path}`, join(cwd, 'copies', path)];
-    const listing = await fetch(`${remote}/?limit=100000`, {
-      headers: { accept: 'application/json' },
-    });
-    const { Entries } = (listing.ok ? await listing.json() : {}) as {
-      Entries?: { FullPath: string }[];
-    };
-    mkdirSync(local, { recursive: true });
-    for (const name of (Entries ?? []).map(entry => basename(entry.FullPath))) {
-      if (!name.endsWith('.parquet') || existsSync(join(local, name))) continue;
-      writeFileSync(join(local, name), await (await fetch(`${remote}/${name}`)).bytes());
-    }
-    return local;
-  };
+  const download = downloader(filer, cwd);
   const endpoint = `http://127.0.0.1:${port}`;
   return {
     url: `s3://lake/plant?format=parquet&seconds=1&endpoint=${endpoint}`,
@@ -114,4 +99,24 @@ export async function startS3() {
     }),
     close: () => Promise.all([server.kill(), store.kill()]),
   };
+}
+
+function downloader(filer: string, cwd: string) {
+  /** Copies the Parquet files of a folder of the bucket to the disk, and returns their folder. */
+  const download = async (path: string): Promise<string> => {
+    const [remote, local] = [`${filer}/buckets/lake/${path}`, join(cwd, 'copies', path)];
+    const listing = await fetch(`${remote}/?limit=100000`, {
+      headers: { accept: 'application/json' },
+    });
+    const { Entries } = (listing.ok ? await listing.json() : {}) as {
+      Entries?: { FullPath: string }[];
+    };
+    mkdirSync(local, { recursive: true });
+    for (const name of (Entries ?? []).map(entry => basename(entry.FullPath))) {
+      if (!name.endsWith('.parquet') || existsSync(join(local, name))) continue;
+      writeFileSync(join(local, name), await (await fetch(`${remote}/${name}`)).bytes());
+    }
+    return local;
+  };
+  return download;
 }
