@@ -48,9 +48,6 @@ const TREE_RULES: readonly ((tree: Tree) => string[])[] = [
   shortReadme,
 ];
 
-/** Packages that still have import cycles. Entries may be removed, never added. */
-const WITH_CYCLES: readonly string[] = ['packages/client/'];
-
 const none = (faults: readonly string[]): void => equal(faults.length, 0, `\n${faults.join('\n')}`);
 
 suite('the tree is tidy', () => {
@@ -64,8 +61,7 @@ suite('the tree is tidy', () => {
     test(rule.name, () => none(rule(tree)));
   }
   for (const rule of [noFileCycles, noFolderCycles]) {
-    const checked = sources.filter(({ path }) => !WITH_CYCLES.some(each => path.startsWith(each)));
-    test(rule.name, () => none(rule(checked)));
+    test(rule.name, () => none(rule(sources)));
   }
   test('browserSafe', () => {
     none(browserSafe(new Map(sources.map(file => [file.path, file]))));
