@@ -1,6 +1,6 @@
 /**
- * A process that accepts entries on the directory it is told, keeps a mark of those released, and
- * says what is durable.
+ * Test process: accepts entries in the given directory, keeps a mark of the released ones, and
+ * prints what is durable.
  */
 
 import { systemClock } from '@godwit/runtime';

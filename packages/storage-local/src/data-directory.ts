@@ -1,6 +1,6 @@
 /**
- * The data of one node on one disk, as this process has it: locked, of a known format, and lent to
- * one engine at a time. The engine's files are the engine's own.
+ * A node's data directory: locked by this process, checked for a known format, and lent to one
+ * engine at a time. The engine manages its own files.
  */
 
 import { crc32 } from 'node:zlib';
@@ -68,8 +68,8 @@ export class DataDirectory {
   }
 
   /**
-   * Lends the data to an engine, until that calls what it is given. Throws `EngineError`, `locked`,
-   * when one has it already.
+   * Lends the directory to an engine, which calls the returned function to give it back. Throws
+   * `EngineError` (`locked`) if another engine has it.
    */
   take(): () => void {
     if (this.#taken) {
@@ -81,7 +81,7 @@ export class DataDirectory {
     };
   }
 
-  /** Lets others have the data: to be called when its engine has stopped. */
+  /** Unlocks the directory. Call this after its engine has stopped. */
   close(): void {
     this.#unlock();
   }

@@ -1,7 +1,7 @@
 /**
- * Group commit. What is to be written waits in lanes, one a log; at most one batch is on its way to
- * the disk, all lanes of it at the same time, and what arrives meanwhile is the next batch. Callers
- * hear of a batch when all of it is durable. It knows nothing of what is written.
+ * Group commit. Writes wait in lanes, one for each log. At most one batch is in flight, with all
+ * its lanes written in parallel; writes that arrive meanwhile form the next batch. Callers are
+ * notified when the whole batch is durable. The journal does not interpret the data.
  */
 
 import type { Clock, Timer } from '@godwit/runtime';
@@ -18,13 +18,13 @@ const RETRY_MS = 1000;
 export interface Lane {
   /** Whether there is something for the next batch. */
   readonly waiting: boolean;
-  /** Moves what waits into the batch. */
+  /** Moves the pending writes into the batch. */
   take(): void;
   /** Writes the batch and makes it durable. Rejects when the medium fails. */
   commit(): Promise<void>;
-  /** Tells the callers of the batch; it may end with any of them. */
+  /** Notifies the batch's callers. Any of their callbacks may end the journal. */
   finish(): void;
-  /** Tells all callers that have not heard, of this batch and the next, that it ended. */
+  /** Fails all callers that still wait for this batch or the next. */
   fail(error: EngineError): void;
 }
 
@@ -68,17 +68,17 @@ export class Journal {
     this.#error = null;
   }
 
-  /** Has the next batch written soon. */
+  /** Schedules the next batch. */
   kick(): void {
     if (this.#running === null && this.#error === null) this.#running = this.#run();
   }
 
-  /** Calls a caller of ours; what it throws is its mistake, and nobody else's. */
+  /** Runs a caller's callback, so that an exception from it affects no other caller. */
   tell(call: () => void): void {
     try {
       call();
     } catch (thrown) {
-      // Reported as uncaught; the others of the batch must hear all the same.
+      // Rethrow as uncaught later, so that the batch's other callers are still notified.
       this.#clock.defer(() => {
         throw thrown;
       });
@@ -92,7 +92,7 @@ export class Journal {
     for (const lane of this.#lanes) lane.fail(error);
   }
 
-  /** From now on nobody is told anything any more. */
+  /** Ends the journal without notifying any caller. */
   kill(): void {
     this.#error = new EngineError('closed', 'killed');
     this.#endPauses(this.#error);

@@ -1,7 +1,7 @@
 /**
  * The engine for one machine: an accept log and a state log on one disk, written together by group
- * commit. It begins by reading what the run before has left, and ends when the disk fails rather
- * than believe it again.
+ * commit. It recovers the previous run's data at start. After a disk failure it stops, because the
+ * disk can no longer be trusted.
  */
 
 import { type Clock, type Random, systemRandom, type Timer } from '@godwit/runtime';
@@ -35,7 +35,7 @@ import { LocalStreams } from './stream/local-streams.ts';
 /** What a `LocalEngine` runs on. */
 export interface LocalEngineOptions {
   readonly clock: Clock;
-  /** Its data, for one engine at a time. Closing it, after the engine has stopped, is the caller's. */
+  /** The data directory, used by one engine at a time. The caller closes it after `stop`. */
   readonly data: DataDirectory;
   readonly limits?: Partial<LocalLimits>;
   readonly random?: Random;
@@ -64,7 +64,7 @@ export class LocalEngine implements Engine {
   readonly wills: Table;
   readonly bans: Table;
   readonly users: Table;
-  /** What it counts; to be read only. */
+  /** The engine's counters, read-only. */
   readonly stats: Readonly<LocalStats>;
   readonly #clock: Clock;
   readonly #random: Random;
@@ -199,8 +199,8 @@ export class LocalEngine implements Engine {
   }
 
   /**
-   * Stores everything anew that counts, so that all older files go; to be called once the log is
-   * loaded, while nothing else is under way. Rejects with `EngineError`, `full` without room.
+   * Rewrites all live data and deletes the older files. Call this after the log is loaded, while
+   * the engine is idle. Rejects with `EngineError` (`full`) if the disk lacks space.
    */
   async compact(): Promise<void> {
     if (this.#journal.error !== null) throw this.#journal.error;
@@ -212,8 +212,8 @@ export class LocalEngine implements Engine {
   }
 
   /**
-   * Ends as the process's death would: from now on it calls nobody, and its promises stay as they
-   * are. A write under way is still finished; resolves when the files are closed.
+   * Simulates the death of the process: no more callbacks run, and pending promises never settle. A
+   * write in flight still finishes. Resolves when the files are closed.
    */
   kill(): Promise<void> {
     this.#healthListeners.length = 0;
@@ -234,7 +234,7 @@ export class LocalEngine implements Engine {
     const state = this.#stateStore;
     const begun = await openSegments(disk, LogName.state, files.get(LogName.state) ?? []);
     await readSegments(disk, begun, state.set, (record, address) => state.restore(record, address));
-    // The disk is asked for all it may fail with before anybody relies on it.
+    // Write to the disk now, so that a failure shows before anybody relies on it.
     this.#journal.open();
     await state.log.open(1);
     if (this.#phase !== 'starting') throw stopped();
@@ -302,7 +302,7 @@ export class LocalEngine implements Engine {
     await this.#closing;
   }
 
-  /** Waits for what is under way and closes the files; `inOrder`, all that was written is synced. */
+  /** Waits for pending work and closes the files. With `inOrder`, syncs them first. */
   async #close(inOrder: boolean): Promise<void> {
     await this.#starting;
     await this.#journal.quiet();
@@ -314,7 +314,7 @@ export class LocalEngine implements Engine {
     this.#giveBack();
   }
 
-  /** Tells how the engine is, if that has changed. */
+  /** Notifies the health listeners if the health has changed. */
   #report(): void {
     if (this.#phase !== 'running') return;
     const full = this.#acceptLog.refusing || this.#stateLane.refusing;

@@ -1,4 +1,4 @@
-/** The bounds of the engine on one machine, and what they are unless told otherwise. */
+/** The limits of the local engine and their defaults. */
 
 const MIB = 1024 * 1024;
 
@@ -8,9 +8,9 @@ const MIB = 1024 * 1024;
  * as much, and three segments each.
  */
 export interface LocalLimits {
-  /** Entries that have a holder. */
+  /** Total size of the entries that have a holder. */
   readonly acceptBytesMax: number;
-  /** One entry of the accept log, below `acceptBytesMax`. */
+  /** Size of the largest accept log entry; must be below `acceptBytesMax`. */
   readonly entryBytesMax: number;
   /** All session records together. */
   readonly sessionBytesMax: number;
@@ -45,7 +45,7 @@ export const defaultLocalLimits: LocalLimits = {
   segmentBytes: 64 * MIB,
 };
 
-/** The limits with those not given; throws RangeError when they cannot work. */
+/** Fills in the default limits. Throws RangeError if the result is invalid. */
 export function completeLimits(given: Partial<LocalLimits>): LocalLimits {
   const limits = { ...defaultLocalLimits, ...given };
   const { acceptBytesMax, entryBytesMax, segmentBytes } = limits;

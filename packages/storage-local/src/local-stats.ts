@@ -7,7 +7,7 @@ export class LocalStats {
   syncs = 0;
   syncMsLast = 0;
   syncMsMax = 0;
-  /** Bytes written to both logs, with all that belongs to records. */
+  /** Bytes written to both logs, including record overhead. */
   bytesWritten = 0;
   /** Entries that have a holder, and their bytes. */
   entries = 0;

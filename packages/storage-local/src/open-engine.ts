@@ -1,4 +1,4 @@
-/** The engine for programs that keep a broker: opens the directory, and lets go of it in the end. */
+/** The engine for embedded brokers: it opens its directory and unlocks it when it stops. */
 import { systemClock } from '@godwit/runtime';
 import { DataDirectory } from './data-directory.ts';
 import { NodeDisk } from './disk/node-disk.ts';

@@ -1,17 +1,16 @@
 /**
- * The port behind every acknowledgement: one ordered log of the messages that the broker answers
- * for. It is the queue of all sessions at once: a message is stored once, however many wait for it,
- * and stays until the last of them is done with it.
+ * The port behind every acknowledgement: one ordered log of the messages that the broker is
+ * responsible for. All sessions share it as their queue: a message is stored once and stays until
+ * the last session has released it.
  */
 
 /** What {@link AcceptLog.load} finds. */
 export interface AcceptLogVisitor {
   /**
-   * An entry that was offered and not let go of by all its holders; perhaps also some that were,
-   * shortly before the end. In no particular order, each once. `bytes` is to be read during the
-   * call only.
+   * Called once for each entry that still had a holder, in no particular order. Entries released
+   * shortly before the last run ended may appear too. `bytes` is valid only during the call.
    *
-   * @returns how many hold it from now on; 0 lets it go
+   * @returns the entry's new number of holders; 0 releases it
    */
   entry(at: number, bytes: Uint8Array): number;
   /** The last value of a mark; after all entries. `bytes` is to be read during the call only. */
@@ -19,10 +18,10 @@ export interface AcceptLogVisitor {
 }
 
 /**
- * Entries, found by their position, and marks: small values by number that say how far those who
- * hold entries have come. Everything that was durable together is found together.
+ * A log of entries, addressed by position, and marks: small numbered values that record the
+ * progress of the entries' holders. Data that became durable together is recovered together.
  *
- * Begin with {@link load}; nothing else may be called before it has resolved.
+ * Call {@link load} first, and nothing else until it has resolved.
  */
 export interface AcceptLog {
   /** Largest entry in bytes: above that of any MQTT packet. */
@@ -38,7 +37,7 @@ export interface AcceptLog {
     readonly capacityBytes: number;
   };
 
-  /** Reads what earlier runs left. Once. Rejects with `EngineError`. */
+  /** Loads the data of earlier runs. Call it once. Rejects with `EngineError`. */
   load(visitor: AcceptLogVisitor): Promise<void>;
 
   /**
@@ -60,24 +59,24 @@ export interface AcceptLog {
   onDrain(listener: () => void): void;
 
   /**
-   * The entry at a position that was offered and still has a holder, durable or not yet: at once
-   * when it is in memory, as are those offered or read last and their neighbours: an entry at least
-   * from its offer until `onAccepted` has returned that told of it. To be read only;
-   * stays as it is. Rejects with `EngineError`: what does not have its checksum is not given out.
+   * Reads an entry that still has a holder, whether durable or not. Returns synchronously if the
+   * entry is in memory: recently offered or read entries and their neighbours are, and every entry
+   * is from its offer until its `onAccepted` call has returned. The bytes never change and must not
+   * be modified. Rejects with `EngineError`; data with a bad checksum is never returned.
    */
   read(at: number): Uint8Array | Promise<Uint8Array>;
 
   /**
-   * One of an entry's holders is done with it; the last one lets it go. Not written by itself:
-   * whoever must know after a crash says so in a mark. An entry does not vanish before marks that
-   * were touched before the call are durable.
+   * Removes one holder of an entry; removing the last frees the entry. A release is not written to
+   * disk: record it in a mark if it must survive a crash. The entry stays until all marks touched
+   * before this call are durable.
    */
   release(at: number): void;
 
   /**
-   * Sets who encodes marks: `encode` writes the present value of `key` into `into` (of
-   * {@link markBytesMax}) and gives its length; called from within a batch, and again when the mark
-   * has to move.
+   * Sets the mark encoder. `encode` writes the current value of `key` to `into` (of size
+   * {@link markBytesMax}) and returns its length. It is called while a batch is built, and again
+   * when the mark has to move.
    */
   onMark(encode: (key: number, into: Uint8Array) => number): void;
 
@@ -90,7 +89,7 @@ export interface AcceptLog {
    */
   touch(key: number): void;
 
-  /** Ends mark `key`, likewise. */
+  /** Removes mark `key`. The removal is written with the next batch, or soon if there is none. */
   forget(key: number): void;
 
   /**

@@ -15,7 +15,7 @@
  */
 export type EngineErrorCode = 'full' | 'io' | 'closed' | 'corrupt' | 'locked' | 'version';
 
-/** What engines reject with and hand to `done`; nothing else. */
+/** The only error that engines reject with or pass to `done`. */
 export class EngineError extends Error {
   override readonly name: string = 'EngineError';
   readonly code: EngineErrorCode;

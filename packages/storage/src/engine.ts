@@ -12,9 +12,9 @@ import type { Table } from './table.ts';
 export type Durability = 'disk' | 'quorum';
 
 /**
- * How an engine is: `ready`; `full` while it takes nothing more but what makes room; `stalled`
- * while writes do not finish (they may yet); `failed` when the medium gave an error or what it
- * gave was not what was written. The last one is final: stop serving.
+ * An engine's health: `ready`; `full` while it accepts only writes that free space; `stalled` while
+ * writes do not finish (they still may); `failed` after an I/O error or corrupt data. `failed` is
+ * final: stop serving.
  */
 export type EngineHealth = 'ready' | 'full' | 'stalled' | 'failed';
 
@@ -33,9 +33,9 @@ export interface Engine {
   readonly subscriptions: Table;
   readonly retained: Table;
   readonly wills: Table;
-  /** Who is not let in. */
+  /** Bans, which keep clients from connecting. */
   readonly bans: Table;
-  /** Who may come in, where the broker's owner keeps them here. */
+  /** User accounts, if the operator keeps them in storage. */
   readonly users: Table;
   /** Named logs. Readers and flows need them. */
   readonly streams?: Streams;
@@ -50,9 +50,9 @@ export interface Engine {
   start(): Promise<void>;
 
   /**
-   * Writes and syncs everything that was offered, put and touched, waiting up to `graceMs` (0 to
-   * 2^31-1), and closes. By the time it resolves each promise is settled. Never rejects; again
-   * gives the same promise.
+   * Writes and syncs all offers, puts and touched marks, waiting up to `graceMs` (0 to 2^31-1),
+   * then closes. All pending promises are settled when it resolves. Never rejects; a second call
+   * returns the same promise.
    */
   stop(graceMs: number): Promise<void>;
 

@@ -1,16 +1,16 @@
-/** The port for what has a key and changes less often than messages flow: one value each. */
+/** The port for key-value state, which changes less often than messages arrive. */
 
 /** A value and its key. */
 export interface TableEntry {
   readonly key: string;
-  /** To be read only. */
+  /** The value. Do not modify it. */
   readonly bytes: Uint8Array;
 }
 
 /**
- * Values by key: 1 to 65,535 bytes of UTF-8, compared code unit by code unit, never normalised.
- * All tables of an engine are written in one order, that of the calls: what a crash leaves is what
- * some first part of the calls said.
+ * A key-value table. Keys are 1 to 65,535 bytes of UTF-8, compared by code unit and never
+ * normalised. All tables of an engine are written in call order, so a crash leaves the result of a
+ * prefix of the calls.
  */
 export interface Table {
   /**
@@ -20,6 +20,6 @@ export interface Table {
    */
   put(key: string, bytes: Uint8Array | null): Promise<void>;
 
-  /** All there is, in no particular order; not to be mixed with puts. Throws `EngineError`. */
+  /** Yields all entries in no particular order; do not put meanwhile. Throws `EngineError`. */
   load(): AsyncIterable<TableEntry>;
 }

@@ -7,10 +7,10 @@ export class AcceptBatch {
   readonly writer: LogWriter;
   /** Position of its first entry. */
   readonly first: number;
-  /** Bytes of the body that are entries. */
+  /** Bytes of the record body that hold entries. */
   #entryBytes = 0;
 
-  /** Follows `before` in memory if there is room. */
+  /** Shares the buffer of the writer `before` if that has room. */
   constructor(first: number, before: LogWriter | null) {
     this.first = first;
     this.writer = new LogWriter(before);
@@ -34,7 +34,7 @@ export class AcceptBatch {
     return writeEntry(this.writer, bytes, start, end);
   }
 
-  /** Takes no more entries: what comes now is something else. */
+  /** Ends the entries: bytes written after this belong to other items. */
   close(): void {
     this.#entryBytes = this.writer.bodyBytes;
   }

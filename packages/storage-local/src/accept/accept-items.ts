@@ -1,6 +1,6 @@
 /**
- * What the accept log says, item by item: an entry, whose position follows from its place in the
- * record; an entry that moved here and keeps its position; the value of a mark; the end of a mark.
+ * The items of the accept log: an entry (its position follows from its place in the record), a
+ * moved entry (it keeps its position), a mark's value, and a mark's removal.
  */
 
 import type { LogWriter } from '../log/log-writer.ts';
@@ -8,12 +8,12 @@ import type { FoundRecord } from '../log/segment-scan.ts';
 
 const Kind = { entry: 1, moved: 2, mark: 3, forgotten: 4 } as const;
 
-/** Bytes of each item besides its own. */
+/** Header size of each kind of item, in bytes. */
 const ENTRY_BYTES = 5;
 export const MOVED_BYTES = 13;
 export const MARK_BYTES = 9;
 
-/** What is done with the items of a record; bytes are at `at` in its body. */
+/** Receives the items of a record. `at` is an offset in the record body. */
 export interface RecordVisitor {
   entry(position: number, at: number, length: number, moved: boolean): void;
   mark(key: number, at: number, length: number): void;

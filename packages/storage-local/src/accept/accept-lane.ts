@@ -1,6 +1,6 @@
 /**
- * Writes the accept log: the batch that waits for entries and marks, the one under way, and who
- * waits for it. When the disk is full entries wait for room, and marks go on in the reserve.
+ * Writes the accept log in batches and notifies the callers that wait for them. When the disk is
+ * full, entries wait for space, while marks are still written to the reserve.
  */
 
 import type { Clock, Timer } from '@godwit/runtime';
@@ -12,7 +12,7 @@ import { AcceptBatch } from './accept-batch.ts';
 import type { AcceptStore } from './accept-store.ts';
 import { SettleQueue } from './settle-queue.ts';
 
-/** The longest that a changed mark waits for company. */
+/** Longest time that a changed mark waits for a batch to join. */
 const MARKS_WAIT_MS = 100;
 
 export interface AcceptLaneOptions {
@@ -21,7 +21,7 @@ export interface AcceptLaneOptions {
   readonly store: AcceptStore;
   /** All entries up to this position are durable. */
   readonly onAccepted: (upTo: number) => void;
-  /** There may be more room, or less, than before. */
+  /** Called when the free space may have changed. */
   readonly onRoom: () => void;
 }
 
@@ -34,22 +34,22 @@ export class AcceptLane implements Lane {
   readonly #settles = new SettleQueue();
   /** Writes marks without entries. */
   readonly #markWriter = new LogWriter();
-  /** Those that wait, oldest first; entries go to the last one. */
+  /** Queued batches, oldest first. New entries go to the last batch. */
   #batches: AcceptBatch[] = [];
   #last: AcceptBatch | null = null;
-  /** The batch under way; null: of no entries. */
+  /** The batch being written; null if the write has no entries. */
   #batch: AcceptBatch | null = null;
-  /** What the next batch may follow in memory. */
+  /** The writer whose buffer the next batch may share. */
   #before: LogWriter | null = null;
   #accepted = 0;
   /** The log is loaded. Until then the lane neither writes nor removes segments. */
   #isOpen = false;
   #parked = false;
-  /** Not even marks have room. */
+  /** True while the disk has no space even for marks. */
   #held = false;
   #closing = false;
   #marksDue = false;
-  /** Segments that had nothing left when the marks of the batch under way were taken. */
+  /** Number of dead segments at the time when the current batch took its marks. */
   #dead = 0;
   #marksTimer: Timer | null = null;
 
@@ -102,7 +102,7 @@ export class AcceptLane implements Lane {
     return batch.writer.view(at, length);
   }
 
-  /** Marks have changed. */
+  /** Schedules a write of the changed marks. */
   touched(): void {
     if (this.#closing) this.#writeMarks();
     else this.#marksTimer ??= this.#clock.after(MARKS_WAIT_MS, () => this.#writeMarks());
@@ -114,13 +114,13 @@ export class AcceptLane implements Lane {
     this.#journal.kick();
   }
 
-  /** From now on nothing waits for company. */
+  /** Writes changed marks without delay from now on. */
   close(): void {
     this.#closing = true;
     this.#writeMarks();
   }
 
-  /** There is room again after there was none. */
+  /** Resumes writing when a full disk has space again. */
   roomIsBack(): void {
     this.#parked = false;
     this.#held = false;
@@ -191,14 +191,14 @@ export class AcceptLane implements Lane {
     }
     if (this.#journal.error !== null) return;
     mover.finish(null);
-    // Others may hold entries whose release is due to a mark that is not written yet.
+    // Segments that died later may hold entries released by a mark that is not yet written.
     log.retire(this.#dead);
     this.#onRoom();
     if ((this.#parked || this.#held) && !log.lacksRoom) this.roomIsBack();
     if (!log.lacksRoom) cleaner.consider();
   }
 
-  /** Calls nobody any more. */
+  /** Cancels the timer, so that no more callbacks run. */
   kill(): void {
     this.#marksTimer?.cancel();
   }
@@ -230,7 +230,7 @@ export class AcceptLane implements Lane {
     if (this.#store.marks.dirty) this.#journal.kick();
   }
 
-  /** There is no room: entries wait, and only marks are written. */
+  /** Handles a full disk: requeues the entries and writes only the marks. */
   async #reduce(): Promise<void> {
     const { log, marks, mover } = this.#store;
     const batch = this.#batch;

@@ -1,4 +1,4 @@
-/** Takes over what the accept log of earlier runs holds: each entry once, the last value of marks. */
+/** Loads the accept log of earlier runs: each entry once, and the last value of each mark. */
 
 import type { AcceptLogVisitor } from '@godwit/storage';
 import type { FoundRecord } from '../log/segment-scan.ts';
@@ -12,13 +12,13 @@ export interface AcceptLoaderOptions {
   readonly index: EntryIndex;
   readonly marks: MarkBook;
   readonly visitor: AcceptLogVisitor;
-  /** An entry of so many bytes is held. */
+  /** Called for each loaded entry that has a holder, with its length in bytes. */
   readonly onHeld: (length: number) => void;
 }
 
 export class AcceptLoader implements RecordVisitor {
   readonly #options: AcceptLoaderOptions;
-  /** Entries that were let go of, of those that can come up again. */
+  /** Positions of moved entries that were released; a later record may repeat them. */
   readonly #gone = new Set<number>();
   readonly #values = new Map<number, Uint8Array>();
   #body: Uint8Array = new Uint8Array(0);
@@ -50,7 +50,7 @@ export class AcceptLoader implements RecordVisitor {
       index.move(position, address);
       return;
     }
-    // Where it was first is still there, and was let go of; or it has moved before, likewise.
+    // Skip a moved entry if its original or an earlier copy was already loaded and released.
     if (moved && (position >= set.oldest.sequence || this.#gone.has(position))) return;
     const holders = visitor.entry(position, this.#bytes(at, length));
     if (holders > 0) {

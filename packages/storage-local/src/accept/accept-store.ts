@@ -1,6 +1,6 @@
 /**
- * What the accept log has on the disk and where: its files, the index of its entries, its marks, and
- * how they are read, moved and loaded.
+ * The stored side of the accept log: its files, entry index and marks, and the code that reads,
+ * moves and loads them.
  */
 
 import type { AcceptLogVisitor } from '@godwit/storage';
@@ -23,20 +23,20 @@ import { EntryIndex } from './entry-index.ts';
 import { MarkBook } from './mark-book.ts';
 
 /**
- * Positions left out at each start: more than were ever given to offers that did not get to the
- * disk, but that marks may speak of.
+ * Positions skipped at each start. Marks may refer to offers that never reached the disk, so the
+ * gap is larger than the number of such offers can be.
  */
 const POSITIONS_LEFT_OUT = 2 ** 30;
 
-/** As an address, the place of an entry that is in a batch only; and back. */
+/** Converts an offset in an unwritten batch to a negative address, and back. */
 export function placeInBatch(at: number): number {
   return -1 - at;
 }
 
-/** An entry that is to be stored anew. */
+/** An entry that the cleaner rewrites at the end of the log. */
 interface MovingEntry {
   readonly position: number;
-  /** Where it was found. */
+  /** The entry's address before the move. */
   readonly address: number;
   readonly bytes: Uint8Array;
 }
@@ -109,7 +109,7 @@ export class AcceptStore {
     this.#begun = begun;
   }
 
-  /** Reads what there is and begins a new file; gives the first position of this run. */
+  /** Loads the existing segments and begins a new one. Returns this run's first position. */
   load(visitor: AcceptLogVisitor): Promise<number> {
     const loading = this.#load(visitor);
     this.#loading = loading.catch(() => {});
@@ -121,7 +121,7 @@ export class AcceptStore {
     let stored = 0;
     for (let position = first; position <= last; position += 1) {
       const at = this.index.addressOf(position);
-      // It may have been let go of meanwhile.
+      // The entry may have been released during the write.
       if (Number.isNaN(at)) continue;
       this.index.move(position, bodyAddress + placeInBatch(at));
       stored += 1;
@@ -131,7 +131,9 @@ export class AcceptStore {
     this.cache.addWritten(from, writer.block, writer.start, RECORD_HEADER_BYTES + writer.bodyBytes);
   }
 
-  /** Closes the files; `inOrder`, all that was written is synced, and `position` is the next. */
+  /**
+   * Closes the files. With `inOrder`, first syncs the log and records `position` as the next one.
+   */
   async close(inOrder: boolean, position: number): Promise<void> {
     await this.#loading;
     await this.cleaner.quiet();

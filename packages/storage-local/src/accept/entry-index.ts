@@ -1,12 +1,12 @@
 /**
- * Where the entries that have a holder are, by position. Positions are dense, so most entries cost
- * 16 bytes in flat chunks; of a chunk where few are left, those few are kept one by one.
+ * Maps the position of each held entry to its address. Positions are dense, so most entries cost 16
+ * bytes in flat chunks. The entries of a nearly empty chunk are kept individually.
  */
 
 /** Positions of a chunk. */
 const CHUNK = 1024;
 
-/** A chunk with so few entries is given up. */
+/** A chunk with at most this many entries is dissolved into single entries. */
 const SPARSE = CHUNK / 8;
 
 /** Number of maps for single entries. One `Map` holds at most 2^24 keys. */
@@ -16,7 +16,7 @@ interface Chunk {
   readonly number: number;
   readonly addresses: Float64Array;
   readonly lengths: Uint32Array;
-  /** 0: not there. */
+  /** Holder count of each slot; 0: no entry. */
   readonly holders: Uint32Array;
   count: number;
 }
@@ -28,7 +28,7 @@ interface Single {
 }
 
 export class EntryIndex {
-  /** What `release` has just removed. */
+  /** Address and length of the entry that `release` removed last. */
   goneAddress = 0;
   goneLength = 0;
   readonly #chunks = new Map<number, Chunk>();
@@ -73,7 +73,7 @@ export class EntryIndex {
     else chunk.addresses[position - chunk.number * CHUNK] = address;
   }
 
-  /** Gives how many holders an entry has left, −1 when it was not there. */
+  /** Removes one holder. Returns the number left, or −1 if there is no such entry. */
   release(position: number): number {
     const chunk = this.#find(position);
     if (chunk === null) return this.#releaseSingle(position);
@@ -113,7 +113,7 @@ export class EntryIndex {
     return chunk;
   }
 
-  /** Null when the chunk's time is over. */
+  /** Finds or creates a chunk. Returns null for an old chunk that no longer exists. */
   #chunkFor(number: number): Chunk | null {
     const before = this.#newest;
     if (number < before.number) return this.#chunks.get(number) ?? null;

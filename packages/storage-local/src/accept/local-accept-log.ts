@@ -20,7 +20,7 @@ export interface LocalAcceptLogOptions {
   readonly stats: LocalStats;
   readonly store: AcceptStore;
   readonly entryBytesMax: number;
-  /** Whether offers are refused may have changed. */
+  /** Called when `refusing` may have changed. */
   readonly onRoom: () => void;
   readonly onError: (error: unknown) => void;
 }
@@ -42,7 +42,7 @@ export class LocalAcceptLog implements AcceptLog {
   #loading = false;
   #open = false;
   #next = 1;
-  /** The smallest refused since the last drain; infinite when none was. */
+  /** Cost of the smallest offer refused since the last drain; infinite if none was. */
   #refusedCost = Number.POSITIVE_INFINITY;
   #checking = false;
 
@@ -85,7 +85,7 @@ export class LocalAcceptLog implements AcceptLog {
       this.#onError(error);
       throw this.#journal.error ?? error;
     }
-    // It may have been stopped meanwhile.
+    // The engine may have stopped during the load.
     if (this.#journal.error !== null) throw this.#journal.error;
     this.lane.open(this.#next - 1);
     this.#open = true;

@@ -23,7 +23,7 @@ export class MarkBook {
   readonly #scratch = new Uint8Array(MARK_BYTES_MAX);
   #dirty = new Set<number>();
   #forgotten = new Set<number>();
-  /** Marks whose file is to go, and where they are in it. */
+  /** Addresses, by key, of the marks that must move out of a segment being cleaned. */
   readonly #moving = new Map<number, number>();
   /** Key, offset in the body (−1: forgotten) and length of each mark of the batch under way. */
   readonly #written: number[] = [];
@@ -59,7 +59,7 @@ export class MarkBook {
     const keys = this.#dirty;
     const forgotten = this.#forgotten;
     if (keys.size === 0) return;
-    // What the encoder may touch meanwhile is for the next batch.
+    // Marks that the encoder touches during this loop go into the next batch.
     this.#dirty = new Set();
     if (forgotten.size > 0) this.#forgotten = new Set();
     for (const key of keys) {
@@ -78,7 +78,7 @@ export class MarkBook {
     }
   }
 
-  /** What was written did not get to the disk: it is to be written again. */
+  /** Makes the marks of a batch that did not reach the disk dirty again. */
   takeBack(): void {
     const written = this.#written;
     for (let at = 0; at < written.length; at += 3) {
@@ -90,7 +90,7 @@ export class MarkBook {
     written.length = 0;
   }
 
-  /** What was written is stored, in the record whose body is at `bodyAddress`. */
+  /** Records that the batch's marks are stored in the record body at `bodyAddress`. */
   stored(bodyAddress: number): void {
     const written = this.#written;
     for (let at = 0; at < written.length; at += 3) {
@@ -125,14 +125,14 @@ export class MarkBook {
     this.set.count(stored.address, -1);
   }
 
-  /** Has the mark written anew, if its last value is the one at `address`; true if so. */
+  /** Schedules a rewrite, and returns true, if the mark's last value is at `address`. */
   moveFrom(key: number, address: number): boolean {
     if (this.#stored.get(key)?.address !== address) return false;
     this.#moving.set(key, address);
     return true;
   }
 
-  /** Only now is it known what the batch before has said of the marks that are to move. */
+  /** Makes the moving marks dirty. Done late, since the previous batch may have rewritten them. */
   #touchMoving(): void {
     for (const [key, address] of this.#moving) {
       if (this.#stored.get(key)?.address === address) this.#dirty.add(key);

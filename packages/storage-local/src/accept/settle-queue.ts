@@ -1,7 +1,7 @@
-/** Those who wait until their marks are durable, and the entries offered before. */
+/** Callers of `settle`, which wait until earlier marks and entries are durable. */
 
 interface Waiting {
-  /** The last position offered before. */
+  /** The last position offered before the call of `settle`. */
   readonly position: number;
   readonly done: () => void;
 }
@@ -14,7 +14,7 @@ export class SettleQueue {
     return this.#waiting.length === 0;
   }
 
-  /** Whether the batch under way is to be synced for it. */
+  /** Whether a caller waits for the current batch, which must then be synced. */
   get taken(): boolean {
     return this.#taken > 0;
   }
@@ -23,22 +23,22 @@ export class SettleQueue {
     this.#waiting.push({ position, done });
   }
 
-  /** Whether one of them waits for no more than the next batch, entries up to `accepted` given. */
+  /** Whether the next batch settles a caller, given that entries up to `accepted` are durable. */
   ready(accepted: number): boolean {
     return this.#waiting.length > 0 && this.#waiting[0].position <= accepted;
   }
 
-  /** The marks of all who wait now are in the batch under way. */
+  /** Records that the current batch holds the marks of all waiting callers. */
   take(): void {
     this.#taken = this.#waiting.length;
   }
 
-  /** The batch under way is without its marks. */
+  /** Undoes `take`: the marks were removed from the current batch. */
   putBack(): void {
     this.#taken = 0;
   }
 
-  /** Gives those who need wait no longer, in order. */
+  /** Removes and returns the callbacks whose data is durable, in call order. */
   settled(accepted: number): (() => void)[] {
     let count = 0;
     while (count < this.#taken && this.#waiting[count].position <= accepted) count += 1;

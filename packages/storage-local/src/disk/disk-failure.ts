@@ -1,9 +1,9 @@
-/** What went wrong with a disk, in the engine's words. */
+/** Converts disk errors to `EngineError`. */
 
 import { EngineError } from '@godwit/storage';
 import { saysFull } from './disk.ts';
 
-/** The error as an `EngineError`: as it is, `full`, or `io`. */
+/** Returns an `EngineError` unchanged, and wraps any other error as `full` or `io`. */
 export function diskFailure(error: unknown): EngineError {
   if (error instanceof EngineError) return error;
   const message = error instanceof Error ? error.message : String(error);

@@ -25,7 +25,7 @@ export interface DiskFile {
 
 /** One directory of files. */
 export interface Disk {
-  /** What to call it in messages. */
+  /** The directory's name in error messages. */
   readonly name: string;
   /** What a synced write survives. Default: `disk`. */
   readonly durability?: Durability;
@@ -35,15 +35,15 @@ export interface Disk {
   freeBytes?(): Promise<number>;
   /** Names of all files. */
   list(): Promise<string[]>;
-  /** Gives a file another name, in place of the file that had it. */
+  /** Renames a file, replacing any file named `to`. */
   rename(from: string, to: string): Promise<void>;
   /** An open file can still be read when it is removed. */
   remove(name: string): Promise<void>;
   /** Makes what was created, renamed and removed before the call survive a power cut. */
   syncDirectory(): Promise<void>;
   /**
-   * Takes the directory for this process until the function it gives is called or the process
-   * ends. Rejects with an `EngineError`, `locked`, when another one has it.
+   * Locks the directory until the returned function is called or the process ends. Rejects with
+   * `EngineError` (`locked`) if it is already locked.
    */
   lock(): Promise<() => void>;
   /**

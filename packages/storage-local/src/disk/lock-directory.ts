@@ -1,9 +1,9 @@
-/** One process for one directory: the lock file in it, in the engine's words. */
+/** Reserves a directory for one process by means of a lock file. */
 import { join } from 'node:path';
 import { LockedError, lockFile } from '@godwit/runtime/lock-file';
 import { EngineError } from '@godwit/storage';
 
-/** Takes the directory; the function given lets it go. Rejects with an `EngineError`, `locked`. */
+/** Locks the directory and returns the unlock function. Rejects with `EngineError` (`locked`). */
 export async function lockDirectory(path: string): Promise<() => void> {
   try {
     return await lockFile(join(path, 'lock'), path);

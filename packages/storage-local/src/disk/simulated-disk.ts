@@ -21,13 +21,13 @@ export interface SimulatedDiskOptions {
   /** Decides what is lost; the same numbers give the same disk. */
   readonly random: Random;
   readonly clock: Clock;
-  /** Room for all files together, in bytes; default: no end. */
+  /** Capacity for all files, in bytes. Default: unlimited. */
   readonly bytesMax?: number;
 }
 
 /**
- * The process that used the disk is gone: what it had called never returns. One promise for each call:
- * one for all would keep whoever ever waited for it from being collected.
+ * The result of a call by a crashed process: it never settles. Each call gets a new promise, since
+ * a shared one would keep all its waiters from being garbage collected.
  */
 function never(): Promise<never> {
   return new Promise(() => {});
@@ -44,7 +44,7 @@ export class SimulatedDisk implements Disk {
   calls = 0;
   /** The call of this number, counted by `calls`, fails with `EIO` if it writes or syncs. */
   failingCall: number = Number.POSITIVE_INFINITY;
-  /** At the call of this number the process is gone, with the call half done or not at all. */
+  /** The process crashes at the call with this number, leaving it half done or not done. */
   crashingCall: number = Number.POSITIVE_INFINITY;
   /** Called when `crashingCall` is reached. */
   onCrash: () => void = () => {};

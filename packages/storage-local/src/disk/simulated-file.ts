@@ -5,7 +5,7 @@
 
 import type { Random } from '@godwit/runtime';
 
-/** What real disks write as a whole. */
+/** The unit that real disks write atomically. */
 const SECTOR_BYTES = 512;
 
 /** A write that was not synced; without bytes, a change of length. */
@@ -19,7 +19,7 @@ export class SimulatedFile {
   #platter = new Content();
   #unsynced: Unsynced[] = [];
 
-  /** In bytes, as processes see it. */
+  /** File length in bytes, including unsynced writes. */
   get length(): number {
     return this.#seen.length;
   }
@@ -49,14 +49,14 @@ export class SimulatedFile {
   }
 
   /**
-   * A sync has failed: the system has written some of it, and takes all of it for written. Only a
-   * power cut will show what is missing.
+   * Simulates a failed sync: the system writes some sectors but treats all as written. Only a power
+   * cut reveals the loss.
    */
   dropUnsynced(random: Random): void {
     this.#persist(() => coin(random));
   }
 
-  /** A power cut: the platter has what was synced, and of the rest what chance decides. */
+  /** Simulates a power cut: synced data survives, and a random part of the rest. */
   lose(random: Random): void {
     const mood = random.uint32() % 4;
     this.#persist(mood === 0 ? () => false : mood === 1 ? null : () => coin(random));
@@ -64,7 +64,7 @@ export class SimulatedFile {
     this.#seen.write(this.#platter.bytes, 0);
   }
 
-  /** `keep` is asked for each sector; null: all of them. */
+  /** Persists the unsynced sectors for which `keep` returns true, or all if it is null. */
   #persist(keep: (() => boolean) | null): void {
     for (const { at, bytes } of this.#unsynced) {
       if (bytes === null) {
@@ -87,7 +87,7 @@ export class SimulatedFile {
   }
 }
 
-/** Bytes that grow. */
+/** A growable byte buffer. */
 class Content {
   length = 0;
   #bytes = new Uint8Array(0);

@@ -1,6 +1,6 @@
 /**
- * Stretches of a log that are in memory: as they were written, or read back from the files. Bounded
- * in bytes; those used longest ago go first, but what was written last stays, whatever its size.
+ * Caches ranges of a log that were written or read. The cache is bounded in bytes and evicts the
+ * least recently used range. The last write always stays, whatever its size.
  */
 
 interface Extent {
@@ -17,10 +17,10 @@ interface Extent {
 
 export class LogCache {
   readonly #bytesMax: number;
-  /** By address. */
+  /** Cached extents, sorted by address. */
   readonly #extents: Extent[] = [];
   #hot: Extent | null = null;
-  /** In memory until something else is written, also when the bound has no room for it. */
+  /** The extent written last. It stays until the next write, even above the size limit. */
   #written: Extent | null = null;
   #uses = 0;
   #bytes = 0;
@@ -45,7 +45,7 @@ export class LogCache {
     return view(extent, address, length);
   }
 
-  /** Whether what ends at `address` was read before: then what begins there is read in order. */
+  /** Size of the cached extent that ends at `address`, or 0. Detects sequential reads. */
   bytesBefore(address: number): number {
     const extent = this.#extents[this.#before(address - 1)];
     return extent === undefined || extent.to !== address ? 0 : extent.to - extent.from;
@@ -63,7 +63,7 @@ export class LogCache {
     });
   }
 
-  /** Keeps what was written to `from`: `length` bytes from `at` on of a block. */
+  /** Caches `length` bytes of `block` from offset `at`, which were written to address `from`. */
   addWritten(from: number, block: Buffer, at: number, length: number): void {
     const last = this.#written;
     if (last !== null && last.bytes === block && last.to === from) {

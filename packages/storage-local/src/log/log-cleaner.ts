@@ -1,6 +1,6 @@
 /**
- * Keeps a log short: when it is long for what it holds, what still counts in its oldest segment is
- * stored anew at its end, so that the segment can go.
+ * Compacts a log that is mostly dead data: rewrites the live items of the oldest segment at the end
+ * of the log, so that the segment can be deleted.
  */
 
 import type { Journal } from '../journal.ts';
@@ -10,7 +10,7 @@ import type { Segment } from './segment.ts';
 import { type FoundRecord, recordsIn } from './segment-scan.ts';
 import type { SegmentSet } from './segment-set.ts';
 
-/** What is read at once, and what is stored anew at once. */
+/** Bytes read per step. Live items are rewritten in steps of `MOVE_BYTES_MAX`. */
 const READ_BYTES = 256 * 1024;
 const MOVE_BYTES_MAX = 1024 * 1024;
 
@@ -20,9 +20,9 @@ export interface LogCleanerOptions<Item> {
   readonly set: SegmentSet;
   readonly reader: LogReader;
   readonly segmentBytes: number;
-  /** Bytes that everything takes that counts. */
+  /** Total size of the live items, in bytes. */
   readonly liveBytes: () => number;
-  /** Adds to `items` what of the record still counts; gives its bytes. */
+  /** Adds the record's live items to `items` and returns their size in bytes. */
   readonly collect: (record: FoundRecord, bodyAddress: number, items: Item[]) => number;
   /** Stores the items anew; resolves when that is durable. */
   readonly move: (items: readonly Item[]) => Promise<void>;
@@ -37,14 +37,14 @@ export class LogCleaner<Item> {
     this.#options = options;
   }
 
-  /** Begins to clean if the log is long for what it holds. */
+  /** Starts cleaning if the log is mostly dead data. */
   consider(): void {
     const { set, liveBytes, segmentBytes, journal, onError } = this.#options;
     if (this.#running !== null || set.segments.length <= 2) return;
     if (set.bytes <= 2 * segmentBytes + 2 * liveBytes()) return;
     this.#running = this.#clean(set.oldest)
       .catch(error => {
-        // Without room, or at the end, the segment stays as it was.
+        // If the disk is full or the engine has ended, the segment stays unchanged.
         if (journal.error === null && error?.code !== 'full') onError(error);
       })
       .finally(() => {
@@ -52,7 +52,7 @@ export class LogCleaner<Item> {
       });
   }
 
-  /** Stores everything anew that counts and is not in the newest segment. */
+  /** Rewrites all live items outside the newest segment. */
   async cleanAll(): Promise<void> {
     await this.#running;
     this.#running = this.#cleanBefore(this.#options.set.current);
@@ -73,7 +73,7 @@ export class LogCleaner<Item> {
     while (set.oldest !== last) {
       const segment = set.oldest;
       await this.#clean(segment);
-      // It goes with the next batch.
+      // The next batch deletes the segment.
       while (set.oldest === segment) await move([]);
     }
   }
@@ -84,7 +84,7 @@ export class LogCleaner<Item> {
     let size = 0;
     segment.pin();
     try {
-      // It goes by itself when its last item is let go of meanwhile.
+      // The segment is deleted early if its last item is released meanwhile.
       for (let index = 0; index < segment.records && set.oldest === segment; ) {
         const { bytes, offset, next } = await reader.records(segment, index, READ_BYTES);
         index = next;

@@ -1,7 +1,7 @@
 /**
- * Reads stored bytes by address: from memory at once, else from the files, whole records at a time,
- * checked before anything of them is given out. Who reads on where the last read ended gets more
- * and more read ahead.
+ * Reads stored bytes by address: synchronously from the cache, or else from the files. It reads
+ * whole records and verifies them before returning any bytes. Read-ahead grows while reads are
+ * sequential.
  */
 
 import type { LocalStats } from '../local-stats.ts';
@@ -10,7 +10,7 @@ import type { Segment } from './segment.ts';
 import { checkRecords } from './segment-scan.ts';
 import type { SegmentSet } from './segment-set.ts';
 
-/** What is read at least, and at most ahead, but for longer records. */
+/** Smallest read and largest read-ahead. A longer record is still read whole. */
 const READ_BYTES_MIN = 16 * 1024;
 const READ_BYTES_MAX = 1024 * 1024;
 
@@ -21,10 +21,10 @@ interface Coming {
   readonly bytes: Promise<Buffer>;
 }
 
-/** Records read back, with what follows. */
+/** Records read from a segment, and the place to continue. */
 export interface ReadRecords {
   readonly bytes: Buffer;
-  /** Offset of the first one in its segment. */
+  /** Offset of the first record in its segment. */
   readonly offset: number;
   /** Number of the record that follows them in the segment. */
   readonly next: number;
@@ -37,7 +37,7 @@ export class LogReader {
   readonly #stats: LocalStats;
   readonly #coming: Coming[] = [];
 
-  /** `disk`: what to call it in messages. */
+  /** @param disk the disk's name in error messages */
   constructor(set: SegmentSet, cache: LogCache, disk: string, stats: LocalStats) {
     this.#set = set;
     this.#cache = cache;

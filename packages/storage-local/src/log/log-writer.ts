@@ -1,6 +1,6 @@
 /**
- * Bytes of a record on their way, with room for the header in front. Its buffer grows; what was
- * written into an earlier one stays there as it is, for those who still read it.
+ * Builds a record in memory, leaving room for the header. When the buffer grows, the old buffer is
+ * left unchanged, so existing views stay valid.
  */
 
 import { RECORD_HEADER_BYTES } from './log-format.ts';
@@ -15,15 +15,15 @@ const LEFT_BYTES_MIN = 64 * 1024;
 export const BATCH_BYTES_MAX: number = BLOCK_BYTES - LEFT_BYTES_MIN;
 
 export class LogWriter {
-  /** Items in it that its header counts. */
+  /** The item count for the record header. */
   count = 0;
   #bytes: Buffer;
   #start: number;
   #end: number;
-  /** How far it may write into the buffer. */
+  /** The buffer offset up to which this writer may write. */
   #limit: number;
 
-  /** After the record of `before`, if that is sealed and leaves room, else in a buffer of its own. */
+  /** Shares the buffer of `before` if that is sealed and has room; otherwise uses a new buffer. */
   constructor(before: LogWriter | null = null) {
     const after = before?.roomAfter() ?? { bytes: EMPTY, at: 0 };
     this.#bytes = after.bytes;
@@ -37,7 +37,7 @@ export class LogWriter {
     return this.#end - this.#start - RECORD_HEADER_BYTES;
   }
 
-  /** The buffer that it is in, perhaps with others. */
+  /** The buffer that holds this record, and possibly others. */
   get block(): Buffer {
     return this.#bytes;
   }
@@ -53,13 +53,13 @@ export class LogWriter {
     return this.#bytes.subarray(this.#start, this.#end);
   }
 
-  /** Bytes of the body, valid also when it grows: a view. */
+  /** A view of part of the body. It stays valid when the record grows. */
   view(at: number, length: number): Uint8Array {
     const from = this.#bytes.byteOffset + this.#start + RECORD_HEADER_BYTES + at;
     return new Uint8Array(this.#bytes.buffer, from, length);
   }
 
-  /** Leaves what is behind it in its block to the next one; should it grow, it moves. */
+  /** Leaves the rest of the block to the next record. If this record grows later, it moves. */
   seal(): void {
     this.#limit = this.#end;
   }

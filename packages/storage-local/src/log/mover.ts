@@ -1,18 +1,18 @@
 /**
- * Stored items that are to be stored anew, so that the file they are in can go: first in the batch
- * that takes them, where what is in memory is what the batches before have stored.
+ * Rewrites live items so that their segment can be deleted. They go first in their batch, where the
+ * state in memory matches exactly what earlier batches stored.
  */
 
 import type { EngineError } from '@godwit/storage';
 import { LogWriter } from './log-writer.ts';
 
-/** Whose items they are. */
+/** The store that owns the moved items. */
 export interface MoverTarget<Item> {
-  /** Whether it is still stored where it was found. */
+  /** Whether the item is live: still stored at the address where it was found. */
   counts(item: Item): boolean;
-  /** Encodes it; gives where its bytes are in the body. */
+  /** Encodes the item and returns the offset of its bytes in the body. */
   write(to: LogWriter, item: Item): number;
-  /** Its bytes are stored at `address` now. */
+  /** Records the item's new address. */
   stored(item: Item, address: number): void;
 }
 
@@ -35,7 +35,7 @@ export class Mover<Item> {
     return this.#done !== null;
   }
 
-  /** Whether the batch under way is to be synced for it. */
+  /** Whether the current batch includes a move and must therefore be synced. */
   get taken(): boolean {
     return this.#taken;
   }
@@ -47,7 +47,7 @@ export class Mover<Item> {
     return this.#done.promise;
   }
 
-  /** Encodes what still counts. */
+  /** Encodes the items that are still live. */
   take(): void {
     this.#taken = this.waiting;
     for (const item of this.#items) {
@@ -58,15 +58,15 @@ export class Mover<Item> {
     this.#items = [];
   }
 
-  /** What was taken is stored, in the record whose body is at `bodyAddress`. */
+  /** Records that the moved items are stored in the record body at `bodyAddress`. */
   stored(bodyAddress: number): void {
     for (const [index, item] of this.#written.entries()) {
-      // It may have been removed while it was written.
+      // The item may have been removed during the write.
       if (this.#target.counts(item)) this.#target.stored(item, bodyAddress + this.#places[index]);
     }
   }
 
-  /** The batch that took it is over: it is durable, or `error` says why it stays where it was. */
+  /** Ends the move: the items are durable, or `error` says why they did not move. */
   finish(error: EngineError | null): void {
     if (error === null && !this.#taken) return;
     const done = this.#done;

@@ -1,6 +1,6 @@
 /**
- * The segment files of a directory: their names, and opening those of an earlier run. Files that
- * were made ready but not begun are removed; what is missing or damaged is an error.
+ * Names segment files and opens those of an earlier run. Preallocated files that were never used
+ * are removed. A missing or damaged file is an error.
  */
 
 import type { Disk, DiskFile } from '../disk/disk.ts';
@@ -15,7 +15,7 @@ import {
 } from './segment-scan.ts';
 import type { SegmentSet } from './segment-set.ts';
 
-/** How the files of each log begin. */
+/** File name prefix of each log. */
 export const LogName = { accept: 'accept', state: 'state' } as const;
 
 const NAME = /^(.+)-(\d{8})\.log$/;
@@ -134,8 +134,8 @@ function measure(
 }
 
 /**
- * What the last run did not see synced may be in the system's memory only, even when a sync has
- * failed: it is written again, so that nothing seen now can be lost later.
+ * Rewrites and syncs the tail that the last run did not see synced. The tail may exist only in the
+ * page cache, also after a failed sync, and data that this run has seen must not be lost later.
  */
 async function settleEnd(segment: Segment, tail: Buffer, at: number): Promise<void> {
   if (tail.length > 0) await segment.file.write(tail, at);
@@ -143,7 +143,7 @@ async function settleEnd(segment: Segment, tail: Buffer, at: number): Promise<vo
   await segment.file.datasync();
 }
 
-/** Null when the segment was only made ready: then it is removed. */
+/** Opens a segment. Removes it and returns null if it was preallocated but never used. */
 async function openSegment(disk: Disk, name: string, number: number): Promise<BegunSegment | null> {
   const file = await disk.open(name, false);
   try {

@@ -1,6 +1,6 @@
 /**
- * Reading a segment that was written before: where it ends, and what is in it. It tells a torn end,
- * which is cut, from damage, which is never passed over.
+ * Scans an existing segment for its records and its end. A torn end is truncated; damage is never
+ * skipped.
  */
 
 import { EngineError } from '@godwit/storage';
@@ -29,7 +29,7 @@ export interface Extent {
   readonly durableEnd: number;
 }
 
-/** What was written is not what is there. */
+/** The error for stored data that differs from what was written. */
 export function damage(disk: string, file: string, at: number, what: string): EngineError {
   return new EngineError('corrupt', `${disk}/${file} is damaged at byte ${at}: ${what}`);
 }
@@ -44,7 +44,7 @@ export function measureSegment(
   expectedEnd: number | null,
 ): Extent & { readonly damaged: boolean } {
   let end = SEGMENT_HEADER_BYTES;
-  // Without a record, not even the header is known to be.
+  // Without a record, not even the segment header is known to be durable.
   let durableEnd = 0;
   while (expectedEnd === null || end < expectedEnd) {
     const header = recordHeaderAt(bytes, end, salt);

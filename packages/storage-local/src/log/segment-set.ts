@@ -14,12 +14,12 @@ export class SegmentSet {
     return this.segments[this.segments.length - 1];
   }
 
-  /** Whether nothing in the oldest segment counts, and it is not the one being written. */
+  /** Whether the oldest segment is dead: it has no live items and is not being written. */
   get oldestIsDead(): boolean {
     return this.segments.length > 1 && this.segments[0].live === 0;
   }
 
-  /** How many of the oldest segments are of that kind. */
+  /** Number of consecutive dead segments at the start of the log. */
   get deadCount(): number {
     let count = 0;
     while (count < this.segments.length - 1 && this.segments[count].live === 0) count += 1;

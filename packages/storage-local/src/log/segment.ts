@@ -16,7 +16,7 @@ export interface SegmentPlace {
   /** Greater than every number used in the log before. */
   readonly sequence: number;
   readonly salt: number;
-  /** Bytes that the file has. */
+  /** File size in bytes. */
   readonly size: number;
 }
 
@@ -28,9 +28,9 @@ export class Segment implements SegmentPlace {
   readonly sequence: number;
   readonly salt: number;
   readonly size: number;
-  /** Up to where it is written. */
+  /** End offset of the written bytes. */
   end: number;
-  /** Up to where it is synced. */
+  /** End offset of the synced bytes. */
   durableEnd: number;
   /** Stored items in it that are not removed or moved. */
   live = 0;
@@ -87,7 +87,7 @@ export class Segment implements SegmentPlace {
 
   unpin(): void {
     this.#pins -= 1;
-    // What is only read has nothing to lose when closing fails.
+    // The file was only being read, so a failed close loses nothing.
     if (this.#retired && this.#pins === 0) this.file.close().catch(() => {});
   }
 

@@ -9,7 +9,7 @@ import { inspectData } from './inspect-data.ts';
 
 const STOP_MS = 60_000;
 
-/** What compacting has brought. */
+/** The result of a compaction. */
 export interface Compacted {
   /** Bytes of all files of the logs. */
   readonly sizeBefore: number;
@@ -17,9 +17,9 @@ export interface Compacted {
 }
 
 /**
- * Stores everything anew that counts and lets all older files go; a crash on the way loses nothing.
- * Entries stay that only the broker knows to be done with. Rejects with `EngineError`: `locked`
- * while a broker runs, `corrupt`, `version`, `full` without room for a copy of what counts, `io`.
+ * Rewrites all live data and deletes the older files; a crash meanwhile loses nothing. Entries stay
+ * if only the broker can tell that they are finished. Rejects with `EngineError`: `locked` while a
+ * broker runs, `full` without space for a copy of the live data, `corrupt`, `version` or `io`.
  */
 export async function compactData(
   disk: Disk,

@@ -1,4 +1,4 @@
-/** What a stopped broker's directory holds, counted; and whether all of it is as it was written. */
+/** Counts and verifies the contents of a stopped broker's data directory. */
 
 import { readRecord } from '../accept/accept-items.ts';
 import type { Disk } from '../disk/disk.ts';
@@ -14,27 +14,27 @@ export interface ItemCount {
   readonly bytes: number;
 }
 
-/** One log. */
+/** The files and sizes of one log. */
 export interface LogReport {
   readonly segments: readonly ScannedSegment[];
   /** Bytes of all its files. */
   readonly size: number;
   /** Bytes written. */
   readonly bytes: number;
-  /** Of these, bytes that nothing needs any more. */
+  /** Written bytes that are no longer needed. */
   readonly deadBytes: number;
 }
 
-/** A directory. */
+/** The contents of a data directory. */
 export interface DataReport {
   readonly accepts: LogReport;
   readonly state: LogReport;
-  /** Entries that were not seen to go; the broker knows which of them are done with. */
+  /** Entries still in the log. Only the broker knows which of them are finished. */
   readonly entries: ItemCount;
   readonly marks: ItemCount;
-  /** By table. */
+  /** Item counts by table name. */
   readonly tables: Readonly<Record<string, ItemCount>>;
-  /** What is damaged: without it, what is behind is not counted. */
+  /** The damage found. Data behind a damaged spot is not counted. */
   readonly problems: readonly DataProblem[];
 }
 
@@ -63,14 +63,14 @@ export async function inspectData(disk: Disk): Promise<DataReport> {
 }
 
 /**
- * Reads everything and gives what is damaged, with file and byte; none is good. Rejects as
- * `inspectData` does, never for damage.
+ * Reads all data and returns each damaged spot with its file and offset; an empty list means no
+ * damage. Rejects like `inspectData`, but never because of damage.
  */
 export async function verifyData(disk: Disk): Promise<readonly DataProblem[]> {
   return (await scanData(disk, () => {})).problems;
 }
 
-/** Bytes of what counts, by position or key. */
+/** Sizes of the live items in bytes, by position or key. */
 class Content {
   readonly entries = new Map<number, number>();
   readonly marks = new Map<number, number>();

@@ -11,10 +11,10 @@ import { decodeSegmentHeader, SEGMENT_HEADER_BYTES } from '../log/log-format.ts'
 import { listLogs, segmentName } from '../log/segment-files.ts';
 import { type FoundRecord, measureSegment, recordsIn } from '../log/segment-scan.ts';
 
-/** Something that is not as it was written. */
+/** A damaged spot in the stored data. */
 export interface DataProblem {
   readonly file: string;
-  /** Byte of the file. */
+  /** Byte offset in the file. */
   readonly offset: number;
   readonly what: string;
 }
@@ -24,24 +24,24 @@ export interface ScannedSegment {
   readonly file: string;
   /** Bytes of the file. */
   readonly size: number;
-  /** Bytes written to it; the rest is made ready. */
+  /** Bytes written to the file; the rest is preallocated. */
   readonly bytes: number;
   readonly records: number;
 }
 
-/** What a whole directory is like. */
+/** The result of scanning a data directory. */
 export interface ScannedData {
-  /** By log. */
+  /** The segments of each log, by log name. */
   readonly segments: ReadonlyMap<string, readonly ScannedSegment[]>;
   readonly problems: readonly DataProblem[];
 }
 
-/** Hears each good record; `bodyAddress` tells it from all others of its log. */
+/** Called for each intact record. `bodyAddress` is unique within its log. */
 export type OnRecord = (log: string, record: FoundRecord, bodyAddress: number) => void;
 
 /**
- * Locks the directory, reads everything, and lets it go. Rejects with `EngineError` only when it is
- * in use, of another format, or the disk fails: damage is told.
+ * Scans the directory while holding its lock. Damage is part of the result. Rejects with
+ * `EngineError` only if the directory is in use, has an unknown format, or the disk fails.
  */
 export async function scanData(disk: Disk, onRecord: OnRecord): Promise<ScannedData> {
   const unlock = await disk.lock();

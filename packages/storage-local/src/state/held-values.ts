@@ -1,6 +1,6 @@
 /**
- * The values of one table: where each is stored, and what all of them count for. There may be
- * millions, which stay: so they are no objects, nor are their keys.
+ * The index of one table: each value's address, and the total cost. A table may hold millions of
+ * long-lived values, so neither they nor their keys are JavaScript objects.
  */
 
 import { ByteTable } from '@godwit/runtime/byte-table';
@@ -23,15 +23,15 @@ const TWO_32 = 2 ** 32;
 /** Length of an entry that was removed. */
 const GONE = -1;
 const KEY_BYTES_MAX = 65_535;
-/** Entries have numbers below this, so a place in the order of the disk fits in front of one. */
+/** Upper bound on entry numbers, so that a disk rank and an entry number fit in one sort key. */
 const ENTRIES_MAX = 2 ** 28;
 const PLACES_MAX = 2 ** 24;
 
-/** A key as bytes, until the next one. */
+/** Holds the key that was encoded last. */
 const scratch = Buffer.allocUnsafeSlow(KEY_BYTES_MAX);
 
 export class HeldValues {
-  /** Number of the table in the log, for ever. */
+  /** The table's number in the log. It is stored and must never change. */
   readonly code: number;
   readonly quota: Quota;
   readonly #set: SegmentSet;
@@ -51,7 +51,7 @@ export class HeldValues {
     return this.#bytes;
   }
 
-  /** All of them, about in the order of the disk; not to be mixed with changes. */
+  /** Yields all values, roughly in disk order. Do not change the table meanwhile. */
   *entries(): Generator<HeldValue, void, undefined> {
     const table = this.#table;
     const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
@@ -108,7 +108,7 @@ export class HeldValues {
     this.stored(key, address, length);
   }
 
-  /** The value that the entry has is not needed any more. */
+  /** Releases the quota and log space of the entry's current value. */
   #leave(entry: number, key: string): void {
     const length = this.#table.number(entry, LENGTH);
     this.giveUp(key, length);
@@ -125,7 +125,7 @@ export class HeldValues {
     return (table.number(entry, HIGH) >>> 0) * TWO_32 + (table.number(entry, LOW) >>> 0);
   }
 
-  /** The entries, each with its place on the disk in front of its number. */
+  /** The entries as sorted keys: disk rank in the high bits, entry number in the low bits. */
   #inOrder(): Float64Array {
     const table = this.#table;
     const found = new Float64Array(table.count);

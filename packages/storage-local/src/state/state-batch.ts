@@ -8,7 +8,7 @@ import { BATCH_BYTES_MAX, LogWriter } from '../log/log-writer.ts';
 import type { HeldValues } from './held-values.ts';
 import { writePut, writeRemove } from './state-items.ts';
 
-/** One call. */
+/** One put or removal. */
 interface Change {
   readonly held: HeldValues;
   readonly key: string;
@@ -27,7 +27,7 @@ export class StateBatch {
     return this.writer.bodyBytes >= BATCH_BYTES_MAX;
   }
 
-  /** Whether there is nothing but removals in it. */
+  /** Whether the batch contains a put, as opposed to only removals. */
   get adds(): boolean {
     return this.#added !== null;
   }
@@ -46,7 +46,7 @@ export class StateBatch {
     return this.#removed.promise;
   }
 
-  /** There is no room: what adds is refused with `error`, only removals stay. */
+  /** Handles a full disk: rejects the puts with `error` and keeps the removals. */
   refuse(error: EngineError): void {
     const removals = this.#changes.filter(({ at }) => at < 0);
     for (const { held, key, at, length } of this.#changes) if (at >= 0) held.giveUp(key, length);
@@ -57,7 +57,7 @@ export class StateBatch {
     this.#added = null;
   }
 
-  /** It is stored, its body at `bodyAddress`. */
+  /** Updates the indexes once the batch's body is stored at `bodyAddress`. */
   stored(bodyAddress: number): void {
     for (const { held, key, at, length } of this.#changes) {
       if (at < 0) held.removed(key);
@@ -73,7 +73,7 @@ export class StateBatch {
     this.#removed = null;
   }
 
-  /** Tells its callers; null: it is durable. */
+  /** Rejects the callers' promises with `error`, or resolves them (durable) if it is null. */
   finish(error: EngineError | null): void {
     for (const told of [this.#added, this.#removed]) {
       if (error === null) told?.resolve();

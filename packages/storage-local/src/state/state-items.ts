@@ -1,6 +1,6 @@
 /**
- * What the state log says, item by item: a key of a table has a value, or none; a value moved here
- * from an older file.
+ * The items of the state log: a put and a removal of a key. A value moved from an older file is
+ * written as a put.
  */
 
 import type { LogWriter } from '../log/log-writer.ts';
@@ -20,7 +20,7 @@ export const tableNames = [
 /** Bytes of a put besides its key and value. */
 export const PUT_BYTES = 10;
 
-/** What is done with the items of a record; a value is at `at` in its body. */
+/** Receives the items of a record. `at` is the value's offset in the record body. */
 export interface StateVisitor {
   put(table: number, key: string, at: number, length: number): void;
   remove(table: number, key: string): void;

@@ -1,6 +1,6 @@
 /**
- * Writes the state log: what was put and removed, in the order of the calls. When the disk is full
- * what adds is refused; removals go on in the reserve, and when that is used up they wait.
+ * Writes puts and removals to the state log in call order. When the disk is full, puts are refused;
+ * removals use the reserve, and wait when that is used up.
  */
 
 import { EngineError } from '@godwit/storage';
@@ -15,7 +15,7 @@ export interface StateLaneOptions {
   readonly journal: Journal;
   readonly stats: LocalStats;
   readonly store: StateStore;
-  /** Whether puts are refused may have changed. */
+  /** Called when `refusing` may have changed. */
   readonly onRoom: () => void;
 }
 
@@ -27,9 +27,9 @@ export class StateLane implements Lane {
   #batches: StateBatch[] = [];
   #last: StateBatch | null = null;
   #batch: StateBatch | null = null;
-  /** For the next one: its memory is used again. */
+  /** A finished batch, kept to reuse its memory. */
   #spare: StateBatch | null = null;
-  /** Not even removals have room. */
+  /** True while the disk has no space even for removals. */
   #held = false;
   #refusing = false;
   #closing = false;
@@ -66,12 +66,12 @@ export class StateLane implements Lane {
     return bytes === null ? batch.remove(held, key) : batch.put(held, key, bytes);
   }
 
-  /** Takes no more. */
+  /** Rejects all further puts and removals. */
   close(): void {
     this.#closing = true;
   }
 
-  /** There is room again after there was none. */
+  /** Resumes writing when a full disk has space again. */
   roomIsBack(): void {
     this.#refusing = false;
     this.#held = false;
@@ -142,7 +142,7 @@ export class StateLane implements Lane {
     return moved === 0 ? own : moved + RECORD_HEADER_BYTES + own;
   }
 
-  /** There is no room: what adds is refused, and only removals are written. */
+  /** Handles a full disk: refuses the puts and writes only the removals. */
   async #reduce(): Promise<void> {
     const { log, mover } = this.#store;
     const batch = this.#batch;

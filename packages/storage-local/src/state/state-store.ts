@@ -1,4 +1,4 @@
-/** What the state log has on the disk and where: its files and its tables. */
+/** The stored side of the state log: its files and tables. */
 
 import type { Random } from '@godwit/runtime';
 import { Quota } from '@godwit/storage/adapter';
@@ -15,17 +15,17 @@ import type { SegmentedLog } from '../log/segmented-log.ts';
 import { HeldValues } from './held-values.ts';
 import { readItems, writePut } from './state-items.ts';
 
-/** Tables are read once, in the order of the disk: what is read ahead is all that is kept. */
+/** Tables are read once, in disk order, so the cache only has to hold the read-ahead. */
 const CACHE_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Numbers of the tables in the log, for ever. */
+/** The tables' numbers in the log. They are stored and must never change. */
 const Code = { sessions: 1, subscriptions: 2, retained: 3, wills: 4, bans: 5, users: 6 } as const;
 
 /** A value that is to be stored anew. */
 interface MovingValue {
   readonly held: HeldValues;
   readonly key: string;
-  /** Where it was found. */
+  /** The value's address before the move. */
   readonly address: number;
   readonly bytes: Uint8Array;
 }
@@ -37,7 +37,7 @@ export interface StateStoreOptions {
   readonly log: SegmentedLog;
   readonly set: SegmentSet;
   readonly random: Random;
-  /** What to call the disk in messages. */
+  /** The disk's name in error messages. */
   readonly disk: string;
   readonly onError: (error: unknown) => void;
 }
@@ -93,7 +93,7 @@ export class StateStore {
     });
   }
 
-  /** Takes over what a record of an earlier run says. */
+  /** Applies a record of an earlier run to the tables. */
   restore({ body }: FoundRecord, bodyAddress: number): void {
     readItems(body, {
       put: (code, key, at, length) => this.#table(code).restored(key, bodyAddress + at, length),
@@ -101,7 +101,7 @@ export class StateStore {
     });
   }
 
-  /** Closes the files; `inOrder`, all that was written is synced. */
+  /** Closes the files. With `inOrder`, syncs the log first. */
   async close(inOrder: boolean): Promise<void> {
     await this.cleaner.quiet();
     if (inOrder) await this.log.seal(1).catch(() => {});

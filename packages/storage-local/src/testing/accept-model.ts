@@ -14,7 +14,7 @@ interface Offered {
 /** What was said of a mark, in order: a value, or null when it was forgotten. */
 interface Mark {
   readonly values: (string | null)[];
-  /** The first of the values that may be found. */
+  /** Index of the oldest value that recovery may find. */
   oldest: number;
 }
 
@@ -62,7 +62,7 @@ export class AcceptModel {
     return this.#marks.get(key)?.values.at(-1) ?? '';
   }
 
-  /** Call what it gives when all marks as they are now are durable. */
+  /** Returns a function to call when the current values of all marks are durable. */
   settling(): () => void {
     const now = [...this.#marks].map(([, mark]) => ({ mark, oldest: mark.values.length - 1 }));
     const upTo = this.#last;
@@ -91,7 +91,7 @@ export class AcceptModel {
     return this.#judgeMarks(marks);
   }
 
-  /** From now on what was found is what is there. */
+  /** Adopts the recovered log as the model's new state. */
   settle({ entries, marks }: FoundLog): void {
     this.#offered = [...entries]
       .sort(([a], [b]) => a - b)

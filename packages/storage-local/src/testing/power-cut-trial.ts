@@ -1,7 +1,7 @@
 /**
- * One life of a data directory, from one seed: runs that do whatever chance decides, each ended by a
- * crash or a power cut at any call of the disk, in recovery too; after each the next run must find
- * what it may find and nothing else.
+ * A seeded trial on one data directory. Each run does random operations and ends in a crash or
+ * power cut at any disk call, also during recovery. The next run must find a state that the models
+ * allow.
  */
 
 import assert from 'node:assert/strict';
@@ -25,7 +25,7 @@ const limits = {
   segmentBytes: 4096,
 };
 
-/** Lives one life; throws when something was lost, came back, or came out of order. */
+/** Runs one trial. Throws if data was lost, reappeared or was reordered. */
 export async function powerCutTrial(seed: number): Promise<void> {
   const trial = new Trial(seed);
   for (let round = 0; round < ROUNDS; round += 1) await trial.round();
@@ -108,7 +108,7 @@ class Trial {
     assert.equal(this.#accepts.judge(found), null);
     const seen = await see(engine);
     assert.equal(this.#state.judge(seen), null);
-    // What was seen is not lost again, whatever happens now.
+    // Data that recovery has found must never be lost afterwards.
     this.#accepts.settle(found);
     this.#state.settle(seen);
     for (const { at, text } of this.#accepts.held) {

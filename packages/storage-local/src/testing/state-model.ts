@@ -1,7 +1,7 @@
 /**
- * What the keyed state must be after a crash: the result of all changes that were acknowledged and,
- * of those that were not, a first part, in the order of the calls. Nothing else is right, but for
- * want of room: what would have added data may then be missing from the last batch.
+ * Models the tables after a crash: all acknowledged changes, plus a prefix of the unacknowledged
+ * ones in call order. The only exception is a full disk, where puts may be missing from the last
+ * batch.
  */
 
 /** What can be seen of the state, by name. */
@@ -57,7 +57,7 @@ export class StateModel {
     return `state is\n${found}\nmust be\n${wanted}\nplus a part of\n${changes}`;
   }
 
-  /** From now on what is seen is what is there. */
+  /** Adopts the recovered state as the model's new state. */
   settle(seen: Seen): void {
     this.#settled = new Map(Object.entries(seen));
     this.#made = [];

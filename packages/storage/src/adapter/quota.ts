@@ -12,7 +12,7 @@ export function itemCost(bytes: { readonly length: number }, key: string): numbe
 
 /** A bound in bytes for one kind of data. */
 export class Quota {
-  /** What it bounds, for messages. */
+  /** The quota's name in error messages. */
   readonly name: string;
   readonly bytesMax: number;
   #used = 0;

@@ -7,9 +7,9 @@ import type { EngineErrorCode } from '../engine-error.ts';
 import type { Table } from '../table.ts';
 import type { LogUser } from './log-user.ts';
 
-/** A new engine over no data, and the hands that move its world. */
+/** A new, empty engine, with controls for its clock and for faults. */
 export interface EngineUnderTest {
-  /** Not started. Its accept log is to be bounded, by at most 64 MiB. */
+  /** The engine, not yet started. Its accept log must be limited to at most 64 MiB. */
   readonly engine: Engine;
   /** The engine's clock; `defer` goes on by itself, all else only with `advance`. */
   readonly clock: Clock;
@@ -18,8 +18,8 @@ export interface EngineUnderTest {
   /** Lets no write finish for the next `ms` of the clock. */
   stall(ms: number): void;
   /**
-   * Ends the newest engine as a power cut does, while it does whatever it does, and gives the next
-   * one over the same data, not started.
+   * Cuts the power to the newest engine in mid-work. Returns a new, unstarted engine on the same
+   * data.
    */
   crash(): Promise<Engine>;
   /** Another engine over the same data, not started, while the newest lives on. */
@@ -34,7 +34,7 @@ export type OpenEngine = () => Promise<EngineUnderTest>;
 /** One test, on a started engine that is closed afterwards. */
 export type Check = (user: LogUser, subject: EngineUnderTest) => Promise<void>;
 
-/** Tests by what they find true. */
+/** Contract tests by title. */
 export type Checks = Readonly<Record<string, Check>>;
 
 /** The bytes of a text. */

@@ -1,4 +1,4 @@
-/** A broker's part in small: loads a log, offers to it, keeps marks, and waits for both. */
+/** Uses a log as a broker would: loads it, offers entries, keeps marks, and waits for both. */
 
 import assert from 'node:assert/strict';
 import type { Engine } from '../engine.ts';
@@ -15,7 +15,7 @@ export class LogUser {
   readonly foundMarks: Map<number, string> = new Map();
   /** The present values of marks. */
   readonly marks: Map<number, string> = new Map();
-  /** All that `onAccepted` was told. */
+  /** Every position that `onAccepted` reported. */
   readonly told: number[] = [];
   #waiting: Offered[] = [];
 
