@@ -2,7 +2,7 @@
 
 /** A line of a file cannot be understood. */
 export interface LineFault {
-  /** Counted from 1. */
+  /** Line number, counted from 1. */
   readonly line: number;
   readonly message: string;
 }

@@ -80,7 +80,7 @@ export interface AcceptLog {
    */
   onMark(encode: (key: number, into: Uint8Array) => number): void;
 
-  /** Largest mark in bytes: 262,144. */
+  /** Size of the largest mark in bytes: 65,536. */
   readonly markBytesMax: number;
 
   /**

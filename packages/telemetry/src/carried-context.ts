@@ -11,10 +11,10 @@ const name = 'traceparent';
 /** Version, trace, span and flags. A later version may have more behind them. */
 const format = /^(?!ff)[0-9a-f]{2}-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})(-|$)/;
 
-/** @returns undefined where there is none, or its trace is not sampled */
+/** @returns undefined if the message has no trace context, or its trace is not sampled */
 export function carriedContext(view: PublishView): SpanContext | undefined {
   const { bytes, propertiesStart, propertiesEnd } = view;
-  // Most messages carry none, and need not be decoded to see that.
+  // Most messages have no trace context; a byte search shows that without decoding.
   const properties = Buffer.from(
     bytes.buffer,
     bytes.byteOffset + propertiesStart,

@@ -11,7 +11,7 @@ import {
 export interface TraceExportOptions {
   /** The collector's URL, as `http://127.0.0.1:4318`. `/v1/traces` is appended unless it is there. */
   readonly endpoint: string;
-  /** What the spans are of: `service.name`. */
+  /** The `service.name` of the spans. */
   readonly serviceName: string;
   /** Called for each batch that the collector refused or did not get. */
   readonly onError?: (error: Error) => void;
@@ -19,7 +19,7 @@ export interface TraceExportOptions {
 
 export interface TraceExport {
   readonly tracer: Tracer;
-  /** Sends what waits, and ends. Rejects when that cannot be sent. */
+  /** Flushes the pending spans and shuts down. Rejects if they cannot be sent. */
   stop(): Promise<void>;
 }
 

@@ -3,11 +3,11 @@
 import type { ObservedConnection } from '@godwit/broker';
 import { type Span, SpanStatusCode } from '@opentelemetry/api';
 
-/** Which of the two acknowledges: the other side of a connection has its own packet identifiers. */
+/** The direction of a message. Each direction has its own packet identifiers. */
 type Side = 'received' | 'sent';
 
 export class OpenSpans {
-  /** Ended before their time, at the bound. */
+  /** Number of spans ended early because the limit was reached. */
   cut: number;
   readonly #max: number;
   readonly #spans: Map<ObservedConnection, Map<string, Span>>;

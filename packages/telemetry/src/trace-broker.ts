@@ -1,6 +1,6 @@
 /**
- * The broker's part of traces that its clients began: a span for each traced message that it
- * receives, until it has acknowledged it, and one for each client that gets it, until that has.
+ * Adds broker spans to traces that clients began: one for receiving each traced message and one for
+ * each delivery. Each span lasts until the acknowledgement.
  */
 import type { Broker, FrameObserver, ObservedConnection } from '@godwit/broker';
 import { decodeUtf8, type FrameReader, PacketType, PublishView } from '@godwit/protocol';
@@ -17,15 +17,16 @@ import {
 import { carriedContext } from './carried-context.ts';
 import { OpenSpans } from './open-spans.ts';
 
-/** Spans of deliveries of one message; the others go without. */
+/** Upper bound on delivery spans for one message. Further deliveries get no span. */
 const deliveriesMax = 100;
 
 export interface TelemetryOptions {
   /** Default: the global one, for `@godwit/broker`. */
   readonly tracer?: Tracer;
   /**
-   * Spans that wait for an acknowledgement, and messages remembered for their deliveries; 10,000 each by
-   * default. One more span ends at once, one more message has the oldest forgotten.
+   * Upper bound on spans that wait for an acknowledgement, and on messages remembered for their
+   * deliveries. Default: 10,000 each. At the limit, a new span ends at once and a new message
+   * evicts the oldest.
    */
   readonly openMax?: number;
 }
@@ -34,7 +35,7 @@ export interface TelemetryOptions {
 export interface BrokerTelemetry {
   /** Spans that ended before their acknowledgement, since `openMax` were open. */
   readonly spansCut: number;
-  /** Ends it; what is open ends now. */
+  /** Stops tracing and ends all open spans. */
   stop(): void;
 }
 
@@ -77,7 +78,7 @@ class MessageSpans implements FrameObserver {
   readonly #tracer: Tracer;
   readonly #openMax: number;
   readonly #view: PublishView;
-  /** By the spans that published them, the oldest first. */
+  /** Traced messages by their publisher's span, oldest first. */
   readonly #passages: Map<string, Passage>;
 
   constructor(tracer: Tracer, openMax: number) {
@@ -124,7 +125,7 @@ class MessageSpans implements FrameObserver {
       this.#passages.delete(oldest);
     }
     const { qos, packetId } = this.#view;
-    // What needs no acknowledgement is dealt with in this very turn.
+    // A QoS 0 message is handled within this turn of the event loop.
     if (qos === 0) queueMicrotask(() => this.#end(span));
     else this.open.add(connection, 'received', packetId, span);
   }
@@ -140,7 +141,7 @@ class MessageSpans implements FrameObserver {
   #sent(connection: ObservedConnection, publisher: SpanContext): void {
     const passage = this.#passages.get(keyOf(publisher));
     const { qos, retain, packetId } = this.#view;
-    // Who subscribes long after gets what was retained, but has no part in how it came.
+    // A retained message for a much later subscriber is not part of the original trace.
     if (passage === undefined && retain) return;
     if (passage !== undefined) passage.deliveries += 1;
     if (passage !== undefined && passage.deliveries > deliveriesMax) return;
@@ -163,7 +164,7 @@ class MessageSpans implements FrameObserver {
       'messaging.system': 'mqtt',
       'messaging.operation.name': operation,
       'messaging.operation.type': operation === 'receive' ? 'receive' : 'send',
-      // An alias stands for it: the spans around this one have its name.
+      // With a topic alias the topic is empty; the neighbouring spans carry its name.
       ...(topic !== '' && { 'messaging.destination.name': topic }),
       'messaging.client.id': client.clientId,
       'messaging.message.body.size': payloadEnd - payloadStart,

@@ -1,4 +1,4 @@
-/** Reads along on one connection: finds the packets in what goes over it, and who speaks. */
+/** Decodes the packets on one connection and tracks which client it belongs to. */
 import {
   decodePacket,
   encodePacket,
@@ -16,7 +16,7 @@ export type Direction = PassingPacket['direction'];
 const packetBytesMax = 268_435_460;
 
 export class Conversation {
-  /** What the client calls itself, or was called; '' before that is known. */
+  /** The chosen or assigned client identifier; '' until it is known. */
   clientId: string;
   version: ProtocolVersion;
   readonly #readers: Readonly<Record<Direction, FrameReader>>;

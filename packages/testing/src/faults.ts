@@ -1,26 +1,26 @@
-/** What a test wants to go wrong: which packets are lost, late or refused, and who hangs. */
+/** Fault injection for tests: drops, delays or refuses packets, and freezes clients. */
 import { ReasonCode } from '@godwit/protocol';
 import { describeFilter, isMeant, type PacketFilter, type PassingPacket } from './packet-filter.ts';
 import { refusalOf } from './refusal.ts';
 import type { Waits } from './waits.ts';
 import type { Fate, Wire } from './wire.ts';
 
-/** Which of the packets that match are struck: by default the next one. */
+/** Selects which matching packets a fault hits. Default: the next one. */
 export interface Occurrence extends PacketFilter {
-  /** The how manieth from now; 1 by default. */
+  /** The first matching packet to hit, counted from now. Default: 1. */
   readonly nth?: number;
-  /** How many from there on; 1 by default, `Infinity` for all. */
+  /** How many packets to hit, starting at `nth`. Default: 1; `Infinity` for all. */
   readonly times?: number;
 }
 
-/** One thing that goes wrong. */
+/** An injected fault. */
 export interface Fault {
   /**
-   * Resolves once it has struck.
-   * @throws AssertionError when no such packet comes
+   * Resolves when the fault has hit a packet.
+   * @throws AssertionError if no matching packet comes
    */
   struck(): Promise<void>;
-  /** Takes it back. */
+  /** Removes the fault. */
   end(): void;
 }
 
@@ -56,7 +56,7 @@ export class Faults {
     return this.#add(which, () => ({ kind: 'cut' }));
   }
 
-  /** Has a packet, and all after it, come `delayMs` of virtual time later. */
+  /** Delays a packet, and all packets behind it, by `delayMs` of virtual time. */
   delay(which: Occurrence, delayMs: number): Fault {
     return this.#add(which, () => ({ kind: 'delay', delayMs }));
   }
@@ -85,12 +85,12 @@ export class Faults {
     return () => wire.thaw();
   }
 
-  /** Takes back everything that has not struck yet. */
+  /** Removes all pending faults. */
   clear(): void {
     this.#rules.clear();
   }
 
-  /** What becomes of a packet; the oldest fault that is for it decides. */
+  /** Decides what happens to a packet. The oldest matching fault wins. */
   fateOf(passing: PassingPacket): Fate {
     for (const rule of this.#rules) {
       if (!isMeant(rule, passing)) continue;

@@ -1,4 +1,4 @@
-/** One way of a connection: what goes along it keeps its order, also while it is held up. */
+/** One direction of a connection. Its steps run in order, also after a hold. */
 export class Lane {
   #steps: (() => void)[];
   #holds: number;
@@ -14,7 +14,7 @@ export class Lane {
     this.#run();
   }
 
-  /** Stops it, until as many calls of {@link release}. */
+  /** Pauses the lane. Each call needs a matching {@link release}. */
   hold(): void {
     this.#holds += 1;
   }
@@ -24,7 +24,7 @@ export class Lane {
     this.#run();
   }
 
-  /** Forgets what has not run, and what holds it up. */
+  /** Discards all pending steps and holds. */
   open(): void {
     this.#steps = [];
     this.#holds = 0;

@@ -1,10 +1,10 @@
-/** Which packets a test speaks of: by who sent them, what they are and their topic. */
+/** Selects packets by client, type and topic. */
 import { type Packet, PacketType, topicMatchesFilter } from '@godwit/protocol';
 
-/** As `publish`, `puback`, `connect`. */
+/** A packet type, such as `publish`, `puback` or `connect`. */
 export type PacketName = keyof typeof PacketType;
 
-/** All that is given must hold. */
+/** A packet must match every given field. */
 export interface PacketFilter {
   /** Client identifier of the client that sent the packet. */
   readonly from?: string;
@@ -19,9 +19,9 @@ export interface PacketFilter {
 export interface PassingPacket {
   readonly clientId: string;
   readonly direction: 'toBroker' | 'toClient';
-  /** Null for what is no MQTT. */
+  /** The decoded packet; null if the bytes are not MQTT. */
   readonly packet: Packet | null;
-  /** Of a PUBLISH, also where an alias stands for it. */
+  /** The topic of a PUBLISH, with any topic alias resolved. */
   readonly topic: string | undefined;
 }
 

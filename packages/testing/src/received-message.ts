@@ -7,7 +7,7 @@ export class ReceivedMessage {
   readonly payload: Uint8Array;
   readonly qos: QoS;
   readonly retain: boolean;
-  /** Of MQTT 5.0; empty where there are none. */
+  /** The MQTT 5.0 properties; empty if there are none. */
   readonly properties: PublishProperties;
   /** Who published it; undefined for the will of a client that is gone. */
   readonly clientId: string | undefined;

@@ -1,4 +1,4 @@
-/** All that went over a broker's connections, to be read by people, kept, and played again. */
+/** A record of all traffic on a broker's connections, to read, save and replay. */
 import { inspect } from 'node:util';
 import { packetFields } from '@godwit/broker';
 import { Conversation, type Direction } from './conversation.ts';
@@ -10,9 +10,9 @@ export interface RecordedEvent {
   readonly atMs: number;
   /** Connections are numbered from 1, in the order in which they came. */
   readonly connection: number;
-  /** Of a packet. */
+  /** The packet's direction, if the event is a packet. */
   readonly direction?: Direction;
-  /** Of a packet, in hexadecimal. */
+  /** The packet's bytes in hexadecimal, if the event is a packet. */
   readonly bytes?: string;
   /** What was done with a packet that did not just pass. */
   readonly fate?: Exclude<Fate['kind'], 'pass'>;
@@ -22,7 +22,10 @@ export interface RecordedEvent {
 
 const eventsMax = 10_000;
 
-/** Its text is one line for each packet; `JSON.stringify` and {@link Recording.from} keep it. */
+/**
+ * Prints as one line for each packet. Save it with `JSON.stringify` and restore it with
+ * {@link Recording.from}.
+ */
 export class Recording {
   readonly #events: RecordedEvent[];
   #forgotten: number;
@@ -39,7 +42,7 @@ export class Recording {
     return recording;
   }
 
-  /** The last 10,000, the oldest first. */
+  /** The last 10,000 events, oldest first. */
   get events(): readonly RecordedEvent[] {
     return this.#events;
   }
@@ -85,7 +88,7 @@ function describe(event: RecordedEvent, conversation: Conversation): string[] {
   return lines;
 }
 
-/** What is false or absent says nothing. */
+/** Formats a packet, leaving out fields that are false or undefined. */
 function packetText(packet: Parameters<typeof packetFields>[0]): string {
   const { type, ...fields } = packetFields(packet);
   const said = Object.entries(fields).filter(([, value]) => value !== undefined && value !== false);

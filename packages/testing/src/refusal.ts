@@ -4,7 +4,7 @@ import { type Packet, PacketType, type ReasonCode } from '@godwit/protocol';
 export interface RefusalAnswer {
   /** Null where the protocol has no answer: a PUBLISH of QoS 0. */
   readonly answer: Packet | null;
-  /** The connection ends with it. */
+  /** Whether the connection closes after the answer. */
   readonly isLast: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** Has the clients of a recording do again what the broker saw of them, at the same virtual times. */
+/** Replays the client packets that reached the broker, at the same virtual times. */
 import type { VirtualClock } from '@godwit/testkit';
 import type { ByteStream } from '@godwit/transport';
 import type { Recording } from './recording.ts';
@@ -25,7 +25,7 @@ export async function replay(
   for (const stream of streams.values()) stream.destroy();
 }
 
-/** A client that lets the broker talk. */
+/** Opens a connection that discards everything the broker sends. */
 async function listener(connect: () => Promise<ByteStream>): Promise<ByteStream> {
   const stream = await connect();
   stream.open({ onData() {}, onEnd: () => stream.end(), onDrain() {}, onClose() {} });

@@ -2,15 +2,15 @@
 
 /** The context that `node:test` or vitest hands to a test, as far as it is needed. */
 export interface RunningTest {
-  /** Of `node:test`, as the next one. */
+  /** `after` and `passed` come from `node:test`. */
   after?(call: () => Promise<void>): void;
   readonly passed?: boolean;
-  /** Of vitest, as the next one. */
+  /** `onTestFinished` and `onTestFailed` come from vitest. */
   onTestFinished?(call: () => Promise<void>): void;
   onTestFailed?(call: () => void): void;
 }
 
-/** @throws TypeError for what is the context of no test */
+/** @throws TypeError if `test` is not a test context */
 export function followTest(test: RunningTest, show: () => void, close: () => Promise<void>): void {
   if (test.onTestFinished !== undefined) {
     test.onTestFailed?.(show);

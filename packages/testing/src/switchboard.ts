@@ -15,10 +15,10 @@ export class Switchboard implements WireOwner {
   readonly faults: Faults;
   readonly #recording: Recording;
   readonly #waits: Waits;
-  /** Those that are open, with their numbers. */
+  /** The open connections and their numbers. */
   readonly #wires: Map<Wire, number>;
   #connections: number;
-  /** Not yet asked for, the oldest first; at most 10,000, of which the oldest go. */
+  /** Packets that no test has taken, oldest first. Above 10,000, the oldest is dropped. */
   readonly #packets: PassingPacket[];
 
   constructor(clock: Clock, recording: Recording, waits: Waits) {
@@ -39,7 +39,7 @@ export class Switchboard implements WireOwner {
     return wire;
   }
 
-  /** The oldest packet that matches, which is then given to nobody else. */
+  /** Removes and returns the oldest matching packet. */
   take(filter: PacketFilter): Packet | undefined {
     const index = this.#packets.findIndex(passing => isMeant(filter, passing));
     return index < 0 ? undefined : this.#packets.splice(index, 1)[0].packet!;
@@ -54,7 +54,7 @@ export class Switchboard implements WireOwner {
     });
     if (passing.packet !== null) this.#packets.push(passing);
     if (this.#packets.length > packetsMax) this.#packets.shift();
-    // Not before the packet has been dealt with.
+    // Check the waits only after the packet has been handled.
     this.clock.defer(() => this.#waits.check());
     return fate;
   }

@@ -49,7 +49,7 @@ export function createTestBroker(options: TestBrokerOptions = {}): Promise<TestB
 
 /** Waits throw an `AssertionError` that shows the recording, when nothing comes. */
 export class TestBroker extends EmbeddedBroker {
-  /** Stands still until {@link advance} moves it. */
+  /** Virtual time. It stands still until {@link advance} moves it. */
   readonly clock: VirtualClock;
   readonly faults: Faults;
   readonly recording: Recording;
@@ -57,7 +57,7 @@ export class TestBroker extends EmbeddedBroker {
   readonly #waits: Waits;
   readonly #board: Switchboard;
 
-  /** {@link createTestBroker} makes one that is ready. */
+  /** Use {@link createTestBroker} to get a started broker. */
   constructor({ test, patienceMs = patienceDefaultMs, hooks = {}, ...options }: TestBrokerOptions) {
     const clock = new VirtualClock(undefined, { isLive: true });
     const witness = new Witness();
@@ -96,7 +96,7 @@ export class TestBroker extends EmbeddedBroker {
     return near;
   }
 
-  /** As of every embedded broker; by default on a port of this machine that the system chooses. */
+  /** Listens like any embedded broker. Default: a free port on the loopback address. */
   override listen(
     url: string | URL = 'mqtt://127.0.0.1:0',
     options?: ListenUrlOptions,
@@ -169,8 +169,8 @@ export class TestBroker extends EmbeddedBroker {
   }
 
   /**
-   * Has the clients of a recording send again what the broker got from them, at the same virtual
-   * times; what it answers is recorded anew.
+   * Replays the client packets that reached the broker in a recording, at the same virtual times.
+   * The broker's answers are recorded again.
    */
   replay(recording: Recording): Promise<void> {
     return replay(recording, this.clock, this.transport);
@@ -178,7 +178,7 @@ export class TestBroker extends EmbeddedBroker {
 
   override async close(options?: CloseOptions): Promise<void> {
     const closing = super.close(options);
-    // Clients that do not go by themselves are given their grace at once.
+    // Skip the grace period of clients that do not disconnect by themselves.
     await Promise.race([closing, this.clock.advance(this.limits.closeGraceMs + 1)]);
     await closing;
     this.#waits.end('the broker is closed');

@@ -1,12 +1,12 @@
 /**
- * Waiting for what a program under test does. Every wait ends with an event; one that does not come
- * ends it after a bound in real time, with an error that says what came instead.
+ * Waits for events of the program under test. A wait times out in real time, with an error that
+ * shows what happened instead.
  */
 import { AssertionError } from 'node:assert';
 import { systemClock } from '@godwit/runtime';
 
 interface Wait {
-  /** Whether it is over. */
+  /** Checks the condition and returns true if the wait is over. */
   readonly look: () => boolean;
   readonly fail: (why: string) => void;
 }
@@ -35,7 +35,7 @@ export class Waits {
    */
   until<T>(what: string, find: () => T | undefined): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>();
-    // Where the test waits, which is what its reader looks for: when the wait fails, that is over.
+    // Capture the test's call site now; it is no longer on the stack when the wait fails.
     const place = { stack: '' };
     Error.captureStackTrace(place, this.until);
     const wait: Wait = {
@@ -63,12 +63,12 @@ export class Waits {
     return promise;
   }
 
-  /** Something has happened. */
+  /** Checks all waits again after an event. */
   check(): void {
     for (const wait of this.#waits) if (wait.look()) this.#waits.delete(wait);
   }
 
-  /** Nothing will happen any more. */
+  /** Fails all current and future waits. */
   end(why: string): void {
     this.#ended = why;
     for (const wait of this.#waits) wait.fail(why);

@@ -13,7 +13,7 @@ import type { PassingPacket } from './packet-filter.ts';
 export type Fate =
   | { readonly kind: 'pass' | 'drop' | 'cut' }
   | { readonly kind: 'delay'; readonly delayMs: number }
-  /** The broker never sees it; its client is told this, and gone where that is the end. */
+  /** The broker never sees the packet. The client gets `answer`; `isLast` disconnects it. */
   | { readonly kind: 'refuse'; readonly answer: Packet | null; readonly isLast: boolean };
 
 /** Who ended a connection. */
@@ -38,11 +38,11 @@ export class Wire implements ByteStream {
   readonly #lanes: Readonly<Record<Direction, Lane>>;
   #handlers: StreamHandlers | null;
   #heldBytes: number;
-  /** Of blocks that the client has not been given. */
+  /** Completion callbacks of blocks that are not yet delivered to the client. */
   #undone: (() => void)[];
   #isPaused: boolean;
   #endedBy: Ender;
-  /** The stream is closed, of which the broker may not have heard. */
+  /** True once the stream is closed, even if the broker has not been notified. */
   #isGone: boolean;
 
   constructor(stream: ByteStream, owner: WireOwner) {
@@ -140,7 +140,7 @@ export class Wire implements ByteStream {
 
   #break(by: Ender): void {
     if (this.#endedBy === 'client') this.#endedBy = by;
-    // What was held up will not come any more; the end must.
+    // Discard the held packets, so that the close gets through.
     for (const lane of Object.values(this.#lanes)) lane.open();
     if (this.#isGone) this.#owner.clock.defer(() => this.#closed(null));
     else this.#stream.destroy();
@@ -174,7 +174,7 @@ export class Wire implements ByteStream {
           });
         });
       } else if (fate.kind === 'refuse') {
-        // After what the broker is about to answer to the packets before.
+        // Deferred, so that the broker's answers to earlier packets come first.
         this.#owner.clock.defer(() => this.#refuse(fate.answer, fate.isLast));
       }
     });

@@ -6,9 +6,9 @@ import { ReceivedMessage } from './received-message.ts';
 const messagesMax = 10_000;
 
 export class Witness {
-  /** Accepted and not yet asked for, the oldest first; at most 10,000, of which the oldest go. */
+  /** Accepted messages not yet taken, oldest first. Above 10,000, the oldest is dropped. */
   readonly #messages: ReceivedMessage[];
-  /** The test itself publishes: that is no news to it. */
+  /** True while the test itself publishes; such messages are not recorded. */
   isOwn: boolean;
   onEvent: () => void;
 
@@ -18,18 +18,18 @@ export class Witness {
     this.onEvent = () => {};
   }
 
-  /** The oldest message that matches, which is then given to nobody else. */
+  /** Removes and returns the oldest matching message. */
   take(filter: string): ReceivedMessage | undefined {
     const index = this.#messages.findIndex(({ topic }) => topicMatchesFilter(topic, filter));
     return index < 0 ? undefined : this.#messages.splice(index, 1)[0];
   }
 
-  /** Those that nobody has taken. */
+  /** The messages that no test has taken. */
   get messages(): readonly ReceivedMessage[] {
     return this.#messages;
   }
 
-  /** The same hooks, with a witness at those that tell of something. */
+  /** Wraps `hooks` so that the witness also sees their events. */
   around(hooks: AsyncHooks): AsyncHooks {
     checkHooks(hooks);
     // Each hook's result goes back to the broker, which reports a rejected promise.

@@ -1,6 +1,6 @@
 /**
- * One connection through a bad network: two lanes that carry bytes from one stream to another in
- * other pieces and later than they came, and that can be frozen or cut.
+ * One connection through a faulty network. Its two lanes split, merge and delay the bytes, and can
+ * be frozen or cut.
  */
 import type { Clock } from '@godwit/runtime';
 import type { ByteStream, StreamHandlers } from '@godwit/transport';
@@ -8,7 +8,7 @@ import type { SeededRandom } from './seeded-random.ts';
 
 /** What goes wrong, and how often; all off by default. */
 export interface Faults {
-  /** Probability, at each step, that only a part of what is there goes on. */
+  /** Probability that a step forwards only part of the buffered bytes. */
   readonly splitChance?: number;
   /** Each step takes from 0 to this many milliseconds; what comes meanwhile is joined to it. */
   readonly delayMsMax?: number;
@@ -16,7 +16,7 @@ export interface Faults {
   readonly cutChance?: number;
 }
 
-/** A way through a link, by where it leads. */
+/** A direction of a link. */
 export type Direction = 'toListener' | 'toCaller';
 
 /** What the lanes of a link share. */
@@ -50,7 +50,7 @@ export class FaultLink {
     const closed = (error: Error | null, leaving: Lane): void => {
       openEnds -= 1;
       if (error !== null) this.cut();
-      // An end that has been ended before does not tell of the other's end, only closes.
+      // A stream that was already ended only closes; it does not report its peer's end.
       else leaving.end();
       if (openEnds === 0) onClosed(this);
     };
@@ -135,7 +135,7 @@ class Lane {
     this.step();
   }
 
-  /** Sees to it that what can go on will. */
+  /** Schedules forwarding of the buffered bytes, if the lane can proceed. */
   step(): void {
     if (this.#stepDue || this.#frozen || (this.#held.length === 0 && !this.#ended)) return;
     if (this.#to.bufferedBytes > heldBytesMax) return;
@@ -165,7 +165,10 @@ class Lane {
     else this.step();
   }
 
-  /** Half of the parts are tiny: most places where a parser can be interrupted are near. */
+  /**
+   * Picks how many bytes to forward. Half of the picks are tiny, because most places where a parser
+   * can be interrupted lie close together.
+   */
   #part(): number {
     const { random } = this.#context;
     const tiny = random.chance(0.5);

@@ -42,10 +42,10 @@ function inHex(value: number | string | Iterable<number>): string {
   return hex(values);
 }
 
-/** Of each byte. */
+/** The two hexadecimal digits of each byte value. */
 const pairs = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
 
-/** `10 0c 00`; what `bytes` reads. */
+/** Formats bytes as `10 0c 00`, which `bytes` can parse. */
 export function hex(values: Iterable<number>): string {
   return Array.from(values, value => pairs[value]).join(' ');
 }

@@ -1,7 +1,4 @@
-/**
- * Mosquitto, where it is installed: one process of it on 127.0.0.1, which whoever started it ends.
- * On Node only.
- */
+/** Starts an installed Mosquitto on 127.0.0.1. The caller stops it. Node only. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -13,40 +10,40 @@ import { freePort } from './free-port.ts';
 
 const signalAgainMs = 200;
 
-/** Debian has it where only root looks. */
+/** Debian installs Mosquitto in /usr/sbin, which is only on root's PATH. */
 const command = ['mosquitto', '/usr/sbin/mosquitto'].find(
   path => spawnSync(path, ['-h']).error === undefined,
 );
 
-/** Why it cannot be started here, if it cannot. */
+/** Why Mosquitto cannot be started here; false if it can. */
 export const mosquittoMissing: string | false =
   command === undefined ? 'mosquitto is not installed: sudo apt-get install mosquitto' : false;
 
 export interface MosquittoOptions {
   /** Lines of its configuration, besides the listener, who may connect, and what it logs. */
   readonly settings?: readonly string[];
-  /** Has its `mosquitto.conf`, and stays; by default a new one that goes with the process. */
+  /** The folder for `mosquitto.conf`; it is kept. Default: a temporary one, removed at exit. */
   readonly folder?: string;
-  /** By default one that is free. */
+  /** The port to listen on. Default: a free port. */
   readonly port?: number;
   /** A command line that runs another one, as `taskset -c 0`. */
   readonly under?: readonly string[];
 }
 
 export interface Mosquitto extends AsyncDisposable {
-  /** Of the process, or of what runs it where that does not give way to it. */
+  /** Mosquitto's process id, or the wrapper's if the `under` command does not exec. */
   readonly pid: number;
   readonly port: number;
-  /** Resolves when it has ended, whoever ended it. */
+  /** Resolves when the process has exited, for any reason. */
   readonly ended: Promise<void>;
-  /** Ends it, and resolves when it has. */
+  /** Stops the process and resolves when it has exited. */
   stop(signal?: 'SIGTERM' | 'SIGKILL'): Promise<void>;
 }
 
 /**
- * Starts it; resolves when it listens.
+ * Starts Mosquitto and resolves when it listens.
  *
- * @throws Error when it is not installed, or ends before, with what it said
+ * @throws Error if it is not installed, or with its output if it exits early
  */
 export async function startMosquitto(options: MosquittoOptions = {}): Promise<Mosquitto> {
   if (command === undefined) throw new Error('mosquitto is not installed');
@@ -56,7 +53,7 @@ export async function startMosquitto(options: MosquittoOptions = {}): Promise<Mo
   const config = join(folder, 'mosquitto.conf');
   const lines = [
     'allow_anonymous true',
-    // What it says once; a line for each client would cost it something.
+    // Log only one-off messages; a line for each client would slow Mosquitto down.
     ...['log_type error', 'log_type information'],
     `listener ${port} 127.0.0.1`,
     ...settings,
@@ -81,7 +78,7 @@ export async function startMosquitto(options: MosquittoOptions = {}): Promise<Mo
   }
   child.stderr.resume();
   const stop = async (signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): Promise<void> => {
-    // Just after it has said that it runs, it forgets one.
+    // Repeat the signal: Mosquitto misses one that arrives right after its start.
     const again = (): void => {
       child.kill(signal);
       timer = systemClock.after(signalAgainMs, again);

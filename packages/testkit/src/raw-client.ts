@@ -1,6 +1,6 @@
 /**
- * An MQTT client without any manners, for tests: it sends what it is told, packets or bytes, and
- * checks packet by packet what comes back. It acknowledges nothing by itself.
+ * A low-level MQTT client for tests. It sends any packets or bytes, checks the answers packet by
+ * packet, and acknowledges nothing by itself.
  */
 import { AssertionError } from 'node:assert';
 import {
@@ -30,8 +30,8 @@ import { VirtualClock } from './virtual-clock.ts';
 /** Options of {@link RawClient}. */
 export interface RawClientOptions {
   /**
-   * For the bound on waiting. A {@link VirtualClock} is also made to settle by every `expect…`, so
-   * that a test on virtual time need not do it.
+   * The clock for timeouts. Every `expect…` also settles a {@link VirtualClock}, so a test on
+   * virtual time need not do that.
    */
   readonly clock: Clock;
   /** 5 by default; {@link RawClient.connect} may change it. */
@@ -62,18 +62,18 @@ const realTimeoutMs = 5_000;
  * ```
  */
 export class RawClient {
-  /** To pause, cork or destroy. */
+  /** The underlying stream, which a test may pause, cork or destroy. */
   readonly stream: ByteStream;
   /** Version in which packets are encoded and decoded. */
   version: ProtocolVersion;
   readonly #clock: Clock;
   readonly #reader: FrameReader;
-  /** Arrived and not yet expected. */
+  /** Received packets that the test has not yet consumed. */
   #frames: Frame[];
   #waiting: Waiting[];
   /** How the stream ended; '' while it is open. */
   #ending: string;
-  /** It ended because what came is no MQTT. */
+  /** True if the stream was closed because the received bytes were not MQTT. */
   #isGarbled: boolean;
 
   /** Opens the stream and takes it over. */
@@ -243,7 +243,7 @@ export class RawClient {
       while (reader.next()) {
         const { start, bodyStart, end } = reader;
         this.#frames.push({
-          // Not by slice(), which for a Buffer is no copy.
+          // Copy explicitly: slice() of a Buffer is only a view.
           bytes: new Uint8Array(reader.bytes.subarray(start, end)),
           bodyStart: bodyStart - start,
         });

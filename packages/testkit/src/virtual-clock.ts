@@ -37,7 +37,7 @@ export class VirtualClock implements Clock {
   #nowMs: number;
   /** Wall time minus monotonic time. */
   #wallOffsetMs: number;
-  /** In the order in which they run. */
+  /** Pending timers, in the order in which they will run. */
   #timers: PendingTimer[];
   #deferred: (() => void)[];
   readonly #isLive: boolean;
@@ -126,16 +126,15 @@ export class VirtualClock implements Clock {
   }
 
   /**
-   * Runs deferred calls, and waits for promises to be followed up, until neither is left. Time
-   * stands still.
+   * Runs deferred calls and promise continuations until none are left. Time stands still.
    *
-   * @throws Error when there is no end to it
+   * @throws Error if calls keep being deferred
    */
   async settle(): Promise<void> {
     await this.#follow(turned, this.#isLive ? quietTurnsLive : 1);
   }
 
-  /** @param quietMin how often nothing must have been deferred during `wait`, in a row */
+  /** @param quietMin number of consecutive calls of `wait` during which nothing may be deferred */
   async #follow(wait: () => Promise<void>, quietMin: number): Promise<void> {
     let quiet = 0;
     for (let turn = 0; turn < turnsMax; turn += 1) {
@@ -159,12 +158,12 @@ export class VirtualClock implements Clock {
   }
 }
 
-/** Resolves after a turn of the loop: promises have been followed up, and input has been handled. */
+/** Resolves after a turn of the event loop, when promise continuations and I/O have run. */
 function turned(): Promise<void> {
   return new Promise(resolve => systemClock.defer(resolve));
 }
 
-/** Resolves once promises have been followed up. */
+/** Resolves when pending promise continuations have run. */
 function followedUp(): Promise<void> {
   return new Promise(resolve => process.nextTick(resolve));
 }

@@ -1,6 +1,6 @@
 /**
- * One rule about what clients may do: whom it is about, what it allows or denies, on which topics.
- * Checks what comes from a file, a token or a service; does not decide.
+ * An access rule: the clients it applies to, the actions it allows or denies, and the topics. This
+ * file validates rules from files, tokens and services; it does not evaluate them.
  */
 import { isIP } from 'node:net';
 import type { QoS } from '@godwit/protocol';
@@ -9,7 +9,10 @@ import { isTopicFilter } from './filter-relations.ts';
 export const aclActions = ['publish', 'subscribe', 'receive'] as const;
 export type AclAction = (typeof aclActions)[number];
 
-/** Whom a rule is about: all that is given has to hold, one entry of each list. Nothing: everybody. */
+/**
+ * The clients that a rule applies to. Every given field must match one entry of its list. A rule
+ * without fields applies to all clients.
+ */
 export interface AclSubject {
   readonly user?: readonly string[];
   readonly group?: readonly string[];
@@ -18,10 +21,10 @@ export interface AclSubject {
   readonly address?: readonly string[];
   /** CN of the certificate that the client has shown. */
   readonly commonName?: readonly string[];
-  /** As `DNS:meter-7.example`, one of the certificate's. */
+  /** A subject alternative name of the client's certificate, such as `DNS:meter-7.example`. */
   readonly subjectAltName?: readonly string[];
   readonly attributes?: Readonly<Record<string, readonly string[]>>;
-  /** Clients that nobody vouches for, or only clients that somebody does. */
+  /** True: only unauthenticated clients. False: only authenticated clients. */
   readonly anonymous?: boolean;
 }
 
@@ -30,17 +33,17 @@ export interface AclRule extends AclSubject {
   readonly actions: readonly AclAction[];
   /** Topic filters, with `%u`, `%c` and `${attribute}` where they are to be filled in. */
   readonly topics: readonly string[];
-  /** Of rules that allow: the highest QoS. */
+  /** The highest QoS that an allow rule grants. */
   readonly qosMax: QoS;
-  /** About messages with this RETAIN only; undefined: about all. */
+  /** Restricts the rule to messages with this RETAIN flag; undefined: all messages. */
   readonly retain: boolean | undefined;
-  /** About shared subscriptions only, or about the others only; undefined: about all. */
+  /** True: only shared subscriptions. False: only unshared ones. Undefined: both. */
   readonly shared?: boolean | undefined;
-  /** Where it stands: `acl.toml:12`, `token`. */
+  /** Where the rule is defined, such as `acl.toml:12` or `token`. */
   readonly place: string;
 }
 
-/** A rule cannot be understood; `key` is what is wrong, '' the rule itself. */
+/** An invalid rule. `key` names the invalid key, or is '' for the whole rule. */
 export class AclRuleError extends Error {
   readonly key: string;
 
@@ -111,8 +114,8 @@ export function aclRule(value: unknown, place: string): AclRule {
 }
 
 /**
- * The rules that a token or a service gives along with a client.
- * @throws AclRuleError, also for a rule that says whom it is about
+ * Parses the rules that a token or a service supplies for one client.
+ * @throws AclRuleError for an invalid rule, or a rule that names the clients it applies to
  */
 export function clientRules(value: unknown, place: string): readonly AclRule[] {
   if (!Array.isArray(value) || value.length > rulesPerClientMax) {

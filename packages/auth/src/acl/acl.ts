@@ -1,6 +1,6 @@
 /**
- * Rules put in order, so that those about one client are found at once. A list of rules decides as
- * a whole: a rule that denies beats all that allow. Several lists are asked one after the other.
+ * Access rules, indexed so that a client's rules are found quickly. Within one list, a deny rule
+ * overrides all allow rules. Several lists are consulted in order.
  */
 import type { ClientInfo } from '@godwit/broker';
 import type { AclRule } from './acl-rule.ts';
@@ -39,7 +39,7 @@ export class Acl {
     }
   }
 
-  /** All of them, in the order in which they are asked; those that clients bring are not among them. */
+  /** All rules in evaluation order, without those supplied for a single client. */
   get rules(): readonly AclRule[] {
     return this.#rules;
   }
@@ -93,7 +93,7 @@ function variableOf(
   return attributeOf(client, identity, name);
 }
 
-/** What somebody vouches for; never what only the client says of itself. */
+/** An attribute from a trusted source. Values that only the client claims are never returned. */
 function attributeOf(
   client: ClientInfo,
   identity: Identity | undefined,

@@ -1,6 +1,6 @@
 /**
- * Rules at the broker's hooks: what each client may publish, subscribe to and receive. Works out
- * once what the rules mean for a client, and starts over when the rules are replaced.
+ * Applies access rules to the broker's publish, subscribe and receive hooks. Each client's rules
+ * are resolved once, and again after the rules are replaced.
  */
 import type {
   ClientInfo,
@@ -16,7 +16,10 @@ import type { AclAction, AclRule } from './acl-rule.ts';
 import type { ClientAcl } from './client-acl.ts';
 import { identityOf } from './identity.ts';
 
-/** Where only some clients bring rules: these go by them, the others may do everything. */
+/**
+ * Used when the server has no rules: clients with their own rules follow those, and other clients
+ * may do everything.
+ */
 const ownRulesOnly = new Acl({ stages: [[]] });
 
 /** Mosquitto serves a client whose will is not allowed, and never publishes that will. */
@@ -36,7 +39,7 @@ export interface AclRefusal {
 }
 
 export class Authorizer {
-  /** Null where there are no rules but those that clients bring. */
+  /** The server's rules; null if it has none and only clients' own rules apply. */
   #acl: Acl | null;
   #clients: WeakMap<ClientInfo, ClientAcl | null>;
   readonly #onRefusal: ((refusal: AclRefusal) => void) | undefined;
@@ -47,7 +50,7 @@ export class Authorizer {
     this.#clients = new WeakMap();
   }
 
-  /** Other rules from now on; clients that are connected want `Broker.reauthorize`. */
+  /** Replaces the rules. Call `Broker.reauthorize` to apply them to connected clients. */
   replace(acl: Acl | null): void {
     this.#acl = acl;
     this.#clients = new WeakMap();
@@ -85,7 +88,7 @@ export class Authorizer {
         return acl?.filtersReceived ? this.#receiveFilter(client, acl) : null;
       },
       isStillWelcome: client => {
-        // Asked anew: its groups may be others by now.
+        // Resolve the client's rules again, because its groups may have changed.
         this.#clients.delete(client);
         return identityOf(client)?.stillHolds() ?? true;
       },

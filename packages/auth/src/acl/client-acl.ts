@@ -22,10 +22,10 @@ type Stage = readonly RuleGroup[];
 
 const unrestricted: AclDecision = { isAllowed: true, rule: null, qosMax: 2 };
 const nobody: AclDecision = { isAllowed: false, rule: null, qosMax: 0 };
-/** Answers that are remembered for each client; all are forgotten at the bound. */
+/** Decisions cached for each client. A full cache is cleared. */
 const answersMax = 256;
 const filledFiltersMax = 16;
-/** Of longer topics nothing is remembered: 256 of 65,535 bytes would be 16 MB for one client. */
+/** Longest cached topic. 256 topics of 65,535 bytes would cost 16 MB for one client. */
 const rememberedLengthMax = 512;
 
 export class ClientAcl {
@@ -77,14 +77,14 @@ export class ClientAcl {
     return this.#isMosquitto ? unrestricted : nobody;
   }
 
-  /** Whether there is anything to ask {@link receive} about. */
+  /** Whether deliveries to this client must be checked with {@link receive}. */
   get filtersReceived(): boolean {
     return (
       this.#isMosquitto || this.#stages.flat().some(({ trees }) => trees.receive !== undefined)
     );
   }
 
-  /** Of a topic that the client has subscribed to: whether it gets the message. */
+  /** Whether the client may receive a message on a topic that it has subscribed to. */
   receive(topic: string): boolean {
     const known = this.#received.get(topic);
     if (known !== undefined) return known;
@@ -93,7 +93,10 @@ export class ClientAcl {
     return isAllowed;
   }
 
-  /** As {@link receive}, with the rule. Where no rule allows, all is received that none denies. */
+  /**
+   * Like {@link receive}, but also returns the deciding rule. Without allow rules for receiving,
+   * everything that is not denied is received.
+   */
   receiveDecision(topic: string): AclDecision {
     const levels = topic.split('/');
     let mustBeAllowed = this.#isMosquitto;

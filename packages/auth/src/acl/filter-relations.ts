@@ -1,6 +1,6 @@
 /**
- * How topics and topic filters lie to each other, as lists of levels: whether all that one matches
- * is matched by the other, and whether they have a topic in common. (Section 4.7)
+ * Compares topics and filters, given as lists of levels: whether one covers the other, and whether
+ * they overlap. (Section 4.7)
  */
 import { parseTopicFilter } from '@godwit/protocol';
 

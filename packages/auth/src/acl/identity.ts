@@ -6,17 +6,17 @@ import type { ClientInfo } from '@godwit/broker';
 import type { AclRule } from './acl-rule.ts';
 
 export interface IdentityOptions {
-  /** Who vouches for it: `password`, `jwt`, …; for logs. */
+  /** The authenticator that identified the client, for logs: `password`, `jwt`, … */
   readonly source: string;
-  /** Nobody vouches for it: whatever user name it gives is a mere claim. False by default. */
+  /** True if the client is unauthenticated, so its user name is only a claim. Default: false. */
   readonly isAnonymous?: boolean;
-  /** A function where they may change while the client is connected. */
+  /** The client's groups. Pass a function if they may change while it is connected. */
   readonly groups?: readonly string[] | (() => readonly string[]);
-  /** Such as the claims of a token: what `${name}` stands for in rules. */
+  /** Values for `${name}` in rules, such as the claims of a token. */
   readonly attributes?: Readonly<Record<string, string>>;
-  /** Rules of its own, beside those of the server; undefined where nothing was said of any. */
+  /** The client's own rules, in addition to the server's; undefined if none were supplied. */
   readonly rules?: readonly AclRule[] | undefined;
-  /** Whether the client would be let in now as well; by default it would. */
+  /** Whether the client would still be accepted now. Default: always true. */
   readonly stillHolds?: () => boolean;
 }
 
@@ -43,7 +43,7 @@ export class Identity {
   }
 }
 
-/** Undefined for a client that a hook of somebody else's has let in. */
+/** The client's identity; undefined if a hook outside this package accepted the client. */
 export function identityOf({ identity }: ClientInfo): Identity | undefined {
   return identity instanceof Identity ? identity : undefined;
 }

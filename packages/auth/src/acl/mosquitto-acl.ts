@@ -41,7 +41,7 @@ export function parseMosquittoAcl(file: string, text: string): Acl {
       } else if (keyword === 'topic' && placeholders(rule.topics[0], '') !== rule.topics[0]) {
         faults.push({ line, message: 'has a variable; expected pattern instead of topic' });
       } else if (keyword === 'pattern') patterns.push(rule);
-      // What stands before the first user is about clients without a name.
+      // Lines before the first `user` line apply to anonymous clients.
       else topics.push(user === null ? { ...rule, anonymous: true } : { ...rule, user: [user] });
     } else
       faults.push({ line, message: 'expected user, topic or pattern, with what belongs to it' });
@@ -55,7 +55,7 @@ export function parseMosquittoAcl(file: string, text: string): Acl {
     retain: undefined,
     place: file,
   };
-  // On no topic: only that there is a rule, so that what is not allowed is not received.
+  // This rule matches no topic. Its presence makes receiving denied unless allowed.
   const onlyAllowed: AclRule = { ...everybody, actions: ['receive'], topics: [] };
   return new Acl({ stages: [topics, [...patterns, everybody, onlyAllowed]], isMosquitto: true });
 }

@@ -1,6 +1,6 @@
 /**
- * Knows clients by the certificate that they have shown over TLS, which the listener has verified:
- * takes the user name from it. Asks nobody.
+ * Takes the user name from the client's TLS certificate, which the listener has already verified.
+ * No external service is asked.
  */
 
 import type { ConnectRequest } from '@godwit/broker';
@@ -32,7 +32,7 @@ export class CertificateAuthenticator implements Authenticator {
       return { verdict: 'ignore', why: `the certificate has no ${this.#from}` };
     }
     const [username, ...others] = names;
-    // A quoted name holds what would look like several.
+    // A name is quoted when it contains characters that would make it look like several.
     if (others.length > 0 || username === '' || username.startsWith('"')) {
       return { verdict: 'deny', why: `the certificate’s ${this.#from} is not one plain name` };
     }

@@ -1,6 +1,6 @@
 /**
- * Asks authenticators one after the other who a client is. The first that allows or denies decides;
- * whom nobody knows is denied. One that fails or takes too long lets nobody in.
+ * Runs authenticators in order. The first that allows or denies decides, and a client that none of
+ * them knows is denied. An authenticator that fails or times out accepts nobody.
  */
 import type {
   Awaitable,
@@ -19,8 +19,8 @@ import { GateFullError } from './gate.ts';
 export interface ChainLink {
   readonly authenticator: Authenticator;
   /**
-   * When it fails or takes too long: the client is refused with 0x88, or the next one is asked;
-   * 'refuse' by default.
+   * What happens when the authenticator fails or times out: 'refuse' (default) refuses the client
+   * with 0x88, and 'next' asks the next authenticator.
    */
   readonly onError?: 'refuse' | 'next';
 }
@@ -28,8 +28,8 @@ export interface ChainLink {
 export interface AuthenticatorChainOptions {
   readonly links: readonly ChainLink[];
   /**
-   * Whether a client that nobody knows, and that claims nothing, may connect without a name. Where
-   * there are no authenticators, it may claim what it likes.
+   * Whether an unknown client without credentials may connect anonymously. Without authenticators,
+   * the client may claim any name.
    */
   readonly allowsAnonymous: (request: ConnectRequest) => Awaitable<boolean>;
   /** Milliseconds that one authenticator may take, and may wait for its turn before; 5,000 by default. */
@@ -46,7 +46,7 @@ export interface ChainStep {
 
 export interface ChainDecision {
   readonly answer: true | Welcome | ConnectRefusal;
-  /** Who said what, in order; the last one decided. */
+  /** Each authenticator's verdict, in order. The last verdict decided. */
   readonly steps: readonly ChainStep[];
 }
 

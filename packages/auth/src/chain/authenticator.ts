@@ -1,14 +1,14 @@
-/** One way to find out who a client is, as a chain asks it; and what it may answer. */
+/** The interface of an authenticator in a chain, and its possible verdicts. */
 import type { AuthMethod, Awaitable, ConnectRequest, RefusalCode } from '@godwit/broker';
 import type { IdentityOptions } from '../acl/identity.ts';
 import type { GateAttempt } from './gate.ts';
 
-/** The client is who it says, or who its proof says. */
+/** The client is authenticated. */
 export interface Allowed extends Omit<IdentityOptions, 'source' | 'isAnonymous'> {
   readonly verdict: 'allow';
-  /** Who it is, where that is not the user name in CONNECT. */
+  /** The authenticated user name, if it differs from the one in CONNECT. */
   readonly username?: string;
-  /** Wall time in milliseconds at which this is over; undefined: never. */
+  /** Wall time in milliseconds at which the authentication expires; undefined: never. */
   readonly expiresAtMs?: number | undefined;
 }
 
@@ -17,29 +17,29 @@ export interface Denied {
   readonly verdict: 'deny';
   /** 0x86, bad user name or password, by default. */
   readonly reasonCode?: RefusalCode;
-  /** For logs; never a secret. */
+  /** The reason, for logs. Must not contain a secret. */
   readonly why: string;
 }
 
-/** Not one that this authenticator knows: the next one is asked. */
+/** This authenticator does not know the client, so the next one is asked. */
 export interface Ignored {
   readonly verdict: 'ignore';
-  /** For logs; never a secret. */
+  /** The reason, for logs. Must not contain a secret. */
   readonly why: string;
 }
 
 export type Verdict = Allowed | Denied | Ignored;
 
 export interface Authenticator {
-  /** As logs call it: `password /etc/godwit/users`. */
+  /** The name in logs, such as `password /etc/godwit/users`. */
   readonly name: string;
-  /** Methods of enhanced authentication that go by the same knowledge. */
+  /** Enhanced authentication methods that use the same users or keys. */
   readonly authMethods?: readonly AuthMethod[];
-  /** A rejection means that it cannot tell. */
+  /** Returns a verdict, or rejects if the authenticator cannot decide. */
   authenticate(request: ConnectRequest, attempt?: GateAttempt): Awaitable<Verdict>;
   /**
-   * Reads again what it knows from files.
-   * @throws Error when that cannot be used; what it knew before stays
+   * Reloads the authenticator's files.
+   * @throws Error if a file is unusable; the previous data stays in use
    */
   reload?(): Promise<void>;
 }

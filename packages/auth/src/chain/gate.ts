@@ -1,11 +1,11 @@
 /**
- * Bounds work that costs much: so many pieces at once, so many waiting. Those who wait take turns by
- * where they come from, and whoever has most waiting makes room: a flood of logins neither fills
- * memory nor keeps others out.
+ * Limits expensive tasks: how many run at once and how many wait. Sources take turns, and a full
+ * queue evicts from the source with the most waiters. A flood of logins therefore neither fills
+ * memory nor locks others out.
  */
 import { type Clock, systemClock } from '@godwit/runtime';
 
-/** As many are waiting as may. */
+/** The gate's queue is full. */
 export class GateFullError extends Error {
   constructor() {
     super('too many are waiting to be checked');
@@ -13,7 +13,7 @@ export class GateFullError extends Error {
   }
 }
 
-/** Its turn did not come before {@link GateOptions.waitMs} had passed: nobody waits for it any more. */
+/** A task did not start within {@link GateOptions.waitMs}, so its caller has given up. */
 class GateLateError extends Error {
   constructor() {
     super('its turn came too late');
@@ -22,11 +22,11 @@ class GateLateError extends Error {
 }
 
 export interface GateOptions {
-  /** Pieces of work at the same time. */
+  /** Upper bound on tasks that run at once. */
   readonly runningMax: number;
-  /** How many may wait for that. */
+  /** Upper bound on waiting tasks. */
   readonly waitingMax: number;
-  /** Milliseconds after which whoever asked has given up; for ever by default. */
+  /** Milliseconds after which a waiting task is dropped. Default: never. */
   readonly waitMs?: number | undefined;
   readonly clock?: Clock | undefined;
 }
@@ -57,7 +57,7 @@ export class Gate {
   readonly #waitingMax: number;
   readonly #waitMs: number;
   readonly #clock: Clock;
-  /** By where they come from: whose turn is next comes first, and of each the oldest. */
+  /** Waiting tasks by source, oldest first. The source whose turn is next comes first. */
   readonly #queues: Map<string, Waiter[]>;
   #waiting: number;
   #running: number;
@@ -75,15 +75,15 @@ export class Gate {
   }
 
   /**
-   * Does `work` when it is its turn.
-   * @param from who asks: all of one name have one turn
-   * @throws GateFullError, at once or when somebody else gets the place
+   * Runs `work` when its turn comes.
+   * @param from the source; tasks of one source share a turn
+   * @throws GateFullError, at once or when the task is evicted
    */
   async run<T>(work: () => Promise<T>, from = '', attempt?: GateAttempt): Promise<T> {
     if (this.#running < this.#runningMax) this.#running += 1;
     else {
       if (this.#waiting >= this.#waitingMax) this.#makeRoom(from);
-      // Whoever ends hands its place on, so `running` stays as it is.
+      // A finishing task hands its slot over, so `running` does not change.
       await new Promise<void>((begin, refuse) => {
         this.#add(from, { sinceMs: this.#clock.monotonicMs(), attempt, begin, refuse });
       });
@@ -114,7 +114,7 @@ export class Gate {
 
   #next(): void {
     for (const [from, queue] of this.#queues) {
-      // To the end, behind all others.
+      // Move this source to the end of the rotation.
       this.#queues.delete(from);
       this.#dropLate(queue);
       const next = queue.shift();
@@ -134,7 +134,7 @@ export class Gate {
     this.#waiting += 1;
   }
 
-  /** @throws GateFullError unless somebody has more waiting than `from` would have */
+  /** @throws GateFullError unless another source has more waiters than `from` would have */
   #makeRoom(from: string): void {
     let [most, longest]: [string, Waiter[]] = [from, []];
     for (const [other, queue] of this.#queues) {
@@ -145,7 +145,7 @@ export class Gate {
     if (this.#waiting < this.#waitingMax) return;
     const own = this.#queues.get(from)?.length ?? 0;
     if (most === from || longest.length <= own + 1) throw new GateFullError();
-    // Who came last has waited least.
+    // Evict the newest waiter, which has waited least.
     longest.pop()?.refuse(new GateFullError());
     this.#waiting -= 1;
   }

@@ -1,8 +1,11 @@
-/** Several methods of enhanced authentication of one name, as tokens of several issuers: who knows the client decides. */
+/**
+ * Combines enhanced authentication methods that share a name, such as tokens of several issuers.
+ * The method that knows the client decides.
+ */
 import type { AuthExchange, AuthMethod, AuthStep } from '@godwit/broker';
 import { ReasonCode } from '@godwit/protocol';
 
-/** @param methods at least one; the first that does not refuse what a client says first goes on */
+/** @param methods at least one; the first that accepts the client's first message continues */
 export function joinedMethod(methods: readonly AuthMethod[]): AuthMethod {
   const [first, ...others] = methods;
   if (others.length === 0) return first;
@@ -25,7 +28,7 @@ export function joinedMethod(methods: readonly AuthMethod[]): AuthMethod {
             }
             refusals.push(step);
           }
-          // Whoever could not tell might have known the client.
+          // A method that was unavailable might have known the client, so report that first.
           const isUnsure = ({ reasonCode }: AuthStep): boolean =>
             reasonCode === ReasonCode.serverUnavailable;
           return refusals.find(isUnsure) ?? refusals[0];

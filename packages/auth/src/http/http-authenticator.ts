@@ -1,6 +1,6 @@
 /**
- * Asks a service over HTTP who a client is: POST with what the client says, as JSON. Remembers
- * answers for a while where it may, under a hash, so that no password stays in memory.
+ * Authenticates clients by POSTing their credentials as JSON to an HTTP service. Answers may be
+ * cached; the cache key is a hash, so no password stays in memory.
  */
 
 import { createHmac } from 'node:crypto';
@@ -16,19 +16,19 @@ export interface HttpOptions {
   readonly url: string;
   /** Trusted CA certificates for HTTPS, in PEM. Default: those of Node. */
   readonly ca?: string | undefined;
-  /** Goes along as `Authorization: Bearer …`. */
+  /** Sent as `Authorization: Bearer …`. */
   readonly bearerToken?: string | undefined;
   /** Seconds that `allow` is remembered; 0, not at all, by default. */
   readonly cacheSeconds?: number | undefined;
   /** Seconds that `deny` and `ignore` are remembered; 0 by default. */
   readonly cacheDeniedSeconds?: number | undefined;
-  /** Answers that are remembered; the oldest is forgotten first; 10,000 by default. */
+  /** Upper bound on cached answers; the oldest is evicted first. Default: 10,000. */
   readonly cacheEntriesMax?: number | undefined;
   /** Requests at the same time; 16 by default. */
   readonly requestsMax?: number | undefined;
-  /** Clients that wait for that; 1,000 by default. */
+  /** Upper bound on clients that wait for a request slot. Default: 1,000. */
   readonly waitingMax?: number | undefined;
-  /** Milliseconds; 5,000 by default. */
+  /** Request timeout in milliseconds. Default: 5,000. */
   readonly timeoutMs?: number | undefined;
   readonly clock?: Clock | undefined;
   readonly random?: Random | undefined;
@@ -50,12 +50,12 @@ export class HttpAuthenticator implements Authenticator {
   readonly #clock: Clock;
   readonly #gate: Gate;
   readonly #secret: Uint8Array;
-  /** Another map after each reload: what was asked before it is remembered nowhere. */
+  /** Cached answers. A reload replaces the map, so requests begun earlier are not cached. */
   #answers: Map<string, Remembered>;
 
   constructor(options: HttpOptions) {
     const { clock = systemClock, random = systemRandom } = options;
-    // Without what a URL may hold besides: it is for logs.
+    // The name is logged, so leave out the URL's credentials and query.
     const { origin, pathname } = new URL(options.url);
     this.name = `http ${origin}${pathname}`;
     this.#options = options;
@@ -86,7 +86,7 @@ export class HttpAuthenticator implements Authenticator {
     return verdict;
   }
 
-  /** What was remembered is forgotten. */
+  /** Clears the cache. */
   async reload(): Promise<void> {
     this.#answers = new Map();
   }
@@ -105,7 +105,7 @@ export class HttpAuthenticator implements Authenticator {
     answers.set(key, { verdict, untilMs });
   }
 
-  /** @throws Error for an answer that is none */
+  /** @throws Error if the service's answer is invalid */
   async #ask(body: string): Promise<Verdict> {
     const { url, ca, bearerToken, timeoutMs = 5_000 } = this.#options;
     const headers: Record<string, string> = {
@@ -136,7 +136,7 @@ function bodyOf(request: ConnectRequest): string {
   });
 }
 
-/** @throws Error for what no service may answer; AclRuleError for rules that are none */
+/** @throws Error for an invalid answer, AclRuleError for invalid rules */
 function verdictOf(text: string): Verdict {
   const answer = objectOf(text);
   const { result, username, acl, expiresAt } = answer;

@@ -5,7 +5,7 @@ import { trimPem } from '@godwit/runtime/text-file';
 
 export interface FileKey {
   readonly key: KeyObject | Uint8Array;
-  /** Those that go with the key: a token cannot choose another kind. */
+  /** The algorithms that fit the key. A token cannot choose any other. */
   readonly algorithms: string[];
 }
 
@@ -19,10 +19,10 @@ const byCurve: Readonly<Record<string, string>> = {
 };
 const edwards = ['EdDSA', 'Ed25519'];
 
-/** All that a public key may be used with. */
+/** All algorithms that use a public key. */
 export const publicAlgorithms: readonly string[] = [...rsa, ...Object.values(byCurve), ...edwards];
 
-/** @throws Error for one that is too short */
+/** @throws Error if the secret is too short */
 export function secretKey(file: string, text: string): FileKey {
   const key = new TextEncoder().encode(text.replace(/\r?\n$/, ''));
   if (key.length < secretBytesMin) {
@@ -33,7 +33,7 @@ export function secretKey(file: string, text: string): FileKey {
   return { key, algorithms: ['HS256', 'HS384', 'HS512'] };
 }
 
-/** @throws Error for what is no public key in PEM, or of no kind that is known */
+/** @throws Error if the text is not a PEM public key of a supported type */
 export function publicKey(file: string, text: string): FileKey {
   let key: KeyObject;
   try {

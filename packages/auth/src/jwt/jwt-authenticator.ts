@@ -1,6 +1,6 @@
 /**
- * Knows clients by a token (JWT) in CONNECT, or in AUTH, where a client may renew it: user name,
- * groups, attributes, rules and an end are what its claims say. Issues none.
+ * Authenticates clients by a JWT in CONNECT, or in AUTH, where it can be renewed. The claims supply
+ * the user name, groups, attributes, rules and expiry. Does not issue tokens.
  */
 import type { AuthExchange, AuthMethod, AuthStep, ConnectRequest } from '@godwit/broker';
 import { ReasonCode } from '@godwit/protocol';
@@ -32,11 +32,11 @@ export interface JwtOptions {
   readonly leewaySeconds?: number | undefined;
   /** Where CONNECT has the token; 'password' by default. */
   readonly tokenIn?: 'password' | 'username' | undefined;
-  /** 'sub' by default. */
+  /** The claim that holds the user name. Default: 'sub'. */
   readonly usernameClaim?: string | undefined;
   /** A list of texts; 'groups' by default. Dots reach into objects: `realm_access.roles`. */
   readonly groupsClaim?: string | undefined;
-  /** A list of rules; 'acl' by default. */
+  /** The claim that holds the client's list of rules. Default: 'acl'. */
   readonly aclClaim?: string | undefined;
   /** Milliseconds to wait for keys; 5,000 by default. */
   readonly timeoutMs?: number | undefined;
@@ -49,7 +49,7 @@ const groupsMax = 1_000;
 const attributesMax = 100;
 const attributeLengthMax = 1_024;
 
-/** Faults of the token; all others mean that it could not be checked. */
+/** Error codes of an invalid token. Any other error means that it could not be verified. */
 const tokenFaults: readonly string[] = [
   errors.JWTExpired.code,
   errors.JWTClaimValidationFailed.code,
@@ -68,11 +68,11 @@ export class JwtAuthenticator implements Authenticator {
   readonly #options: JwtOptions;
   readonly #clock: Clock;
   readonly #leewaySeconds: number;
-  /** Null for a key in a file. */
+  /** The issuer's JWKS; null if the key comes from a file. */
   readonly #served: ServedKeys | null;
   #key: JwtKey | null;
 
-  /** @throws Error when the key cannot be used; one that is served is not asked for yet */
+  /** @throws Error if the key file is unusable; a JWKS is not fetched yet */
   static async open(options: JwtOptions): Promise<JwtAuthenticator> {
     const authenticator = new JwtAuthenticator(options);
     await authenticator.reload();
@@ -114,7 +114,7 @@ export class JwtAuthenticator implements Authenticator {
     return this.#verified(token);
   }
 
-  /** One step: the token, or the wish to be asked for it. */
+  /** A one-step exchange. A client that sends no data is asked for its token. */
   #exchange(): AuthExchange {
     return {
       next: async (data): Promise<AuthStep> => {
@@ -215,7 +215,7 @@ function attributesOf(payload: JWTPayload): Readonly<Record<string, string>> {
   return Object.fromEntries(scalars.slice(0, attributesMax));
 }
 
-/** What a token that has not been checked says. */
+/** The `iss` claim of a token, read without verifying it. */
 function issuerOf(token: string): string | undefined {
   try {
     return decodeJwt(token).iss;

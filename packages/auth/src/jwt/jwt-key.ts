@@ -4,7 +4,7 @@ import { readTextFile } from '@godwit/runtime/text-file';
 import type { JWTVerifyGetKey } from 'jose';
 import { publicKey, secretKey } from './file-key.ts';
 
-/** One of the three. */
+/** Where the verification key comes from. */
 export type JwtKeySource =
   | { readonly secretFile: string }
   | { readonly keyFile: string }
@@ -12,7 +12,7 @@ export type JwtKeySource =
 
 export interface JwtKey {
   readonly key: KeyObject | Uint8Array | JWTVerifyGetKey;
-  /** Those that go with the key: a token cannot choose another kind. */
+  /** The algorithms that fit the key. A token cannot choose any other. */
   readonly algorithms: string[];
 }
 

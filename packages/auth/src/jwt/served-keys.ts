@@ -1,6 +1,6 @@
 /**
- * Keys that an issuer serves (JWKS): asked for when a token needs them. Where the issuer cannot be
- * asked, those that it served last are good for another while: it being away keeps nobody out.
+ * An issuer's key set (JWKS), fetched when a token needs it. While the issuer is down, the last
+ * keys stay valid for a limited time, so an outage locks nobody out.
  */
 import type { Clock } from '@godwit/runtime';
 import {
@@ -15,14 +15,14 @@ import { boundedFetch } from '../http/bounded-fetch.ts';
 type Key = Awaited<ReturnType<JWTVerifyGetKey>>;
 
 const bytesMax = 1024 * 1024;
-/** Keys are asked for again after this, and when a token names one that is not there. */
+/** Keys are fetched again at this age, and when a token names an unknown key. */
 const ageMs = 600_000;
 const cooldownMs = 30_000;
-/** How old keys may be that could not be asked for again. */
+/** Longest time that cached keys are used while the issuer is down. */
 const lastMs = 24 * 3_600_000;
 
 export class ServedKeys {
-  /** What tokens are checked with. */
+  /** Finds the key that verifies a token. */
   readonly get: JWTVerifyGetKey;
   readonly #url: URL;
   readonly #ca: string | undefined;
@@ -30,7 +30,7 @@ export class ServedKeys {
   readonly #clock: Clock;
   /** The last good answer; null before there was one. */
   #last: { readonly text: string; readonly atMs: number } | null;
-  /** Why the issuer could not be asked the last time; null: it could. */
+  /** The error of the last fetch; null if it succeeded. */
   #fault: Error | null;
   #keys: JWTVerifyGetKey;
 
@@ -45,12 +45,12 @@ export class ServedKeys {
     this.get = (header, token) => this.#find(header, token);
   }
 
-  /** The next token has them asked for again. */
+  /** Makes the next token fetch the keys again. */
   refresh(): void {
     this.#keys = this.#remote();
   }
 
-  /** @throws Error when nobody knows whether there is such a key */
+  /** @throws Error if the key is not cached and the issuer cannot be reached */
   async #find(...asked: Parameters<JWTVerifyGetKey>): Promise<Key> {
     try {
       return await this.#keys(...asked);

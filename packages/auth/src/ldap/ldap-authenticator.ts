@@ -1,6 +1,6 @@
 /**
- * Knows users from a directory (LDAP): binds as the user, whose entry is named by a pattern or
- * searched for first. A connection for each check, so that none is shared by two users.
+ * Authenticates users by binding to an LDAP directory as them. The user's DN comes from a pattern
+ * or a search. Each check has its own connection, so users never share one.
  */
 
 import { type ConnectRequest, customerOf } from '@godwit/broker';
@@ -14,9 +14,9 @@ import { type DirectoryOptions, withDirectory } from './with-directory.ts';
 export interface LdapSearch {
   /** Entry below which users are. */
   readonly base: string;
-  /** As `(uid=%u)`; it has to find one entry. */
+  /** Search filter, such as `(uid=%u)`. It must match exactly one entry. */
   readonly filter: string;
-  /** Who searches; nobody in particular by default. */
+  /** The DN to bind as for the search. Default: anonymous. */
   readonly bindDn?: string | undefined;
   readonly bindPassword?: string | undefined;
 }
@@ -25,16 +25,15 @@ export interface LdapOptions extends DirectoryOptions {
   /** How the user's entry is named, `uid=%u,ou=people,dc=example`, or how it is found. */
   readonly user: string | LdapSearch;
   /**
-   * Attribute of the user's entry that has the name it goes by here: the same one however the client
-   * writes it, for directories do not tell `ada` from `ADA`. By default what `%u` is compared with,
-   * as `uid`.
+   * The attribute that holds the canonical user name, needed because directories treat `ada` and
+   * `ADA` alike. Default: the attribute that `%u` is compared with, such as `uid`.
    */
   readonly usernameAttribute?: string | undefined;
   /** Attribute of the user's entry that names its groups, as `memberOf`; none by default. */
   readonly groupAttribute?: string | undefined;
   /** Checks at the same time; 8 by default. */
   readonly checksMax?: number | undefined;
-  /** Clients that wait for that; 1,000 by default. */
+  /** Upper bound on clients that wait for a check. Default: 1,000. */
   readonly waitingMax?: number | undefined;
 }
 
@@ -154,7 +153,7 @@ function valuesOf(entry: Entry | undefined, attribute: string): readonly string[
     .map(value => value.toString());
 }
 
-/** A value in a distinguished name (RFC 4514). */
+/** Escapes a value for a distinguished name (RFC 4514). */
 function escapedName(text: string): string {
   return text
     .replace(/[\\,+"<>;=#]/g, '\\$&')
@@ -162,7 +161,7 @@ function escapedName(text: string): string {
     .replaceAll('\0', '\\00');
 }
 
-/** A value in a filter (RFC 4515). */
+/** Escapes a value for a search filter (RFC 4515). */
 function escapedValue(text: string): string {
   return text.replace(/[\\*()\0]/g, char => {
     return `\\${char.charCodeAt(0).toString(16).padStart(2, '0')}`;

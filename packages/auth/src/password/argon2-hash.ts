@@ -8,11 +8,11 @@ export interface Argon2Parameters {
   readonly memoryKiB: number;
   /** Passes over that memory; 1 to 100. */
   readonly passes: number;
-  /** 1 to 16. */
+  /** Number of lanes, 1 to 16. */
   readonly parallelism: number;
 }
 
-/** About 20 ms of one processor core. */
+/** With these parameters a check takes about 20 ms of one core. */
 const defaults: Argon2Parameters = { memoryKiB: 19_456, passes: 2, parallelism: 1 };
 const saltBytes = 16;
 const hashBytes = 32;
@@ -34,7 +34,7 @@ export async function argon2Hash(
   return `$argon2id$v=${version}$m=${m},t=${t},p=${p}$${base64(salt)}$${base64(hash)}`;
 }
 
-/** What checks passwords against a stored hash; null where `text` is none, or costs too much. */
+/** Returns a password check for a stored hash; null if the hash is invalid or too costly. */
 export function argon2Check(text: string): ((password: Uint8Array) => Promise<boolean>) | null {
   const [whole, m, t, p, salt64, hash64] = form.exec(text) ?? [];
   if (whole === undefined) return null;

@@ -1,6 +1,7 @@
 /**
- * What mosquitto_passwd writes: `$7$101$salt$hash`, PBKDF2 with SHA-512, and of old `$6$salt$hash`,
- * SHA-512 of password and salt. Read, never written: both are quick to guess from.
+ * The hashes of mosquitto_passwd: `$7$101$salt$hash` (PBKDF2 with SHA-512) and the older
+ * `$6$salt$hash` (SHA-512 of password and salt). Both are cheap to crack, so they are read but
+ * never written.
  */
 import { createHash, pbkdf2, timingSafeEqual } from 'node:crypto';
 import { promisify } from 'node:util';
@@ -12,7 +13,7 @@ const derived = new RegExp(`^\\$7\\$(\\d{1,8})\\$${base64}\\$${base64}$`);
 const hashBytes = 64;
 const iterationsMax = 10_000_000;
 
-/** What checks passwords against a stored hash; null where `text` is none, or costs too much. */
+/** Returns a password check for a stored hash; null if the hash is invalid or too costly. */
 export function mosquittoCheck(text: string): ((password: Uint8Array) => Promise<boolean>) | null {
   const [, salt6, hash6] = salted.exec(text) ?? [];
   if (salt6 !== undefined) {

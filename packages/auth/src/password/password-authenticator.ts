@@ -1,6 +1,6 @@
 /**
- * Knows the users of a list: by the password in CONNECT, and by SCRAM. A name that nobody has is
- * checked like one that somebody has, so that both take the same time.
+ * Authenticates the users of a list by the password in CONNECT or by SCRAM. An unknown name is
+ * checked against a decoy, so that it takes as long as a known name.
  */
 import { createHash } from 'node:crypto';
 import { type AuthMethod, type ConnectRequest, customerOf } from '@godwit/broker';
@@ -24,9 +24,9 @@ export class PasswordAuthenticator implements Authenticator {
   readonly #users: UserList;
 
   /**
-   * Of the users in a password file.
-   * @param gate bounds the checks
-   * @throws Error when the file cannot be read, FileFaultError when it cannot be understood
+   * Creates an authenticator for a password file.
+   * @param gate limits concurrent checks
+   * @throws Error if the file cannot be read, FileFaultError if it cannot be parsed
    */
   static async open(
     file: string,
@@ -68,7 +68,7 @@ export class PasswordAuthenticator implements Authenticator {
     return isRight ? { verdict: 'allow', ...this.#known(username, user.hash) } : wrong;
   }
 
-  /** As the list has it at any time, not only now. */
+  /** Live views of the user's groups and validity, which follow later changes to the list. */
   #known(username: string, hash: string | undefined): Pick<Allowed, 'groups' | 'stillHolds'> {
     return {
       groups: () => this.#users.find(username)?.groups ?? [],
@@ -77,8 +77,8 @@ export class PasswordAuthenticator implements Authenticator {
   }
 
   /**
-   * What nobody's salt is made of: the same after a restart, as salts of users are, and as secret as the
-   * hash of one of them.
+   * Options for the fake salts of unknown users. The secret derives from a real user's hash, so it
+   * is as secret as that hash and, like real salts, survives a restart.
    */
   #madeUp(random: Random): ScramOptions {
     const one = this.#users.decoy('');

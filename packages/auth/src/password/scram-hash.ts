@@ -34,7 +34,7 @@ export async function scramHash(
   return `SCRAM-${options.hash}$${iterations}:${salt64}$${stored64}:${server64}`;
 }
 
-/** The credential in `text`; null where it is none, or costs too much. */
+/** Parses a stored credential; null if it is invalid or too costly. */
 export function storedScram(text: string): StoredScram | null {
   const [, name, count, ...parts] = form.exec(text) ?? [];
   if (name === undefined) return null;
@@ -47,7 +47,7 @@ export function storedScram(text: string): StoredScram | null {
   return { hash, credential: { salt, iterations, storedKey, serverKey } };
 }
 
-/** Whether a password that was sent is the one that the credential is of. */
+/** Whether a plain password matches the credential. */
 export async function matchesScram(
   { hash, credential }: StoredScram,
   password: Uint8Array,
@@ -59,7 +59,7 @@ export async function matchesScram(
     const made = await scramCredential(text, { hash, salt, iterations });
     return timingSafeEqual(made.storedKey, storedKey);
   } catch (error) {
-    // No password of SCRAM can be like that.
+    // SCRAM does not allow such a password, so it cannot match.
     if (error instanceof RangeError) return false;
     throw error;
   }

@@ -1,6 +1,6 @@
 /**
- * A password file: a line `name:hash` for each user. Reads and edits its text; the file itself is
- * the caller's. Of the hashes it knows which there are, not how they work.
+ * Parses and edits the text of a password file: one `name:hash` line for each user. The caller does
+ * the file I/O, and other modules implement the hashes.
  */
 import { FileFaultError, type LineFault } from '../file-fault-error.ts';
 import { argon2Check } from './argon2-hash.ts';
@@ -9,17 +9,17 @@ import { matchesScram, type StoredScram, storedScram } from './scram-hash.ts';
 
 /** One user. */
 export interface User {
-  /** As it stands in the file. */
+  /** The password hash as written in the file. */
   readonly hash: string;
-  /** For enhanced authentication, where the hash is of that kind. */
+  /** The credential for enhanced authentication; null unless the hash is a SCRAM hash. */
   readonly scram: StoredScram | null;
   readonly groups: readonly string[];
-  /** Off the main thread, as far as it takes long. */
+  /** Verifies a password. Slow hashes run off the main thread. */
   check(password: Uint8Array): Promise<boolean>;
 }
 
 const usersMax = 1_000_000;
-/** Of a user name in CONNECT. */
+/** Longest user name that fits in CONNECT. */
 export const nameBytesMax = 65_535;
 
 /**
@@ -34,7 +34,7 @@ export function parseUsers(file: string, text: string): ReadonlyMap<string, User
     if (line.trim() === '' || line.trim().startsWith('#')) continue;
     const [name, hash] = partsOf(line);
     const user = name === '' ? null : userOf(hash);
-    // Never the line itself: it may hold a password.
+    // Never quote the line: it may hold a password.
     const message =
       user === null
         ? 'expected name:hash, as godwit passwd and mosquitto_passwd write it'
@@ -76,7 +76,7 @@ export function userNameFault(name: string): string | null {
   return /[:\p{Cc}]/u.test(name) ? 'has a colon or a control character' : null;
 }
 
-/** The user with this hash; null where that is none. */
+/** Builds a user from a password hash; null if the hash is invalid. */
 export function userOf(hash: string, groups: readonly string[] = []): User | null {
   const scram = storedScram(hash);
   const check =

@@ -5,19 +5,19 @@ import { decodeText } from '@godwit/runtime/text-file';
 import { parseUsers, type User } from './user-file.ts';
 
 export interface UserList {
-  /** As logs call it: `password /etc/godwit/users`. */
+  /** The name in logs, such as `password /etc/godwit/users`. */
   readonly name: string;
   find(username: string): User | undefined;
   /**
-   * Whose hash a name is checked against that nobody has, so that it takes the same time; undefined
-   * where there is nobody at all. The same for a name each time.
+   * The user whose hash an unknown name is checked against, so that the check takes the usual time.
+   * A name always gets the same decoy. Undefined if the list is empty.
    */
   decoy(username: string): User | undefined;
   /** @throws Error when a file cannot be used; the users stay as they were */
   reload?(): Promise<void>;
 }
 
-/** So many users stand for all: of a kind that there really is. */
+/** Upper bound on decoys. They are real users, so their hashes are of the kinds in use. */
 const decoysMax = 1024;
 
 export function decoysOf(users: ReadonlyMap<string, User>): readonly User[] {

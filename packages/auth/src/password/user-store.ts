@@ -1,25 +1,25 @@
 /**
- * Users that are looked after while the broker runs: who they are, the hashes of their passwords,
- * their groups. All are in memory, and in a table that outlasts the process.
+ * Users that are managed while the broker runs, with their password hashes and groups. All are held
+ * in memory and stored in a durable table.
  */
 import type { Gate } from '../chain/gate.ts';
 import { argon2Hash } from './argon2-hash.ts';
 import { nameBytesMax, type User, userOf } from './user-file.ts';
 import { decoyOf, decoysOf, type UserList } from './user-list.ts';
 
-/** What others may know of a user. */
+/** The public fields of a user. */
 export interface UserInfo {
   readonly name: string;
   readonly groups: readonly string[];
 }
 
-/** What is absent stays as it is; a new user needs `password` or `hash`. */
+/** Omitted fields stay unchanged. A new user needs `password` or `hash`. */
 export interface UserChange {
   /** 1 to 65,535 bytes; stored as argon2id. */
   readonly password?: string | undefined;
   /** Instead of `password`: a hash as password files have it. */
   readonly hash?: string | undefined;
-  /** For access rules; at most 1,000. */
+  /** Groups for access rules; at most 1,000. */
   readonly groups?: readonly string[] | undefined;
 }
 
@@ -46,7 +46,7 @@ export class UserStore implements UserList {
   readonly #users: Map<string, User>;
   #table: UserTable | null;
   #decoys: readonly User[];
-  /** Changes take their turn, so that none is made from what another one replaces. */
+  /** The last queued change. Changes run one at a time, so none builds on stale data. */
   #last: Promise<unknown>;
   #onChange: (username: string) => void;
 
@@ -61,12 +61,14 @@ export class UserStore implements UserList {
     this.#onChange = () => {};
   }
 
-  /** Has `listener` hear of each user who was changed or removed: what its clients may do, too. */
+  /**
+   * Calls `listener` for each changed or removed user, whose clients' permissions may differ now.
+   */
   onChange(listener: (username: string) => void): void {
     this.#onChange = listener;
   }
 
-  /** Takes over the users of a table, once; before that there are none. Rejects as the table does. */
+  /** Loads the users from a table. Call it once, before use. Rejects if the table does. */
   async open(table: UserTable): Promise<void> {
     for await (const { key, bytes } of table.load()) {
       const { hash, groups } = JSON.parse(new TextDecoder().decode(bytes)) as UserRecord;
@@ -78,7 +80,7 @@ export class UserStore implements UserList {
     this.#decoys = decoysOf(this.#users);
   }
 
-  /** One at a time, in the order in which they were added first. */
+  /** Yields the users in the order in which they were first added. */
   *list(): Generator<UserInfo, void, undefined> {
     for (const [name, { groups }] of this.#users) yield { name, groups };
   }

@@ -15,9 +15,9 @@ export interface ScramCredential {
   readonly salt: Uint8Array;
   /** 4096 to 2,147,483,647. */
   readonly iterations: number;
-  /** As long as the hash: 32 or 64 bytes. */
+  /** StoredKey, as long as the hash: 32 or 64 bytes. */
   readonly storedKey: Uint8Array;
-  /** As long as the hash. */
+  /** ServerKey, as long as the hash. */
   readonly serverKey: Uint8Array;
 }
 
@@ -34,7 +34,7 @@ export interface ScramCredentialOptions {
   readonly random?: Random;
 }
 
-/** Of each hash: what node:crypto calls it, its bytes, and iterations that slow a guesser down. */
+/** For each hash: its name in node:crypto, its size, and the default iteration count. */
 export const scramHashes = {
   'SHA-256': { algorithm: 'sha256', bytes: 32, iterations: 600_000 },
   'SHA-512': { algorithm: 'sha512', bytes: 64, iterations: 210_000 },

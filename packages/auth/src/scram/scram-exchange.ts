@@ -1,6 +1,6 @@
 /**
- * The server's side of one SCRAM exchange (RFC 5802, section 5): a nonce and a salt for a name,
- * then a proof for a proof. A name that nobody has gets as far as one that somebody has.
+ * The server side of one SCRAM exchange (RFC 5802, section 5): answers a name with a nonce and
+ * salt, then the client's proof with its own. An unknown name gets as far as a known one.
  */
 import { timingSafeEqual } from 'node:crypto';
 import type { AuthExchange, AuthStep, Awaitable, ConnectRefusal } from '@godwit/broker';
@@ -47,7 +47,7 @@ export class ScramExchange implements AuthExchange {
   /** Null before the client's first message. */
   #challenge: Challenge | null;
 
-  /** @param nonce our part of it: printable ASCII without commas, never used before */
+  /** @param nonce the server's part of the nonce: printable ASCII without commas, never reused */
   constructor(hash: ScramHash, find: (username: string) => Awaitable<ScramUser>, nonce: string) {
     this.#hash = hash;
     this.#find = find;

@@ -1,15 +1,15 @@
 /**
- * What a client of SCRAM says, taken apart by the grammar of RFC 5802, section 7. Null for what
- * does not follow it, or asks for what we do not have.
+ * Parses SCRAM client messages by the grammar of RFC 5802, section 7. The parsers return null for a
+ * message that is malformed or asks for an unsupported feature.
  */
 import { saslPrep } from '@godwit/protocol';
 
 export interface ClientFirst {
   /** `n,,` or `y,,`: comes back in the final message. */
   readonly gs2Header: string;
-  /** The message without that header. */
+  /** The message without its GS2 header. */
   readonly bare: string;
-  /** Unescaped and prepared. */
+  /** The user name, unescaped and normalised with SASLprep. */
   readonly username: string;
   readonly nonce: string;
 }

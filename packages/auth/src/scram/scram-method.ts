@@ -54,7 +54,7 @@ export function scramMethod(
   const { random = systemRandom, iterations = scramHashes[hash].iterations } = options;
   const { secret = random.bytes(secretBytes) } = options;
   const known = (username: string, credential: ScramCredential | undefined): ScramUser => {
-    // Made in any case, so that both take the same time.
+    // Always build the fake credential, so that known and unknown users take the same time.
     const nobody = nobodysCredential(hash, secret, username, iterations);
     return { credential: credential ?? nobody, isKnown: credential !== undefined };
   };
@@ -73,7 +73,7 @@ export function scramMethod(
   };
 }
 
-/** The same for a name each time, and nothing to tell it from a real one by. */
+/** A fake credential for an unknown user: stable for each name, and looks like a real one. */
 function nobodysCredential(
   hash: ScramHash,
   secret: Uint8Array,

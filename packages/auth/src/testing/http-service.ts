@@ -8,7 +8,7 @@ export interface HttpService extends AsyncDisposable {
   readonly url: string;
   /** Bodies of the requests, in order. */
   readonly bodies: readonly string[];
-  /** The header `Authorization` of each. */
+  /** The `Authorization` header of each request. */
   readonly authorizations: readonly (string | undefined)[];
 }
 

@@ -1,4 +1,4 @@
-/** What a client says of itself, for tests. */
+/** Builds connect requests for tests. */
 import type { ConnectRequest } from '@godwit/broker';
 
 /** A client of 5.0 on this machine, with what a test changes about it. */
