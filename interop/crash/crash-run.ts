@@ -33,7 +33,7 @@ export interface CrashResult {
   readonly repeated: number;
   /** Acknowledged messages that did not come to someone who was to get them. */
   readonly lost: number;
-  /** As `lost`, of those that were acknowledged with `memory`. */
+  /** Lost messages that were acknowledged at level `memory`. */
   readonly lostVolatile: number;
   readonly isSound: boolean;
   /** Kills before the broker listened. */

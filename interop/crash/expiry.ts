@@ -8,10 +8,10 @@ import { type Strand, type StrandContext, waitFor } from './strand.ts';
 /** A session that was left, or a message that was acknowledged, and when it is looked for. */
 interface Trial {
   readonly peer: Peer;
-  /** The time is that of a message, not of the session. */
+  /** True if the trial tests message expiry, false for session expiry. */
   readonly isMessage: boolean;
   readonly expiryMs: number;
-  /** The time is up this long after the earliest, or the latest, of these moments. */
+  /** Earliest and latest moment at which the expiry interval may have started. */
   sinceMs: number;
   untilMs: number;
   lookMs: number;
@@ -58,11 +58,11 @@ export class ExpiryStrand implements Strand {
   down(): void {
     this.#run += 1;
     const nowMs = this.#context.clock.monotonicMs();
-    // Who was connected: the time begins when the broker is back, at the latest.
+    // For connected clients, the expiry interval starts at the restart at the latest.
     for (const { peer } of this.#trials) if (peer.isOnline) peer.cut();
     for (const trial of this.#trials) {
       trial.sinceMs ||= nowMs;
-      // That it has left may not have been written yet.
+      // The disconnect may not have reached the disk yet.
       if (nowMs - trial.sinceMs < writtenMs) trial.untilMs = 0;
     }
   }
@@ -91,7 +91,7 @@ export class ExpiryStrand implements Strand {
     const { clock } = this.#context;
     const nowMs = clock.monotonicMs();
     for (const trial of this.#trials) {
-      // It is back by now at the latest: here the time of who was connected begins.
+      // The broker is back, so the interval of previously connected clients has started.
       if (trial.sinceMs !== 0) trial.untilMs ||= nowMs;
     }
     const due = this.#trials.find(({ lookMs, untilMs }) => untilMs !== 0 && lookMs < nowMs);

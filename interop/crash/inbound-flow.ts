@@ -1,6 +1,6 @@
 /**
- * What a client of the crash test gets: hands on each message as its QoS demands, keeps the
- * packet identifiers of QoS 2 over lost connections, answers in order, at once or after a while.
+ * The receiving side of a crash test client. It delivers messages by their QoS, keeps QoS 2 packet
+ * identifiers across connections, and acknowledges in order, at once or after a delay.
  */
 import {
   type AcknowledgementPacket,
@@ -10,7 +10,7 @@ import {
 } from '@godwit/protocol';
 import type { PeerOptions } from './peer-options.ts';
 
-/** Bytes of a payload by which a message is known again. */
+/** Number of payload bytes that identify a message. */
 const knownBytes = 64;
 
 export class InboundFlow {
@@ -47,7 +47,7 @@ export class InboundFlow {
     if (packet.type === PacketType.publish) this.#publish(packet);
     else {
       const isKnown = this.#received.delete(packet.packetId);
-      // It may be sent again after a PUBCOMP that the broker never saw.
+      // The broker may resend PUBREL if it never saw our PUBCOMP.
       const reasonCode = isKnown ? 0 : 0x92;
       this.#answer({ type: PacketType.pubcomp, packetId: packet.packetId, reasonCode });
     }

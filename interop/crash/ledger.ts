@@ -1,7 +1,6 @@
 /**
- * Who published what and what was acknowledged, who was subscribed when and what came: the one
- * memory that no crash touches, and the checks of it. Events are numbered, so that before and
- * after are never in doubt.
+ * The crash test's record of publishes, acknowledgements, subscriptions and deliveries, and the
+ * checks on it. Crashes do not affect the record. Events are numbered, so their order is exact.
  */
 import type { Faults } from './faults.ts';
 
@@ -14,7 +13,7 @@ export interface Entry {
   sentAt: number;
   ackedAt: number;
   sends: number;
-  /** What happened to it, for people. */
+  /** The message's history, for failure reports. */
   readonly events: string[];
 }
 
@@ -53,7 +52,7 @@ export class Receiver {
     return counts[n];
   }
 
-  /** The newest message of a topic that came to `member` before this one. */
+  /** Records a delivery. Returns the topic's highest message number that `member` had before. */
   passes(member: string, topic: string, n: number): number {
     const key = `${member} ${topic}`;
     const newest = this.#newest.get(key) ?? 0;
@@ -96,7 +95,7 @@ export class Ledger {
   acknowledged = 0;
   delivered = 0;
   repeated = 0;
-  /** Messages that were acknowledged without a promise, and did not come. */
+  /** Number of lost messages whose acknowledgement did not promise durability. */
   lostVolatile = 0;
   #event = 0;
 
@@ -194,5 +193,5 @@ export class Ledger {
   }
 }
 
-/** The fault that must never be. */
+/** The worst kind of fault: an acknowledged message was lost. */
 export const lost = 'acknowledged and lost';

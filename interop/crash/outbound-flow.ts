@@ -1,6 +1,6 @@
 /**
- * What a client of the crash test publishes with QoS 1 and 2: its window, and after a lost
- * connection everything unfinished again, in order and with the same packet identifiers.
+ * The QoS 1 and 2 sending side of a crash test client. It keeps a window, and after a reconnect
+ * resends unfinished messages in order with the same packet identifiers.
  */
 import {
   type AcknowledgementPacket,
@@ -18,11 +18,11 @@ export interface Outgoing {
   readonly properties?: PublishProperties;
   /** The acknowledgement does not promise that the message survives. */
   readonly isVolatile?: boolean;
-  /** It goes out: the first time, or again. */
+  /** Called each time the message is sent or resent. */
   readonly onSent?: () => void;
   /** PUBACK or PUBREC has come. */
   readonly onAcknowledged?: () => void;
-  /** Nobody will know what became of it. */
+  /** Called when the session is lost, which leaves the message's outcome unknown. */
   readonly onAbandoned?: () => void;
 }
 
@@ -118,7 +118,7 @@ export class OutboundFlow {
   }
 
   #freeId(): number {
-    // Few, so that one the broker should have forgotten is soon used again.
+    // Use few identifiers, so that one that the broker wrongly remembers is soon reused.
     const packetIds = 2 * (this.#options.window ?? windowDefault);
     do {
       this.#lastId = (this.#lastId % packetIds) + 1;

@@ -10,9 +10,9 @@ export interface PeerOptions {
   readonly expirySeconds: number;
   readonly clock: Clock;
   readonly faults: Faults;
-  /** PUBLISHes of its own that it has unacknowledged at most. */
+  /** Upper bound on the client's unacknowledged PUBLISH packets. */
   readonly window?: number;
-  /** How long acknowledgements of what it gets wait. */
+  /** How long the client waits before it acknowledges a message. */
   readonly ackDelayMs?: () => number;
   readonly onMessage?: (message: Arrived) => void;
   readonly will?: { topic: string; payload: Uint8Array; delaySeconds: number };
@@ -21,7 +21,7 @@ export interface PeerOptions {
 /** A message as the client's user sees it. */
 export interface Arrived {
   readonly topic: string;
-  /** Its own copy. */
+  /** A copy of the payload. */
   readonly payload: Buffer;
   readonly qos: number;
   readonly retain: boolean;

@@ -1,7 +1,7 @@
 /**
- * A client of the crash test: a complete and honest MQTT client whose session state, in both
- * directions, outlives its connections, as that of a client on a disk of its own would. It tells
- * who uses it what was acknowledged and what came, and reports answers no broker may give.
+ * A complete, conforming MQTT client for the crash test. Its session state outlives its connections
+ * in both directions, as if it had its own disk. It reports acknowledgements, received messages,
+ * and answers that no broker may give.
  */
 import { type Packet, PacketType, type QoS, ReasonCode } from '@godwit/protocol';
 import { InboundFlow } from './inbound-flow.ts';
@@ -18,7 +18,7 @@ interface Request {
 }
 
 const never = 0xffff_ffff;
-/** Above those that {@link OutboundFlow} uses. */
+/** First packet identifier for requests, above those of {@link OutboundFlow}. */
 const requestIdMin = 60_000;
 
 export class Peer {
@@ -86,7 +86,7 @@ export class Peer {
     this.#request({ filter, qos: null, packetId: 0, onAnswer });
   }
 
-  /** Breaks the connection without a word. */
+  /** Breaks the connection without DISCONNECT. */
   cut(): void {
     this.#wire?.cut();
     this.#wire = null;
@@ -128,7 +128,7 @@ export class Peer {
   #connected(isPresent: boolean): boolean {
     this.#isOnline = true;
     const { faults, expirySeconds } = this.options;
-    // Who may have lost it to its expiry looks at it himself.
+    // A session that can expire is checked by the caller instead.
     if (!isPresent && this.granted.size > 0 && isEndless(expirySeconds)) {
       faults.add('session lost', `${this.#name} had ${[...this.granted.keys()].join(', ')}`);
     }
@@ -139,7 +139,7 @@ export class Peer {
     return isPresent;
   }
 
-  /** The broker knows nothing of what was: nor does the client from now on. */
+  /** Drops the session state after the broker has lost it, and subscribes again. */
   #forget(): void {
     this.#outbound.forget();
     this.#inbound.forget();

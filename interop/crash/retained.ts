@@ -7,7 +7,7 @@ import { pause, type Strand, type StrandContext, waitFor } from './strand.ts';
 
 /** What was done to a topic, in order. */
 interface Step {
-  /** '' removes. */
+  /** The retained payload; '' removes the message. */
   readonly value: string;
   /** Seconds; 0: does not expire. */
   readonly expirySeconds: number;
@@ -58,7 +58,7 @@ export class RetainedStrand implements Strand {
     this.#run += 1;
     await waitFor(this.#context.clock, () => this.#publisher.isIdle, patienceMs);
     if (!(await this.#look(this.#run))) this.#context.faults.add('retained not seen', 'at the end');
-    // A topic begins again with the step that counts.
+    // Keep only each topic's last step.
     for (const topic of this.#topics) topic.steps = topic.steps.slice(-1);
   }
 
@@ -106,14 +106,14 @@ export class RetainedStrand implements Strand {
       },
     });
     const lookedMs = clock.monotonicMs();
-    // What is sent while it looks may be there or not.
+    // Messages published during the check may or may not be seen.
     const before = this.#topics.map(
       ({ steps }) => steps.filter(({ ackedMs }) => ackedMs > 0).length,
     );
     if ((await looker.connect(this.#port)) === null) return false;
     looker.subscribe(clientId, 1, () => {});
     looker.subscribe('r/#', 1, () => {
-      // It comes after everything that was retained.
+      // This marker arrives after all retained messages.
       looker.publish({ topic: clientId, payload: Buffer.alloc(0), qos: 1 });
     });
     await waitFor(clock, () => isComplete || run !== this.#run, patienceMs);

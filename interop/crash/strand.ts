@@ -1,4 +1,4 @@
-/** One side of what the crash test watches: it lives through the same crashes as all others. */
+/** One aspect that the crash test checks. All strands go through the same crashes. */
 import type { Clock } from '@godwit/runtime';
 import type { SeededRandom } from '@godwit/testkit';
 import type { Faults } from './faults.ts';

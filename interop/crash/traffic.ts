@@ -101,7 +101,7 @@ export class Traffic implements Strand {
       const { clock, faults } = this.#context;
       const common = { clientId, version: 5, expirySeconds: endless, clock, faults } as const;
       const peer = new Peer({ ...common, ...options });
-      // For the session to be on record before anything relies on it.
+      // Subscribe, so that the session is stored before anything relies on it.
       if (peer.options.expirySeconds > 0) peer.subscribe(`own/${name}`, 1, () => {});
       this.#sources.push({ peer, topics });
     };

@@ -9,22 +9,22 @@ import { Program } from '../support/program.ts';
 
 const launcher = fileURLToPath(new URL('../../packages/cli/bin/godwit.js', import.meta.url));
 const lifeMs = 3_600_000;
-/** How long it may take to start on a machine that has hardly any time for it. */
+/** Upper bound on the broker's start time on an overloaded machine. */
 const startMsMax = 300_000;
 
-/** One life of a broker. */
+/** One run of the broker process. */
 export interface Life {
   /** Resolves with the port when it listens; rejects when it ends before. */
   readonly listening: Promise<number>;
-  /** Resolves when it has ended. */
+  /** Resolves when the process has exited. */
   readonly ended: Promise<Error>;
   kill(): Promise<void>;
-  /** Ends it in order. */
+  /** Shuts the broker down cleanly. */
   stop(): Promise<void>;
 }
 
 export interface Victim {
-  /** Where it keeps what it has, and its configuration. */
+  /** The folder with the broker's data and configuration. */
   readonly folder: string;
   start(): Life;
   /** Sets the broker's calendar this far ahead of the true time. Absent where that is not possible. */
@@ -111,7 +111,7 @@ export async function mosquittoVictim(): Promise<Victim> {
 }
 
 function lifeOf(program: Program, listening: Promise<number>): Life {
-  // Who does not wait for it need not hear that it never did.
+  // Avoid an unhandled rejection if nobody awaits the start.
   listening.catch(() => {});
   return {
     listening,

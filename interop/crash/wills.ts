@@ -9,7 +9,7 @@ interface Mourned {
   readonly key: string;
   readonly peer: Peer;
   readonly delaySeconds: number;
-  /** The broker has said something that it may say only when the will is on record. */
+  /** True once the broker has sent an answer that implies that the will is stored. */
   isArmed: boolean;
   end: 'open' | 'left' | 'cut' | 'killed' | 'stopped';
   endMs: number;
@@ -19,14 +19,14 @@ interface Mourned {
 const clientCount = 6;
 const patienceMs = 10_000;
 const delayMax = 2;
-/** A goodbye that the broker heard so long before it died counts. */
+/** A DISCONNECT sent at least this long before a crash must have taken effect. */
 const heardMs = 500;
 
 export class WillStrand implements Strand {
   readonly #context: StrandContext;
   readonly #watcher: Peer;
   #all: Mourned[] = [];
-  /** Whose connection is open, by client. */
+  /** The open connection of each client, or null. */
   readonly #current: (Mourned | null)[] = new Array<Mourned | null>(clientCount).fill(null);
   #made = 0;
   #port = 0;
@@ -73,7 +73,7 @@ export class WillStrand implements Strand {
       one.end = 'killed';
       one.endMs = clock.monotonicMs();
     }
-    // A goodbye just before may not have been heard; it proves nothing then.
+    // A DISCONNECT just before the crash may have been missed, so it proves nothing.
     for (const one of this.#all) {
       if (one.end === 'left' && clock.monotonicMs() - one.endMs < heardMs) one.isArmed = false;
     }
@@ -108,7 +108,7 @@ export class WillStrand implements Strand {
     const key = `will ${this.#made}`;
     const delaySeconds = i < clientCount / 2 ? 0 : random.int(1, delayMax);
     const will = { topic: `w/${i}`, payload: Buffer.from(key), delaySeconds };
-    // A client of its own each time: the return of one would take back a delayed will.
+    // Use a new client identifier each time: reconnecting would cancel a delayed will.
     const clientId = `mortal-${this.#made}`;
     const expirySeconds = i % 3 === 0 && delaySeconds === 0 ? 0 : 60;
     const peer = new Peer({ clientId, version: 5, expirySeconds, clock, faults, will });

@@ -40,7 +40,7 @@ export class Wire {
     this.#socket.write(encodePacket(packet, this.#version)!);
   }
 
-  /** Closes without a word; nothing that has arrived and not been looked at is. */
+  /** Closes without DISCONNECT and discards unread input. */
   cut(): void {
     this.#socket.destroy();
   }

@@ -1,4 +1,4 @@
-/** What `runtimes.test.ts` runs on Deno and Bun: sends itself a message by every way there. */
+/** Run by `runtimes.test.ts` on Deno and Bun: sends itself a message over each transport. */
 import { connect } from '@godwit/client';
 import { connect as connectOnNode } from '@godwit/client/node';
 

@@ -9,14 +9,14 @@ import { build } from 'esbuild';
 import { type Browser, type BrowserContext, chromium, type Page } from 'playwright-core';
 import { isInstalled } from './program.ts';
 
-/** A browser's; functions given to `evaluate` run there. */
+/** A browser global, for the functions that `evaluate` runs in the page. */
 declare const XMLHttpRequest: new () => {
   open(method: string, url: string, isAsynchronous: boolean): void;
   send(): void;
 };
 
 const host = '127.0.0.1';
-/** Where Debian has it. */
+/** The path of chromium on Debian. */
 const executablePath = '/usr/bin/chromium';
 
 export const chromiumMissing = isInstalled('test', '-x', executablePath)
@@ -52,7 +52,7 @@ export class BrowserPage implements AsyncDisposable {
   readonly complaints: string[];
   readonly #browser: Browser;
   readonly #server: Server;
-  /** The answer that the page waits for, doing nothing else. */
+  /** The pending response to the synchronous request that blocks the page. */
   #sleeping: ServerResponse | undefined;
 
   private constructor(browser: Browser, context: BrowserContext, page: Page, server: Server) {
@@ -102,7 +102,7 @@ export class BrowserPage implements AsyncDisposable {
     this.page.on('pageerror', error => this.complaints.push(String(error)));
   }
 
-  /** Nothing runs in the page, no timer and no event, until `wake`; resolves after it. */
+  /** Blocks all timers and events in the page until `wake`, then resolves. */
   sleep(): Promise<void> {
     return this.page.evaluate(() => {
       const request = new XMLHttpRequest();

@@ -25,7 +25,7 @@ export interface Pair {
   readonly subscriber: Software;
   /** The server may send a new message before those that have waited for the client. */
   readonly newMessagesOvertake?: boolean;
-  /** Known once the suite runs. */
+  /** The server's port, available once the suite runs. */
   port(): number;
 }
 
@@ -71,7 +71,7 @@ async function retained(pair: Pair, version: Version, qos: QoS): Promise<void> {
     const [message] = await receiver.take(1);
     deepEqual(asSent(message), { topic, payload: 'new', qos });
     equal(message.retain, true);
-    // Who is subscribed already gets it like any other.
+    // An existing subscriber gets a retained message like any other message.
     await sender.publish({ topic, payload: 'newer', qos, retain: true });
     equal((await receiver.take(1))[0].retain, false);
   }

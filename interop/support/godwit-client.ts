@@ -51,7 +51,7 @@ class GodwitClient implements OpenClient {
     return this.#client.close({ timeoutMs });
   }
 
-  /** An aborted goodbye is none. */
+  /** An aborted close sends no DISCONNECT. */
   cut(): Promise<void> {
     return this.#client.close({ signal: AbortSignal.abort() });
   }

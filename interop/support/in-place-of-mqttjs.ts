@@ -1,4 +1,4 @@
-/** For `node --import`: whoever imports or requires `mqtt` gets our entry shaped like it. */
+/** For `node --import`: resolves `mqtt` to our MQTT.js-compatible entry point. */
 import { registerHooks } from 'node:module';
 
 const url = import.meta.resolve('@godwit/client/mqttjs');

@@ -1,4 +1,4 @@
-/** Things that arrive one by one, for whoever waits for a number of them. */
+/** A queue from which a test awaits a given number of items. */
 import { inspect } from 'node:util';
 
 /** Milliseconds that anything in these tests may take. */
@@ -16,7 +16,7 @@ export class Inbox<T> {
     this.#wakeUp();
   }
 
-  /** Nothing more will arrive: who waits for it gets `error`. */
+  /** Ends the inbox. Callers that wait for more items get `error`. */
   end(error: Error): void {
     this.#error ??= error;
     this.#wakeUp();

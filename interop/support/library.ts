@@ -40,7 +40,7 @@ export interface SubscribeOptions {
 }
 
 export interface LibraryClient extends OpenClient {
-  /** As assigned by the server, if it was. */
+  /** The client identifier, which the server may have assigned. */
   readonly clientId: string;
   /** @returns the reason code of PUBACK or PUBREC, where the library tells */
   send(message: LibraryOutgoing): Promise<number | undefined>;

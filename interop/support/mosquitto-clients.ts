@@ -23,7 +23,7 @@ export const mosquittoClients: Software = {
   missing: isInstalled('sh', '-c', 'command -v mosquitto_sub mosquitto_pub')
     ? false
     : 'mosquitto_pub and mosquitto_sub are not installed: sudo apt-get install mosquitto-clients',
-  // So does mosquitto_sub when it is told to end by a signal.
+  // mosquitto_sub disconnects with its will when a signal stops it.
   closesWithWill: [5],
   open: async (port, options) => {
     const client = new MosquittoClient(port, options);

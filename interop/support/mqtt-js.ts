@@ -152,7 +152,7 @@ function willToSend({ payload, properties, ...will }: LibraryOutgoing): IClientO
   };
 }
 
-/** Has User Properties by name: the order of different names is kept only among first ones. */
+/** MQTT.js groups User Properties by name, so only each name's first position is kept. */
 function toSend(properties: MessageProperties): Properties {
   const { userProperties, correlationData, subscriptionIdentifiers: _, ...rest } = properties;
   const byName: Record<string, string[]> = {};

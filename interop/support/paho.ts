@@ -123,7 +123,7 @@ class PahoClient implements LibraryClient {
     return published.promise;
   }
 
-  /** Version 1.6 keeps the reason code to itself. */
+  /** Paho 1.6 does not expose the reason code. */
   async send(message: LibraryOutgoing): Promise<undefined> {
     await this.publish(message);
   }

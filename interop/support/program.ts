@@ -29,11 +29,11 @@ export class Program {
   readonly #child: ChildProcess;
   readonly #command: string;
   readonly #lines = new Inbox<string>();
-  /** Resolves when it has ended, to an error that says how. */
+  /** Resolves when the program has exited, with an error that describes the exit. */
   readonly ended: Promise<Error>;
   #errors = '';
 
-  /** As `new`, for a program that would write whole blocks into a pipe. */
+  /** Starts a program with line-buffered output; it would otherwise buffer whole blocks. */
   static writingLines(
     command: string,
     args: readonly string[],
@@ -43,8 +43,8 @@ export class Program {
   }
 
   /**
-   * @param onLine is shown each line first; one for which it returns true is done with
-   * @param lifeMs after which the program is killed
+   * @param onLine sees each line first, and consumes it by returning true
+   * @param lifeMs time after which the program is killed
    */
   constructor(
     command: string,
@@ -92,7 +92,7 @@ export class Program {
     if (this.#child.exitCode !== 0) throw error;
   }
 
-  /** Has it end by `signal`, unless it has ended, and waits for that. */
+  /** Sends `signal` if the program still runs, and waits for its exit. */
   async stop(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
     this.#child.kill(signal);
     await this.ended;

@@ -14,7 +14,7 @@ export const proxiesMissing = isInstalled('sh', '-c', 'command -v microsocks tin
   ? false
   : 'microsocks and tinyproxy are not installed: sudo apt-get install microsocks tinyproxy';
 
-/** Who has to log in, if anybody. */
+/** The credentials that a proxy requires. */
 export interface ProxyUser {
   readonly name: string;
   readonly password: string;
@@ -54,7 +54,10 @@ export async function startTinyproxy(user?: ProxyUser): Promise<RunningProxy> {
   };
 }
 
-/** Neither of them says when it listens. @throws Error when it never does */
+/**
+ * Polls the port, because neither proxy reports when it listens.
+ * @throws Error on timeout
+ */
 async function listening(port: number): Promise<void> {
   const deadline = AbortSignal.timeout(deadlineMs);
   for (;;) {

@@ -33,7 +33,7 @@ export interface OpenOptions {
   readonly clean?: boolean;
   /** Subscribed right after connecting. Default: none. */
   readonly filters?: readonly string[];
-  /** Of all `filters`. Default: 0. */
+  /** The QoS of all `filters`. Default: 0. */
   readonly qos?: QoS;
   readonly will?: Outgoing;
 }
@@ -48,14 +48,14 @@ export interface OpenClient extends AsyncDisposable {
   take(count: number): Promise<Incoming[]>;
   /** Leaves with DISCONNECT. */
   close(): Promise<void>;
-  /** Breaks the connection without a word. */
+  /** Breaks the connection without DISCONNECT. */
   cut(): Promise<void>;
 }
 
 export interface Software extends AsyncDisposable {
-  /** As in the tests' names, short enough to begin a client id. */
+  /** The name in test titles. Short enough to prefix a client identifier. */
   readonly name: string;
-  /** Why it cannot run here, or false. */
+  /** Why the software cannot run here; false if it can. */
   readonly missing: string | false;
   /** Versions in which `close` says DISCONNECT with 0x04, which has the will published. */
   readonly closesWithWill: readonly Version[];

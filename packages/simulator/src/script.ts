@@ -1,6 +1,6 @@
 /**
- * What happens in a simulation: one random step after the other, drawn from the world's seed. Knows
- * how likely everything is, and nothing of what must come of it.
+ * Draws a simulation's random steps from the world's seed. It holds the probabilities, and knows
+ * nothing of the expected results.
  */
 import {
   type ConnectPacket,
@@ -23,7 +23,7 @@ export class Script {
   readonly #world: World;
   readonly #steps: readonly Step[];
   readonly #weights: number;
-  /** Names of messages. */
+  /** Counter that names the messages. */
   #messages: number;
   #probes: number;
 
@@ -52,7 +52,7 @@ export class Script {
   async step(): Promise<void> {
     const { random, clock, model } = this.#world;
     if (!this.#world.isRunning) {
-      // The machine takes a while, now and then a long one.
+      // A reboot takes time, sometimes a lot.
       if (random.chance(0.3)) await clock.advance(random.pick([0, 100, 1000, 20_000]));
       this.#world.boot();
     }
@@ -115,7 +115,7 @@ export class Script {
   #connect(): void {
     const { random, clients, network, trace } = this.#world;
     const away = clients.filter(({ isBusy }) => !isBusy);
-    // Now and then one who is there already comes again.
+    // Sometimes a connected client connects a second time.
     const client =
       away.length === 0 || random.chance(0.1) ? random.pick(clients) : random.pick(away);
     if (random.chance(0.1) || client.version === 5) client.version = random.pick([5, 5, 5, 4, 3]);
@@ -287,7 +287,7 @@ export class Script {
     model.troubled(!hasRoom);
   }
 
-  /** Comes back to what its session may have for it. */
+  /** Reconnects a client to collect what its session has queued. */
   #return(client: Client): void {
     client.habits.ackDelayMsMax = 0;
     client.habits.neverChance = 0;

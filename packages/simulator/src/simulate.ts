@@ -20,7 +20,7 @@ export interface SimulateOptions {
 export interface Verdict {
   /** What was wrong, in the order of finding it; empty when nothing was. */
   readonly faults: readonly string[];
-  /** Two runs of the same seed, steps and code have the same. */
+  /** Hash of the trace; equal for runs with the same seed, steps and code. */
   readonly hash: string;
   /** Steps until the end, or the first fault. */
   readonly steps: number;
@@ -43,7 +43,7 @@ export async function simulate({ seed, steps, fault, print }: SimulateOptions): 
     if (model.faults.length === 0) await script.finish();
     if (model.faults.length === 0) await new FieldDevice(world).run();
   } catch (error) {
-    // What the broker, or its engine, throws at nobody.
+    // An uncaught exception from the broker or its engine.
     model.ledger.fail(error instanceof Error ? (error.stack ?? error.message) : String(error));
   }
   world.end();

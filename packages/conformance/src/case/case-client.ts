@@ -1,6 +1,6 @@
 /**
- * The client that cases speak through: a raw client with the few exchanges that most cases need
- * on the way to their point. Whatever a method waits for must be the very next packet.
+ * The client that cases use: a raw client plus the common exchanges. The packet that a method waits
+ * for must be the very next one.
  */
 import { AssertionError } from 'node:assert';
 import {
@@ -83,13 +83,15 @@ export class CaseClient extends RawClient {
     this.send(packet);
   }
 
-  /** As {@link sendConnect}, and the server accepts. */
+  /** Calls {@link sendConnect} and expects a successful CONNACK. */
   override async connect(overrides: Partial<ConnectPacket> = {}): Promise<ConnackPacket> {
     this.sendConnect(overrides);
     return await this.expect({ type: PacketType.connack, reasonCode: ReasonCode.success });
   }
 
-  /** Subscribes to one filter, with QoS 2 unless told otherwise, and is granted what there is. */
+  /**
+   * Subscribes to one filter (default: QoS 2) and expects a grant, capped at the server's maximum.
+   */
   async subscribe(filter: string, fields: SubscribeFields = {}): Promise<SubackPacket> {
     const { properties, ...options } = fields;
     const request: SubscriptionRequest = {
@@ -197,7 +199,7 @@ export class CaseClient extends RawClient {
     await this.expect(PacketType.pingresp, options);
   }
 
-  /** Says goodbye, with 0x00 unless told otherwise, and waits for the server to close. */
+  /** Sends DISCONNECT (default: 0x00) and waits for the server to close. */
   async disconnect(fields: Partial<Omit<DisconnectPacket, 'type'>> = {}): Promise<void> {
     const reasonCode = ReasonCode.normalDisconnection;
     this.send({ type: PacketType.disconnect, reasonCode, ...fields });
@@ -205,7 +207,7 @@ export class CaseClient extends RawClient {
     await this.expectClosed();
   }
 
-  /** Goes without a word, as when the network fails. */
+  /** Closes without DISCONNECT, as when the network fails. */
   drop(): void {
     this.stream.destroy();
   }

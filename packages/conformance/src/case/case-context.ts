@@ -75,7 +75,7 @@ export class CaseContext {
     return webSocket;
   }
 
-  /** A client with its CONNACK behind it; for the defaults see {@link CaseClient.sendConnect}. */
+  /** A connected client. For the defaults see {@link CaseClient.sendConnect}. */
   async connect(overrides: Partial<ConnectPacket> = {}): Promise<CaseClient> {
     const client = await this.client();
     await client.connect(overrides);
@@ -95,8 +95,8 @@ export class CaseContext {
   }
 
   /**
-   * Makes sure that nothing has come to `subscriber` by what `publisher` did: a message that
-   * `publisher` sends now, and that `subscriber` gets, is the next that it gets.
+   * Asserts that `publisher` has caused no delivery to `subscriber`: a fence message published now
+   * must be the next message that `subscriber` receives.
    */
   async expectNothing(subscriber: CaseClient, publisher: CaseClient): Promise<void> {
     const topic = this.topic(`fence/${this.clientId()}`);
@@ -112,7 +112,7 @@ export class CaseContext {
     else await new Promise<void>(resolve => void target.clock.after(ms, resolve));
   }
 
-  /** Ends the case: here is nothing to test. */
+  /** Ends the case as not applicable. */
   notApplicable(reason: string): never {
     throw new NotApplicable(reason);
   }
@@ -126,8 +126,8 @@ export class CaseContext {
       await this.#removeRetained(topics);
       for (const clientId of clientIds) await this.#endSession(clientId);
     } catch {
-      // A server that fails here has failed the case, or will fail one about just this. What it
-      // keeps has names that no other case uses.
+      // Ignore cleanup failures: this case or a dedicated one reports the fault, and the leftovers
+      // have names that no other case uses.
     } finally {
       for (const stream of this.#streams) stream.destroy();
     }

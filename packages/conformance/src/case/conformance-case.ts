@@ -23,11 +23,11 @@ export interface ConformanceCase {
   readonly v5?: readonly string[];
   /** Statements of 3.1.1 that it tests: it runs with versions 4 and 3. */
   readonly v3?: readonly string[];
-  /** Where it does not run with all of these versions: those it runs with. */
+  /** Restricts the protocol versions that the case runs with. */
   readonly versions?: readonly ProtocolVersion[];
   /** What the server does, as a sentence without full stop; unique. */
   readonly title: string;
-  /** Not applicable where one of these is missing. */
+  /** Capabilities without which the case does not apply. */
   readonly needs?: readonly Capability[];
   /** 'slow': the statement is about time, so that some has to pass: 1 to 3 s. */
   readonly timing?: 'slow';

@@ -6,7 +6,7 @@ import type { TappedPacket } from '../wire/packet-tap.ts';
 const entriesMax = 60;
 
 export class Transcript {
-  /** Put into words only when they are asked for, as they are for cases that fail. */
+  /** The entries, formatted lazily because only failed cases show them. */
   readonly #entries: (() => string)[] = [];
   #omitted = 0;
 
@@ -18,12 +18,12 @@ export class Transcript {
     this.#add(() => `${client} <- ${described(tapped)}`);
   }
 
-  /** Anything else worth knowing. */
+  /** Adds a remark that is not a packet. */
   note(client: string, text: string): void {
     this.#add(() => `${client} -- ${text}`);
   }
 
-  /** All of it, in order; of a long one the end. */
+  /** The entries in order. A long transcript shows only its end. */
   toString(): string {
     const omitted = this.#omitted === 0 ? [] : [`(${this.#omitted} earlier entries left out)`];
     return [...omitted, ...this.#entries.map(entry => entry())].join('\n');

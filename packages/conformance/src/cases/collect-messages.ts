@@ -1,4 +1,4 @@
-/** For cases in which it is open how many messages come, or between which other packets. */
+/** For cases that cannot predict how many messages arrive, or between which packets. */
 import { AssertionError } from 'node:assert';
 import { PacketType, type PublishPacket } from '@godwit/protocol';
 import { describePacket } from '@godwit/testkit';

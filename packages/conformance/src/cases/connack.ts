@@ -8,7 +8,7 @@ import { prefixed, propertyBlock } from './packet-bytes.ts';
 
 const { packetTooLarge, qosNotSupported, retainNotSupported, success } = ReasonCode;
 
-/** Of a packet that a case is ready to send. */
+/** Size of the largest packet that a case will send. */
 const packetBytesMax = 1_000_000;
 
 /** A method of authentication that no server has. */
@@ -100,7 +100,7 @@ export const connackCases: readonly ConformanceCase[] = [
       for (const connect of connects) {
         const client = await t.client();
         client.send(connect);
-        // One of another reason does not decode.
+        // A CONNACK with any other reason code fails to decode.
         await client.expectRefused();
       }
     },
@@ -249,7 +249,7 @@ export const connackCases: readonly ConformanceCase[] = [
       await client.ping();
       client.send({ ...publish, payload: new Uint8Array(payload.length + 1) });
       await client.expectDisconnected(packetTooLarge);
-      // It needs no more than the fixed header to know.
+      // The fixed header is enough for the server to see that the packet is too large.
       const other = await t.connect();
       other.send(bytes`82 80 80 80 01`);
       await other.expectDisconnected(packetTooLarge);

@@ -1,8 +1,8 @@
-/** CONNECT byte by byte, for cases in which it is wrong. */
+/** Builds CONNECT byte by byte, for cases that need an invalid packet. */
 import type { ProtocolVersion } from '@godwit/protocol';
 import { packetBytes, prefixed, propertyBlock } from './packet-bytes.ts';
 
-/** The parts of a CONNECT; what is left out is right. */
+/** The parts of a CONNECT. Omitted parts get valid defaults. */
 export interface ConnectParts {
   readonly name?: string;
   readonly level?: number;
@@ -10,7 +10,7 @@ export interface ConnectParts {
   readonly flags?: number;
   /** Property Length and the properties; none by default. */
   readonly properties?: Uint8Array;
-  /** From the client identifier on. */
+  /** The payload, starting with the client identifier. */
   readonly payload: Uint8Array;
 }
 

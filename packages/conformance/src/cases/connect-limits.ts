@@ -41,7 +41,7 @@ export const connectLimitsCases: readonly ConformanceCase[] = [
       await client.ping();
       await t.wait(1_000);
       await client.ping();
-      // Servers look at their clients from time to time only.
+      // Servers check keep-alive only periodically.
       await watcher.receive({ topic: t.topic('will') }, { timeoutMs: 8_000 });
       await client.expectDisconnected(ReasonCode.keepAliveTimeout);
     },

@@ -77,7 +77,7 @@ export const connectCases: readonly ConformanceCase[] = [
       const client = await t.client();
       client.send(connectBytes(t.version, { level: 9, payload: prefixed(t.clientId()) }));
       const answer = await client.nextBytes();
-      // 5.0 lets the server close without a word, 3.1.1 does not.
+      // 5.0 lets the server close without CONNACK; 3.1.1 does not.
       if (answer === null && t.version === 5) return;
       const refusals = [hex(bytes`20 02 00 01`), hex([0x20, 3, 0, unsupportedProtocolVersion, 0])];
       ok(answer !== null, 'closed without CONNACK');
@@ -99,7 +99,7 @@ export const connectCases: readonly ConformanceCase[] = [
   {
     v5: ['MQTT-3.1.2-11', 'MQTT-3.1.4-1'],
     v3: ['MQTT-3.1.2-11', 'MQTT-3.1.2-13', 'MQTT-3.1.4-1'],
-    // 3.1 ignores it.
+    // 3.1 ignores the will QoS when there is no will.
     versions: [5, 4],
     title: 'CONNECT with a will QoS but no will closes the connection',
     async run(t) {
@@ -111,7 +111,7 @@ export const connectCases: readonly ConformanceCase[] = [
   {
     v5: ['MQTT-3.1.2-13', 'MQTT-3.1.4-1'],
     v3: ['MQTT-3.1.2-15', 'MQTT-3.1.4-1'],
-    // 3.1 ignores it.
+    // 3.1 ignores will retain when there is no will.
     versions: [5, 4],
     title: 'CONNECT with will retain but no will closes the connection',
     async run(t) {
@@ -146,7 +146,7 @@ export const connectCases: readonly ConformanceCase[] = [
   {
     v5: ['MQTT-3.1.2-17', 'MQTT-3.1.2-19', 'MQTT-3.1.4-1'],
     v3: ['MQTT-3.1.2-19', 'MQTT-3.1.2-21', 'MQTT-3.1.4-1'],
-    // In 3.1 the length of the packet has the last word.
+    // In 3.1 the packet length takes precedence over the flags.
     versions: [5, 4],
     title: 'CONNECT that announces user name and password and has none closes the connection',
     async run(t) {
@@ -237,7 +237,7 @@ export const clientIdentifierCases: readonly ConformanceCase[] = [
     async run(t) {
       const letters = 'abcdefghijklmnopqrstuvwxyz';
       const alphabet = `${letters}${letters.toUpperCase()}0123456789`;
-      // One that the same case with another version does not use at the same time.
+      // Each version uses its own identifier, because the versions run concurrently.
       await t.connect({ clientId: String(t.version) });
       for (let at = 0; at < alphabet.length; at += 8) {
         const clientId = `${t.clientId()}${alphabet.slice(at, at + 8)}`.slice(-23);

@@ -90,7 +90,7 @@ export const disconnectCases: readonly ConformanceCase[] = [
     title: "texts in DISCONNECT never make it larger than the client's Maximum Packet Size",
     async run(t) {
       const plain = await t.client();
-      // The least that a client can say and still be welcome.
+      // The smallest Maximum Packet Size that still fits CONNACK.
       const size = encodePacket(await plain.connect(), 5)!.length;
       for (const goodbye of await goodbyes(t, size)) {
         const own = encodePacket(goodbye, 5)!.length;

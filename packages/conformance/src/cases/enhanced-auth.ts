@@ -90,7 +90,7 @@ async function reauthenticate(client: CaseClient, scram: ScramClient): Promise<A
   return auth;
 }
 
-/** Its size without what may be left out. */
+/** The packet's size without Reason String and User Properties. */
 function sizeOf(packet: AuthPacket | ConnackPacket): number {
   const properties = { ...packet.properties, reasonString: undefined, userProperties: undefined };
   return encodePacket({ ...packet, properties } as Packet, 5)!.length;

@@ -1,4 +1,4 @@
-/** For cases about filters that are none. */
+/** Helper for cases about invalid topic filters. */
 import type { CaseContext } from '../case/case-context.ts';
 import { packetBytes, prefixed, propertyBlock } from './packet-bytes.ts';
 

@@ -10,7 +10,7 @@ import { kept, resume } from './kept-session.ts';
 
 const { disconnect, publish, puback, pubrec, pubrel, pubcomp, suback, unsuback } = PacketType;
 
-/** Above it, a server's Receive Maximum is too much to use up. */
+/** The largest Receive Maximum that the cases try to exhaust. */
 const receiveMaximumTried = 4_096;
 
 /** A client of 5.0 that subscribes, with this Receive Maximum, and one that publishes. */

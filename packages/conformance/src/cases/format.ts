@@ -265,7 +265,7 @@ export const packetIdentifierCases: readonly ConformanceCase[] = [
           notEqual(packetId, 0);
           ok(!inFlight.has(packetId), `packet identifier ${packetId} is in flight already`);
           inFlight.add(packetId);
-          // The newest QoS 1 message every other time: what it frees may be used again.
+          // Acknowledge every other QoS 1 message, so that its identifier may be reused.
           if (qos === 2 || round % 2 === 0) continue;
           client.acknowledge(PacketType.puback, packetId);
           inFlight.delete(packetId);

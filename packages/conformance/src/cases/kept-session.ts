@@ -3,7 +3,7 @@ import type { ConnectPacket, ConnectProperties } from '@godwit/protocol';
 import type { CaseClient } from '../case/case-client.ts';
 import type { CaseContext } from '../case/case-context.ts';
 
-/** Of a session that is resumed if there is one, and kept for a minute. */
+/** CONNECT fields that resume any existing session and keep it for a minute. */
 export function kept(properties: ConnectProperties = {}): Partial<ConnectPacket> {
   return { cleanStart: false, properties: { sessionExpiryInterval: 60, ...properties } };
 }

@@ -1,4 +1,4 @@
-/** Packets byte by byte, for what our codec does not write because it is wrong. */
+/** Builds packets byte by byte, for invalid packets that our codec refuses to encode. */
 import type { ProtocolVersion } from '@godwit/protocol';
 import { bytes } from '@godwit/testkit';
 

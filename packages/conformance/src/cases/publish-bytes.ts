@@ -1,9 +1,9 @@
-/** PUBLISH byte by byte, for cases in which it is wrong. */
+/** Builds PUBLISH byte by byte, for cases that need an invalid packet. */
 import type { ProtocolVersion } from '@godwit/protocol';
 import { bytes } from '@godwit/testkit';
 import { packetBytes, prefixed, propertyBlock } from './packet-bytes.ts';
 
-/** The parts of a PUBLISH; what is left out is right. */
+/** The parts of a PUBLISH. Omitted parts get valid defaults. */
 export interface PublishParts {
   /** The lower half of the first byte; by default QoS 0 alone. */
   readonly flags?: number;
@@ -20,5 +20,5 @@ export function publishBytes(version: ProtocolVersion, parts: PublishParts): Uin
   return packetBytes(0x30 | flags, prefixed(topic), packetId, block, 'payload');
 }
 
-/** No UTF-8 in any version. What else is none, the cases about strings know. */
+/** Bytes that are invalid UTF-8 in every MQTT version. The string cases cover more. */
 export const illFormed: readonly Uint8Array[] = [bytes`61 ff`, bytes`61 e2 82`];

@@ -76,7 +76,7 @@ export const publishOverlapCases: readonly ConformanceCase[] = [
       await publisher.publish(t.topic('house'), 'sold', { qos: 1 });
       const properties = { subscriptionIdentifiers: [identifiers[2]] };
       await subscriber.receive({ topic: t.topic('house'), properties });
-      // The same identifier may be that of several. (Section 3.3.2.3.8)
+      // Several subscriptions may share an identifier. (Section 3.3.2.3.8)
       const other = await t.connect();
       for (const filter of filters) {
         await other.subscribe(t.topic(filter), { properties: { subscriptionIdentifiers: [7] } });

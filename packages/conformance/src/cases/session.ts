@@ -40,7 +40,7 @@ export const sessionCases: readonly ConformanceCase[] = [
       const again = { clientId, cleanStart: false, properties };
       equal((await second.connect(again)).sessionPresent, true);
       second.drop();
-      // Servers look at their sessions from time to time only.
+      // Servers check session expiry only periodically.
       await t.wait(5_000);
       const third = await t.client();
       equal((await third.connect(again)).sessionPresent, false);

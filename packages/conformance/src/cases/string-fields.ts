@@ -7,7 +7,7 @@ import { connectBytes } from './connect-bytes.ts';
 import { packetBytes, prefixed, propertyBlock, propertyId } from './packet-bytes.ts';
 
 export interface StringField {
-  /** Goes with 'in'. */
+  /** The field's name, as it follows 'in' in a case title. */
   readonly name: string;
   /** It is a property: 5.0 only. */
   readonly isProperty: boolean;
@@ -202,7 +202,9 @@ const pairs: readonly StringField[] = (
   releaseProperty(`${name} of PUBREL`, property),
 ]);
 
-/** Whatever a server gets to read, but for AUTH and DISCONNECT, which end the connection anyway. */
+/**
+ * Every string that a server reads, except in AUTH and DISCONNECT, which end the connection anyway.
+ */
 export const stringFields: readonly StringField[] = [
   ...fields,
   ...properties,

@@ -22,7 +22,7 @@ const illFormed: readonly Uint8Array[] = [
   bytes`f8 88 80 80 80`,
 ];
 
-/** What stands at the edges of what each number of bytes can hold. */
+/** Characters at the boundaries of each UTF-8 sequence length. */
 const wellFormed = '~\u00a1\u07ff\u0800\ud7fb\ue000\ufffd\u{10000}\u{1f600}\u{10fffd}';
 
 /** A case about one field: each text ends a connection of its own. */

@@ -57,7 +57,7 @@ export const malformedSubscribeCases: readonly ConformanceCase[] = [
   {
     v5: ['MQTT-3.8.1-1', 'MQTT-2.1.3-1', 'MQTT-4.13.1-1'],
     v3: ['MQTT-3.8.1-1', 'MQTT-2.2.2-1', 'MQTT-2.2.2-2'],
-    // In 3.1 the flags say whether it was sent before.
+    // In 3.1 the flags mark a resent SUBSCRIBE.
     versions: [5, 4],
     title: 'SUBSCRIBE with flags other than 0010 closes the connection',
     async run(t) {
@@ -71,7 +71,7 @@ export const malformedSubscribeCases: readonly ConformanceCase[] = [
   {
     v5: ['MQTT-3.8.3-2', 'MQTT-4.13.1-1'],
     v3: ['MQTT-3.8.3-3', 'MQTT-4.8.0-1'],
-    // 3.1 does not forbid it.
+    // 3.1 allows a SUBSCRIBE without filters.
     versions: [5, 4],
     title: 'SUBSCRIBE without a filter closes the connection',
     async run(t) {
@@ -83,7 +83,7 @@ export const malformedSubscribeCases: readonly ConformanceCase[] = [
   {
     v5: ['MQTT-3.8.3-5', 'MQTT-4.13.1-1'],
     v3: ['MQTT-3.8.3-4'],
-    // 3.1 ignores them.
+    // 3.1 ignores the reserved bits.
     versions: [5, 4],
     title: 'SUBSCRIBE with a reserved option bit set closes the connection',
     async run(t) {
@@ -221,7 +221,7 @@ export const subackCases: readonly ConformanceCase[] = [
   },
 ];
 
-/** About servers that do without; the others have nothing to refuse. */
+/** Cases for servers that lack a subscription feature; other servers have nothing to refuse. */
 export const lackingSubscribeCases: readonly ConformanceCase[] = [
   {
     v5: ['MQTT-3.9.3-2'],

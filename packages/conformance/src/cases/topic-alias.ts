@@ -10,7 +10,7 @@ import { publishBytes } from './publish-bytes.ts';
 
 const { malformedPacket, protocolError, topicAliasInvalid } = ReasonCode;
 
-/** Of more than this many aliases some are tried. */
+/** If the server allows more aliases than this, only a sample is tried. */
 const aliasesTried = 64;
 
 /** The server's Topic Alias Maximum. */

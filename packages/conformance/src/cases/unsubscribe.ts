@@ -12,7 +12,7 @@ export const malformedUnsubscribeCases: readonly ConformanceCase[] = [
   {
     v5: ['MQTT-3.10.1-1', 'MQTT-2.1.3-1', 'MQTT-4.13.1-1'],
     v3: ['MQTT-3.10.1-1', 'MQTT-2.2.2-1', 'MQTT-2.2.2-2'],
-    // In 3.1 the flags say whether it was sent before.
+    // In 3.1 the flags mark a resent UNSUBSCRIBE.
     versions: [5, 4],
     title: 'UNSUBSCRIBE with flags other than 0010 closes the connection',
     async run(t) {
@@ -27,7 +27,7 @@ export const malformedUnsubscribeCases: readonly ConformanceCase[] = [
   {
     v5: ['MQTT-3.10.3-2', 'MQTT-4.13.1-1'],
     v3: ['MQTT-3.10.3-2', 'MQTT-4.8.0-1'],
-    // 3.1 does not forbid it.
+    // 3.1 allows an UNSUBSCRIBE without filters.
     versions: [5, 4],
     title: 'UNSUBSCRIBE without a filter closes the connection',
     async run(t) {

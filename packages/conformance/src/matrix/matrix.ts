@@ -73,7 +73,7 @@ function reasonOf(statement: Statement): string {
   return statement.testable === 'untestable' ? `*${statement.because}*` : '*no case yet*';
 }
 
-/** Text in a cell of a table. */
+/** Escapes text for a table cell. */
 function escaped(text: string): string {
   return text.replace(/[|*<]/g, '\\$&');
 }

@@ -15,7 +15,7 @@ function serverBytes(
   });
 }
 
-/** Without its Property Length, which is one byte. */
+/** Removes the packet's one-byte Property Length. */
 function withoutPropertyLength(packet: Uint8Array): Uint8Array {
   const at = packet[0] >> 4 === publish ? 4 + packet[3] : 4;
   return bytes`${packet[0]} ${packet[1] - 1} ${packet.subarray(2, at)} ${packet.subarray(at + 1)}`;
@@ -60,7 +60,7 @@ export const formatMutants: readonly Mutant[] = [
     breaks: { v5: ['MQTT-1.5.4-2', 'MQTT-1.5.7-1'], v3: ['MQTT-1.5.3-2'] },
     apply: () => ({
       client({ bytes: sent }) {
-        // The cases write it between two letters.
+        // The cases put U+0000 between two letters.
         const at = sent.findIndex(
           (byte, index) => byte === 0 && sent[index - 1] === 0x61 && sent[index + 1] === 0x62,
         );

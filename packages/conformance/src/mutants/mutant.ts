@@ -27,7 +27,7 @@ export interface Mutation {
 export interface Mutant {
   /** What the broker does wrong, as a sentence without full stop; unique. */
   readonly name: string;
-  /** Statements of which the cases must fail, every one. */
+  /** The statements that the mutant violates. The cases must detect each of them. */
   readonly breaks: Readonly<Partial<Record<Standard, readonly string[]>>>;
   /** Called for each connection. */
   apply(): Mutation;

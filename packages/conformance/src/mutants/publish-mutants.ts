@@ -38,7 +38,7 @@ function replaced(sent: Uint8Array, found: Uint8Array, wanted: Uint8Array): Uint
   return changed;
 }
 
-/** The same topic under a name that nothing is known against. */
+/** Renames a forbidden topic to an allowed one. */
 function allowed(topic: string): string {
   return topic.replace(/forbidden$/, 'for-all');
 }

@@ -53,7 +53,7 @@ function unsubscribing(change: (filters: readonly string[]) => string[]): Mutati
   };
 }
 
-/** The last byte of every packet of this type is another. */
+/** Replaces the last byte of every packet of this type. */
 function lastByte(type: Packet['type'], value: number): () => Mutation {
   return () => ({
     server: ({ bytes }) => (bytes[0] >> 4 === type ? bytes.with(-1, value) : undefined),

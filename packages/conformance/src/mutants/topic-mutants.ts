@@ -33,7 +33,7 @@ function alike(change: (text: string) => string): () => Mutation {
   };
 }
 
-/** Who joins a group gets what others of it were sent, whatever became of it. */
+/** Resends a group's earlier messages to a new member, whatever their outcome was. */
 function redispatching(): () => Mutation {
   const sent = new Map<string, PublishPacket>();
   return () => {

@@ -44,7 +44,7 @@ export function summaryTable(results: readonly CaseResult[]): string {
     .join('\n');
 }
 
-/** Everything, for a program. */
+/** The full report as JSON. */
 export function reportJson(sut: Sut, results: readonly CaseResult[]): string {
   const verdicts = {
     v5: Object.fromEntries(verdictsOf('v5', results)),

@@ -9,10 +9,7 @@ import type { Target } from '../target/target.ts';
 /** Real time that a case may take, in milliseconds. */
 const caseMsMax = 20_000;
 
-/**
- * 'known' is a failure that the file about the system under test has foretold for one of the
- * statements.
- */
+/** 'known' is a failure that the system's description lists as a deviation. */
 export type Outcome = 'passed' | 'failed' | 'known' | 'not applicable';
 
 export interface CaseResult {

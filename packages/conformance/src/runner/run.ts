@@ -13,11 +13,11 @@ export interface RunOptions {
   readonly sut: Sut;
   /** Called for each case: a server of its own, or one for all. */
   readonly openTarget: () => Target;
-  /** For names that no earlier run has used. */
+  /** Generates names that no earlier run has used. */
   readonly random: Random;
   /** Cases at a time, 1 or more; 8 by default. */
   readonly concurrency?: number;
-  /** Only cases with a statement whose id begins so. */
+  /** Runs only the cases of statements whose id has this prefix. */
   readonly only?: string;
   /** Called when a case is over. */
   readonly onResult?: (result: CaseResult) => void;

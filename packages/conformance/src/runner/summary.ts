@@ -63,7 +63,7 @@ export function summaryOf(results: readonly CaseResult[]): ChapterSummary[] {
   });
 }
 
-/** Deviations that the file about the system under test foretells and that did not show. */
+/** Deviations that the system's description lists but that did not occur. */
 export function staleDeviations(sut: Sut, results: readonly CaseResult[]): string[] {
   return (['v5', 'v3'] as const).flatMap(standard => {
     const verdicts = verdictsOf(standard, results);

@@ -16,9 +16,7 @@ interface Described {
   readonly side: Side;
   /** What it says, in our words. */
   readonly gist: string;
-  /**
-   * Titles of tests in the client package. Stands with every statement that a client has to obey.
-   */
+  /** Titles of tests in the client package. Required for each statement that binds clients. */
   readonly clientTests?: readonly string[];
 }
 

@@ -1,7 +1,6 @@
 /**
- * What a server may do without and still conform. A case that needs a capability does not apply
- * where it is missing. Most are read from CONNACK; the file about the system under test says the
- * rest, and has the last word.
+ * Optional server features. A case does not apply if a capability that it needs is missing. Most
+ * are read from CONNACK; the system's description supplies the rest and takes precedence.
  */
 import type { ConnackPacket, QoS } from '@godwit/protocol';
 

@@ -13,17 +13,17 @@ export interface Sut {
   readonly url?: string;
   /** Protocol versions that it speaks. */
   readonly versions: readonly ProtocolVersion[];
-  /** For every connection that is meant to succeed. */
+  /** Credentials for every connection that should succeed. */
   readonly credentials?: { readonly username: string; readonly password?: string };
   /** For enhanced authentication; without it the cases about that do not apply. */
   readonly auth?: ScramCredentials;
-  /** What CONNACK does not tell, or tells wrongly. */
+  /** Capabilities that CONNACK omits or reports wrongly. */
   readonly capabilities: Readonly<Partial<Record<Capability, boolean>>>;
   /** Statements that it is known not to keep: id and reason, by standard. */
   readonly deviations: Readonly<Record<Standard, Readonly<Record<string, string>>>>;
 }
 
-/** Nothing is known. */
+/** The default description, for a server of which nothing is known. */
 export const unknownSut: Sut = {
   name: 'unknown',
   versions: [5, 4, 3],

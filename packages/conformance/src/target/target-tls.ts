@@ -3,6 +3,6 @@ import type { TlsClientOptions } from '@godwit/transport/node';
 
 /** How to trust a server that speaks TLS. */
 export interface TargetTls extends Pick<TlsClientOptions, 'rejectUnauthorized'> {
-  /** As of `TlsClientOptions`. */
+  /** Trusted certificates, as in `TlsClientOptions`. */
   readonly ca?: string;
 }

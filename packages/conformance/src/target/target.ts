@@ -16,6 +16,6 @@ export interface Target {
   openWebSocket?(subprotocols: readonly string[]): Promise<RawWebSocket>;
   /** Lets `ms` of virtual time pass. Without it time is real. */
   advance?(ms: number): Promise<void>;
-  /** After the last case. */
+  /** Called after the last case. */
   close?(): Promise<void>;
 }

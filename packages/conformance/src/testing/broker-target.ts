@@ -26,7 +26,7 @@ const refusal = {
 /** What a broker may be told to do without. */
 export type BrokerTargetOptions = Pick<BrokerOptions, 'limits' | 'features'>;
 
-/** A broker of its own, which knows nobody by name, and by SCRAM one user. */
+/** Creates a broker with no password users and one SCRAM user. */
 export function brokerTarget(options: BrokerTargetOptions = {}): Target {
   const clock = new VirtualClock();
   const network = new MemoryNetwork(clock.defer);

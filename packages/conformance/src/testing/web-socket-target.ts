@@ -28,7 +28,7 @@ export interface Flaw {
   /** Selects the first subprotocol that is offered, whichever. */
   readonly selectsFirst?: boolean;
   readonly takesText?: boolean;
-  /** A packet has to be a frame. */
+  /** Requires each WebSocket frame to hold exactly one packet. */
   readonly alignsFrames?: boolean;
 }
 

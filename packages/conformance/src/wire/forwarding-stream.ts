@@ -1,4 +1,4 @@
-/** A byte stream that is another one: to derive from where some of it shall be different. */
+/** A byte stream that delegates to another. Subclass it to change some of its behaviour. */
 import type { ByteStream, StreamHandlers } from '@godwit/transport';
 
 export class ForwardingStream implements ByteStream {

@@ -1,6 +1,6 @@
 /**
- * Sees the packets in one direction of a connection, right or wrong. What is no packet is seen as
- * the bytes that came, so that nothing that was sent goes unseen.
+ * Observes the valid and invalid packets in one direction of a connection. Bytes that form no
+ * packet are reported raw, so nothing is missed.
  */
 import {
   decodePacket,
@@ -14,7 +14,7 @@ const packetBytesMax = 268_435_460;
 
 /** A packet as it was sent. */
 export interface TappedPacket {
-  /** A copy. */
+  /** A copy of the packet's bytes. */
   readonly bytes: Uint8Array;
   /** Null where the bytes do not decode. */
   readonly packet: Packet | null;
@@ -22,7 +22,7 @@ export interface TappedPacket {
 
 /** What the taps of both directions of a connection share. */
 export interface TappedConnection {
-  /** From CONNECT, when it decodes; before that as the owner believes it to be. */
+  /** The version from CONNECT, or the owner's assumption until a CONNECT decodes. */
   version: ProtocolVersion;
 }
 

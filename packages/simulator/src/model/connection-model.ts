@@ -1,6 +1,6 @@
 /**
- * One connection as the broker sees it: what its client has asked, which of that was answered, and
- * that nothing is sent which MQTT forbids at that moment.
+ * Models one connection: tracks the client's requests and their answers, and checks that the broker
+ * sends nothing that MQTT forbids at that moment.
  */
 import {
   type AcknowledgementPacket,
@@ -21,10 +21,10 @@ import { never, type Published, type RetainedWrite } from './published.ts';
 import type { SessionModel } from './session-model.ts';
 import { type Request, SubscriptionModel } from './subscription-model.ts';
 
-/** By their numbers. */
+/** Packet type names, indexed by type number. */
 const packetTypeNames = ['', ...Object.keys(PacketType)];
 
-/** What happens to clients and sessions is for the whole model. */
+/** Events that a connection reports to the overall model. */
 export interface ConnectionEvents {
   /** CONNACK goes out. @returns the session that is the client's from now on */
   accepted(connection: ConnectionModel, connack: ConnackPacket): SessionModel;
@@ -33,7 +33,7 @@ export interface ConnectionEvents {
    * @param isAgain it may have been accepted on an earlier connection
    */
   acknowledged(message: Published, isAgain: boolean): void;
-  /** The connection is over. */
+  /** Event number and time of the CONNECT. */
   closed(connection: ConnectionModel): void;
 }
 
@@ -48,14 +48,14 @@ interface Inbound {
 export class ConnectionModel implements EdgeObserver {
   readonly number: number;
   connect: ConnectPacket | null;
-  /** CONNECT came as this event, at that time. */
+  /** Event number and time at which another connection took over; infinite until then. */
   connectAt: number;
   connectMs: number;
   session: SessionModel | null;
-  /** DISCONNECT of the client. */
+  /** Retained QoS 0 messages, which are never acknowledged. */
   goodbye: { reasonCode: number; expirySeconds: number | undefined } | null;
   isClosed: boolean;
-  /** Event by which another connection has the session, infinite before, and when that was. */
+  /** Messages that the broker may not have processed yet, with their arrival times. */
   outdatedAt: number;
   outdatedMs: number;
   readonly #ledger: Ledger;
@@ -100,7 +100,7 @@ export class ConnectionModel implements EdgeObserver {
     ]);
   }
 
-  /** Another connection of the same client has come: what comes here may not count. */
+  /** Whether a newer connection has taken over, so packets on this one may be ignored. */
   get isOutdated(): boolean {
     return this.outdatedAt !== never;
   }
@@ -164,14 +164,14 @@ export class ConnectionModel implements EdgeObserver {
 
   #note(way: string, packet: Packet): void {
     const id = 'packetId' in packet ? packet.packetId : '';
-    // A CONNECT has its will.
+    // The message of a CONNECT is its will.
     const message = packet.type === PacketType.connect ? packet.will : packet;
     const name = message !== undefined && 'payload' in message ? nameOf(message.payload) : '';
     const who = `${this.connect?.clientId} ${this.number}`;
     this.#ledger.note(`  ${who} ${way} ${packetTypeNames[packet.type]} ${id} ${name}`);
   }
 
-  /** What comes now may have to wait until the broker has answered something else. */
+  /** Whether new input may have to wait until the broker has answered an earlier packet. */
   get #mayBeHeld(): boolean {
     if (this.#subscribes.size > 0 || this.#unsubscribes.size > 0) return true;
     return this.connect!.protocolVersion < 5 && this.#publishes.size > 0;
@@ -219,7 +219,7 @@ export class ConnectionModel implements EdgeObserver {
     if (this.#unseen.length > 0 && !this.#mayBeHeld) this.#seen();
   }
 
-  /** The broker has looked at all that came. */
+  /** Records that the broker has processed all input so far. */
   #seen(): void {
     const nowMs = this.#ledger.wallMs();
     for (const [message, receivedMs] of this.#unseen) message.unseenMs = nowMs - receivedMs;

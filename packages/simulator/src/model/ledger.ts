@@ -5,7 +5,7 @@
 import type { PublishPacket, QoS } from '@godwit/protocol';
 import { never, type Published, RetainedBook } from './published.ts';
 
-/** More than the properties and headers of any PUBLISH here. */
+/** Upper bound on the headers and properties of any simulated PUBLISH. */
 const frameBytesMax = 60;
 
 export class Ledger {
@@ -75,7 +75,7 @@ export class Ledger {
     message.lastIn = this.now;
     message.doneAt = never;
     message.copies += 1;
-    // What is sent again may be known to the broker, whose time goes on from the first copy.
+    // The broker may recognise a resent message, so expiry counts from the first copy.
     if (expirySeconds !== undefined && message.expiresAtMs === 0) {
       message.expiresAtMs = this.wallMs() + expirySeconds * 1000;
     }
@@ -88,7 +88,7 @@ export class Ledger {
   }
 }
 
-/** '' for a removal. */
+/** The message name in a payload; '' for the removal of a retained message. */
 export function nameOf(payload: Uint8Array): string {
   const [name] = new TextDecoder().decode(payload).split(' ');
   return name;

@@ -1,7 +1,6 @@
 /**
- * What a broker has to do, and may do, for all clients together. It hears what passes at the
- * broker's edge and what befalls its process, and keeps the list of what was wrong. It shares no
- * code with the broker but the reading of packets.
+ * The reference model of what a broker must and may do. It observes all packets and process events,
+ * and lists the violations. It shares only the packet decoder with the broker.
  */
 import type { ConnackPacket, ConnectPacket } from '@godwit/protocol';
 import { type ConnectionEvents, ConnectionModel } from './connection-model.ts';
@@ -12,7 +11,7 @@ import { WillModel } from './will-model.ts';
 
 /** The broker's deadlines are in whole seconds. */
 const slackMs = 2000;
-/** After so long without trouble all that was to be written has been. */
+/** After this long without disk trouble, all pending writes are durable. */
 const settledMs = 3000;
 const endless = 0xffffffff;
 
@@ -20,9 +19,9 @@ interface ClientModel {
   readonly clientId: string;
   session: SessionModel | null;
   connection: ConnectionModel | null;
-  /** A session of before has ended then, and a crash may bring it back for a while. */
+  /** When the previous session ended. A crash soon afterwards may bring it back. */
   endedMs: number;
-  /** A crash has undone what nobody was sure of: it may or may not have a session. */
+  /** True if a crash has left it uncertain whether the client has a session. */
   isVague: boolean;
   readonly wills: WillModel[];
 }
@@ -103,15 +102,15 @@ export class Model implements ConnectionEvents {
       this.#resumedWills(client, nowMs);
     } else {
       if (before !== null) this.#end(client, before, nowMs);
-      // What nobody was sure of is over now, too.
+      // Any uncertain earlier session ends now too.
       if (client.isVague) client.endedMs = nowMs;
       session = new SessionModel(client.clientId, ledger.now, nowMs, expirySeconds);
       session.isVague = isSilent && expected === 'either';
-      // Whether its old will is off or due is not said either.
+      // It is also unknown whether the old will is cancelled or due.
       if (session.isVague) for (const will of client.wills) will.isOver = true;
       client.session = session;
     }
-    // What a crash has left of it may end at another time than it was to.
+    // After a crash, the recovered session may have a different expiry.
     if (session.expirySeconds !== expirySeconds || client.isVague) session.changedMs = nowMs;
     client.isVague = false;
     session.expirySeconds = expirySeconds;
@@ -194,13 +193,13 @@ export class Model implements ConnectionEvents {
         will.isOver = true;
         for (const other of this.#clients.values()) this.#owe(other, will.message, true);
       }
-      // What is settled for good need not be looked at again.
+      // Drop old wills that are finished.
       const settled = client.wills.findIndex(will => !will.isOver);
       if (settled > 8) client.wills.splice(0, settled - 8);
     }
   }
 
-  /** Everything had time to arrive, and every client took all it was given. */
+  /** Runs the final checks, after all messages have had time to arrive and be read. */
   finish(): void {
     const nowMs = this.ledger.wallMs();
     for (const { clientId, session, connection } of this.#clients.values()) {
@@ -278,7 +277,7 @@ export class Model implements ConnectionEvents {
 
   #blur(session: SessionModel): void {
     session.isVague = true;
-    // It has come back: so it is on record, and perhaps another than the last that was seen.
+    // The session was resumed, so it is stored; it may not be the last session seen.
     session.isDurable = true;
     session.due.clear();
   }
@@ -288,7 +287,7 @@ export class Model implements ConnectionEvents {
     if (session.endedAt === never) session.endedAt = this.ledger.now;
     this.ledger.reassignments += 1;
     session.due.clear();
-    // The end of the session is the end of the wait.
+    // The end of the session ends the will delay.
     for (const will of client.wills) {
       if (!will.isOver && will.dueMs !== never) will.await(nowMs, 0);
     }
@@ -317,7 +316,7 @@ export class Model implements ConnectionEvents {
   #resumedWills(client: ClientModel, nowMs: number): void {
     for (const will of client.wills) {
       if (will.isOver) continue;
-      // Close to its time nobody can say which was first.
+      // Near the will's deadline, either order of events is allowed.
       if (will.fromMs > nowMs) will.discard(nowMs);
       else if (nowMs < will.dueMs + slackMs) will.isOver = true;
     }
@@ -343,7 +342,7 @@ export class Model implements ConnectionEvents {
     const sizeMax = connection?.connect?.properties?.maximumPacketSize ?? never;
     if (message.sizeMax > (isAgain ? session.sizeLeast : sizeMax)) return;
     const { isSure, qosMin, shares } = session.entitlement(message);
-    // Which copy a session got that is in a shared subscription too, nobody can tell.
+    // With a shared subscription too, the model cannot tell which copy the session got.
     if (isSure && shares === 0 && qosMin > 0) session.due.add(message);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * What the broker sends to one client on one connection, PUBLISH and PUBREL: whether it may send
- * that, to this session, now, in this order, that often.
+ * Checks each PUBLISH and PUBREL that the broker sends on one connection: the receiver, the time,
+ * the order and the number of copies.
  */
 import type { AcknowledgementPacket, PublishPacket } from '@godwit/protocol';
 import type { Ledger } from './ledger.ts';
@@ -8,13 +8,13 @@ import { never, type Published } from './published.ts';
 import type { Flight, SessionModel } from './session-model.ts';
 import type { Entitlement } from './subscription-model.ts';
 
-/** What holds for the connection. */
+/** The parameters of the connection. */
 export interface Terms {
   /** Number of the connection. */
   readonly connection: number;
   readonly version: 3 | 4 | 5;
   readonly receiveMaximum: number;
-  /** CONNACK went out as this event. */
+  /** Event number of the CONNACK. */
   readonly openedAt: number;
   readonly isResumed: boolean;
 }
@@ -84,7 +84,10 @@ export class OutboundCheck {
     }
   }
 
-  /** @returns false when it is sent again */
+  /**
+   * Records a PUBLISH as in flight.
+   * @returns false if it is a retransmission
+   */
   #takeOff(packet: PublishPacket, message: Published | null): boolean {
     const { packetId, qos, dup } = packet;
     const { connection, receiveMaximum } = this.#terms;
@@ -129,7 +132,7 @@ export class OutboundCheck {
     return true;
   }
 
-  /** It is sent for the first time, or once more with another identifier. */
+  /** Checks a message that is sent for the first time, or again with a new identifier. */
   #entitled(packet: PublishPacket, message: Published, heldMs: number): void {
     const { retain, qos } = packet;
     const session = this.#session;
@@ -164,7 +167,7 @@ export class OutboundCheck {
   #asWanted(packet: PublishPacket, { own, qosLowest, qosMax }: Entitlement): void {
     const { qos, properties } = packet;
     const identifiers = properties?.subscriptionIdentifiers ?? [];
-    // Before 5.0 none are told.
+    // Subscription Identifiers do not exist before 5.0.
     const isTold = this.#terms.version === 5;
     const copy = isTold
       ? own?.find(one => one.identifiers.join() === identifiers.join())
@@ -178,7 +181,7 @@ export class OutboundCheck {
 
   #inTime(packet: PublishPacket, message: Published, heldMs: number): void {
     const { expiresAtMs, copies, unseenMs } = message;
-    // Each copy has its own time.
+    // Each copy has its own expiry time.
     if (expiresAtMs === 0 || copies > 1) return;
     const leftMs = expiresAtMs - this.#ledger.wallMs();
     const waitedMs = heldMs + unseenMs;

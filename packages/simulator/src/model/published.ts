@@ -13,25 +13,25 @@ export interface Published {
   readonly topic: string;
   readonly qos: QoS;
   readonly retain: boolean;
-  /** Client identifier. */
+  /** The publisher's client identifier. */
   readonly publisher: string;
   readonly isWill: boolean;
-  /** By the first copy that the broker was given; 0: never. */
+  /** Expiry time, counted from the first copy that the broker received; 0: never. */
   expiresAtMs: number;
-  /** So much later its time may have begun, for the broker had not looked at it before. */
+  /** How much later the expiry interval may have started, because processing was delayed. */
   unseenMs: number;
-  /** Bytes of a PUBLISH that has it, at most. */
+  /** Upper bound on the size of a PUBLISH with this message, in bytes. */
   readonly sizeMax: number;
-  /** First and last time that the broker was given it. */
+  /** Event numbers of the first and last time that the broker received the message. */
   firstIn: number;
   lastIn: number;
-  /** It has been accepted by then. */
+  /** Event number by which the message was accepted. */
   doneAt: number;
-  /** Times that the broker was given it. */
+  /** How often the broker received the message. */
   copies: number;
-  /** Sessions of its publisher in which the broker was given it. */
+  /** The publisher's sessions in which the broker received the message. */
   readonly origins: Set<object>;
-  /** A will that is off: it must not be seen any more. */
+  /** True for a cancelled will, which must not be delivered. */
   isOff: boolean;
 }
 
@@ -40,9 +40,9 @@ export interface RetainedWrite {
   /** Null: removal. */
   readonly message: Published | null;
   readonly from: number;
-  /** It has been done by then, or never will be. */
+  /** Event number by which the write has happened, if it ever does. */
   overAt: number;
-  /** It has been done by then, for good. */
+  /** Event number by which the write has certainly and permanently happened. */
   sureAt: number;
 }
 
@@ -71,7 +71,7 @@ export class RetainedBook {
     if (write !== undefined) write.sureAt = Math.min(write.sureAt, now);
   }
 
-  /** The broker has refused it. */
+  /** Removes a write that the broker refused. */
   remove(topic: string, write: RetainedWrite): void {
     const writes = this.#writes.get(topic) ?? [];
     this.#writes.set(

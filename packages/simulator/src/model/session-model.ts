@@ -13,7 +13,7 @@ export interface Flight {
   connection: number;
   /** The client's answer has come; with QoS 2, PUBREC. */
   isReceived: boolean;
-  /** That answer may never have been looked at. */
+  /** True if the broker may never have processed the client's answer. */
   isHeld: boolean;
   /** With QoS 2, PUBREL has gone out. */
   isReleased: boolean;
@@ -23,10 +23,10 @@ export interface Flight {
   crashes: number;
 }
 
-/** How often one message was begun for the session. */
+/** Counts the deliveries of one message that were started for the session. */
 interface Begun {
   count: number;
-  /** Of these, with QoS 2. */
+  /** Number of deliveries started with QoS 2. */
   exact: number;
   crashes: number;
 }
@@ -35,26 +35,26 @@ export class SessionModel {
   readonly clientId: string;
   readonly startedAt: number;
   readonly startedMs: number;
-  /** It outlives its connection, and the broker. */
+  /** Whether the session outlives its connection and a broker restart. */
   isDurable: boolean;
   readonly subscriptions: SubscriptionModel[];
-  /** By packet identifier. */
+  /** Outgoing QoS 1 and 2 messages, by packet identifier. */
   readonly flights: Map<number, Flight>;
-  /** What it must be given yet. */
+  /** Messages that the session must still receive. */
   readonly due: Set<Published>;
-  /** Names of the messages that its client has answered for. */
+  /** Names of the messages that the client has acknowledged. */
   readonly got: Set<string>;
-  /** Nobody can say for sure what the broker knows of it: less is asked of it. */
+  /** True if the broker's state of the session is uncertain, which relaxes the checks. */
   isVague: boolean;
   /** The lowest Maximum Packet Size of its connections, infinite where none had one. */
   sizeLeast: number;
-  /** Seconds. */
+  /** The Session Expiry Interval. */
   expirySeconds: number;
-  /** Between these it ends, if its client stays away; infinite while connected. */
+  /** Earliest and latest end of the session if the client stays away; infinite while connected. */
   endsFromMs: number;
   endsByMs: number;
   endedAt: number;
-  /** When it will end was last changed then: for a while a crash may undo that. */
+  /** When the session's expiry last changed. A crash soon afterwards may undo the change. */
   changedMs: number;
   readonly #begun: Map<string, Begun>;
   /** Order of the last message begun, by publisher, topic and QoS. */
@@ -88,7 +88,7 @@ export class SessionModel {
   unreleased(crashes: number, mayDrop: boolean): number[] {
     const owed = [...this.flights].filter(([, flight]) => {
       const { message, qos, isReceived, isReleased, isOver } = flight;
-      // What a crash has forgotten of it waits again: then it may expire, or be given up.
+      // A crash may requeue the message, which can then expire or be dropped.
       const mayBeGone = flight.crashes !== crashes && (mayDrop || message?.expiresAtMs !== 0);
       return qos === 2 && isReceived && !isReleased && !isOver && !mayBeGone;
     });
@@ -104,7 +104,7 @@ export class SessionModel {
     return this.subscriptions.findLast(one => one.filter === filter && one.leavingAt === never);
   }
 
-  /** SUBSCRIBEs since when `message` may have come because it was retained. */
+  /** Event numbers of the SUBSCRIBEs that may have delivered `message` as a retained message. */
   feeds(message: Published): number[] {
     return this.subscriptions
       .filter(one => !one.isShared && one.matches(message.topic))
@@ -113,15 +113,16 @@ export class SessionModel {
       .map(({ from }) => from);
   }
 
-  /** Whether some of the message has gone out before. */
+  /** Whether any copy of the message has been sent. */
   hasBegun(message: Published): boolean {
     return this.#begun.has(message.name);
   }
 
   /**
-   * A message goes out that is not in flight.
+   * Counts a new delivery of a message.
    * @param crashes how often the broker has crashed
-   * @returns how often that was; before the last crash only with QoS 2, and only if it is now
+   * @returns the number of deliveries; those before the last crash count only if both they and this
+   * one use QoS 2
    */
   begin(message: Published, qos: number, crashes: number): number {
     const begun = this.#begun.get(message.name) ?? { count: 0, exact: 0, crashes };

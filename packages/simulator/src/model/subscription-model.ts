@@ -8,11 +8,11 @@ export interface Request {
   readonly noLocal: boolean;
   readonly retainAsPublished: boolean;
   readonly retainHandling: 0 | 1 | 2;
-  /** 0 for none. */
+  /** The Subscription Identifier; 0: none. */
   readonly identifier: number;
-  /** The broker was given it. */
+  /** Event number of the SUBSCRIBE. */
   readonly from: number;
-  /** SUBACK has granted it. */
+  /** Event number of the SUBACK that granted the request. */
   grantedAt: number;
 }
 
@@ -21,9 +21,11 @@ export class SubscriptionModel {
   readonly filter: string;
   readonly isShared: boolean;
   readonly requests: Request[];
-  /** UNSUBSCRIBE has come, or a renewal was refused: it may be over. */
+  /**
+   * Event number of an UNSUBSCRIBE or refused renewal, after which the subscription may be gone.
+   */
   leavingAt: number;
-  /** UNSUBACK has gone. */
+  /** Event number of the UNSUBACK. */
   goneAt: number;
   readonly #filter: string;
 
@@ -62,26 +64,26 @@ export class SubscriptionModel {
 
 /** A copy of a message, for all subscriptions of a session that have one identifier. */
 export interface Copy {
-  /** Of each of them; none where that is 0. */
+  /** The identifier of each matching subscription, leaving out 0. */
   readonly identifiers: number[];
   qosMin: number;
   qosMax: number;
 }
 
-/** What a message may, and has to, come to a session with. */
+/** How a message may, and must, be delivered to a session. */
 export interface Entitlement {
   /** Copies that may come, not counting those of shared subscriptions. */
   readonly copies: number;
   /** Shared subscriptions that may bring it. */
   readonly shares: number;
-  /** At least one copy comes with that. */
+  /** At least one copy must have this QoS. */
   readonly qosMin: number;
-  /** Of any copy. */
+  /** Lowest and highest QoS that any copy may have. */
   readonly qosLowest: number;
   readonly qosMax: number;
-  /** What those copies are, where that is certain; null where it is not. */
+  /** The copies from unshared subscriptions; null if they are uncertain. */
   readonly own: readonly Copy[] | null;
-  /** It has to come: a subscription of its own was there all the time. */
+  /** Whether delivery is required, because an unshared subscription existed throughout. */
   readonly isSure: boolean;
 }
 

@@ -6,13 +6,13 @@ export class WillModel {
   readonly message: Published;
   readonly session: SessionModel;
   readonly delaySeconds: number;
-  /** Of the last thing that happened to it: what a crash may undo for a while. */
+  /** When the will's state last changed. A crash soon afterwards may undo the change. */
   changedMs: number;
-  /** Its connection is over, and it is published by then; infinite before. */
+  /** Deadline for publishing the will; infinite while its connection is open. */
   dueMs: number;
-  /** It may be published from then on. */
+  /** Earliest time at which the will may be published. */
   fromMs: number;
-  /** It has been published, or taken back. */
+  /** Whether the will has been published or cancelled. */
   isOver: boolean;
 
   constructor(message: Published, session: SessionModel, delaySeconds: number, nowMs: number) {
@@ -25,7 +25,7 @@ export class WillModel {
     this.isOver = false;
   }
 
-  /** Its connection is over without a goodbye, at that time. */
+  /** Starts the will delay: the connection ended abnormally at `nowMs`. */
   await(nowMs: number, expirySeconds: number): void {
     this.dueMs = nowMs + Math.min(this.delaySeconds, expirySeconds) * 1000;
     // After a crash the broker may still know of an earlier time.
@@ -33,7 +33,7 @@ export class WillModel {
     this.changedMs = nowMs;
   }
 
-  /** It is taken back. */
+  /** Cancels the will. */
   discard(nowMs: number): void {
     this.message.isOff = true;
     this.isOver = true;
@@ -47,7 +47,7 @@ export class WillModel {
     if (this.isOver && isSettled) return;
     // A will that was taken back may be published after all, but no will is published twice.
     this.message.isOff = false;
-    // Without its record nobody has to know of it.
+    // A will that may not have been stored need not be published.
     this.isOver = !isSettled;
     this.dueMs = Number.POSITIVE_INFINITY;
   }

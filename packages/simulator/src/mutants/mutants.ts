@@ -1,6 +1,6 @@
 /**
- * Deliberate faults, each one that a broker or an engine could have: the proof that the model would
- * see it. They stand between the broker and its world; the broker itself is as it is.
+ * Deliberate, realistic faults of a broker or engine, which prove that the model detects them. They
+ * wrap the broker's environment; the broker itself is unchanged.
  */
 import { PacketType } from '@godwit/protocol';
 import type { Fault } from '../world/life.ts';

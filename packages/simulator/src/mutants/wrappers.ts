@@ -32,7 +32,7 @@ export function withPorts(engine: Engine, ports: Partial<Ports>): Engine {
   };
 }
 
-/** The table, which takes only those puts that `isKept` says, and says yes to the others too. */
+/** Wraps a table so that it acknowledges all puts but stores only those that `isKept` accepts. */
 export function forgetfulTable(
   table: Table,
   isKept: (key: string, bytes: Uint8Array | null) => boolean,

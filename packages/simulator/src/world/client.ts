@@ -52,14 +52,14 @@ export class Client {
   readonly #random: SeededRandom;
   readonly #trace: (what: string) => void;
   #stream: ByteStream | null;
-  /** Counts connections: what was planned on an earlier one is off. */
+  /** Connection counter. Actions planned on an earlier connection are cancelled. */
   #connection: number;
   #nextId: number;
   readonly #outgoingMax: number;
   readonly #outgoing: Map<number, Outgoing>;
   /** Requests that wait for their answer. */
   readonly #requests: Set<number>;
-  /** Of PUBLISHes and PUBRELs that were not answered yet on this connection. */
+  /** Pending answers to PUBLISH and PUBREL packets on this connection. */
   readonly #unanswered: Set<() => void>;
 
   constructor({ clientId, clock, random, outgoingMax, trace }: ClientOptions) {
@@ -130,7 +130,7 @@ export class Client {
     this.#send(make(packetId));
   }
 
-  /** Says goodbye. */
+  /** Sends DISCONNECT. */
   disconnect(reasonCode: 0 | 4, sessionExpiryInterval: number | undefined): void {
     const properties = this.version === 5 ? { sessionExpiryInterval } : undefined;
     this.#send({ type: PacketType.disconnect, reasonCode, properties });
@@ -138,7 +138,7 @@ export class Client {
     this.#leave();
   }
 
-  /** Goes without a word. */
+  /** Closes without DISCONNECT. */
   cut(): void {
     this.#stream?.destroy();
     this.#leave();
@@ -152,7 +152,7 @@ export class Client {
     this.#stream?.resume();
   }
 
-  /** Answers all that it has not, at once and from now on. */
+  /** Sends all pending answers, and answers at once from now on. */
   behave(): void {
     this.habits.ackDelayMsMax = 0;
     this.habits.neverChance = 0;
@@ -241,7 +241,7 @@ export class Client {
     return this.#nextId;
   }
 
-  /** The session is new. */
+  /** Drops the client's state when a new session begins. */
   #forget(): void {
     this.#outgoing.clear();
     this.filters.clear();

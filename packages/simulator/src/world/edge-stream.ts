@@ -22,9 +22,9 @@ export class EdgeStream implements ByteStream {
   /** Writes that were not taken over yet; they began together. */
   #writing = 0;
   #writtenMs = 0;
-  /** What they consist of may have waited since then: for those before them. */
+  /** Since when the data of the current writes may have waited behind earlier writes. */
   #sinceMs = 0;
-  /** Those before have just been taken over. */
+  /** True right after the earlier writes have completed. */
   #isNext = false;
 
   constructor(stream: ByteStream, observer: EdgeObserver, wallMs: () => number) {
