@@ -142,6 +142,8 @@ export interface TopicLevel {
   readonly message: (RetainedSummary & { readonly previewBase64: string }) | null;
   /** Topics further down that have a retained message, counted to 1,000. */
   readonly below: number;
+  /** The message further down, if there is exactly one. */
+  readonly only?: TopicLevel['message'];
 }
 
 /** Clients that share a subscription. */

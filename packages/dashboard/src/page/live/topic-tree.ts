@@ -10,6 +10,9 @@ import type { Pulse } from './pulse.ts';
 /** Names that are fetched of a level at a time. */
 const namesOfPage = 200;
 
+/** Sorts `room2` before `room10`. */
+const naturalOrder = new Intl.Collator('en', { numeric: true });
+
 interface Branch {
   readonly levels: readonly TopicLevel[];
   /** Offset of what is not fetched yet; null for nothing. */
@@ -68,7 +71,12 @@ export class TopicTree {
     // A topic may begin with `/`: then its first level is empty, and not the top.
     const asked = prefix === '' ? undefined : prefix.slice(0, -1) || null;
     try {
-      const { items, next } = await api.topics({ prefix: asked, offset, limit: namesOfPage });
+      const { items, next } = await api.topics({
+        prefix: asked,
+        offset,
+        limit: namesOfPage,
+        leaves: true,
+      });
       const levels = offset === 0 ? items : [...(known?.levels ?? []), ...items];
       this.#branches.value = new Map(this.#branches.peek()).set(prefix, { levels, next });
       this.#error.value = undefined;
@@ -96,8 +104,7 @@ export class TopicTree {
   #levels(prefix: string, retained: readonly TopicLevel[]): readonly TopicLevel[] {
     const known = new Set(retained.map(({ name }) => name));
     const others = this.#pulse.after(prefix).filter(name => !known.has(name));
-    if (others.length === 0) return retained;
     const passing = others.map(name => ({ name, message: null, below: 0 }));
-    return [...retained, ...passing].sort((a, b) => (a.name < b.name ? -1 : 1));
+    return [...retained, ...passing].sort((a, b) => naturalOrder.compare(a.name, b.name));
   }
 }

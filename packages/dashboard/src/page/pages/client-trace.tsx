@@ -22,9 +22,9 @@ export function ClientTrace({ id }: { readonly id: string }) {
   useStream(
     on ? apiUrl('/trace', { clientId: id, packets: packetsMax }) : undefined,
     ['received', 'sent'],
-    data => {
+    (data, direction) => {
       const number = (packets.value[0]?.number ?? 0) + 1;
-      const traced = { ...data, number } as Traced;
+      const traced = { ...data, direction, number } as Traced;
       packets.value = [traced, ...packets.value].slice(0, shownMax);
     },
     () => {

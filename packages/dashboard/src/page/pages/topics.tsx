@@ -99,6 +99,7 @@ function Level({ path, depth, level, tree, pulse }: LevelProps) {
   const shown = name || '(empty)';
   const isParent = below > 0 || pulse.after(prefix).length > 0;
   const isTopic = message !== null || pulse.of(path)?.payload !== undefined;
+  const leaf = isOpen || isTopic ? undefined : onlyLeaf(path, level, pulse);
   return (
     <tr>
       <td style={{ '--depth': depth }}>
@@ -114,10 +115,29 @@ function Level({ path, depth, level, tree, pulse }: LevelProps) {
           </button>
         )}
         {isTopic && <a href={linkTo('/topic', { name: path })}>{isParent ? 'value' : shown}</a>}
+        {leaf !== undefined && (
+          <a href={linkTo('/topic', { name: leaf })}>{leaf.slice(path.length)}</a>
+        )}
       </td>
-      <Now path={path} message={message} total={below} pulse={pulse} />
+      <Now
+        path={leaf ?? path}
+        message={leaf === undefined ? message : (level.only ?? null)}
+        total={below}
+        pulse={pulse}
+      />
     </tr>
   );
+}
+
+/** The topic below `path`, retained or live, if there is exactly one. */
+function onlyLeaf(path: string, { below, only }: TopicLevel, pulse: Pulse): string | undefined {
+  let live = path;
+  for (let names = pulse.after(`${live}/`); names.length > 0; names = pulse.after(`${live}/`)) {
+    if (names.length > 1 || pulse.of(live)?.payload !== undefined) return undefined;
+    live += `/${names[0]}`;
+  }
+  if (live === path) return only?.topic;
+  return below === 0 || only?.topic === live ? live : undefined;
 }
 
 interface NowProps {

@@ -9,7 +9,7 @@ export function Alarms() {
   return (
     <ul class="alarms" aria-label="Alarms">
       {value.map(({ name, severity, message }) => (
-        <li key={name} class={severity}>
+        <li key={`${name} ${message}`} class={severity}>
           <Icon name="warning" />
           {message}
         </li>
