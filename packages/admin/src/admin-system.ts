@@ -1,6 +1,8 @@
 /** What an admin listener is about, as the program around the broker hands it in. */
+
 import type { Broker, Hooks } from '@godwit/broker';
 import type { Clock } from '@godwit/runtime';
+import type { CertificateInfo } from './certificates.ts';
 import type { ClusterView } from './cluster-view.ts';
 import type { Configuration } from './configuration.ts';
 import type { Explanation, Question } from './explanation.ts';
@@ -65,6 +67,10 @@ export interface AdminSystem {
   explain(question: Question): Promise<Explanation>;
   /** What is wrong now that somebody has to mend, as a certificate that cannot be read: for people. */
   faults(): readonly string[];
+  /** The certificates that the listeners use. */
+  certificates?(): readonly CertificateInfo[];
+  /** Whether changes of alarms are published to `$SYS/alarms`. */
+  publishesAlarms?(): boolean;
   /** Null while the server has no flows. */
   flows?(): FlowControl | null;
   /** Flows are configured, but the server has not loaded them yet. */

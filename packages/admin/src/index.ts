@@ -1,5 +1,6 @@
 export { type AdminAccess, AdminHandler, type AdminOptions, AdminServer } from './admin-server.ts';
 export type { AccessRule, AdminSystem, Observer } from './admin-system.ts';
+export { type CertificateInfo, certificateAlarms } from './certificates.ts';
 export type {
   ClusterNodeStatus,
   ClusterStatus,

@@ -2,6 +2,7 @@
  * The broker's public API. A broker speaks MQTT on the byte streams that it is given. It opens no
  * socket or file itself, and its clock can be injected.
  */
+
 import type { ByteStream } from '@godwit/transport';
 import { type Ban, type BanKind, type BanRequest, banMatcher } from './admission/bans.ts';
 import { Entrance, type EntranceOptions } from './admission/entrance.ts';
@@ -12,6 +13,7 @@ import { checkHooks } from './hooks/check-hooks.ts';
 import type { ClientInfo } from './hooks/hook-types.ts';
 import type { AccessHooks } from './hooks/hooks.ts';
 import { Inspector } from './inspect/inspector.ts';
+import { type ClientTraffic, measureTraffic, type TrafficQuery } from './inspect/traffic.ts';
 import { ConnectionTable } from './lifecycle/connection-table.ts';
 import { Lifecycle } from './lifecycle/lifecycle.ts';
 import type { Load } from './load/load-monitor.ts';
@@ -33,7 +35,9 @@ import { LocalPublisher } from './publishing/local-publisher.ts';
 import { type PublishedDurably, publishDurably } from './publishing/publish-durably.ts';
 import type { Reader, Readers } from './reader/reader.ts';
 import { ReaderTable } from './reader/reader-table.ts';
+import type { RefusalLog } from './refusals/refusal-log.ts';
 import { type AckLevel, checkAckLevel, checkQuorum } from './settings/ack-level.ts';
+import type { ClientLimitRule } from './settings/client-limits.ts';
 import type { Features } from './settings/features.ts';
 import { fixedLimits, type Limits, resolveLimits } from './settings/limits.ts';
 import type { Tracer } from './trace/tracer.ts';
@@ -182,8 +186,8 @@ export class Broker {
   }
 
   /**
-   * Changes limits while the broker runs. Nothing that already exceeds a new limit is removed. Some
-   * limits apply only to new connections.
+   * Changes limits while the broker runs. Nothing that already exceeds a new limit is removed. Limits
+   * that CONNACK announces apply only to new connections.
    *
    * @throws RangeError if a name is unknown or in `fixedLimits`, or a value is out of range
    */
@@ -193,6 +197,34 @@ export class Broker {
     if (fixed !== undefined) throw new RangeError(`limits.${fixed}: holds until the broker ends`);
     Object.assign(this.limits, changed);
     this.#context.durability?.shares.configure(limits);
+    this.#clients.limitConnected();
+  }
+
+  /** The rules of the last {@link setClientLimits}. */
+  get clientLimits(): readonly ClientLimitRule[] {
+    return this.#context.clientLimits.rules;
+  }
+
+  /**
+   * Replaces the limits of single clients, users and groups, with immediate effect. Call it after
+   * {@link start} to cover stored sessions. A client's groups are the array `identity.groups`.
+   * @throws RangeError for an invalid rule; nothing changes then
+   */
+  setClientLimits(rules: readonly ClientLimitRule[]): void {
+    if (rules.length === 0 && this.clientLimits.length === 0) return;
+    this.#context.clientLimits.replace(rules);
+    this.#clients.limitConnected();
+    this.#clients.limitOffline();
+  }
+
+  /** Recent refusals, forced disconnects and dropped messages, with their causes. */
+  get refusals(): RefusalLog {
+    return this.#context.refusals;
+  }
+
+  /** Measures the connected clients for one second, and returns the busiest. */
+  traffic(query: TrafficQuery): Promise<ClientTraffic[]> {
+    return measureTraffic(this.#connections.all, this.#context.clock, query);
   }
 
   /**

@@ -2,6 +2,7 @@
  * Builds the parts of a broker and joins them in one object. Each folder declares its own narrow
  * interface for the parts that it needs, and this object satisfies all of them.
  */
+
 import { isThenable, type Random, systemClock, systemRandom } from '@godwit/runtime';
 import type { HttpRequest } from '@godwit/transport';
 import { Admission } from './admission/admission.ts';
@@ -21,6 +22,7 @@ import type { BrokerOptions } from './options/broker-options.ts';
 import { Flusher } from './output/flusher.ts';
 import { OutboundBudget } from './output/outbound-budget.ts';
 import { SlabPool } from './output/slab-pool.ts';
+import { RefusalLog } from './refusals/refusal-log.ts';
 import { Retained } from './retained/retained.ts';
 import { QueueGate } from './routing/queue-gate.ts';
 import { Router } from './routing/router.ts';
@@ -30,11 +32,13 @@ import type { Session } from './session/session.ts';
 import { type SessionTakeover, sessionTakeovers } from './session/session-owner.ts';
 import { SessionTable } from './session/session-table.ts';
 import { ackRules } from './settings/ack-level.ts';
+import { ClientLimitTable } from './settings/client-limits.ts';
 import { type Features, resolveFeatures } from './settings/features.ts';
 import { type Limits, resolveLimits } from './settings/limits.ts';
 import { type QueueFullPolicy, queueFullPolicies } from './settings/queue-full-policy.ts';
 import { SteadyClock } from './time/steady-clock.ts';
 import { TimerWheel } from './time/timer-wheel.ts';
+import { shownUsername } from './trace/packet-text.ts';
 
 /** Only `Broker` sees this type. */
 export interface BrokerParts {
@@ -49,6 +53,8 @@ export interface BrokerParts {
   /** The HTTP request of each WebSocket connection, until its CONNECT arrives. */
   readonly httpRequests: WeakMap<object, HttpRequest>;
   readonly metrics: Metrics;
+  readonly refusals: RefusalLog;
+  readonly clientLimits: ClientLimitTable;
   readonly received: MessageCounts;
   readonly sent: MessageCounts;
   readonly latencies: Latencies;
@@ -102,6 +108,8 @@ export function newContext(options: BrokerOptions): BrokerParts {
     hookRunner,
     httpRequests: new WeakMap(),
     metrics,
+    refusals: new RefusalLog(options.clock ?? systemClock, shownUsername),
+    clientLimits: new ClientLimitTable(),
     received: new MessageCounts(),
     sent: new MessageCounts(),
     latencies,

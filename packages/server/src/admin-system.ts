@@ -1,5 +1,11 @@
 /** A server as its admin listener sees it. */
-import type { AccessRule, AdminSystem, Configuration, FlowControl } from '@godwit/admin';
+import type {
+  AccessRule,
+  AdminSystem,
+  CertificateInfo,
+  Configuration,
+  FlowControl,
+} from '@godwit/admin';
 import type { AclRule } from '@godwit/auth';
 import type { Limits } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
@@ -20,6 +26,7 @@ export interface Administered extends Pick<AdminSystem, 'broker' | 'users' | 'ex
   readonly observers: Observers;
   readonly metrics: ServerMetrics;
   readonly urls: readonly string[];
+  readonly certificates: readonly CertificateInfo[];
   readonly isNative: boolean;
   readonly faults: readonly string[];
   readonly engineStats: Readonly<Record<string, number>> | null;
@@ -40,6 +47,8 @@ export function adminSystem(server: Administered): AdminSystem {
     isNative: () => server.isNative,
     flows: () => server.flows,
     areFlowsLoading: () => Boolean(server.config.flows?.length) && !server.flows?.list().length,
+    certificates: () => server.certificates,
+    publishesAlarms: () => server.config.sys.alarms === true,
     faults: () => server.faults,
     engineStats: () => server.engineStats,
     serverStats: () => ({ ...server.metrics }),

@@ -1,4 +1,8 @@
 /** The listeners of a server: opened, changed and closed as its configuration says. */
+
+import type { CertificateInfo } from '@godwit/admin';
+import type { RefusalLog } from '@godwit/broker';
+import { systemClock } from '@godwit/runtime';
 import type { ByteStream } from '@godwit/transport';
 import type { ListenerConfig } from './config/config.ts';
 import type { FileWatch } from './file-watch.ts';
@@ -10,6 +14,8 @@ import type { ServerMetrics } from './server-metrics.ts';
 
 /** Serves the connections that listeners accept, or passes them on to another node. */
 export interface ConnectionTarget {
+  /** Records failed handshakes. */
+  readonly broker?: { readonly refusals: RefusalLog };
   /** Called once per listener. @returns the function that takes its connections */
   entrance(listener: ListenerConfig): (stream: ByteStream) => void;
 }
@@ -51,12 +57,34 @@ export class Listeners {
   async open(config: ListenerConfig): Promise<void> {
     const { target, log, metrics, rereads } = this.#parts;
     const onStream = target.entrance(config);
-    const listener = await openListener(config, log, metrics, onStream).catch(cause => {
-      throw new ListenError(config, cause);
-    });
+    const onHandshakeError = (error: Error & { reason?: string }, remoteAddress: string): void => {
+      const client = { clientId: '', remoteAddress };
+      const detail = `${config.type}: ${error.reason ?? error.message}`;
+      target.broker?.refusals.note(client, { cause: 'handshake', detail });
+      target.broker?.refusals.add('connect', 'handshake', client);
+    };
+    const listener = await openListener(config, log, metrics, onStream, onHandshakeError).catch(
+      cause => {
+        throw new ListenError(config, cause);
+      },
+    );
     const watch = rereads.watch(listener.files, () => this.#reload(listener));
     this.#open = [...this.#open, { ...listener, config, watch }];
     log.debug('listening', { url: listener.url });
+    this.#warnOfExpired(listener);
+  }
+
+  /** The certificates in use, one for each file. */
+  get certificates(): readonly CertificateInfo[] {
+    const all = this.#open.flatMap(listener => listener.certificates?.() ?? []);
+    return [...new Map(all.map(one => [one.file, one])).values()];
+  }
+
+  #warnOfExpired({ url, certificates }: OpenListener): void {
+    for (const { file, expiresAtMs } of certificates?.() ?? []) {
+      if (expiresAtMs < systemClock.wallMs())
+        this.#parts.log.error('the certificate has expired', { url, file });
+    }
   }
 
   /** Closes those that are not wanted any more, then opens those that are new. Logs how it went. */
@@ -103,7 +131,8 @@ export class Listeners {
     await Promise.all(this.#open.map(listener => listener.close()));
   }
 
-  async #reload({ url, reload }: OpenListener): Promise<void> {
+  async #reload(listener: OpenListener): Promise<void> {
+    const { url, reload } = listener;
     if (reload === null) return;
     const { log, metrics, faults } = this.#parts;
     try {
@@ -111,6 +140,7 @@ export class Listeners {
       metrics.certificateReloads += 1;
       faults.delete(url);
       log.info('certificates were read again', { url });
+      this.#warnOfExpired(listener);
     } catch (error) {
       metrics.certificateReloadsFailed += 1;
       const message = error instanceof Error ? error.message : String(error);

@@ -1,5 +1,7 @@
 /** Opens the listener that a piece of configuration asks for, whatever its type. */
+
 import { resolve } from 'node:path';
+import type { CertificateInfo } from '@godwit/admin';
 import type { ByteStream } from '@godwit/transport';
 import {
   listenUnix,
@@ -21,6 +23,8 @@ export interface OpenListener {
   /** TCP is carried by what is compiled for this system; undefined where that cannot be. */
   readonly isNative?: boolean;
   close(): Promise<void>;
+  /** The certificates in use; absent without TLS. */
+  readonly certificates?: () => readonly CertificateInfo[];
   /** Its certificates and lists; empty where it has none. */
   readonly files: readonly string[];
   /**
@@ -41,6 +45,7 @@ export async function openListener(
   log: Log,
   metrics: ServerMetrics,
   onStream: (stream: ByteStream) => void,
+  onHandshakeError?: Handlers['onHandshakeError'],
 ): Promise<OpenListener> {
   const { type } = config;
   const often = new FrequentLog(log);
@@ -51,6 +56,7 @@ export async function openListener(
     },
     onHandshakeError(error, remoteAddress) {
       metrics.handshakesFailed += 1;
+      onHandshakeError?.(error, remoteAddress);
       log.debug('handshake failed', { type, remoteAddress, error: error.message });
     },
   };
@@ -72,7 +78,7 @@ export async function openListener(
       const tls = await tlsOptions(config);
       const listener = await openTls(config.driver, { ...options, tls }, log, onStream);
       const { address, isNative } = listener;
-      return { ...(await secured(`mqtts://${address}`, listener, config)), isNative };
+      return { ...(await secured(`mqtts://${address}`, listener, config, tls)), isNative };
     }
     default: {
       const { path = defaultWebSocketPath, origins = [], messageBytesMax, forwardedFor } = config;
@@ -87,7 +93,7 @@ export async function openListener(
       };
       const listener = await listenWebSocket(wishes, onStream);
       const url = `${type}://${listener.address}${path === '*' ? defaultWebSocketPath : path}`;
-      if (type === 'wss') return await secured(url, listener, config);
+      if (wishes.tls) return await secured(url, listener, config, wishes.tls);
       return { url, close: listener.close, files: [], reload: null };
     }
   }
@@ -97,14 +103,20 @@ async function secured(
   url: string,
   listener: TlsListener,
   config: ListenerConfig,
+  tls: TlsServerOptions,
 ): Promise<OpenListener> {
+  const { certificateDates } = await import('./config/certificate-dates.ts');
+  let certificates = certificateDates(config, tls);
   const { tlsFilesOf } = await import('./config/tls-files.ts');
   return {
     url,
     close: () => listener.close(),
     files: tlsFilesOf(config),
+    certificates: () => certificates,
     async reload() {
-      listener.updateSecureContext(await tlsOptions(config));
+      const renewed = await tlsOptions(config);
+      listener.updateSecureContext(renewed);
+      certificates = certificateDates(config, renewed);
     },
   };
 }

@@ -7,6 +7,7 @@ import {
   type ConnectAttempt,
   type ConnectRequest,
   type Hooks,
+  type RefusalLog,
   shownUsername,
 } from '@godwit/broker';
 import { ReasonCode, reasonCodeText } from '@godwit/protocol';
@@ -31,12 +32,14 @@ const refusalStepMs = 250;
 /**
  * @param security null where there are neither authenticators nor rules
  * @param clock for answers that come later
+ * @param note tells the broker's list of refusals why a client is refused
  */
 export function serverHooks(
   { auth, attributes }: Pick<Config, 'auth' | 'attributes'>,
   security: Security | null,
   log: Log,
   clock: Clock = systemClock,
+  note: RefusalLog['note'] = () => {},
 ): Hooks {
   const often = new FrequentLog(log, clock);
   const hooks: Hooks = {
@@ -56,11 +59,13 @@ export function serverHooks(
   if (security !== null) {
     security.onRefusal = ({ client, action, topic, rule }) => {
       const fields = { ...described(client), topic, rule: rule?.place ?? 'no rule allows it' };
+      const detail = rule ? `denied by ${rule.place}` : 'no rule allows it';
+      note(client, { topic, detail, cause: 'not_authorized' });
       often.write('info', `not allowed to ${action}`, fields);
     };
     hooks.authenticate = async (request, attempt) => {
       const askedMs = clock.monotonicMs();
-      const answer = await decided(security, request, attempt, log, often);
+      const answer = await decided(security, request, attempt, log, often, note);
       const isWrong = answer !== true && answer.reasonCode === ReasonCode.badUserNameOrPassword;
       if (isWrong) await fullStep(clock, askedMs);
       return answer;
@@ -72,10 +77,11 @@ export function serverHooks(
         'refused: there are no authenticators, and allowAnonymous is "never"',
         described(request),
       );
+      note(request, { detail: 'there are no [[authenticators]], and allowAnonymous is "never"' });
       return refusal;
     };
   } else if (auth.allowAnonymous !== 'always') {
-    hooks.authenticate = request => onlyLocal(request, often);
+    hooks.authenticate = request => onlyLocal(request, often, note);
   }
   return hooks;
 }
@@ -86,6 +92,7 @@ async function decided(
   attempt: ConnectAttempt | undefined,
   log: Log,
   often: FrequentLog,
+  note: RefusalLog['note'],
 ): Promise<ChainDecision['answer']> {
   const { answer, steps } = await security.decide(request, attempt);
   for (const { authenticator, why } of steps.filter(({ verdict }) => verdict === 'error')) {
@@ -97,6 +104,7 @@ async function decided(
       ({ authenticator, verdict, why }) => `${authenticator}: ${verdict}, ${why}`,
     );
     const fields = { ...described(request), by: by.join('; ') };
+    if (!isAllowed) note(request, { detail: fields.by || 'anonymous clients are not allowed' });
     if (isAllowed) log.debug('let in', fields);
     else often.write('info', 'refused', { ...fields, reason: reasonCodeText(answer.reasonCode) });
   }
@@ -110,8 +118,13 @@ function fullStep(clock: Clock, sinceMs: number): Promise<void> {
   });
 }
 
-function onlyLocal(request: ConnectRequest, often: FrequentLog): AuthenticateAnswer {
+function onlyLocal(
+  request: ConnectRequest,
+  often: FrequentLog,
+  note: RefusalLog['note'],
+): AuthenticateAnswer {
   if (isLocalClient(request)) return anonymous;
+  note(request, { detail: 'clients on other machines need a login; add [[authenticators]]' });
   often.write('info', 'refused: anonymous clients must be local', described(request));
   return refusal;
 }

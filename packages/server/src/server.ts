@@ -2,7 +2,9 @@
  * A running server: a broker and the listeners that bring it clients. It does what its
  * configuration says; the process, its signals and its exit are the caller's.
  */
-import type { AdminServer, Explanation, Question } from '@godwit/admin';
+
+import { resolve as absolutePath } from 'node:path';
+import type { AdminServer, CertificateInfo, Explanation, Question } from '@godwit/admin';
 import type { AclRule, UserStore } from '@godwit/auth';
 import { Broker, type BrokerOptions, fixedLimits, type Limits } from '@godwit/broker';
 import type { Flows } from '@godwit/flows';
@@ -28,6 +30,7 @@ import { ListenError } from './listen-error.ts';
 import type { Listeners } from './listeners.ts';
 import { Log, type LogStream } from './log/log.ts';
 import { isLoopback } from './loopback.ts';
+import { warnOfMisplacedData } from './misplaced-data.ts';
 import { Observers } from './observers.ts';
 import { checkedReaders, openFlows } from './open-flows.ts';
 import type { OpenStorage } from './open-storage.ts';
@@ -109,6 +112,7 @@ export class Server {
     const log = host?.front.log ?? new Log(config.log, stream);
     const readers = await checkedReaders(config);
     const security = await securityOf(config);
+    if (loaded !== null) warnOfMisplacedData(loaded, log);
     const storage = await storageOf(config.storage, host);
     let server: Server;
     try {
@@ -126,6 +130,7 @@ export class Server {
       }
       await server.#trace(config.telemetry);
       await server.#recover(config.storage);
+      server.broker.setClientLimits(config.clientLimits ?? []);
       server.#sys.start(config.sys.intervalSeconds);
       if (host === null) {
         for (const listener of config.listeners) await server.#listeners.open(listener);
@@ -163,7 +168,9 @@ export class Server {
     this.#places = new Map();
     this.#applying = Promise.resolve();
     this.#isClosing = false;
-    const hooks = serverHooks(config, security, log);
+    const hooks = serverHooks(config, security, log, systemClock, (client, note) =>
+      this.broker.refusals.note(client, note),
+    );
     this.observers = new Observers(hooks);
     this.#stopLogging = null;
     this.#observe();
@@ -202,6 +209,11 @@ export class Server {
   /** Who may connect, where an authenticator of type `store` asks; null where none does. */
   get users(): UserStore | null {
     return this.#security?.users ?? null;
+  }
+
+  /** The certificates that the listeners use. */
+  get certificates(): readonly CertificateInfo[] {
+    return this.#listeners.certificates;
   }
 
   /** The running flows; null until there is one. */
@@ -355,6 +367,9 @@ export class Server {
     }
     this.#config = { ...inUse, limits, log, listeners, bans, sys, shutdown, acl, authenticators };
     this.#applyLimits();
+    const { clientLimits } = config;
+    if (clientLimits || inUse.clientLimits) this.#config = { ...this.#config, clientLimits };
+    this.broker.setClientLimits(clientLimits ?? []);
     await this.log.setLevel(log.level);
     this.#observe();
     this.#sys.start(sys.intervalSeconds);
@@ -446,7 +461,11 @@ export class Server {
       throw new StorageError(dataDir, error as Error);
     }
     const { sessions, retainedMessages } = this.broker.metrics;
-    this.log.info('data directory opened', { dataDir, sessions, retainedMessages });
+    this.log.info('data directory opened', {
+      dataDir: absolutePath(dataDir),
+      sessions,
+      retainedMessages,
+    });
   }
 
   /** @throws ConfigError when an authenticator cannot be used; then all stay */

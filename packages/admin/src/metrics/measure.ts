@@ -113,6 +113,8 @@ export function metricInfos(): readonly MetricInfo[] {
     ...Object.values(brokerMetrics),
     ...messageMetrics,
     endingMetric,
+    refusalMetric,
+    expiryMetric,
     ...totalMetrics.map(([one]) => one),
     ...statInfos,
     ...flowMetrics,
@@ -123,7 +125,7 @@ export function metricInfos(): readonly MetricInfo[] {
 
 /** All metrics as they are now. */
 export async function measure(
-  { broker, engineStats, flows, serverStats, version }: AdminSystem,
+  { broker, certificates, engineStats, flows, serverStats, version }: AdminSystem,
   process: ProcessWatch,
 ): Promise<readonly Measurement[]> {
   const totals = await broker.inspector.totals();
@@ -131,6 +133,17 @@ export async function measure(
     ...ofBroker(broker.metrics),
     ...measuredMessages(broker),
     { info: endingMetric, values: endedBy(broker) },
+    {
+      info: refusalMetric,
+      values: broker.refusals.totals().map(({ count, ...labels }) => ({ labels, value: count })),
+    },
+    {
+      info: expiryMetric,
+      values: (certificates?.() ?? []).map(({ file, expiresAtMs }) => ({
+        labels: { file },
+        value: expiresAtMs / 1000,
+      })),
+    },
     ...totalMetrics.map(([info, of]) => measurement(info, of(totals))),
     ...measuredStats({ ...engineStats(), ...serverStats() }),
     ...measuredFlows(flows?.()?.list() ?? []),
@@ -141,6 +154,18 @@ export async function measure(
 function measurement(info: MetricInfo, value: Value): Measurement {
   return { info, values: typeof value === 'number' ? [{ labels: {}, value }] : value };
 }
+
+const refusalMetric = info(
+  'godwit_refusals_total',
+  'counter',
+  'Refusals, forced disconnects and dropped messages, by kind and cause.',
+);
+
+const expiryMetric = info(
+  'godwit_certificate_expiry_timestamp_seconds',
+  'gauge',
+  'The Unix time at which a certificate in use expires, by file.',
+);
 
 const endingMetric = info(
   'godwit_connections_ended_total',

@@ -1,9 +1,11 @@
 /** All that the API can do. */
+
 import type { Route } from '../http/route.ts';
 import { banRoutes } from './ban-routes.ts';
 import { clientRoutes } from './client-routes.ts';
 import { clusterRoutes } from './cluster-routes.ts';
 import { configRoutes } from './config-routes.ts';
+import { diagnosisRoutes } from './diagnosis-routes.ts';
 import { explainRoutes } from './explain-routes.ts';
 import { flowRoutes } from './flow-routes.ts';
 import { groupRoutes } from './group-routes.ts';
@@ -19,6 +21,7 @@ export const apiRoutes: readonly Route[] = [
   ...clusterRoutes,
   ...statsRoutes,
   ...clientRoutes,
+  ...diagnosisRoutes,
   ...groupRoutes,
   ...messageRoutes,
   ...flowRoutes,

@@ -4,7 +4,14 @@ import type { AdminSystem, Observer } from '../admin-system.ts';
 import type { EventSource } from '../http/events.ts';
 
 export function clientEvents(system: AdminSystem): EventSource {
-  return send => system.observe(observerOf(send));
+  return send => {
+    const stopObserving = system.observe(observerOf(send));
+    const stopWatching = system.broker.refusals.watch(entry => send('refused', entry));
+    return () => {
+      stopObserving();
+      stopWatching();
+    };
+  };
 }
 
 function observerOf(send: (event: string, data: object) => void): Observer {

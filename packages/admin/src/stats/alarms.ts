@@ -1,10 +1,12 @@
 /** What somebody should look at now: bounds that were hit, a full disk, a broken file, overload. */
+
 import type { AdminSystem } from '../admin-system.ts';
+import { certificateAlarms } from '../certificates.ts';
 import { brokerMetrics } from '../metrics/broker-metrics.ts';
 import type { Stats } from './stats.ts';
 
 export interface Alarm {
-  /** `storage`, `load`, `file`, `flow`, or the name of the metric that counts a bound. */
+  /** `storage`, `load`, `file`, `flow`, `certificate`, or the name of the metric that counts a bound. */
   readonly name: string;
   /** `critical`: clients are not served as they should be. */
   readonly severity: 'warning' | 'critical';
@@ -20,6 +22,7 @@ export function alarmsOf(system: AdminSystem, stats: Stats): readonly Alarm[] {
   const alarms: Alarm[] = system
     .faults()
     .map(message => ({ name: 'file', severity: 'warning', message }));
+  alarms.push(...certificateAlarms(system.certificates?.() ?? [], system.clock.wallMs()));
   const cluster = system.cluster?.status();
   if (cluster !== undefined && cluster.problems.length > 0) {
     const severity = cluster.hasQuorum ? 'warning' : 'critical';

@@ -1,9 +1,12 @@
 /** The services that connections need from the rest of the broker. */
+
 import type { HookRunner } from '../hooks/hook-runner.ts';
 import type { LoadMonitor } from '../load/load-monitor.ts';
 import type { Turns } from '../load/turns.ts';
 import type { OutboxContext } from '../output/outbox.ts';
 import type { WriterContext } from '../output/publish-writer.ts';
+import type { RefusalLog } from '../refusals/refusal-log.ts';
+import type { ClientLimitTable } from '../settings/client-limits.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import type { TimerWheel } from '../time/timer-wheel.ts';
 import type { PublishRatePolicy } from './inbound-rate.ts';
@@ -12,6 +15,8 @@ import type { UnfinishedConnects } from './unfinished-connects.ts';
 export interface ConnectionContext extends OutboxContext, WriterContext {
   readonly clock: SteadyClock;
   readonly wheel: TimerWheel;
+  readonly refusals: RefusalLog;
+  readonly clientLimits: ClientLimitTable;
   readonly turns: Turns;
   readonly load: LoadMonitor;
   readonly unfinished: UnfinishedConnects;

@@ -2,16 +2,21 @@
  * The life of one socket, from accept to close, and the state that handlers keep for its client.
  * The base classes read and send packets; the handlers decide what a packet means.
  */
+
 import {
   type AcknowledgementPacket,
   type InboundAliases,
   PacketType,
+  ProtocolError,
   ReasonCode,
 } from '@godwit/protocol';
+import { errorText } from '@godwit/runtime';
 import type { ByteStream, StreamHandlers } from '@godwit/transport';
 import type { Ticket } from '../admission/entrance.ts';
 import type { ClientInfo, ConnectRefusal } from '../hooks/hook-types.ts';
 import type { AccessHooks } from '../hooks/hooks.ts';
+import type { RefusalCause } from '../refusals/causes.ts';
+import { causeOf } from '../refusals/causes.ts';
 import type { Route } from '../routing/route.ts';
 import type { Outlet } from '../session/outlet.ts';
 import type { Session } from '../session/session.ts';
@@ -116,7 +121,22 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
 
   onViolation(message: string, isTooLarge: boolean): void {
     this.reasonCode = isTooLarge ? ReasonCode.packetTooLarge : ReasonCode.protocolError;
+    this.explainEnd(causeOf(this.reasonCode), message);
     this.context.hookRunner.report(this.client, this.reasonCode, message);
+  }
+
+  /** Tells the operator why the connection is about to end. */
+  explainEnd(cause: RefusalCause, detail = ''): void {
+    if (this.phase < Phase.closing) this.context.refusals.note(this.client, { cause, detail });
+  }
+
+  /** Puts the current limits of the broker and of this client into force. */
+  applyLimits(): void {
+    const { limits, clientLimits } = this.context;
+    const own =
+      this.session === null ? null : clientLimits.ofClient(this.client, this.session.owner);
+    if (this.session !== null) this.session.ownLimits = own;
+    this.limitInput(own === null ? limits : { ...limits, ...own.limits });
   }
 
   onEnd(): void {
@@ -196,6 +216,7 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
   /** Sends a negative CONNACK and closes. Does nothing if CONNACK was already sent. */
   refuse(reasonCode: number, details: Partial<ConnectRefusal> = {}): void {
     if (this.phase !== Phase.connecting) return;
+    if (details.reasonString) this.explainEnd(causeOf(reasonCode), details.reasonString);
     this.sendLast({ type: PacketType.connack, sessionPresent: false, reasonCode }, details);
     this.reasonCode = reasonCode;
     this.#close();
@@ -229,6 +250,8 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
   }
 
   protected fail(error: unknown): void {
+    const cause = error instanceof ProtocolError ? causeOf(error.reasonCode) : 'unavailable';
+    this.explainEnd(cause, errorText(error));
     endWithFault(this, error, this.context.hookRunner);
   }
 
@@ -242,10 +265,12 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
 
   #leave(): void {
     if (this.phase >= Phase.closing) return;
+    const kind = this.phase === Phase.open ? 'disconnect' : 'connect';
     this.phase = Phase.closing;
     this.permitUntil(undefined);
     this.#slow?.end();
     this.endReading();
+    if (!this.closedByClient) this.context.refusals.ended(kind, this.client, this.reasonCode);
     this.handlers.onGone(this);
   }
 }

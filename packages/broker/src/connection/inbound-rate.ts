@@ -15,12 +15,20 @@ const waitMsMin = 10;
 /** The longest pause. A larger debt takes several pauses. */
 const waitMsMax = 60_000;
 
+const settingNames = [
+  'publishMessagesPerSecond',
+  'publishBytesPerSecond',
+  'subscribesPerSecond',
+  'rateBurstMs',
+] as const;
+
 export class InboundRate {
   /** Excess messages are refused. If false, reading is slowed down instead. */
   readonly refuses: boolean;
   /** The client has exceeded a rate, so reading must pause. */
   isOver: boolean;
   readonly #clock: Clock;
+  readonly #settings: readonly number[];
   readonly #messages: TokenBucket | null;
   readonly #bytes: TokenBucket | null;
   readonly #subscribes: TokenBucket | null;
@@ -38,9 +46,15 @@ export class InboundRate {
     this.refuses = policy === 'refuse';
     this.isOver = false;
     this.#clock = clock;
+    this.#settings = settingNames.map(name => limits[name]);
     this.#messages = bucketOf(limits.publishMessagesPerSecond, rateBurstMs, nowMs);
     this.#bytes = bucketOf(limits.publishBytesPerSecond, rateBurstMs, nowMs);
     this.#subscribes = bucketOf(limits.subscribesPerSecond, rateBurstMs, nowMs);
+  }
+
+  /** Whether `limits` has the rates that this object enforces. */
+  enforces(limits: Limits): boolean {
+    return settingNames.every((name, at) => limits[name] === this.#settings[at]);
   }
 
   /**

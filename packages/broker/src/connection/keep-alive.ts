@@ -12,6 +12,7 @@ const probeAfterSeconds = 300;
 interface WatchedConnection extends SilenceDeadline {
   readonly context: ConnectionContext;
   readonly phase: Phase;
+  explainEnd(cause: 'connect_timeout'): void;
   disconnect(reasonCode: number): void;
 }
 
@@ -30,7 +31,9 @@ export function watchSilence(
 export function checkSilence(connection: WatchedConnection): void {
   const { wheel, metrics } = connection.context;
   if (connection.extendDeadline(wheel)) return;
-  if (connection.phase === Phase.connecting) metrics.connectTimeouts += 1;
-  else metrics.keepAliveTimeouts += 1;
+  if (connection.phase === Phase.connecting) {
+    metrics.connectTimeouts += 1;
+    connection.explainEnd('connect_timeout');
+  } else metrics.keepAliveTimeouts += 1;
   connection.disconnect(ReasonCode.keepAliveTimeout);
 }

@@ -3,9 +3,11 @@
  * It pauses for pending hooks, rate limits, the disk, and other clients' turns. Like `SendingSide`,
  * it is a base class of `Connection`.
  */
+
 import { type FrameReader, PacketType, ProtocolError } from '@godwit/protocol';
 import type { Timer } from '@godwit/runtime';
 import type { ByteStream } from '@godwit/transport';
+import type { Limits } from '../settings/limits.ts';
 import type { ConnectionContext } from './connection-context.ts';
 import type { ConnectionEvents } from './connection-events.ts';
 import type { DiskBacklog } from './disk-backlog.ts';
@@ -26,7 +28,11 @@ export abstract class ReadingSide extends SendingSide {
   /** The largest packet that the client may send, in bytes. */
   packetBytesMax: number;
   /** Null if no rate limit is set. */
-  readonly rate: InboundRate | null;
+  rate: InboundRate | null;
+  payloadBytesMax: number;
+  /** PUBLISH packets from the client, including refused ones. */
+  messagesIn: number;
+  bytesIn: number;
   /** Null until an acknowledgement first waits for the disk. */
   diskBacklog: DiskBacklog | null;
   protected readonly stream: ByteStream;
@@ -46,6 +52,9 @@ export abstract class ReadingSide extends SendingSide {
     const { limits } = context;
     this.packetBytesMax = limits.connectBytesMax;
     this.rate = InboundRate.of(limits, context.publishRatePolicy, context.clock);
+    this.payloadBytesMax = limits.payloadBytesMax;
+    this.messagesIn = 0;
+    this.bytesIn = 0;
     this.diskBacklog = null;
     this.stream = stream;
     this.#reader = null;
@@ -67,6 +76,7 @@ export abstract class ReadingSide extends SendingSide {
 
   onData(chunk: Uint8Array): void {
     this.context.metrics.bytesReceived += chunk.length;
+    this.bytesIn += chunk.length;
     this.context.turns.begin(this, chunk.length);
     if (this.phase >= Phase.closing) return;
     this.#markAlive();
@@ -107,6 +117,19 @@ export abstract class ReadingSide extends SendingSide {
     this.#onDrained = null;
   }
 
+  /** Changes the limits on rates and payloads. Unchanged rates keep their state. */
+  protected limitInput(limits: Limits): void {
+    const { rate, context } = this;
+    this.payloadBytesMax = limits.payloadBytesMax;
+    if (rate?.enforces(limits)) return;
+    this.rate = InboundRate.of(limits, context.publishRatePolicy, context.clock);
+    if (rate?.isOver && this.#pause !== null) {
+      // The debt under the old rate no longer counts.
+      this.#pause.cancel();
+      this.#pauseFor(0);
+    }
+  }
+
   /** Stops reading for good. The phase must already be `closing`. */
   protected endReading(): void {
     this.#pause?.cancel();
@@ -143,7 +166,8 @@ export abstract class ReadingSide extends SendingSide {
   }
 
   #readPackets(): void {
-    const { reader, rate, tap } = this;
+    const { reader, tap } = this;
+    let { rate } = this;
     const handlers = this.handlers;
     const { metrics, load, turns, unfinished } = this.context;
     const debtMs = rate === null ? 0 : rate.fill();
@@ -161,6 +185,7 @@ export abstract class ReadingSide extends SendingSide {
         const isPublish = reader.header >> 4 === PacketType.publish && this.phase === Phase.open;
         const pending = isPublish ? this.#handlePublish(rate) : this.#handleOther();
         if (isPublish) publishes += 1;
+        else rate = this.rate;
         if (pending !== undefined) {
           this.#hold(pending);
           break;
@@ -184,6 +209,7 @@ export abstract class ReadingSide extends SendingSide {
     handlers.onChunkEnd(this);
     if (packets > 0) {
       metrics.packetsReceived += packets;
+      this.messagesIn += publishes;
       if (unfinished.size > 0) unfinished.release(this);
     } else if (this.phase === Phase.connecting) unfinished.hold(this, reader.carriedBytes);
     if (this.phase >= Phase.closing) reader.detach();

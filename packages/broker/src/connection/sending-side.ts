@@ -46,6 +46,8 @@ export abstract class SendingSide extends SilenceDeadline implements OutboxOwner
   wantsProblemInformation: boolean;
   /** Null unless the connection is being traced. */
   tap: PacketTap | null;
+  /** PUBLISH packets to the client. */
+  messagesOut: number;
 
   constructor(context: ConnectionContext, stream: ByteStream) {
     super();
@@ -57,6 +59,7 @@ export abstract class SendingSide extends SilenceDeadline implements OutboxOwner
     this.outboundAliases = null;
     this.wantsProblemInformation = true;
     this.tap = null;
+    this.messagesOut = 0;
   }
 
   abstract onOutboxFull(): void;
@@ -81,7 +84,9 @@ export abstract class SendingSide extends SilenceDeadline implements OutboxOwner
     packetId: number,
     identifiers: Uint8Array | null,
   ): boolean {
-    return writePublish(this, message, header, packetId, identifiers);
+    if (!writePublish(this, message, header, packetId, identifiers)) return false;
+    this.messagesOut += 1;
+    return true;
   }
 
   understands(run: PublishRun): boolean {
@@ -94,6 +99,7 @@ export abstract class SendingSide extends SilenceDeadline implements OutboxOwner
 
   publishRun(run: PublishRun, packetIds: Uint16Array): void {
     writeRun(this, run, packetIds);
+    this.messagesOut += run.count;
   }
 
   /**

@@ -10,6 +10,7 @@ import { SilenceDeadline } from './silence-deadline.ts';
 interface SlowConnection {
   readonly context: ConnectionContext;
   readonly outbox: Outbox;
+  explainEnd(cause: 'slow_client'): void;
   disconnect(reasonCode: number): void;
 }
 
@@ -41,6 +42,7 @@ export class SlowClient extends SilenceDeadline {
       return;
     }
     context.metrics.slowClientsDisconnected += 1;
+    this.#connection.explainEnd('slow_client');
     this.#connection.disconnect(ReasonCode.quotaExceeded);
   }
 

@@ -1,4 +1,5 @@
 /** The actions of an operator on clients. The methods of `Broker` with the same names document them. */
+
 import { PacketType, ReasonCode } from '@godwit/protocol';
 import type { Clock } from '@godwit/runtime';
 import type { Admission } from '../admission/admission.ts';
@@ -16,11 +17,13 @@ import type { PermissionContext } from '../permissions/permission-context.ts';
 import { keepsAll } from '../permissions/reauthorize.ts';
 import type { Session } from '../session/session.ts';
 import type { SessionTable } from '../session/session-table.ts';
+import type { ClientLimitTable } from '../settings/client-limits.ts';
 import type { Limits } from '../settings/limits.ts';
 
 interface ControlContext extends PermissionContext {
   readonly clock: Clock;
   readonly limits: Limits;
+  readonly clientLimits: ClientLimitTable;
   readonly sessions: SessionTable;
   readonly attributes: AttributeTable<Session>;
   readonly admission: Admission;
@@ -45,6 +48,23 @@ export class ClientControl {
     if (!connection) return false;
     connection.disconnect(reasonCode, refusal);
     return true;
+  }
+
+  /** Puts changed limits into force for connected clients. */
+  limitConnected(): void {
+    for (const connection of this.#connections) {
+      if (connection.phase === Phase.open) connection.applyLimits();
+    }
+  }
+
+  /** Puts the clients' own queue limits into force for offline sessions. */
+  limitOffline(): void {
+    const { sessions, clientLimits } = this.#context;
+    for (const session of sessions.values()) {
+      if (session.isConnected) continue;
+      const { clientId, owner, ownLimits } = session;
+      session.ownLimits = clientLimits.of(clientId, owner, ownLimits?.groups ?? []);
+    }
   }
 
   endSession(clientId: string): boolean {
@@ -106,7 +126,11 @@ export class ClientControl {
       if (connection.phase !== Phase.open) continue;
       const meant = hookRunner.withinTime(isMeant(connection.client), true);
       if (!(isPending(meant) ? await meant : meant)) continue;
-      if (await keepsAll(this.#context, connection)) continue;
+      if (await keepsAll(this.#context, connection)) {
+        // The client's groups may have changed.
+        if (connection.phase === Phase.open) connection.applyLimits();
+        continue;
+      }
       connection.disconnect(ReasonCode.notAuthorized);
       ended += 1;
     }

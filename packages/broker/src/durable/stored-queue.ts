@@ -84,17 +84,24 @@ export class StoredQueue implements SessionQueue {
   }
 
   get messagesMax(): number {
-    return this.#shares.messagesMax(this.length);
+    return (
+      this.#session.ownLimits?.limits.queueMessagesMax ?? this.#shares.messagesMax(this.length)
+    );
   }
 
   get bytesMax(): number {
-    return this.#shares.bytesMax(this.length, this.bytes);
+    return (
+      this.#session.ownLimits?.limits.queueBytesMax ??
+      this.#shares.bytesMax(this.length, this.bytes)
+    );
   }
 
   hasRoomFor(size: number): boolean {
     const { outlet, outbound, inflightMax } = this.#session;
     const { length, messagesMax } = this;
-    const fits = this.bytes + size <= this.#shares.bytesMax(length + 1, this.bytes + size);
+    const ownMax = this.#session.ownLimits?.limits.queueBytesMax;
+    const fits =
+      this.bytes + size <= (ownMax ?? this.#shares.bytesMax(length + 1, this.bytes + size));
     if (fits && length < messagesMax) return true;
     // Messages that will be sent as soon as they are durable do not count against the limit.
     const isFlowing = outlet !== null && this.waiting.length === 0;
@@ -254,6 +261,7 @@ export class StoredQueue implements SessionQueue {
     const delivery = new StoredDelivery(number, at, place);
     if (message.expiresAtMs !== 0 && message.isExpired(context.clock.wallMs())) {
       context.metrics.messagesDroppedExpired += 1;
+      this.#session.recordDrop('expired', message.topic);
       this.release(delivery);
     } else {
       const id = packetIdOf(number);
@@ -283,6 +291,7 @@ export class StoredQueue implements SessionQueue {
     if (share === null || (isAgain && qos === 2)) {
       if (isAllowed) metrics.messagesDroppedTooLarge += 1;
       else metrics.messagesDroppedUnauthorized += 1;
+      this.#session.recordDrop(isAllowed ? 'packet_size' : 'not_authorized', message.topic);
     } else router.redeliver(message.copy(), share, this.#session, clock.wallMs());
     this.release(delivery);
     this.#ledger.progressed();

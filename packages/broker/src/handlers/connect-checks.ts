@@ -120,6 +120,10 @@ export class ConnectChecks {
         const refusal = refusalOf(answer, PacketType.connack);
         this.dropsWill = refusal?.dropsWill === true;
         if (refusal === null || this.dropsWill) return next();
+        this.#connection.explainEnd(
+          'not_authorized',
+          `it may not publish its will to ${will.topic}`,
+        );
         return this.#connection.refuse(refusal.reasonCode, refusal);
       },
     );

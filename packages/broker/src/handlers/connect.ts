@@ -155,12 +155,13 @@ export class ConnectHandler {
   }
 
   /** The reason code to refuse this CONNECT with, 0 for none. */
-  #refusal({ client, ticket }: Connection, packet: ConnectPacket): number {
+  #refusal({ client, ticket, context }: Connection, packet: ConnectPacket): number {
     const { protocolVersion, clientId, cleanStart, will } = packet;
     if (this.#context.admission.isBanned(client)) return ReasonCode.banned;
     const broken = brokenConnectRule(ticket.entrance.rules, packet, client.clientId);
     if (broken !== null) {
       this.#context.hookRunner.report(client, broken.reasonCode, broken.message);
+      context.refusals.note(client, { detail: broken.message });
       return broken.reasonCode;
     }
     if (clientId === '') {
@@ -243,6 +244,7 @@ export class ConnectHandler {
     } else {
       const message = 'the client has no user name, and usernameAsClientId is true';
       hookRunner.report(client, ReasonCode.notAuthorized, message);
+      connection.explainEnd('not_authorized', message);
       connection.refuse(ReasonCode.notAuthorized);
     }
     return false;
@@ -290,6 +292,7 @@ export class ConnectHandler {
     attributes.set(session, connection.client.attributes);
     metrics.attributesRefused += connection.client.attributes?.refused ?? 0;
     sessions.give(session, owner);
+    connection.applyLimits();
     session.expirySeconds = expirySeconds;
     if (packet.will !== undefined && !checks.dropsWill) {
       const { client, access } = connection;

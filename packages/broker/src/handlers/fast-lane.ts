@@ -79,8 +79,10 @@ export class FastLane {
     const { metrics, received, load } = this.#context;
     metrics.messagesReceived += run.count;
     received.add(from.version, run.qos, run.count, run.payloadBytes);
-    if (run.qos === 0 && load.isOverloaded) metrics.messagesDroppedOverload += run.count;
-    else this.#forward(run, from, this.#route!);
+    if (run.qos === 0 && load.isOverloaded) {
+      metrics.messagesDroppedOverload += run.count;
+      from.context.refusals.add('publish', 'busy', from.client, this.#route!.topic, run.count);
+    } else this.#forward(run, from, this.#route!);
     run.clear();
     this.#from = null;
     this.#route = null;

@@ -1,4 +1,5 @@
 /** Handles PUBLISH from a client: validates, authorizes, distributes and acknowledges it. */
+
 import { isUtf8 } from 'node:buffer';
 import {
   InboundAliases,
@@ -26,6 +27,8 @@ import {
   needsStorage,
   unstored,
 } from '../publishing/distribute.ts';
+import type { RefusalCause } from '../refusals/causes.ts';
+import { causeOf } from '../refusals/causes.ts';
 import type { Route } from '../routing/route.ts';
 import type { Session } from '../session/session.ts';
 import { accountName } from '../session/session-owner.ts';
@@ -96,7 +99,7 @@ export class PublishHandler {
       !view.hasSubscriptionIdentifier &&
       view.qos <= route.plainQoS &&
       !this.#mustCheckPayload(view) &&
-      view.payloadEnd - view.payloadStart <= this.#context.limits.payloadBytesMax &&
+      view.payloadEnd - view.payloadStart <= connection.payloadBytesMax &&
       this.#isAllowed(connection, route) &&
       this.#context.hooks.onPublish === undefined &&
       (view.qos === 0 || this.#isNumberedPlain(connection, view))
@@ -138,6 +141,7 @@ export class PublishHandler {
     if (!session!.inbound.received(qos, packetId)) void this.#answerAgain(connection, packetId);
     else {
       const message = this.#message(connection, view, route);
+      recordRefusal(connection, message, 'publish_rate');
       this.#acknowledge(connection, message, packetId, ReasonCode.quotaExceeded);
     }
   }
@@ -170,7 +174,7 @@ export class PublishHandler {
     }
     if (view.retain) this.#context.turns.add(Work.retain);
     const message = this.#message(connection, view, route);
-    if (message.payloadSize > limits.payloadBytesMax) {
+    if (message.payloadSize > connection.payloadBytesMax) {
       this.#refuseSize(connection, message, packetId);
       return undefined;
     }
@@ -258,6 +262,7 @@ export class PublishHandler {
     const { metrics, hookRunner } = this.#context;
     const text = `payload of ${message.payloadSize} bytes exceeds payloadBytesMax: ${message.topic}`;
     metrics.payloadsInvalid += 1;
+    recordRefusal(connection, message, 'payload_size');
     hookRunner.report(connection.client, ReasonCode.quotaExceeded, text);
     this.#acknowledge(connection, message, packetId, ReasonCode.quotaExceeded);
   }
@@ -268,6 +273,7 @@ export class PublishHandler {
     if (message.qos === 0) {
       throw new ProtocolError(ReasonCode.payloadFormatInvalid, 'payload is not UTF-8');
     }
+    recordRefusal(connection, message, 'protocol');
     this.#acknowledge(connection, message, packetId, ReasonCode.payloadFormatInvalid);
   }
 
@@ -290,6 +296,7 @@ export class PublishHandler {
       return this.#accept(connection, message, route, packetId);
     }
     this.#context.metrics.publishesUnauthorized += 1;
+    recordRefusal(connection, message, causeOf(refusal.reasonCode));
     this.#acknowledge(connection, message, packetId, refusal.reasonCode, refusal);
     return undefined;
   }
@@ -310,6 +317,7 @@ export class PublishHandler {
         return this.#wait(durability.room(connection), connection, message.kept(), route, packetId);
       }
       metrics.messagesDroppedStorageFull += 1;
+      recordRefusal(connection, message, 'storage_full');
       this.#acknowledge(connection, message, packetId, ReasonCode.quotaExceeded);
       return undefined;
     }
@@ -320,6 +328,7 @@ export class PublishHandler {
         return this.#wait(queueGate.pause(), connection, message.kept(), route, packetId);
       }
       metrics.messagesDroppedQueueFull += 1;
+      recordRefusal(connection, message, 'queue_full');
       this.#acknowledge(connection, message, packetId, ReasonCode.quotaExceeded);
       return undefined;
     }
@@ -327,6 +336,7 @@ export class PublishHandler {
     received.add(connection.version, message.qos, 1, message.payloadSize);
     if (message.qos === 0 && load.isOverloaded) {
       metrics.messagesDroppedOverload += 1;
+      recordRefusal(connection, message, 'busy');
       return undefined;
     }
     if (hooks.onPublish !== undefined) this.#callOnPublish(connection, message, route, packetId);
@@ -339,6 +349,9 @@ export class PublishHandler {
       metrics.messagesDroppedStorageFull += 1;
     }
     const { reasonCode, isStored } = distributed;
+    if (reasonCode >= 0x80) {
+      recordRefusal(connection, message, distributed === unstored ? 'storage_full' : 'quota');
+    }
     const isUntold = reasonCode >= 0x80 && message.qos > 0 && !connection.withProperties;
     if (isUntold && this.#context.queueFullPolicy === 'reject') {
       // A retained message above its quota. Before 5.0, any acknowledgement means success.
@@ -511,6 +524,14 @@ export class PublishHandler {
     }
     return message;
   }
+}
+
+function recordRefusal(
+  { context, client }: Connection,
+  { topic }: Message,
+  cause: RefusalCause,
+): void {
+  context.refusals.add('publish', cause, client, topic);
 }
 
 /** Forgets a QoS 2 identifier, so that a resend is handled as a new message, not as a duplicate. */

@@ -1,4 +1,5 @@
 /** Handles SUBSCRIBE and UNSUBSCRIBE from a client. */
+
 import { isDeepStrictEqual } from 'node:util';
 import {
   decodePacket,
@@ -23,6 +24,7 @@ import type { SubscribeAnswer } from '../hooks/hook-types.ts';
 import type { AsyncHooks } from '../hooks/hooks.ts';
 import { type Turns, Work } from '../load/turns.ts';
 import type { Metrics } from '../metrics/metrics.ts';
+import { causeOf } from '../refusals/causes.ts';
 import type { Retained } from '../retained/retained.ts';
 import type { Router } from '../routing/router.ts';
 import type { Subscription, SubscriptionOptions } from '../routing/subscription.ts';
@@ -260,6 +262,11 @@ function subscribe(
     return code;
   });
   const answered = (final: readonly number[]): void => {
+    const { refusals } = connection.context;
+    for (const [i, code] of final.entries()) {
+      if (code >= 0x80)
+        refusals.add('subscribe', causeOf(code), connection.client, requests[i].filter);
+    }
     answers.reasonCodes.push(...final);
     answers.granted.push(...granted);
   };

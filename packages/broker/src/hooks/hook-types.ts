@@ -84,7 +84,7 @@ export interface Welcome {
    * `BrokerOptions.sessionTakeover`. Default: false.
    */
   readonly isAnonymous?: boolean;
-  /** Application data about the client, passed to later hooks. The broker does not read it. */
+  /** Application data about the client, passed to later hooks. The broker reads only `groups`. */
   readonly identity?: object;
   /**
    * The wall time at which the credentials expire. The client is then disconnected with 0xA0

@@ -43,11 +43,13 @@ export class ConnectionTable {
   accept(stream: ByteStream, entrance: Entrance): void {
     const { metrics, limits } = this.#context;
     if (this.all.size >= limits.connectionsMax) {
+      this.#recordLimit(stream);
       this.refuse(stream);
       return;
     }
     const ticket = this.#context.admission.arrive(stream.remoteAddress, entrance);
     if (ticket === null) {
+      this.#recordLimit(stream);
       stream.destroy();
       return;
     }
@@ -95,6 +97,10 @@ export class ConnectionTable {
   /** Cuts all connections at once. */
   terminate(): void {
     for (const connection of this.all) connection.terminate();
+  }
+
+  #recordLimit({ remoteAddress }: ByteStream): void {
+    this.#context.refusals.add('connect', 'connections', { clientId: '', remoteAddress });
   }
 
   #onClosed(connection: Connection): void {

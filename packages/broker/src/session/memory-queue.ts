@@ -29,17 +29,19 @@ export class MemoryQueue implements SessionQueue {
   }
 
   get messagesMax(): number {
-    return this.#session.context.limits.queueMessagesMax;
+    const { ownLimits, context } = this.#session;
+    return ownLimits?.limits.queueMessagesMax ?? context.limits.queueMessagesMax;
   }
 
   get bytesMax(): number {
-    return this.#session.context.limits.queueBytesMax;
+    const { ownLimits, context } = this.#session;
+    return ownLimits?.limits.queueBytesMax ?? context.limits.queueBytesMax;
   }
 
   hasRoomFor(size: number): boolean {
     const { length, bytes } = this;
-    const { limits, queued } = this.#session.context;
-    const fits = length < limits.queueMessagesMax && bytes + size <= limits.queueBytesMax;
+    const { queued } = this.#session.context;
+    const fits = length < this.messagesMax && bytes + size <= this.bytesMax;
     return (fits && queued.hasRoomFor(size)) || this.#session.takesMore;
   }
 
@@ -87,6 +89,7 @@ export class MemoryQueue implements SessionQueue {
       const { message, qos, retain, identifiers, share } = delivery;
       if (message.isExpired(wallMs)) {
         context.metrics.messagesDroppedExpired += 1;
+        session.recordDrop('expired', message.topic);
         continue;
       }
       if (!session.mayReceive(message)) {

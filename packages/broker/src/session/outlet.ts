@@ -1,9 +1,12 @@
 /** The way from a session to its client. A session never sees sockets or encoded packets. */
+
 import type { AcknowledgementPacket } from '@godwit/protocol';
 import type { Message } from '../message/message.ts';
 import type { PublishRun } from '../message/publish-run.ts';
+import type { RefusedClient } from '../refusals/refusal-log.ts';
 
 export interface Outlet {
+  readonly client?: RefusedClient;
   /** The client speaks MQTT 5.0. */
   readonly withProperties: boolean;
   /** Too much is unsent. The outlet calls `Session.pump` when it has room again. */

@@ -1,8 +1,10 @@
 /** The services that sessions need from the rest of the broker. */
+
 import type { Random } from '@godwit/runtime';
 import type { AttributeTable } from '../attributes/attribute-table.ts';
 import type { HookRunner } from '../hooks/hook-runner.ts';
 import type { AsyncHooks } from '../hooks/hooks.ts';
+import type { RefusalLog } from '../refusals/refusal-log.ts';
 import type { QueueFullPolicy } from '../settings/queue-full-policy.ts';
 import type { FeedContext, FeedStorage } from './retained-feed.ts';
 import type { QueueContext } from './session-queue.ts';
@@ -19,6 +21,7 @@ export interface SessionStorage<Session> extends FeedStorage, WillStorage {
 }
 
 export interface SessionContext<Session> extends QueueContext, FeedContext, WillContext {
+  readonly refusals: RefusalLog;
   readonly random: Random;
   readonly hooks: AsyncHooks;
   readonly hookRunner: HookRunner;

@@ -2,13 +2,16 @@
  * The queue of a session's QoS 1 and 2 messages. `MemoryQueue` implements it in memory, and
  * `StoredQueue` on disk.
  */
+
 import type { OutboundWindow } from '@godwit/protocol';
 import type { Clock } from '@godwit/runtime';
 import type { Message } from '../message/message.ts';
 import type { Metrics } from '../metrics/metrics.ts';
+import type { RefusalCause } from '../refusals/causes.ts';
 import type { QueueGate } from '../routing/queue-gate.ts';
 import type { SharedReceiver } from '../routing/receiver.ts';
 import type { Router } from '../routing/router.ts';
+import type { OwnLimits } from '../settings/client-limits.ts';
 import type { Limits } from '../settings/limits.ts';
 import type { Delivery, QueueTotal, StoredDelivery } from './delivery.ts';
 import type { Outcome } from './outcome.ts';
@@ -31,6 +34,8 @@ export interface QueueOwner extends SharedReceiver {
   readonly inflightMax: number;
   readonly expirySeconds: number;
   readonly takesMore: boolean;
+  readonly ownLimits: OwnLimits | null;
+  recordDrop(cause: RefusalCause, topic: string): void;
   mayReceive(message: Message): boolean;
   makeRoom(size: number): boolean;
   reportFullQueue(): void;

@@ -2,6 +2,7 @@
  * The state of one client identifier: subscriptions, messages in flight, queue and will. A session
  * outlives its connection until it expires, and decides when each message is sent.
  */
+
 import {
   InboundWindow,
   OutboundState,
@@ -14,8 +15,10 @@ import { nearlyFullFraction, type QueueAlarm } from '../hooks/queue-alarm.ts';
 import type { Message } from '../message/message.ts';
 import { publishHeader } from '../message/publish-header.ts';
 import { type PublishRun, runPacketsMax } from '../message/publish-run.ts';
+import type { RefusalCause } from '../refusals/causes.ts';
 import type { DeliveryTerms, SharedReceiver } from '../routing/receiver.ts';
 import { Subscription, type SubscriptionOptions } from '../routing/subscription.ts';
+import type { OwnLimits } from '../settings/client-limits.ts';
 import { Deadline } from '../time/timer-wheel.ts';
 import type { Delivery, StoredDelivery } from './delivery.ts';
 import { MemoryQueue } from './memory-queue.ts';
@@ -34,6 +37,14 @@ export const neverExpires = 0xffffffff;
 
 /** The packet identifiers of the run that is being sent. All sessions share this array. */
 const runIds = new Uint16Array(runPacketsMax);
+
+const dropCauses: Partial<Record<Outcome, RefusalCause>> = {
+  [Outcome.slowClient]: 'slow_client',
+  [Outcome.tooLarge]: 'packet_size',
+  [Outcome.queueFull]: 'queue_full',
+  [Outcome.storageFull]: 'storage_full',
+  [Outcome.unauthorized]: 'not_authorized',
+};
 
 const none: ReadonlySet<string> = new Set();
 
@@ -56,6 +67,8 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   /** Upper bound on messages in flight through the current outlet. */
   inflightMax: number;
   will: PendingWill | null;
+  /** Null unless a rule sets limits for this client. */
+  ownLimits: OwnLimits | null;
   /** The receive filter from `authorizeReceive`; null allows every topic. */
   receives: ((topic: string) => boolean) | null;
   /** Subscriptions that were revoked while messages were queued; null if there are none. */
@@ -85,6 +98,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.durable = null;
     this.inflightMax = 0;
     this.will = null;
+    this.ownLimits = null;
     this.receives = null;
     this.#withdrawn = null;
     this.#outbound = null;
@@ -206,7 +220,19 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     const qos = message.qos < terms.qos ? message.qos : terms.qos;
     const retain = terms.retainAsPublished && message.retain;
     const outcome = this.#take(message, qos, retain, terms.identifiers, null);
-    if (outcome !== Outcome.accepted) countDrop(this.context.metrics, outcome);
+    if (outcome === Outcome.accepted) return;
+    countDrop(this.context.metrics, outcome);
+    const cause = dropCauses[outcome];
+    if (cause !== undefined) this.recordDrop(cause, message.topic);
+  }
+
+  /** Tells the operator that this client misses messages. */
+  recordDrop(cause: RefusalCause, topic: string, count = 1): void {
+    const client = this.outlet?.client ?? {
+      clientId: this.clientId,
+      username: this.owner ?? undefined,
+    };
+    this.context.refusals.add('drop', cause, client, topic, count);
   }
 
   /** Takes a run if each packet would be sent at once and unchanged, and none has to be kept. */
@@ -217,6 +243,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     if (this.receives !== null || !outlet.understands(run)) return false;
     if (qos === 0 && outlet.isFull) {
       this.context.metrics.messagesDroppedSlowClient += count;
+      this.recordDrop('slow_client', '', count);
       return true;
     }
     if (!outlet.hasRoomFor(run.size)) return false;
@@ -275,6 +302,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
       this.reportFullQueue();
       if (queueFullPolicy !== 'drop-oldest' || !queue.dropOldest()) return false;
       metrics.messagesDroppedQueueFull += 1;
+      this.recordDrop('queue_full', '');
     }
     return true;
   }

@@ -1,4 +1,5 @@
 /** `godwit config`: what a server would run on, without running one. */
+import { systemClock } from '@godwit/runtime';
 import {
   type Config,
   type ConfigChange,
@@ -9,6 +10,7 @@ import {
 import {
   configJsonSchema,
   configToml,
+  configuredCertificates,
   referenceToml,
   shownChanges,
   shownConfig,
@@ -73,8 +75,16 @@ function load(file: string | undefined, { set }: Values): Promise<Config> {
 }
 
 async function check([file]: readonly (string | undefined)[], values: Values): Promise<void> {
-  await load(file, values);
-  process.stdout.write(`${file} is valid\n`);
+  const certificates = configuredCertificates(await load(file, values));
+  let verdict = 'is valid';
+  if (certificates.length > 0) {
+    const { certificateAlarms } = await import('@godwit/admin');
+    for (const { severity, message } of certificateAlarms(certificates, systemClock.wallMs())) {
+      process.stderr.write(`warning: ${message}\n`);
+      if (severity === 'critical') verdict = 'can be loaded, but clients will reject a certificate';
+    }
+  }
+  process.stdout.write(`${file} ${verdict}\n`);
 }
 
 async function print([file]: readonly (string | undefined)[], values: Values): Promise<void> {

@@ -1,10 +1,12 @@
 /** `godwit ctl`: looks into a running server and acts on it, by its HTTP API. */
+
 import { Command } from 'commander';
 import type { CliCommand } from '../cli-command.ts';
 import { accessCommands } from '../ctl/access-commands.ts';
 import { AdminClient } from '../ctl/admin-client.ts';
 import { clientCommands } from '../ctl/client-commands.ts';
 import type { CtlCommand, CtlValues } from '../ctl/ctl-command.ts';
+import { diagnosisCommands } from '../ctl/diagnosis-commands.ts';
 import { flowCommands } from '../ctl/flow-commands.ts';
 import { messageCommands } from '../ctl/message-commands.ts';
 import { serverCommands } from '../ctl/server-commands.ts';
@@ -15,6 +17,7 @@ const defaultUrl = 'http://127.0.0.1:9090';
 const groups: Readonly<Record<string, readonly CtlCommand[]>> = {
   'The server:': serverCommands,
   'Clients:': clientCommands,
+  'Troubleshooting:': diagnosisCommands,
   'Messages:': messageCommands,
   'Flows:': flowCommands,
   'Access:': accessCommands,

@@ -2,7 +2,15 @@
 import { fixedLimits } from '@godwit/broker';
 import type { Config, ListenerConfig } from './config.ts';
 
-const liveTables = new Set(['listeners', 'bans', 'sys', 'shutdown', 'remotes', 'flows']);
+const liveTables = new Set([
+  'listeners',
+  'bans',
+  'sys',
+  'shutdown',
+  'remotes',
+  'flows',
+  'clientLimits',
+]);
 
 /** What says whether somebody decides about clients. */
 export type Access = Pick<Config, 'acl' | 'authenticators'> & Partial<Pick<Config, 'listeners'>>;

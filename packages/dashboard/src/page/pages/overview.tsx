@@ -1,4 +1,5 @@
 /** How the broker is, on one page: what needs a look, and the record of the last minutes. */
+
 import { useSignal } from '@preact/signals';
 import { api } from '../api/api.ts';
 import { bytes, count, duration, latency, rate } from '../format/units.ts';
@@ -7,6 +8,8 @@ import { Alarms } from '../parts/alarms.tsx';
 import { Choice } from '../parts/choice.tsx';
 import { useResource } from '../parts/resource.ts';
 import { type Line, Strip } from '../parts/strip.tsx';
+import { Certificates } from './certificates.tsx';
+import { LatestRefusals } from './refused.tsx';
 
 const line = (name: string, colour: string, series: SeriesName): Line => ({ name, colour, series });
 
@@ -100,6 +103,7 @@ export function Overview() {
       </header>
       <About />
       <Alarms />
+      <LatestRefusals />
       {strips.map((strip, at) => (
         <Strip
           key={strip.title}
@@ -110,6 +114,7 @@ export function Overview() {
           span={span.value}
         />
       ))}
+      <Certificates />
     </>
   );
 }

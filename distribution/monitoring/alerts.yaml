@@ -1,0 +1,55 @@
+# Prometheus alert rules for Godwit. GodwitDown expects a scrape job named "godwit".
+groups:
+  - name: godwit
+    rules:
+      - alert: GodwitDown
+        expr: up{job="godwit"} == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Prometheus cannot reach the broker.'
+      - alert: GodwitCertificateExpiring
+        expr: 0 < godwit_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.file }} expires within 14 days.'
+      - alert: GodwitCertificateExpired
+        expr: godwit_certificate_expiry_timestamp_seconds <= time()
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.file }} has expired.'
+      - alert: GodwitOverloaded
+        expr: godwit_load_level > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The broker refuses new clients. See godwit ctl traffic.'
+      - alert: GodwitStorageFull
+        expr: increase(godwit_storage_full_refusals_total[5m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: 'The storage is full.'
+      - alert: GodwitDroppingMessages
+        expr: rate(godwit_messages_dropped_total{reason!~"expired|unauthorized"}[5m]) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Messages are dropped ({{ $labels.reason }}). See godwit ctl refused.'
+      - alert: GodwitRefusingClients
+        expr: rate(godwit_refusals_total{kind="connect"}[5m]) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Clients cannot connect ({{ $labels.cause }}). See godwit ctl refused.'
+      - alert: GodwitFlowBehind
+        expr: godwit_flow_behind_seconds > 300
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The flow {{ $labels.flow }} is over five minutes behind.'
+      - alert: GodwitNoQuorum
+        expr: godwit_cluster_quorum == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The cluster has no quorum.'

@@ -1,0 +1,131 @@
+/** Routes that find and contain trouble: refusals, busy clients and their limits, certificates. */
+import {
+  clientLimitKinds,
+  clientLimitNames,
+  limitRanges,
+  refusalKinds,
+  trafficCounters,
+} from '@godwit/broker';
+import { z } from 'zod';
+import { certificateState, certificateStates } from '../certificates.ts';
+import { Problem } from '../http/problem.ts';
+import { type Route, route } from '../http/route.ts';
+import { pageOf, pageQuery } from './paging.ts';
+
+const name = z.string().max(65_535);
+const client = { clientId: z.string(), username: z.string().nullable(), address: z.string() };
+const counts = z.object(Object.fromEntries(trafficCounters.map(key => [key, z.number()])));
+const rule = z.strictObject({
+  kind: z.enum(clientLimitKinds),
+  value: name.min(1),
+  ...Object.fromEntries(
+    clientLimitNames.map(key => [
+      key,
+      z.int().min(limitRanges[key][0]).max(limitRanges[key][1]).optional(),
+    ]),
+  ),
+});
+
+export const diagnosisRoutes: readonly Route[] = [
+  route({
+    method: 'get',
+    path: '/refused',
+    summary: 'Recent refusals, forced disconnects and dropped messages, newest first.',
+    scope: 'read',
+    query: z.strictObject({
+      limit: pageQuery.limit,
+      offset: pageQuery.offset,
+      kind: z.enum(refusalKinds).optional(),
+      search: name.optional().describe('Part of a client identifier, user name, address or topic.'),
+    }),
+    answer: pageOf(
+      z.object({
+        kind: z.enum(refusalKinds),
+        cause: z.string(),
+        reason: z.string(),
+        advice: z.string(),
+        ...client,
+        topic: z.string(),
+        detail: z.string(),
+        count: z.int(),
+        firstAtMs: z.number(),
+        lastAtMs: z.number(),
+      }),
+    ),
+    run({ query: { kind, search = '', offset, limit } }, { broker }) {
+      const found = broker.refusals
+        .list()
+        .filter(one => kind === undefined || one.kind === kind)
+        .filter(one =>
+          [one.clientId, one.username, one.address, one.topic].some(text => text?.includes(search)),
+        );
+      const end = offset + limit;
+      return { items: found.slice(offset, end), next: end < found.length ? end : null };
+    },
+  }),
+  route({
+    method: 'get',
+    path: '/traffic',
+    summary: 'Measures the connected clients for one second, and lists the busiest.',
+    scope: 'read',
+    query: z.strictObject({
+      sort: z.enum(trafficCounters).default('messagesIn'),
+      limit: pageQuery.limit,
+      clientId: name.optional(),
+    }),
+    answer: z.object({ items: z.array(z.object({ ...client, total: counts, perSecond: counts })) }),
+    run: async ({ query }, { broker }) => ({ items: await broker.traffic(query) }),
+  }),
+  route({
+    method: 'get',
+    path: '/client-limits',
+    summary: 'The limits of single clients, users and groups.',
+    scope: 'read',
+    answer: z.object({ items: z.array(rule) }),
+    run: (_, { broker }) => ({ items: broker.clientLimits }),
+  }),
+  route({
+    method: 'put',
+    path: '/client-limits',
+    summary:
+      'Replaces one rule until the next reload or restart. A rule without limits is removed.',
+    scope: 'write',
+    body: rule,
+    run(input, { broker }) {
+      const { body } = input;
+      input.note(body);
+      const rules = broker.clientLimits.filter(
+        one => one.kind !== body.kind || one.value !== body.value,
+      );
+      if (clientLimitNames.some(key => key in body)) rules.push(body);
+      try {
+        broker.setClientLimits(rules);
+      } catch (error) {
+        throw error instanceof RangeError ? new Problem(400, error.message) : error;
+      }
+    },
+  }),
+  route({
+    method: 'get',
+    path: '/certificates',
+    summary: 'The certificates that the listeners use, and when they expire.',
+    scope: 'read',
+    answer: z.object({
+      items: z.array(
+        z.object({
+          file: z.string(),
+          names: z.string(),
+          validFromMs: z.int(),
+          expiresAtMs: z.int(),
+          state: z.enum(certificateStates),
+        }),
+      ),
+    }),
+    run: (_, system) => ({
+      items: (system.certificates?.() ?? []).map(one => ({
+        ...one,
+        state: certificateState(one, system.clock.wallMs()),
+      })),
+    }),
+  }),
+];

@@ -1,0 +1,85 @@
+/** Finds the busiest clients. Rates come from two readings, so they cost nothing until asked for. */
+import type { Clock } from '@godwit/runtime';
+import type { Connection } from '../connection/connection.ts';
+import { Phase } from '../connection/phase.ts';
+import { shownUsername } from '../trace/packet-text.ts';
+
+export const trafficCounters = ['messagesIn', 'bytesIn', 'messagesOut', 'bytesOut'] as const;
+type Counts = Readonly<Record<(typeof trafficCounters)[number], number>>;
+
+export interface ClientTraffic {
+  readonly clientId: string;
+  readonly username: string | null;
+  readonly address: string;
+  /** Since the client connected. "In" is from the client to the broker. */
+  readonly total: Counts;
+  readonly perSecond: Counts;
+}
+
+export interface TrafficQuery {
+  /** Clients are sorted by the rate of this counter, then by its total. */
+  readonly sort: keyof Counts;
+  readonly limit: number;
+  readonly clientId?: string | undefined;
+}
+
+const intervalMs = 1000;
+/** Connections that are read before yielding to the event loop. */
+const readAtOnce = 2048;
+
+export async function measureTraffic(
+  all: Iterable<Connection>,
+  clock: Clock,
+  { sort, limit, clientId }: TrafficQuery,
+): Promise<ClientTraffic[]> {
+  const first: { connection: Connection; before: Counts; atMs: number }[] = [];
+  await visit(all, clock, (connection, atMs) => {
+    const isMeant = clientId === undefined || connection.client.clientId === clientId;
+    if (isMeant && connection.phase === Phase.open)
+      first.push({ connection, before: countsOf(connection), atMs });
+  });
+  await new Promise<void>(resolve => clock.after(intervalMs, resolve));
+  let top: ClientTraffic[] = [];
+  const busiest = (): ClientTraffic[] =>
+    top
+      .sort((a, b) => b.perSecond[sort] - a.perSecond[sort] || b.total[sort] - a.total[sort])
+      .slice(0, limit);
+  await visit(first, clock, ({ connection, before, atMs }, nowMs) => {
+    const { client } = connection;
+    const total = countsOf(connection);
+    const perSecond = { ...total };
+    for (const name of trafficCounters) {
+      perSecond[name] = Math.round(((total[name] - before[name]) * 1000) / (nowMs - atMs));
+    }
+    const username = shownUsername(client.username) ?? null;
+    top.push({
+      clientId: client.clientId,
+      username,
+      address: client.remoteAddress,
+      total,
+      perSecond,
+    });
+    if (top.length > limit + readAtOnce) top = busiest();
+  });
+  return busiest();
+}
+
+function countsOf({ messagesIn, bytesIn, messagesOut, outbox }: Connection): Counts {
+  return { messagesIn, bytesIn, messagesOut, bytesOut: outbox.takenBytes };
+}
+
+async function visit<T>(
+  items: Iterable<T>,
+  clock: Clock,
+  call: (item: T, nowMs: number) => void,
+): Promise<void> {
+  let seen = 0;
+  let nowMs = clock.monotonicMs();
+  for (const item of items) {
+    call(item, nowMs);
+    seen += 1;
+    if (seen % readAtOnce > 0) continue;
+    await new Promise<void>(resolve => clock.defer(resolve));
+    nowMs = clock.monotonicMs();
+  }
+}

@@ -1,0 +1,192 @@
+/** The causes of refusals, each with an explanation and advice for the operator. */
+import { ReasonCode } from '@godwit/protocol';
+
+export type RefusalCause =
+  | 'bad_credentials'
+  | 'not_authorized'
+  | 'auth_method'
+  | 'credentials_expired'
+  | 'banned'
+  | 'client_id'
+  | 'taken_over'
+  | 'keep_alive'
+  | 'connect_timeout'
+  | 'handshake'
+  | 'protocol'
+  | 'unsupported'
+  | 'topic'
+  | 'packet_size'
+  | 'payload_size'
+  | 'connections'
+  | 'connect_rate'
+  | 'publish_rate'
+  | 'quota'
+  | 'slow_client'
+  | 'queue_full'
+  | 'storage_full'
+  | 'expired'
+  | 'busy'
+  | 'unavailable'
+  | 'administrator'
+  | 'other';
+
+interface CauseInfo {
+  readonly reason: string;
+  readonly advice: string;
+  /** The reason codes that mean this cause unless a more exact one is known. */
+  readonly codes?: readonly number[];
+}
+
+export const causes: Readonly<Record<RefusalCause, CauseInfo>> = {
+  bad_credentials: {
+    reason: 'The user name or password is wrong.',
+    advice: 'Correct the login on the device, or set a new password for the user.',
+    codes: [ReasonCode.badUserNameOrPassword],
+  },
+  not_authorized: {
+    reason: 'The client is not authorized.',
+    advice: 'Check its login and the access rules with godwit explain.',
+    codes: [ReasonCode.notAuthorized],
+  },
+  auth_method: {
+    reason: 'The authentication method is unknown.',
+    advice: 'Use a method that [[authenticators]] offers.',
+    codes: [ReasonCode.badAuthenticationMethod],
+  },
+  credentials_expired: {
+    reason: 'The credentials have expired.',
+    advice: 'Have the client renew its token earlier.',
+    codes: [ReasonCode.maximumConnectTime],
+  },
+  banned: {
+    reason: 'The client is banned.',
+    advice: 'See godwit ctl bans. Reconnecting too often also causes a ban.',
+    codes: [ReasonCode.banned],
+  },
+  client_id: {
+    reason: 'The client identifier is not accepted.',
+    advice: 'Give the device an identifier of its own.',
+    codes: [ReasonCode.clientIdentifierNotValid],
+  },
+  taken_over: {
+    reason: 'Another connection used the same client identifier.',
+    advice: 'If this repeats, two devices share the identifier. Give each its own.',
+    codes: [ReasonCode.sessionTakenOver],
+  },
+  keep_alive: {
+    reason: 'The client was silent for longer than its keep alive allows.',
+    advice: 'Check its network and power, or raise its keep alive.',
+    codes: [ReasonCode.keepAliveTimeout],
+  },
+  connect_timeout: {
+    reason: 'The client did not finish connecting in time.',
+    advice: 'Check its network, or raise limits.connectTimeoutMs.',
+  },
+  handshake: {
+    reason: 'The TLS, WebSocket or PROXY handshake failed.',
+    advice: 'Check that the client uses the protocol of this port and trusts the certificate.',
+  },
+  protocol: {
+    reason: 'The client sent invalid MQTT.',
+    advice: 'Check that it does not use TLS or WebSocket on a plain port, or update its library.',
+    codes: [
+      ReasonCode.protocolError,
+      ReasonCode.malformedPacket,
+      ReasonCode.topicAliasInvalid,
+      ReasonCode.receiveMaximumExceeded,
+      ReasonCode.payloadFormatInvalid,
+    ],
+  },
+  unsupported: {
+    reason: 'The MQTT version or feature is not available.',
+    advice: 'Change the client, or see [features] and limits.maximumQoS.',
+    codes: [
+      ReasonCode.unsupportedProtocolVersion,
+      ReasonCode.qosNotSupported,
+      ReasonCode.retainNotSupported,
+      ReasonCode.sharedSubscriptionsNotSupported,
+      ReasonCode.wildcardSubscriptionsNotSupported,
+      ReasonCode.subscriptionIdentifiersNotSupported,
+    ],
+  },
+  topic: {
+    reason: 'The topic is invalid or too long.',
+    advice: 'Check its wildcards, limits.topicBytesMax and limits.topicLevelsMax.',
+    codes: [ReasonCode.topicNameInvalid, ReasonCode.topicFilterInvalid],
+  },
+  packet_size: {
+    reason: 'The packet is too large.',
+    advice: 'Raise limits.packetBytesMax, or the Maximum Packet Size of the receiving client.',
+    codes: [ReasonCode.packetTooLarge],
+  },
+  payload_size: {
+    reason: 'The payload is too large.',
+    advice: 'Send less, or raise payloadBytesMax.',
+  },
+  connections: {
+    reason: 'Too many connections are open.',
+    advice:
+      'Raise limits.connectionsMax, limits.connectionsPerAddressMax or the limit of the listener.',
+  },
+  connect_rate: {
+    reason: 'Too many clients connect per second.',
+    advice: 'Raise limits.connectsPerSecond or limits.connectsPerSecondPerAddress.',
+    codes: [ReasonCode.connectionRateExceeded],
+  },
+  publish_rate: {
+    reason: 'The client publishes too fast.',
+    advice: 'Slow it down, or raise publishMessagesPerSecond and publishBytesPerSecond.',
+    codes: [ReasonCode.messageRateTooHigh],
+  },
+  quota: {
+    reason: 'A limit was reached.',
+    advice: 'godwit ctl limits shows which limit was hit.',
+    codes: [ReasonCode.quotaExceeded],
+  },
+  slow_client: {
+    reason: 'The client reads more slowly than its messages arrive.',
+    advice: 'Subscribe to less, use a shared subscription, or raise limits.outboundBytesMax.',
+  },
+  queue_full: {
+    reason: 'The queue of a subscriber is full.',
+    advice:
+      'Reconnect the subscriber, end its session, or raise queueMessagesMax and queueBytesMax.',
+  },
+  storage_full: {
+    reason: 'The storage is full.',
+    advice: 'Free disk space, end unused sessions, or raise storage.bytesMax.',
+  },
+  expired: {
+    reason: 'The message expired in the queue.',
+    advice: 'Reconnect sooner, or publish with a longer Message Expiry Interval.',
+  },
+  busy: {
+    reason: 'The broker is overloaded.',
+    advice: 'Find the busiest clients with godwit ctl traffic.',
+    codes: [ReasonCode.serverBusy],
+  },
+  unavailable: {
+    reason: 'An authenticator, a hook or the storage failed or timed out.',
+    advice: 'See the log of the broker.',
+    codes: [ReasonCode.serverUnavailable, ReasonCode.implementationSpecificError],
+  },
+  administrator: {
+    reason: 'An administrator disconnected the client.',
+    advice: 'godwit ctl audit shows who did.',
+    codes: [ReasonCode.administrativeAction, ReasonCode.useAnotherServer, ReasonCode.serverMoved],
+  },
+  other: {
+    reason: 'The broker refused for another reason.',
+    advice: 'See the log of the broker.',
+  },
+};
+
+const byCode = new Map(
+  Object.entries(causes).flatMap(([cause, { codes = [] }]) =>
+    codes.map(code => [code, cause as RefusalCause] as const),
+  ),
+);
+
+export function causeOf(reasonCode: number): RefusalCause {
+  return byCode.get(reasonCode) ?? 'other';
+}

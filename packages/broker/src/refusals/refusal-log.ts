@@ -1,0 +1,191 @@
+/**
+ * Remembers recent refusals and dropped messages for the operator. Repeats share one entry, and each
+ * kind has its own room, so a flood of drops cannot push out a failed login.
+ */
+import { ReasonCode } from '@godwit/protocol';
+import { type Clock, callGuarded, warnOnce } from '@godwit/runtime';
+import { causeOf, causes, type RefusalCause } from './causes.ts';
+
+export const refusalKinds = ['connect', 'disconnect', 'publish', 'subscribe', 'drop'] as const;
+export type RefusalKind = (typeof refusalKinds)[number];
+
+/** As much as is known about a refused client. */
+export interface RefusedClient {
+  readonly clientId: string;
+  readonly username?: string | undefined;
+  readonly remoteAddress?: string;
+  readonly remotePort?: number;
+}
+
+/** The refusals of one client for one cause. Topic and detail are those of a recent one. */
+export interface RefusalEntry {
+  kind: RefusalKind;
+  cause: RefusalCause;
+  reason: string;
+  advice: string;
+  clientId: string;
+  username: string | null;
+  address: string;
+  topic: string;
+  /** For example the access rule, or the answer of an authenticator. */
+  detail: string;
+  count: number;
+  firstAtMs: number;
+  lastAtMs: number;
+}
+
+interface Note {
+  readonly detail: string;
+  readonly cause?: RefusalCause;
+  /** The topic or filter; absent if the note is about the connection. */
+  readonly topic?: string;
+}
+
+/** Upper bound on the entries of a kind, on those written per second, and on pending notes. */
+const entriesMax = 1000;
+const textLengthMax = 256;
+
+class Section {
+  readonly entries: Map<string, RefusalEntry> = new Map();
+  readonly totals: Map<RefusalCause, number> = new Map();
+  /** The entries written in the current second, by client identifier. Finds repeats cheaply. */
+  readonly current: Map<string, RefusalEntry> = new Map();
+  second = 0;
+  writes = 0;
+}
+
+export class RefusalLog {
+  readonly #clock: Clock;
+  readonly #shownUsername: (name: string) => string | undefined;
+  readonly #sections = new Map(refusalKinds.map(kind => [kind, new Section()]));
+  readonly #notes = new Map<string, Note>();
+  readonly #watchers = new Set<(entry: RefusalEntry) => void>();
+
+  /** @param shownUsername hides a user name that is a secret, such as a token */
+  constructor(clock: Clock, shownUsername: (name: string) => string | undefined) {
+    this.#shownUsername = shownUsername;
+    this.#clock = clock;
+  }
+
+  /** Explains a refusal that is about to happen. The client never sees the note. */
+  note(client: RefusedClient, { detail, cause, topic = '' }: Note): void {
+    setNewest(this.#notes, noteKey(client, topic), { detail: shortCopy(detail), cause });
+  }
+
+  /** Records a connection that ended without the client's DISCONNECT, if the broker ended it. */
+  ended(kind: RefusalKind, client: RefusedClient, reasonCode: number): void {
+    if (reasonCode === ReasonCode.serverShuttingDown) return;
+    const note = this.#notes.size === 0 ? undefined : this.#notes.get(noteKey(client, ''));
+    if (note === undefined && reasonCode === ReasonCode.unspecifiedError) return;
+    this.add(kind, note?.cause ?? causeOf(reasonCode), client);
+    this.#notes.delete(noteKey(client, ''));
+  }
+
+  /** Records `count` refusals. */
+  add(kind: RefusalKind, cause: RefusalCause, client: RefusedClient, topic = '', count = 1): void {
+    const section = this.#sections.get(kind)!;
+    const { totals, current, entries } = section;
+    totals.set(cause, (totals.get(cause) ?? 0) + count);
+    const nowMs = this.#clock.wallMs();
+    const second = Math.floor(nowMs / 1000);
+    if (second !== section.second) {
+      section.second = second;
+      section.writes = 0;
+      current.clear();
+    }
+    const repeated = current.get(client.clientId);
+    if (repeated?.cause === cause) {
+      repeated.count += count;
+      return;
+    }
+    if (section.writes >= entriesMax) return;
+    const entry = this.#entry(kind, cause, client, topic, nowMs);
+    const filter = kind === 'subscribe' ? entry.topic : '';
+    const key = [cause, entry.clientId, entry.username, entry.address, filter].join('\0');
+    const earlier = entries.get(key);
+    entry.count = count + (earlier?.count ?? 0);
+    entry.firstAtMs = earlier?.firstAtMs ?? nowMs;
+    setNewest(entries, key, entry);
+    section.writes += 1;
+    if (kind === 'drop' || kind === 'publish') current.set(entry.clientId, entry);
+    if (this.#watchers.size > 0) this.#announce({ ...entry });
+  }
+
+  /** The entries, newest first. */
+  list(): RefusalEntry[] {
+    const all = [...this.#sections.values()].flatMap(({ entries }) => [...entries.values()]);
+    return all
+      .reverse()
+      .sort((a, b) => b.lastAtMs - a.lastAtMs)
+      .map(entry => ({ ...entry }));
+  }
+
+  /** Counts all refusals since the start, including those that have no entry. */
+  totals(): { kind: RefusalKind; cause: RefusalCause; count: number }[] {
+    return [...this.#sections].flatMap(([kind, { totals }]) =>
+      Array.from(totals, ([cause, count]) => ({ kind, cause, count })),
+    );
+  }
+
+  /** Calls `watcher` after an entry is written. @returns a function that stops the calls */
+  watch(watcher: (entry: RefusalEntry) => void): () => void {
+    this.#watchers.add(watcher);
+    return () => void this.#watchers.delete(watcher);
+  }
+
+  /** Deferred, because a watcher may publish and a message may be on its way right now. */
+  #announce(entry: RefusalEntry): void {
+    this.#clock.defer(() => {
+      for (const watcher of this.#watchers) {
+        callGuarded(
+          () => watcher(entry),
+          error => warnOnce(this, 'a watcher of refusals', error),
+        );
+      }
+    });
+  }
+
+  #entry(
+    kind: RefusalKind,
+    cause: RefusalCause,
+    client: RefusedClient,
+    topic: string,
+    nowMs: number,
+  ): RefusalEntry {
+    const { reason, advice } = causes[cause];
+    const note = this.#notes.get(noteKey(client, topic));
+    const isExplained = note !== undefined && (note.cause ?? cause) === cause;
+    return {
+      kind,
+      cause,
+      reason,
+      advice,
+      clientId: shortCopy(client.clientId),
+      username:
+        client.username === undefined ? null : shortCopy(this.#shownUsername(client.username)!),
+      address: client.remoteAddress ?? '',
+      topic: shortCopy(topic),
+      detail: isExplained ? note.detail : '',
+      count: 0,
+      firstAtMs: nowMs,
+      lastAtMs: nowMs,
+    };
+  }
+}
+
+function noteKey({ clientId, remoteAddress, remotePort }: RefusedClient, topic: string): string {
+  return [remoteAddress, remotePort, shortCopy(clientId), shortCopy(topic)].join('\0');
+}
+
+/** Makes `key` the newest key, and evicts the oldest at the bound. */
+function setNewest<T>(map: Map<string, T>, key: string, value: T): void {
+  map.delete(key);
+  if (map.size >= entriesMax) map.delete(map.keys().next().value!);
+  map.set(key, value);
+}
+
+/** Shortens a text. A plain slice would keep the long original in memory. */
+function shortCopy(text: string): string {
+  if (text.length <= textLengthMax) return text;
+  return `${Buffer.from(text.slice(0, textLengthMax)).toString()}…`;
+}

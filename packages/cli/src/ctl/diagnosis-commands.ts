@@ -1,0 +1,119 @@
+/** Commands that find and contain trouble: refusals, busy clients and their limits, certificates. */
+import type { ClientTraffic, RefusalEntry } from '@godwit/broker';
+import { UsageError } from '../usage-error.ts';
+import {
+  assignments,
+  type CtlCommand,
+  listing,
+  option,
+  paging,
+  print,
+  queryOf,
+  say,
+} from './ctl-command.ts';
+
+function refusalText(entry: RefusalEntry): string {
+  const { kind, clientId, username, address, topic, count, reason, detail, advice } = entry;
+  const facts = [
+    new Date(entry.lastAtMs).toISOString(),
+    kind,
+    clientId,
+    username && `user ${username}`,
+    address && `from ${address}`,
+    topic && `topic ${topic}`,
+    count > 1 && `${count} times`,
+  ];
+  const lines = [
+    facts.filter(Boolean).join('  '),
+    detail ? `${reason} (${detail})` : reason,
+    advice,
+  ];
+  // Texts from clients must not control the terminal.
+  return lines.map(line => line.replace(/\p{Cc}/gu, '�')).join('\n  ');
+}
+
+export const diagnosisCommands: readonly CtlCommand[] = [
+  {
+    usage: 'refused [search]',
+    summary: 'who was refused, cut off or missed messages, why, and what to change',
+    options: [
+      option('--kind <kind>', 'connect, disconnect, publish, subscribe or drop'),
+      ...paging,
+    ],
+    async run(api, [search = ''], values) {
+      const page = (await api.call('GET', '/refused', { ...queryOf(values), search })) as {
+        items: RefusalEntry[];
+        next: number | null;
+      };
+      if (values.json !== undefined) print(page);
+      else say(page.items.map(refusalText).join('\n') || 'no refusals found');
+      if (page.next !== null) process.stderr.write(`there are more: --offset ${page.next}\n`);
+    },
+  },
+  listing({
+    usage: 'traffic [clientId]',
+    summary: 'the busiest clients, measured for one second',
+    path: '/traffic',
+    argument: 'clientId',
+    options: [
+      option('--sort <counter>', 'messagesIn (default), bytesIn, messagesOut or bytesOut'),
+      paging[0],
+    ],
+    columns: [
+      'clientId',
+      'username',
+      'address',
+      'in/s',
+      'bytes in/s',
+      'out/s',
+      'bytes out/s',
+      'in',
+      'out',
+    ],
+    row(item) {
+      const { perSecond, total } = item as unknown as ClientTraffic;
+      return {
+        ...item,
+        'in/s': perSecond.messagesIn,
+        'bytes in/s': perSecond.bytesIn,
+        'out/s': perSecond.messagesOut,
+        'bytes out/s': perSecond.bytesOut,
+        in: total.messagesIn,
+        out: total.messagesOut,
+      };
+    },
+  }),
+  listing({
+    usage: 'client-limits',
+    summary: 'the limits of single clients, users and groups',
+    path: '/client-limits',
+    columns: ['kind', 'value', 'limits'],
+    row: ({ kind, value, ...limits }) => ({
+      kind,
+      value,
+      limits: Object.entries(limits)
+        .map(pair => pair.join('='))
+        .join(' '),
+    }),
+  }),
+  {
+    usage: 'client-limit <kind> <value> [name=number...]',
+    summary: 'replaces the limits of a clientId, username or group until the next reload',
+    async run(api, given) {
+      const [kind, value, texts] = given as unknown as [string, string, string[]];
+      const fault = (text: string): Error => new UsageError(`${text}: expected name=number`);
+      const limits = Object.entries(assignments(texts, fault)).map(([name, text]) => {
+        if (!/^\d+$/.test(text)) throw fault(`${name}=${text}`);
+        return [name, Number(text)];
+      });
+      await api.call('PUT', '/client-limits', {}, { ...Object.fromEntries(limits), kind, value });
+    },
+  },
+  listing({
+    usage: 'certificates',
+    summary: 'the certificates in use, and when they expire',
+    path: '/certificates',
+    columns: ['file', 'state', 'expires', 'names'],
+    row: item => ({ ...item, expires: new Date(item.expiresAtMs as number).toISOString() }),
+  }),
+];
