@@ -1,4 +1,5 @@
 /** The admin listener: opens it, and ends it with all that it runs. */
+
 import type { Server } from 'node:http';
 import type { Listener } from '@godwit/transport';
 import { createAdaptorServer } from '@hono/node-server';
@@ -14,6 +15,7 @@ import { MqttDoor } from './http/mqtt-door.ts';
 import { Pager } from './http/pager.ts';
 import { StreamServer } from './http/stream-server.ts';
 import { ProcessWatch } from './metrics/process-watch.ts';
+import { AlarmPublisher } from './stats/alarm-publisher.ts';
 import { Stats } from './stats/stats.ts';
 
 const connectionsMax = 256;
@@ -127,6 +129,7 @@ function httpServer(options: HandlerOptions): { server: Server; running: readonl
   });
   const pager = new Pager(system.clock);
   const running = [events, pager, mqtt, stats, watch, ...(credentials ? [credentials] : [])];
+  if (system.publishesAlarms) running.push(new AlarmPublisher(system, stats));
   const auditLog = new AuditLog(system);
   const app = adminApp({ system, access, auditLog, events, pager, process: watch, stats, pages });
   const server = createAdaptorServer({

@@ -76,6 +76,7 @@ export {
   sessionOrders,
 } from './inspect/session-search.ts';
 export type { Totals } from './inspect/totals.ts';
+export { type ClientTraffic, type TrafficQuery, trafficCounters } from './inspect/traffic.ts';
 export type { BrokerPhase } from './lifecycle/lifecycle.ts';
 export { type Load, type LoadState, loadStates } from './load/load-monitor.ts';
 export type { MessageInit } from './message/encode-message.ts';
@@ -99,10 +100,17 @@ export type {
   ReaderStats,
   Readers,
 } from './reader/reader.ts';
+export { type RefusalEntry, type RefusalLog, refusalKinds } from './refusals/refusal-log.ts';
 export { isReserved } from './routing/reserved-topic.ts';
 export { type SharedStrategyName, sharedStrategyNames } from './routing/shared-strategy.ts';
 export { type SessionTakeover, sessionTakeovers } from './session/session-owner.ts';
 export { type AckLevel, type AckRule, ackLevels } from './settings/ack-level.ts';
+export {
+  type ClientLimitRule,
+  clientLimitKinds,
+  clientLimitNames,
+  clientLimitRulesMax,
+} from './settings/client-limits.ts';
 export { defaultFeatures, type Features } from './settings/features.ts';
 export {
   defaultLimits,

@@ -1,5 +1,5 @@
 /** Messages: those that are retained, and one to publish. */
-import type { RetainedInfo, RetainedLevel } from '@godwit/broker';
+import type { Inspector, RetainedInfo, RetainedLevel } from '@godwit/broker';
 import { isValidTopicName, parseTopicFilter } from '@godwit/protocol';
 import { z } from 'zod';
 import { Problem } from '../http/problem.ts';
@@ -29,7 +29,7 @@ function summaryOf({ payload, ...rest }: RetainedInfo): object {
 /** What a tree shows of a payload. */
 const previewBytesMax = 256;
 
-function levelOf({ name, message, below }: RetainedLevel): object {
+function levelOf({ name, message, below }: RetainedLevel): Record<string, unknown> {
   if (message === null) return { name, message, below };
   const preview = Buffer.from(message.payload.subarray(0, previewBytesMax)).toString('base64');
   return { name, message: { ...summaryOf(message), previewBase64: preview }, below };
@@ -72,6 +72,7 @@ export const messageRoutes: readonly Route[] = [
         .max(65_535)
         .optional()
         .describe('As `site/north`; without it, the topmost levels.'),
+      leaves: z.stringbool().optional().describe('Adds `only` to the levels.'),
     }),
     answer: pageOf(
       z.object({
@@ -81,13 +82,24 @@ export const messageRoutes: readonly Route[] = [
           .nullable()
           .describe('Of the topic that ends here; null when it has none.'),
         below: z.int().describe('Topics further down that have one, counted to 1,000.'),
+        only: summary
+          .extend({ previewBase64: z.base64() })
+          .nullish()
+          .describe('With `leaves`: the message further down, if there is exactly one.'),
       }),
     ),
     run({ query }, { broker }) {
       const { prefix = null, offset, limit } = query;
       const found = broker.inspector.retainedLevels(prefix, offset, limit + 1);
       const items = found.slice(0, limit).sort((a, b) => (a.name < b.name ? -1 : 1));
-      return { items: items.map(levelOf), next: found.length > limit ? offset + limit : null };
+      const withLeaf = (level: RetainedLevel): object => ({
+        ...levelOf(level),
+        only: onlyLeaf(broker.inspector, prefix, level),
+      });
+      return {
+        items: items.map(query.leaves ? withLeaf : levelOf),
+        next: found.length > limit ? offset + limit : null,
+      };
     },
   }),
   route({
@@ -144,3 +156,12 @@ export const messageRoutes: readonly Route[] = [
     },
   }),
 ];
+
+/** The retained message below `level` if there is exactly one, or else null. */
+function onlyLeaf(inspector: Inspector, prefix: string | null, level: RetainedLevel): unknown {
+  if (level.below !== 1) return null;
+  const path = prefix === null ? level.name : `${prefix}/${level.name}`;
+  const [child] = inspector.retainedLevels(path, 0, 1);
+  if (child === undefined) return null;
+  return child.message === null ? onlyLeaf(inspector, path, child) : levelOf(child).message;
+}

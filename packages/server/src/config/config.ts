@@ -4,6 +4,7 @@
  */
 
 import type { CertificateName, SubjectFormat } from '@godwit/auth';
+import type { ClientLimitRule } from '@godwit/broker';
 import {
   type AckLevel,
   type AckRule,
@@ -193,6 +194,7 @@ export interface AdminConfig {
 }
 
 export interface SysConfig {
+  readonly alarms?: boolean | undefined;
   readonly intervalSeconds: number;
 }
 
@@ -225,6 +227,7 @@ export interface Config extends FlowsSettings {
   readonly shutdown: ShutdownConfig;
   readonly features: Features;
   readonly limits: Limits;
+  readonly clientLimits?: readonly ClientLimitRule[] | undefined;
 }
 
 export const defaultListener: ListenerConfig = {

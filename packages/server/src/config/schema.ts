@@ -1,4 +1,5 @@
 /** The schema of the configuration: its keys, types, defaults and bounds, and what each means. */
+
 import {
   ackLevels,
   type BanRequest,
@@ -16,6 +17,7 @@ import {
 import { z } from 'zod';
 import { admin } from './admin-schema.ts';
 import { authenticator, file } from './authenticator-schema.ts';
+import { clientLimits } from './client-limit-schema.ts';
 import { cluster } from './cluster-schema.ts';
 import {
   type AttributeConfig,
@@ -260,6 +262,12 @@ const sys = z
         'Seconds between two looks at what `$SYS/broker/…` says; what has changed is published ' +
           'then, retained. 0: there are no such topics.',
       ),
+    alarms: z
+      .boolean()
+      .optional()
+      .describe(
+        'Publishes each raised and cleared alarm to `$SYS/alarms`. Needs the admin listener. Off if not given.',
+      ),
   })
   .prefault({})
   .describe('What the broker tells about itself by MQTT, under the names that Mosquitto has.');
@@ -376,4 +384,5 @@ export const configSchema: z.ZodType<Config> = z.strictObject({
   shutdown,
   features,
   limits,
+  clientLimits,
 });

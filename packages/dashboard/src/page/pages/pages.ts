@@ -1,4 +1,5 @@
 /** All pages, in the order of the navigation. */
+
 import type { ComponentType } from 'preact';
 import type { IconName } from '../parts/icon.tsx';
 import { Activity } from './activity.tsx';
@@ -14,10 +15,12 @@ import { GroupPage } from './group.tsx';
 import { Limits } from './limits.tsx';
 import { Live } from './live.tsx';
 import { Overview } from './overview.tsx';
+import { Refused } from './refused.tsx';
 import { SlowClients } from './slow.tsx';
 import { Subscriptions } from './subscriptions.tsx';
 import { Topic } from './topic.tsx';
 import { Topics } from './topics.tsx';
+import { Traffic } from './traffic.tsx';
 import { Users } from './users.tsx';
 
 export interface PageEntry {
@@ -54,6 +57,8 @@ export const pages: readonly PageEntry[] = [
   { path: '/slow', title: 'Slow clients', icon: 'slow', Component: SlowClients },
   { path: '/flows', title: 'Flows', icon: 'flows', Component: Flows },
   { path: '/flow', title: 'Flow', icon: 'flows', Component: FlowPage, within: '/flows' },
+  { path: '/traffic', title: 'Traffic', icon: 'traffic', Component: Traffic },
+  { path: '/refused', title: 'Refused', icon: 'warning', Component: Refused },
   { path: '/users', title: 'Users', icon: 'users', Component: Users, isApart: true },
   { path: '/bans', title: 'Bans', icon: 'bans', Component: Bans },
   { path: '/explain', title: 'Permissions', icon: 'access', Component: Explain },
