@@ -30,7 +30,7 @@ function add(path: string, content: string | Uint8Array, mode: number = 0o644): 
   const file = join(stage, path);
   mkdirSync(dirname(file), { recursive: true });
   writeFileSync(file, content);
-  // Whatever the umask takes away.
+  // Set the mode explicitly, because the umask may have removed bits.
   chmodSync(file, mode);
 }
 

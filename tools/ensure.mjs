@@ -14,7 +14,7 @@ import { ensureDashboard } from './ensure-dashboard.mjs';
 /** The oldest Node that broker, server and command line run on. */
 const NODE_MIN = [24, 11];
 
-/** What tests compile with, run or load; on other systems those tests are skipped. */
+/** Debian packages that the tests need. On other systems those tests are skipped. */
 const DEBIAN_PACKAGES = [
   'chromium',
   'gcc',

@@ -11,15 +11,15 @@ import { stripVTControlCharacters } from 'node:util';
 const files = ['packages/*/src/**/*.test.ts', 'tools/**/*.test.ts'];
 
 const root = join(import.meta.dirname, '..');
-/** One for each core: with more of them, each would load most of the sources once more. */
+/** One process per core. More would only load the same sources more often. */
 const shares = Math.min(8, availableParallelism());
 
-/** Linux keeps what is in it in memory. */
+/** A folder that Linux keeps in memory. */
 const memoryFolder = '/dev/shm';
-/** Servers of tests fill files of 64 MiB. */
+/** Free space needed in the memory folder; test servers preallocate files of 64 MiB. */
 const roomBytesMin = 4 * 1024 ** 3;
 
-/** Where tests put their files, none of which has to survive: a disk would make them wait. */
+/** The folder for temporary test files: in memory if possible, because a disk is slower. */
 function folderForFiles(): string {
   try {
     const { bavail, bsize } = statfsSync(memoryFolder);
@@ -44,7 +44,7 @@ async function run(share: number): Promise<Outcome> {
     process.execPath,
     [
       '--conditions=godwit-source',
-      // Most of what tests make is soon gone; until there is so much, nobody need look for it.
+      // Tests make mostly short-lived objects, so put off major garbage collection.
       '--initial-old-space-size=1024',
       '--test',
       '--test-isolation=none',

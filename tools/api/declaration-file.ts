@@ -1,4 +1,4 @@
-/** Where a built package declares what it, or another one beside it in the workspace, exports. */
+/** Finds the declaration files of built workspace packages. */
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
@@ -7,7 +7,7 @@ interface Manifest {
   readonly exports: Readonly<Record<string, { readonly types: string }>>;
 }
 
-/** Of the package in this folder. */
+/** Reads the manifest of the package in `folder`. */
 export function manifestOf(folder: string): Manifest {
   return JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
 }
@@ -18,7 +18,7 @@ export function packageOf(path: string): string {
   return existsSync(join(folder, 'package.json')) ? folder : packageOf(folder);
 }
 
-/** The file that `path` imports by this specifier; none for packages of others. */
+/** Resolves an import in `path` to its declaration file; undefined for third-party packages. */
 export function declarationFile(specifier: string, path: string): string | undefined {
   if (specifier.startsWith('.')) {
     return join(dirname(path), specifier.replace(/\.(ts|js)$/, '.d.ts'));

@@ -9,7 +9,7 @@ import { declarationFile, manifestOf } from './declaration-file.ts';
 
 type Statement = ReturnType<typeof parseSync>['program']['body'][number];
 
-/** @param folder of a package beside which the others of the workspace are */
+/** @param folder a package folder, next to the other workspace packages */
 export function referenceOf(folder: string): string {
   const { name, exports } = manifestOf(folder);
   const sections = Object.entries(exports).flatMap(([entry, { types }]) => {

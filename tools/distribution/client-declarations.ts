@@ -1,6 +1,6 @@
 /**
- * The declarations of one package with those that it leads to in others of the workspace, as files
- * that need none of them.
+ * Copies a package's declarations with those that it imports from the workspace, so that the result
+ * needs no other workspace package.
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';

@@ -1,7 +1,7 @@
 /**
- * `@godwit/client` as it is published: one package that needs no other. Its entries share their code,
- * in files that are loaded when they are needed; what it takes over from others brings its licence.
- * Needs a build, for the declarations.
+ * Builds the published `@godwit/client`, a package without dependencies. Its entry points share
+ * chunks that load on demand, and bundled code brings its licence. Needs a build, for the
+ * declarations.
  */
 import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
@@ -21,7 +21,7 @@ interface Manifest {
   readonly peerDependencies: Readonly<Record<string, string>>;
 }
 
-/** Modules of CommonJS get those of Node where there is no `require`. */
+/** Gives bundled CommonJS modules access to Node's built-in modules without `require`. */
 const builtins: Plugin = {
   name: 'builtins',
   setup({ onResolve, onLoad }) {
@@ -92,9 +92,9 @@ export async function assembleClient(folder: string): Promise<void> {
     conditions: ['godwit-source'],
     external: Object.keys(manifest.peerDependencies),
     plugins: [builtins, mainOnNode],
-    // Constants in their places; names and lines stay, for stack traces.
+    // Inline constants, but keep names and lines for stack traces.
     minifySyntax: true,
-    // WebSocket does without add-ons, which others would have to install.
+    // Build `ws` without its native add-ons, which users would have to install.
     define: { 'process.env.WS_NO_BUFFER_UTIL': '1', 'process.env.WS_NO_UTF_8_VALIDATE': '1' },
     metafile: true,
   });
@@ -129,7 +129,7 @@ export async function assembleClient(folder: string): Promise<void> {
   copyFileSync(join(root, 'LICENSE'), join(folder, 'LICENSE'));
 }
 
-/** What is imported for nothing but to be run, and does nothing then: bundlers warn of it. */
+/** Removes bare imports of chunks without side effects, because bundlers warn about them. */
 function dropIdleImports(dist: string, sideEffects: readonly string[]): void {
   for (const name of readdirSync(dist)) {
     const path = join(dist, name);
@@ -141,7 +141,7 @@ function dropIdleImports(dist: string, sideEffects: readonly string[]): void {
   }
 }
 
-/** Where the code of these sources went. */
+/** The output files that contain code from these sources. */
 function outputsWith(sources: readonly string[], metafile: Metafile, folder: string): string[] {
   const wanted = new Set(sources.map(path => join('.', path)));
   return Object.entries(metafile.outputs)
@@ -151,7 +151,7 @@ function outputsWith(sources: readonly string[], metafile: Metafile, folder: str
     .map(([output]) => `./${relative(folder, join(source, output))}`);
 }
 
-/** One file for each package that code was taken from. */
+/** Copies the licence of each bundled package. */
 function copyLicences({ inputs }: Metafile, folder: string): string[] {
   const packages = new Set(
     Object.keys(inputs).flatMap(path => /.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []),

@@ -17,7 +17,7 @@ export function fileLength(file: SourceFile): string[] {
   return [`${file.path}: ${lines} lines, at most ${FILE_LINES_MAX}; split it by what it owns`];
 }
 
-/** Whether a file does nothing but pass on by name what others export. */
+/** Whether a file contains only named re-exports. */
 function isIndex({ code }: SourceFile): boolean {
   return code.replace(/\bexport (type )?\{[^}]*\}( from *)?;/g, '').trim() === '';
 }
@@ -31,7 +31,7 @@ export function fileHead(file: SourceFile): string[] {
   return [`${file.path}:1: say at the head, in one to five sentences, what the file owns`];
 }
 
-/** Source files are in kebab-case, and no folder's name says nothing. */
+/** Source files are in kebab-case, and no folder has a vague name such as `utils`. */
 export function pathNames(tree: Tree): string[] {
   return [...tree.keys()].flatMap(path => {
     const folders = path.split('/');

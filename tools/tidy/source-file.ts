@@ -67,7 +67,7 @@ export class SourceFile {
   /** `import … from` and `export … from`. */
   #declared({ staticImports, staticExports }: EcmaScriptModule): Import[] {
     const sources = new Map<number, string>();
-    // What is imported first and exported later has the same source twice.
+    // A name that is imported and then exported lists its source twice.
     for (const entry of [...staticImports, ...staticExports.map(({ entries }) => entries[0])]) {
       const source = entry?.moduleRequest;
       if (source) sources.set(source.start, source.value);

@@ -25,11 +25,11 @@ const CLOCK_CALLS: readonly Ban[] = [
   { pattern: /\bMath\.random\b/g, instead: 'Random' },
 ];
 
-/** Where the system is really asked; and what is not part of the product. */
+/** Files that may use system time and randomness: the adapters, and code outside the product. */
 const MAY_ASK_THE_SYSTEM =
   /^packages\/(runtime\/src\/(clock|random)(\.test)?|testkit\/src\/virtual-clock)\.ts$|^(bench|tools)\/|\/bench\//;
 
-/** Time and chance are handed in, so that tests and the simulator decide them. */
+/** Time and randomness are injected, so that tests and the simulator control them. */
 export function noSystemCalls(file: SourceFile): string[] {
   if (MAY_ASK_THE_SYSTEM.test(file.path)) return [];
   return [
@@ -57,7 +57,7 @@ export function noBannedConstructs(file: SourceFile): string[] {
   );
 }
 
-/** What is to be done is done, or written where work is planned. */
+/** Comments hold no reminders: do the work, or plan it elsewhere. */
 export function noReminders(file: SourceFile): string[] {
   return file.comments
     .filter(({ value }) => /\b(TODO|FIXME|XXX|HACK)\b/.test(value))

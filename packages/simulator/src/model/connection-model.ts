@@ -33,7 +33,7 @@ export interface ConnectionEvents {
    * @param isAgain it may have been accepted on an earlier connection
    */
   acknowledged(message: Published, isAgain: boolean): void;
-  /** Event number and time of the CONNECT. */
+  /** The connection has closed. */
   closed(connection: ConnectionModel): void;
 }
 
@@ -48,14 +48,14 @@ interface Inbound {
 export class ConnectionModel implements EdgeObserver {
   readonly number: number;
   connect: ConnectPacket | null;
-  /** Event number and time at which another connection took over; infinite until then. */
+  /** Event number and time of the CONNECT. */
   connectAt: number;
   connectMs: number;
   session: SessionModel | null;
-  /** Retained QoS 0 messages, which are never acknowledged. */
+  /** The DISCONNECT that the client sent, if any. */
   goodbye: { reasonCode: number; expirySeconds: number | undefined } | null;
   isClosed: boolean;
-  /** Messages that the broker may not have processed yet, with their arrival times. */
+  /** Event number and time at which another connection took over; infinite until then. */
   outdatedAt: number;
   outdatedMs: number;
   readonly #ledger: Ledger;
@@ -66,9 +66,9 @@ export class ConnectionModel implements EdgeObserver {
   readonly #releases: Map<number, number>;
   readonly #subscribes: Map<number, [SubscriptionModel, Request][]>;
   readonly #unsubscribes: Map<number, (SubscriptionModel | undefined)[]>;
-  /** Retained messages of QoS 0, which nobody answers for. */
+  /** Retained QoS 0 messages, which are never acknowledged. */
   readonly #silent: RetainedWrite[];
-  /** Messages that may still have to wait until the broker looks at them, and when they came. */
+  /** Messages that the broker may not have processed yet, with their arrival times. */
   #unseen: [message: Published, receivedMs: number][];
 
   constructor(number: number, ledger: Ledger, events: ConnectionEvents) {

@@ -1,6 +1,6 @@
 /**
- * The clock of one run of the broker: the world's time, until the process dies. What it was to call
- * later is then never called.
+ * The clock of one broker run. It follows the world's time; once the process has died, its pending
+ * callbacks never run.
  */
 import type { Clock, Timer } from '@godwit/runtime';
 

@@ -11,11 +11,11 @@ import type { ByteStream } from '@godwit/transport';
 import type { EdgeStream } from './edge-stream.ts';
 import { type Calendar, LifeClock } from './life-clock.ts';
 
-/** Deliberate faults: what stands between the broker and its world. */
+/** Deliberate faults, as wrappers around the broker's disk, engine and streams. */
 export interface Fault {
   disk?(disk: Disk): Disk;
   engine?(engine: Engine): Engine;
-  /** Between the broker and the place where the model looks. */
+  /** Wraps the stream between the broker and the model's observation point. */
   stream?(stream: ByteStream): ByteStream;
 }
 
@@ -30,7 +30,7 @@ export interface LifeOptions {
   readonly onReady: () => void;
   /** The medium has failed: the broker has to have stopped. */
   readonly onFailure: () => void;
-  /** It did not come up. */
+  /** Called when the broker fails to start. */
   readonly onRefused: (error: unknown) => void;
 }
 

@@ -10,7 +10,7 @@ import {
 const packetBytesMax = 268_435_460;
 
 export class PacketLane {
-  /** Of the connection; known once its CONNECT has passed. */
+  /** The connection's protocol version, known after its CONNECT. */
   version: ProtocolVersion;
   readonly #reader: FrameReader;
   readonly #aliases: Map<number, string>;

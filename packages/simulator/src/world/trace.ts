@@ -1,4 +1,4 @@
-/** What happened, as one number that two runs of a seed must have in common, and as text. */
+/** The events of a run, as text and as a hash that must be equal for equal seeds. */
 
 export class Trace {
   #hash: number;

@@ -14,7 +14,7 @@ import type { Calendar } from './life-clock.ts';
 import type { Trace } from './trace.ts';
 
 const clientCount = 7;
-/** Small files, so that a log has many of them; and little to write, so that it is often full. */
+/** Small segments, so that a log has many, and a small quota, so that it is often full. */
 const engineLimits = {
   segmentBytes: 8192,
   entryBytesMax: 4096,
@@ -35,7 +35,7 @@ export class World {
   readonly #broker: Pick<BrokerOptions, 'limits' | 'queueFullPolicy' | 'sharedStrategy'>;
   readonly #straight: MemoryNetwork;
   readonly #outgoingMax: number;
-  /** Lives have randomness of their own, each another. */
+  /** Number of broker runs so far. It gives each run its own random seed. */
   #lives: number;
   #life: Life | null;
   /** A broker has started on the disk before. */
