@@ -22,7 +22,7 @@ const pattern = new RegExp(process.argv[3] ?? '');
 const load = join(import.meta.dirname, 'client-cost-load.ts');
 const published = mkdtempSync(join(tmpdir(), 'godwit-client-'));
 const workloads: readonly Workload[] = (['publish', 'receive'] as const).flatMap(direction => [
-  { direction, qos: 0, bytes: 16, messages: 40_000 },
+  { direction, qos: 0, bytes: 16, messages: 120_000 },
   { direction, qos: 1, bytes: 16, messages: 20_000 },
   { direction, qos: 1, bytes: 262_144, messages: 1_000 },
 ]);

@@ -688,6 +688,7 @@ export interface Journal {
     remember(packetId: number): void;
     forget(packetId: number): void;
     name(clientId: string): void;
+    mayBeToBlame(error: MqttError): boolean;
     whenStored(call: () => void): void;
     close(): Promise<void>;
 }

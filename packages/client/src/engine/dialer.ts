@@ -37,9 +37,6 @@ export interface DialerHandlers {
   onClosed(error: MqttError | undefined): void;
 }
 
-/** DISCONNECT reasons: malformed, protocol error, not authorized, bad topic, size or payload. */
-const messageFaults: readonly unknown[] = [0x81, 0x82, 0x87, 0x90, 0x95, 0x99];
-
 export class Dialer implements ConnectionHandlers {
   state: 'connecting' | 'connected' | 'waiting' | 'closed' = 'connecting';
   readonly #session: Session;
@@ -204,13 +201,7 @@ export class Dialer implements ConnectionHandlers {
   /** Asks the option `retry`, or else the error. An exception from `retry` becomes uncaught. */
   #mayRetry(error: MqttError, attempt: Attempt): boolean | number {
     const { settings, journal, open } = this.#session;
-    // A stored message that the server objects to would end every later process, too. Retrying
-    // lets `queue.triesMax` remove it.
-    const mayBeStoredMessage =
-      !!journal &&
-      open.size > 0 &&
-      error.code === 'server-disconnected' &&
-      messageFaults.includes(error.reasonCode);
+    const mayBeStoredMessage = open.size > 0 && !!journal?.mayBeToBlame(error);
     try {
       const answer = settings.retry?.(error, attempt) ?? (error.retryable || mayBeStoredMessage);
       return typeof answer === 'number' ? milliseconds('reconnect.retry', answer, 0) : answer;

@@ -38,6 +38,11 @@ export interface Journal {
   forget(packetId: number): void;
   /** Records the session's client id. */
   name(clientId: string): void;
+  /**
+   * Whether a stored message may have caused this disconnect. It would end every later process, too,
+   * so the client retries until `queue.triesMax` removes it.
+   */
+  mayBeToBlame(error: MqttError): boolean;
   /** Calls back as soon as all changes so far are stored; never after a failure. */
   whenStored(call: () => void): void;
   /** Stores pending changes and releases the store. @throws MqttError 'store-failed' */

@@ -200,13 +200,15 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     message: Payload,
     options?: IClientPublishOptions | null,
   ): Promise<IAckPacket | undefined> {
-    return this.#withMqttJsErrors(this.#publish(topic, message, options));
+    return this.#publish(topic, message, options, true);
   }
 
+  /** @param convertsErrors does the job of `#withMqttJsErrors`, without a second promise */
   async #publish(
     topic: string,
     message: Payload,
     options?: IClientPublishOptions | null,
+    convertsErrors: boolean = false,
   ): Promise<IAckPacket | undefined> {
     const { qos = 0, retain = false, properties, cbStorePut } = options ?? {};
     const payload = payloadOf(message);
@@ -215,15 +217,16 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     if (!isValidTopicName(name)) throw new Error(`Invalid topic: ${topic}`);
     const plain = { cmd: 'publish', topic: name, payload, qos, retain, dup: false } as const;
     const packet = properties ? { ...plain, properties } : plain;
-    if (qos === 0) {
-      await this.#outgoing.publish(packet);
-      return undefined;
+    try {
+      const published = this.#outgoing.publish(packet, cbStorePut);
+      const messageId = this.#outgoing.lastId;
+      const { reasonCode } = await published;
+      if (qos === 0) return undefined;
+      if (this.disconnecting && this.#outgoing.isLast(messageId)) this.emit('outgoingEmpty');
+      return { ...packet, messageId, reasonCode };
+    } catch (error) {
+      throw convertsErrors ? this.#mqttJsError(error as Error) : error;
     }
-    const published = this.#outgoing.publish(packet, cbStorePut);
-    const messageId = this.#outgoing.lastId;
-    const { reasonCode } = await published;
-    if (this.disconnecting && this.#outgoing.isLast(messageId)) this.emit('outgoingEmpty');
-    return { ...packet, messageId, reasonCode };
   }
 
   /** The id of the latest QoS 1 or 2 message; 0 before the first. */

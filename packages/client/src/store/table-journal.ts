@@ -22,6 +22,8 @@ interface Waiter {
   call(): void;
 }
 
+/** DISCONNECT reasons: malformed, protocol error, not authorized, bad topic, size or payload. */
+const messageFaults: readonly unknown[] = [0x81, 0x82, 0x87, 0x90, 0x95, 0x99];
 const noBytes = new Uint8Array(0);
 
 export class TableJournal implements Journal {
@@ -117,6 +119,10 @@ export class TableJournal implements Journal {
     if (clientId === this.#clientId) return;
     this.#clientId = clientId;
     this.#record(clientIdKey, encodeClientId(clientId));
+  }
+
+  mayBeToBlame({ code, reasonCode }: MqttError): boolean {
+    return code === 'server-disconnected' && messageFaults.includes(reasonCode);
   }
 
   whenStored(call: () => void): void {
