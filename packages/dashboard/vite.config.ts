@@ -23,7 +23,7 @@ const compressed: Plugin = {
 
 export default defineConfig({
   root: here('src/page'),
-  // Wherever a proxy puts it.
+  // Relative URLs, so that the page works under any proxy path.
   base: './',
   plugins: [compressed],
   resolve: { conditions: ['godwit-source', 'module', 'browser', 'import', 'default'] },

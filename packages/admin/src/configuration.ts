@@ -1,43 +1,43 @@
 /** The configuration of a running server, as its admin listener tells it. Never has secrets. */
 
 export interface ConfigValue {
-  /** As `limits.inflightMax`, `listeners.0.port`. */
+  /** The key's path, such as `limits.inflightMax` or `listeners.0.port`. */
   readonly key: string;
   readonly value: unknown;
-  /** Where it stands: `godwit.toml:12`, a variable, an option; null for a default. */
+  /** The value's origin: `godwit.toml:12`, a variable or an option; null for a default. */
   readonly source: string | null;
-  /** Whether a running server takes over another value. */
+  /** Whether a change applies without a restart. */
   readonly isLive: boolean;
   readonly description: string;
 }
 
 export interface ConfigReport {
-  /** What is wrong with it, if anything is: then nothing of it is taken over. */
+  /** Errors in the configuration. If there are any, nothing is applied. */
   readonly issues: readonly { readonly place: string; readonly message: string }[];
   readonly changes: readonly {
     readonly key: string;
-    /** Null where there was none. */
+    /** The old value; null if the key was not set. */
     readonly before: unknown;
     readonly after: unknown;
-    /** False: it takes a restart. */
+    /** False if the change needs a restart. */
     readonly isLive: boolean;
   }[];
 }
 
 export interface Configuration {
-  /** All that is in use. */
+  /** The whole configuration in use. */
   shown(): Promise<object>;
   values(): Promise<readonly ConfigValue[]>;
   /**
-   * Changes bounds, by their names below `limits`, until the configuration is read again.
-   * Rejects with a RangeError for what cannot be.
+   * Changes limits, named as under `limits`, until the next reload. Rejects with a RangeError for
+   * an invalid change.
    */
   setLimits(changes: Readonly<Record<string, number>>): Promise<void>;
-  /** Null where a program has made the configuration, so that there is nothing to read again. */
+  /** The configuration's sources; null if it was built in code and cannot be reloaded. */
   readonly sources: {
-    /** What reading it again would do. */
+    /** Reports what a reload would change. */
     check(): Promise<ConfigReport>;
-    /** Reads it again and takes over what can be, unless something is wrong with it. */
+    /** Reloads the configuration and applies the live keys, unless it has errors. */
     reload(): Promise<ConfigReport>;
   } | null;
 }

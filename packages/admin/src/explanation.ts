@@ -12,11 +12,11 @@ export interface Question {
   readonly qos: QoS;
   readonly retain: boolean;
   /**
-   * Who asks. With a `password` it has to prove who it is; with an `identity` it has done so; else
-   * it is taken for who it says.
+   * The client in question. With a `password` it is authenticated now; with an `identity` it
+   * already is; otherwise its user name is trusted.
    */
   readonly client: ConnectRequest;
-  /** What a token or a service would say of who is taken at its word. */
+  /** Groups and attributes to assume for a trusted name, as if from a token or service. */
   readonly groups?: readonly string[] | undefined;
   readonly attributes?: Readonly<Record<string, string>> | undefined;
 }
@@ -32,12 +32,12 @@ export interface Explanation {
   readonly isAllowed: boolean;
   /** What a client of MQTT 5.0 would be told; 0 where it is allowed. */
   readonly reasonCode: number;
-  /** A line for people. */
+  /** The reason, as one readable line. */
   readonly why: string;
-  /** Where the rule stands that decides, as `acl.toml:12`; null where none does. */
+  /** Where the deciding rule is defined, such as `acl.toml:12`; null if no rule decided. */
   readonly rule: string | null;
   /** The highest QoS that is allowed; null for `connect`. */
   readonly qosMax: QoS | null;
-  /** Who was asked who the client is, in order; empty where nobody was. */
+  /** The authenticators that were asked, in order; may be empty. */
   readonly steps: readonly ExplainedStep[];
 }

@@ -38,7 +38,7 @@ export class Running {
     }));
   }
 
-  /** Resolves when standard error has said so. */
+  /** Resolves when standard error matches `pattern`. */
   async says(pattern: RegExp): Promise<void> {
     while (!pattern.test(this.#stderr)) {
       const { stderr } = this.process;

@@ -78,7 +78,7 @@ const commands: Readonly<Record<string, Entry>> = {
  */
 export async function main(args: readonly string[]): Promise<number> {
   process.stdout.on('error', error => {
-    // of `godwit … | head`, the reader ends first
+    // In `godwit … | head`, the reader closes the pipe early.
     if ((error as NodeJS.ErrnoException).code !== 'EPIPE') throw error;
   });
   const [name = '--help', ...rest] = args;

@@ -23,7 +23,7 @@ async function firstLine(): Promise<string> {
   return '';
 }
 
-/** What is typed on the terminal, which does not show it. */
+/** Reads a line from the terminal without echo. */
 async function typed(prompt: string): Promise<string> {
   process.stderr.write(prompt);
   const silent = { write: () => true } as unknown as NodeJS.WritableStream;

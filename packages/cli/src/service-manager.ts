@@ -1,7 +1,6 @@
 /**
- * Tells systemd how the service is (sd_notify) and, where it wants to hear so, that it is alive.
- * Node has no datagram sockets of Unix, so each word is one run of systemd's own `systemd-notify`.
- * Where nobody started us that wants to hear, nothing happens.
+ * Sends status and watchdog notifications to systemd (sd_notify). Node has no Unix datagram
+ * sockets, so each notification runs `systemd-notify`. Does nothing without a service manager.
  */
 
 import type { Clock, Timer } from '@godwit/runtime';
@@ -21,16 +20,16 @@ const intervalMsMax = 2_147_483_647;
 
 export class ServiceManager {
   readonly #isListening: boolean;
-  /** Between two signs of life; 0: nobody asks for them. */
+  /** Interval between watchdog notifications; 0: no watchdog. */
   readonly #intervalMs: number;
   readonly #clock: Clock;
   readonly #onError: (error: Error) => void;
   readonly #notify: Notify;
-  /** One word after the other, for each is a process of its own. */
+  /** The last notification. Each is a process of its own, so they are chained to keep order. */
   #saying: Promise<void>;
   #timer: Timer | null;
 
-  /** @param onError hears of each word that did not get through */
+  /** @param onError called for each notification that failed */
   constructor(
     { NOTIFY_SOCKET, WATCHDOG_USEC }: ServiceEnvironment,
     clock: Clock,
@@ -47,13 +46,13 @@ export class ServiceManager {
     this.#timer = null;
   }
 
-  /** Clients are served; from here on we give signs of life. */
+  /** Reports that the service is ready, and starts the watchdog notifications. */
   ready(status: string): void {
     this.#say('READY=1', `STATUS=${status}`);
     if (this.#isListening && this.#intervalMs > 0) this.#wait();
   }
 
-  /** The configuration is read again, until `done` is settled. */
+  /** Reports a reload that lasts until `done` settles. */
   async reloading(done: Promise<void>): Promise<void> {
     this.#say('RELOADING=1');
     try {
@@ -63,12 +62,12 @@ export class ServiceManager {
     }
   }
 
-  /** The end has begun. Signs of life go on: it may take its time. */
+  /** Reports the shutdown. Watchdog notifications continue, since it may take a while. */
   stopping(): void {
     this.#say('STOPPING=1');
   }
 
-  /** No more signs of life. Resolves when all has been said. */
+  /** Stops the watchdog. Resolves when all notifications are sent. */
   close(): Promise<void> {
     this.#timer?.cancel();
     this.#timer = null;
@@ -80,7 +79,7 @@ export class ServiceManager {
     this.#saying = this.#saying.then(() => this.#notify(assignments)).catch(this.#onError);
   }
 
-  /** The next sign waits for the last one, so that they never pile up. */
+  /** Schedules each watchdog notification after the previous one, so that they never pile up. */
   #wait(): void {
     const timer = this.#clock.after(this.#intervalMs, () => {
       this.#say('WATCHDOG=1');

@@ -56,7 +56,7 @@ export class Visitor implements AsyncDisposable {
     this.#url = url;
     page.on('console', message => {
       const { url: from } = message.location();
-      // Whoever is not signed in is told so once, and the browser logs it.
+      // Before sign-in, `/me` fails once and the browser logs that.
       if (message.type() === 'error' && !from.endsWith('/api/v1/me')) {
         this.complaints.push(message.text());
       }
@@ -83,9 +83,9 @@ export class Visitor implements AsyncDisposable {
     }, isHidden);
   }
 
-  /** What axe-core finds wrong for people who see, hear or point otherwise. */
+  /** The accessibility violations that axe-core finds. */
   async barriers(): Promise<string[]> {
-    // The debugger may what the page's own policy forbids.
+    // Inject through the debugger, which the content security policy does not restrict.
     await this.page.evaluate(axeScript);
     const { violations } = await this.page.evaluate(() => axe.run());
     return violations.flatMap(({ id, nodes }) =>

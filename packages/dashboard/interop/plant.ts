@@ -19,12 +19,12 @@ export const staff: Readonly<Record<string, readonly string[]>> = {
   analysis: ['office'],
   reports: ['office'],
 };
-/** Of each of them. */
+/** The password of every user in `staff`. */
 export const staffPassword = 'spring tide';
 
 export class Plant implements AsyncDisposable {
   readonly #clients: Client[] = [];
-  /** By where it stands, as `north/press-3`. */
+  /** Machines by location, such as `north/press-3`. */
   readonly #machines = new Map<string, Client>();
   readonly #url: string;
   #timer: Timer | undefined;

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 
 /** The folder of its files, to be served as they are; undefined where it has not been built. */
 export function dashboardFolder(): string | undefined {
-  // The same from `src` and from `dist`.
+  // This path resolves to the same folder from `src` and from `dist`.
   const folder = fileURLToPath(new URL('../dist/page', import.meta.url));
   return existsSync(`${folder}/index.html`) ? folder : undefined;
 }

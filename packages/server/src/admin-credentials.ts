@@ -6,7 +6,7 @@ import { tokenHash, userHash } from './config/admin-rules.ts';
 import type { AdminConfig } from './config/config.ts';
 import type { Log } from './log/log.ts';
 
-/** Passwords that are checked at once, and that wait for it. */
+/** Upper bounds on running and on waiting password checks. */
 const checksMax = 2;
 const checksWaitingMax = 32;
 

@@ -1,4 +1,4 @@
-/** What is known of a client besides its name, taken from where the configuration says. */
+/** Derives a client's attributes from the configured sources. */
 import { identityOf } from '@godwit/auth';
 import type { Attribute, ClientInfo, Hooks } from '@godwit/broker';
 import type { UserProperty } from '@godwit/protocol';

@@ -1,4 +1,4 @@
-/** Takes over the bans of another configuration, and leaves those alone that others have made. */
+/** Applies the bans of a reloaded configuration, and keeps bans from other sources. */
 import type { BanRequest, Broker } from '@godwit/broker';
 
 /** Rejects with a RangeError when there are too many. */

@@ -5,10 +5,10 @@ import { type ClientInfo, type ConnectRequest, isReserved } from '@godwit/broker
 import { ReasonCode, reasonCodeText } from '@godwit/protocol';
 import type { Security } from './security.ts';
 
-/** A client, or what says why it is none. */
+/** An authenticated client, or the explanation of its refusal. */
 type Judged = { readonly client: ClientInfo } | { readonly refusal: Explanation };
 
-/** @param owner whose the session of the client identifier is; null: anybody's */
+/** @param owner the user who owns the client identifier's session; null: no owner */
 export async function explain(
   security: Security,
   asked: Question,
@@ -58,7 +58,7 @@ async function explainConnect(
   return { isAllowed: true, reasonCode: 0, why, rule: null, qosMax: null, steps };
 }
 
-/** Who asks: as proved where there is a password, as known, or else as claimed. */
+/** Identifies the client by its password, by its known identity, or else by its claimed name. */
 async function judge(security: Security, asked: Question): Promise<Judged> {
   const { client } = asked;
   if (client.password !== undefined) {

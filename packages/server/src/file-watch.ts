@@ -1,6 +1,6 @@
 /**
- * Tells when files have changed, however they were: written, renamed into place, or behind a link
- * that was turned. Reads them to know; what they hold is nobody's business here.
+ * Reports when files change by a write, a rename or a retargeted symlink. It reads the files to
+ * detect changes but does not interpret them.
  */
 import { createHash } from 'node:crypto';
 import {
@@ -15,9 +15,9 @@ import {
 import { dirname, resolve } from 'node:path';
 import type { Clock, Timer } from '@godwit/runtime';
 
-/** Until a certificate and its key have both been written, as far as anyone can know. */
+/** Quiet time before a check, so that a certificate and its key are likely both written. */
 const settleMs = 1_000;
-/** In a folder that never rests, files are looked at all the same. */
+/** Longest delay of a check in a folder that keeps changing. */
 const longestMs = 10_000;
 
 export class FileWatch {
@@ -27,7 +27,7 @@ export class FileWatch {
   readonly #watchers: FSWatcher[];
   #seen: string;
   #settling: Timer | null;
-  /** When the first thing moved that was not looked at; null when all is quiet. */
+  /** Time of the first unchecked file event; null if there is none. */
   #movingSinceMs: number | null;
 
   /**
@@ -50,7 +50,7 @@ export class FileWatch {
     }
   }
 
-  /** Somebody is about to read the files unasked: changes count from now on. */
+  /** Takes the current contents as the baseline. Call this before reading the files anyway. */
   look(): void {
     this.#seen = digestOfFiles(this.#files);
   }

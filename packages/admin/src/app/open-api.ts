@@ -40,7 +40,7 @@ export function openApi(version: string): object {
   };
 }
 
-/** What it takes to be answered, in a sentence. */
+/** Describes a route's required permission in one sentence. */
 export function permissionText(permission: Permission): string {
   if (permission === 'none') return 'For everybody.';
   return permission === 'known' ? 'For everybody who is known.' : `Scope: \`${permission}\`.`;

@@ -1,4 +1,4 @@
-/** Who asks, and what they may: tokens of programs, logins of people; and how often each may ask. */
+/** Authenticates, authorizes and rate-limits API callers, by token or by login. */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { Clock } from '@godwit/runtime';
@@ -9,7 +9,7 @@ import { Problem } from './problem.ts';
 import { RateWindow } from './rate-window.ts';
 import { type Scope, scopes } from './scope.ts';
 
-/** What it takes: a scope, or only to be known, or nothing. */
+/** What a route requires: a scope, any authenticated caller, or nothing. */
 export type Permission = Scope | 'known' | 'none';
 
 export interface AdminToken {
@@ -21,14 +21,14 @@ export interface AdminToken {
   readonly expiresAtMs?: number | undefined;
 }
 
-/** Whoever asks. */
+/** The sender of an API request. */
 export interface Caller {
-  /** Of the token or the user; the address of who needs neither. */
+  /** The token's or user's name, or the address of a caller that needs no credentials. */
   readonly name: string;
   readonly scopes: readonly Scope[];
   /** Wall time in milliseconds; undefined: never. */
   readonly expiresAtMs?: number | undefined;
-  /** Null for who has come without a cookie. */
+  /** The caller's login; null for a request without a cookie. */
   readonly login: Login | null;
 }
 
@@ -53,7 +53,7 @@ export class Access {
     this.#tokens = tokens;
   }
 
-  /** @throws Problem for whoever may not */
+  /** @throws Problem if the request is not allowed */
   admit(request: IncomingMessage, permission: Permission): Caller {
     const address = addressOf(request);
     if (permission === 'none') {
@@ -71,7 +71,7 @@ export class Access {
   #caller(request: IncomingMessage, address: string): Caller {
     const { authorization, host = '' } = request.headers;
     if (this.#tokens.length === 0 && !this.logins.hasUsers) {
-      // Else a page in somebody's browser could get here by a name of its own.
+      // Check the Host header, or a web page could reach this server by DNS rebinding.
       if (!local.test(hostnameOf(host))) {
         throw new Problem(421, 'expected the Host localhost, 127.0.0.1 or [::1]');
       }

@@ -1,19 +1,22 @@
-/** What was done through the admin listener, by whom, and how it went: in the log, and the last of it here. */
+/**
+ * Records who did what through the admin listener, and the outcome. Entries go to the log, and the
+ * most recent ones are also kept in memory.
+ */
 import type { AdminSystem } from '../admin-system.ts';
 
 const entriesMax = 1_000;
 
 export interface AuditEntry {
-  /** As `2026-01-31T12:00:00.000Z`. */
+  /** The time, such as `2026-01-31T12:00:00.000Z`. */
   readonly time: string;
-  /** Name of the token or the user, or the address of who needs neither. */
+  /** The token's or user's name, or the address of a caller that needs no credentials. */
   readonly who: string;
   readonly address: string;
   readonly method: string;
   readonly path: string;
-  /** Of HTTP. */
+  /** The HTTP status of the response. */
   readonly status: number;
-  /** What it was about; never a secret. */
+  /** The subject of the request. Never contains a secret. */
   readonly details: Readonly<Record<string, unknown>>;
 }
 

@@ -1,13 +1,13 @@
 /**
- * Bounds the connections of an HTTP server. One more closes the one that has asked for nothing for
- * longest: whoever only holds connections open keeps nobody out, a health check least of all.
+ * Limits the connections of an HTTP server. At the limit, a new connection evicts the one idle
+ * longest, so idle connections cannot lock out other callers or health checks.
  */
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 
 export function boundConnections(server: Server, connectionsMax: number): void {
   let open = 0;
-  /** Without a request that is whole and not answered yet; the longest so first. */
+  /** Sockets without a complete, unanswered request; longest idle first. */
   const idle = new Set<Socket>();
   server.on('connection', (socket: Socket) => {
     open += 1;

@@ -73,7 +73,7 @@ export class EventStreams {
       try {
         controller.close();
       } catch {
-        // The reader went first.
+        // The reader has already closed the stream.
       }
     };
     this.#open.add(end);

@@ -18,15 +18,17 @@ export interface Login {
   readonly scopes: readonly Scope[];
   /** Wall time in milliseconds. */
   readonly expiresAtMs: number;
-  /** Called when it is over, whatever ends it. */
+  /** Called when the login ends, for any reason. */
   readonly onEnd: Set<() => void>;
 }
 
-/** At once; for another one, the oldest ends. */
+/** Upper bound on concurrent logins. A new login then ends the oldest. */
 const loginsMax = 256;
 const secretBytes = 32;
 const windowSeconds = 60;
-/** Attempts in a minute that fail. By name there may be more, lest a stranger keeps somebody out. */
+/**
+ * Failed attempts per minute. The limit by name is higher, so a stranger cannot lock a user out.
+ */
 const attemptsOfAddressMax = 10;
 const attemptsOfNameMax = 60;
 const unknownName = '(unknown)';
@@ -35,7 +37,7 @@ export class Logins {
   #users: ReadonlyMap<string, AdminUser>;
   readonly #lifetimeMs: number;
   readonly #clock: Clock;
-  /** By the hash of their secret, the oldest first. */
+  /** Open logins by the hash of their secret, oldest first. */
   readonly #open: Map<string, Login>;
   readonly #byAddress: RateWindow;
   readonly #byName: RateWindow;
@@ -63,14 +65,14 @@ export class Logins {
     return this.#users.size > 0;
   }
 
-  /** A name for logs: people type their password into the wrong field, too. */
+  /** The name to log. Unknown names are hidden: they may be a password in the wrong field. */
   shownName(name: string): string {
     return this.#users.has(name) ? name : unknownName;
   }
 
   /**
-   * @returns the login, and the secret that shows it
-   * @throws Problem for who is not let in, or tries too often
+   * @returns the login and its cookie secret
+   * @throws Problem for wrong credentials or too many attempts
    */
   async begin(
     name: string,
@@ -80,7 +82,7 @@ export class Logins {
     this.#byAddress.count(address);
     this.#byName.count(this.shownName(name));
     const user = this.#users.get(name);
-    // A name that nobody has takes as long as one that somebody has.
+    // Check an unknown name against a real user, so that it takes the same time.
     const checked = user ?? Array.from(this.#users.values())[name.length % this.#users.size];
     const isRight = await checked?.check(password).catch(() => {
       throw new Problem(503, 'too many are signing in');
@@ -100,7 +102,7 @@ export class Logins {
     return { login, secret };
   }
 
-  /** The login that `secret` shows; undefined for one that is over. */
+  /** The login that belongs to `secret`; undefined if it has ended. */
   find(secret: string): Login | undefined {
     const login = this.#open.get(hashOf(secret));
     if (login === undefined || login.expiresAtMs > this.#clock.wallMs()) return login;

@@ -14,7 +14,7 @@ import { apiPrefix } from './route.ts';
 
 const path = `${apiPrefix}/mqtt`;
 
-/** Nobody can take over the session of another client, for these are theirs alone. */
+/** The prefix of a caller's client identifiers, which keeps it out of other clients' sessions. */
 export function clientIdPrefix(name: string): string {
   return `admin/${name}/`;
 }

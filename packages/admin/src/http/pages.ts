@@ -11,13 +11,12 @@ const headers = {
   'referrer-policy': 'no-referrer',
 } as const;
 
-/** As bundlers name a file after what is in it: `main-4F1C0B7D.js`. */
+/** Matches file names with a content hash, such as `main-4F1C0B7D.js`. */
 const hashedName = /[.-][\w-]{8,}\.\w+$/;
 
 /**
- * Answers what is no path of the API: with the file of that name, compressed (`.br`, `.gz`) where
- * there is one that is, or, where the path has no name of a file, with `index.html`, whose script
- * knows what to show.
+ * Serves all paths outside the API from `folder`, precompressed (`.br`, `.gz`) if available. A path
+ * without a file name gets `index.html`, whose script does the routing.
  */
 export function addPages(app: AdminApp, folder: string): void {
   const files = serveStatic({ root: folder, precompressed: true });

@@ -1,22 +1,22 @@
-/** Bounds how often each of many may do something within a while. */
+/** A fixed-window rate limiter with one counter for each name. */
 import type { Clock } from '@godwit/runtime';
 import { Problem } from './problem.ts';
 
-/** Who is counted by name; more of them at once share one place. */
+/** Upper bound on names counted separately. Further names share one counter. */
 const namesMax = 1024;
 const others = 'others';
 
 export interface RateWindowOptions {
   readonly seconds: number;
   readonly countMax: number;
-  /** What is counted, for whoever did too much: `requests`. */
+  /** The counted thing's name in error messages, such as `requests`. */
   readonly what: string;
   readonly clock: Clock;
 }
 
 export class RateWindow {
   readonly #options: RateWindowOptions;
-  /** In this window, by who it was. */
+  /** Counts in the current window, by name. */
   readonly #counts: Map<string, number>;
   #window: number;
 
@@ -26,7 +26,7 @@ export class RateWindow {
     this.#window = 0;
   }
 
-  /** @throws Problem for one too many */
+  /** @throws Problem if `name` exceeds the limit */
   count(name: string): void {
     const { seconds, countMax, what, clock } = this.#options;
     const now = clock.monotonicMs() / 1000;
@@ -44,7 +44,7 @@ export class RateWindow {
     throw new Problem(429, `at most ${countMax} ${what} in ${seconds} s`, waitSeconds);
   }
 
-  /** What `name` did last was fine, and is not to be counted. */
+  /** Undoes the last count of `name`, for an attempt that succeeded. */
   takeBack(name: string): void {
     const key = this.#counts.has(name) ? name : others;
     const count = this.#counts.get(key) ?? 0;

@@ -1,10 +1,10 @@
-/** One thing that the API can do: its address, what goes in and comes out, and who may. */
+/** An API route: its path, its input and output schemas, and its required permission. */
 import type { z } from 'zod';
 import type { AdminSystem } from '../admin-system.ts';
 import type { Caller, Permission } from './access.ts';
 import type { AppParts, Call } from './app-parts.ts';
 
-/** Below which the API is. */
+/** The path prefix of all API routes. */
 export const apiPrefix = '/api/v1';
 
 type Shape = z.ZodType;
@@ -17,7 +17,7 @@ export interface Route {
   readonly scope: Permission;
   readonly query: Shape | undefined;
   readonly body: Shape | undefined;
-  /** Undefined: 204, no content. */
+  /** The response schema; undefined for 204, no content. */
   readonly answer: z.ZodType | undefined;
   readonly run: (input: RouteInput, system: AdminSystem, parts: AppParts) => unknown;
 }
@@ -45,7 +45,7 @@ interface RouteInit<Q extends Shape, B extends Shape> {
   run(input: RouteInput<z.infer<Q>, z.infer<B>>, system: AdminSystem, parts: AppParts): unknown;
 }
 
-/** Keeps what `run` gets to what the schemas let through. */
+/** Defines a route, deriving the input types of `run` from the schemas. */
 export function route<Q extends Shape = Shape, B extends Shape = Shape>(
   init: RouteInit<Q, B>,
 ): Route {

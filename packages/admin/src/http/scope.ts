@@ -1,6 +1,6 @@
 /** The rights that a token or a user can have. */
 
-/** `metrics` is for scraping, `read` for looking, `write` for changing; each is for itself. */
+/** `metrics` allows scraping, `read` viewing and `write` changing. No scope implies another. */
 export const scopes = ['metrics', 'read', 'write'] as const;
 
 export type Scope = (typeof scopes)[number];

@@ -8,7 +8,7 @@ import type { Labels, MetricInfo } from './metric.ts';
 interface BrokerMetric extends MetricInfo {
   /** Fields that are one metric have labels that tell them apart. */
   readonly labels?: Labels;
-  /** It counts how often a bound was hit. */
+  /** Whether the metric counts how often a limit was hit. */
   readonly isBound?: boolean;
 }
 

@@ -2,7 +2,7 @@
 import type { Broker } from '@godwit/broker';
 import { info, type Measurement, type MetricInfo } from './metric.ts';
 
-/** As labels have them. */
+/** MQTT versions as they appear in labels. */
 export const versionNames = { 3: '3.1', 4: '3.1.1', 5: '5.0' } as const;
 
 type Field = 'messages' | 'payloadBytes';

@@ -6,7 +6,7 @@ import { PerformanceObserver } from 'node:perf_hooks';
 import { Histogram } from '@godwit/broker';
 import type { Clock, Timer } from '@godwit/runtime';
 
-/** How often it is looked whether the event loop is in time. */
+/** Interval between two samples of the event loop delay. */
 const sampleMs = 20;
 const secondBounds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5];
 

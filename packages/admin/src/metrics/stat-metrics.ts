@@ -3,7 +3,7 @@ import { clusterMetrics } from './cluster-metrics.ts';
 import { info, type Measurement, type MetricInfo } from './metric.ts';
 
 interface StatMetric extends MetricInfo {
-  /** How many of its units are one of the metric's. */
+  /** Divisor that converts the counted unit to the metric's unit. */
   readonly scale?: number;
 }
 

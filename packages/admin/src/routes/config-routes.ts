@@ -1,4 +1,4 @@
-/** What the server runs on: values with their sources, bounds with their use, and reading it again. */
+/** Routes for the configuration: values and their sources, limits and their use, and reload. */
 import { optionalLimits } from '@godwit/broker';
 import { z } from 'zod';
 import type { AdminSystem } from '../admin-system.ts';

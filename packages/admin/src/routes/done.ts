@@ -1,9 +1,9 @@
-/** What the system refuses, as the API says it. */
+/** Converts a failed change to an API error. */
 import { Problem } from '../http/problem.ts';
 
 /**
- * Waits for a change to be made.
- * @throws Problem 400 for a field that cannot be; 503 for what cannot be done or stored now
+ * Awaits a change.
+ * @throws Problem 400 for an invalid field, 503 if the change cannot be made or stored now
  */
 export async function done<T>(change: Promise<T>): Promise<T> {
   try {

@@ -21,7 +21,7 @@ function described({ name, scopes, expiresAtMs }: Caller): z.infer<typeof me> {
   return { name, scopes: [...scopes], expiresAt, clientIdPrefix: clientIdPrefix(name) };
 }
 
-/** Not for scripts of pages, nor sent with requests that other sites have made. */
+/** Cookie flags: hidden from scripts, and not sent with cross-site requests. */
 const guarded = { path: '/', httpOnly: true, sameSite: 'Strict' } as const;
 
 export const loginRoutes: readonly Route[] = [

@@ -1,4 +1,4 @@
-/** How the server does, second by second, and what somebody should look at. */
+/** Routes for per-second statistics and alarms. */
 import { z } from 'zod';
 import type { EventSource } from '../http/events.ts';
 import { type Route, route } from '../http/route.ts';

@@ -1,4 +1,4 @@
-/** What goes over connections, as events: so many packets, and for so long, as was asked for. */
+/** Streams traced packets as events, up to the requested count and duration. */
 import type { TraceFilter } from '@godwit/broker';
 import { parseTopicFilter } from '@godwit/protocol';
 import { z } from 'zod';

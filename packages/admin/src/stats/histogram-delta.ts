@@ -1,4 +1,4 @@
-/** What has come to a histogram since the last look, as percentiles. */
+/** Percentiles of the observations added to a histogram since the last reading. */
 import type { Histogram } from '@godwit/broker';
 
 /** In milliseconds, as exact as the histogram's bounds. */
@@ -9,7 +9,7 @@ export interface Percentiles {
 }
 
 export class HistogramDelta {
-  /** Of seconds. */
+  /** The source histogram, in seconds. */
   readonly #histogram: Histogram;
   #counts: readonly number[];
   #count: number;
@@ -33,7 +33,7 @@ export class HistogramDelta {
   }
 }
 
-/** Where the observation of this rank is, taking those between two bounds for evenly spread. */
+/** Estimates the value at `rank` by linear interpolation within its bucket. */
 function quantile(bounds: readonly number[], counts: readonly number[], rank: number): number {
   let below = 0;
   for (const [at, count] of counts.entries()) {

@@ -5,9 +5,9 @@ import type { AdminSystem } from '../admin-system.ts';
 export interface LimitUse {
   /** Null for bounds of one connection, one session or one packet. */
   readonly used: number | null;
-  /** Since the start, by all bounds that share the counter; null where nothing counts. */
+  /** Hits since the start, of all limits that share the counter; null without a counter. */
   readonly hits: number | null;
-  /** Name of that counter, as documents have it. */
+  /** The documented name of the hit counter. */
   readonly counter: string | null;
 }
 
@@ -73,7 +73,7 @@ const countedBy: Readonly<Record<string, keyof Metrics>> = {
   'storage.bytesMax': 'messagesDroppedStorageFull',
 };
 
-/** @returns what says it of a key of the configuration, as `limits.sessionsMax` */
+/** @returns a function that gives the use of a limit by its key, such as `limits.sessionsMax` */
 export async function limitUses({
   broker,
   engineStats,

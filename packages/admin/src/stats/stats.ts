@@ -74,12 +74,12 @@ export class Stats {
     this.#timer = this.#next();
   }
 
-  /** Of the last minutes, the oldest first. */
+  /** The samples of the last minutes, oldest first. */
   get samples(): readonly Sample[] {
     return this.#samples;
   }
 
-  /** @returns a function that ends it */
+  /** @returns a function that removes the watcher */
   watch(watcher: (sample: Sample) => void): () => void {
     this.#watchers.add(watcher);
     return () => this.#watchers.delete(watcher);

@@ -73,7 +73,7 @@ export async function adminBench(
   };
 }
 
-/** Of whatever type the test takes it for. */
+/** Parses a response body, untyped for the convenience of tests. */
 export const json = async (response: Response): Promise<ReturnType<typeof JSON.parse>> =>
   JSON.parse(await response.text());
 

@@ -1,6 +1,6 @@
 /** For options that may be given several times. */
 
-/** All that was given so far, and one more. */
+/** Appends a value to the earlier values of a repeatable option. */
 export function append(text: string, texts: readonly string[] = []): readonly string[] {
   return [...texts, text];
 }

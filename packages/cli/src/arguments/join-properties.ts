@@ -26,7 +26,7 @@ export function splitProperty(argument: string): PropertyWords {
   return { command, identifier, values };
 }
 
-/** Between the joined words; no argument of a process can hold it. */
+/** Separates the joined words. A process argument cannot contain U+0000. */
 export const wordSeparator = '\0';
 
 /** A user property has a name and a value. */

@@ -1,4 +1,4 @@
-/** Readers of option values that are numbers; what they refuse is told with what was expected. */
+/** Parsers for numeric options. Their errors state the expected range. */
 
 import type { QoS } from '@godwit/protocol';
 import { InvalidArgumentError } from 'commander';

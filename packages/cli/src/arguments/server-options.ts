@@ -23,7 +23,7 @@ export interface ServerValues {
   readonly proxy?: string;
 }
 
-/** A server, who we are to it, and the way there. */
+/** A server's URL, with the credentials, TLS options and proxy to reach it. */
 export interface ServerAddress {
   readonly url: string;
   readonly tls?: TlsClientOptions;
@@ -88,7 +88,7 @@ function ownUrl({ host, port, unix }: ServerValues, isSecure: boolean): string {
     return `unix:${resolve(unix).split('/').map(encodeURIComponent).join('/')}`;
   }
   const name = host.includes(':') ? `[${host}]` : host;
-  // as Mosquitto's clients have it, the port alone says TLS as well
+  // As in Mosquitto's clients, port 8883 alone implies TLS.
   if (isSecure || port === securePort) return `mqtts://${name}:${port ?? securePort}`;
   return `mqtt://${name}:${port ?? plainPort}`;
 }

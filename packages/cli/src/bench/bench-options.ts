@@ -223,7 +223,7 @@ export function trafficSettings(mode: TrafficMode, values: BenchValues): Traffic
   };
 }
 
-/** As long as the longest message. */
+/** The payload size, large enough for the longest message. */
 function payloadBytesOf(
   { size, message }: BenchValues,
   publishers: number,
@@ -255,7 +255,7 @@ export function idleSettings(values: BenchValues): IdleSettings {
   };
 }
 
-/** Who takes part, as far as the mode says and the options do not. */
+/** The numbers of publishers and subscribers: from the options, or else the mode's defaults. */
 function casting(
   mode: TrafficMode,
   values: BenchValues,

@@ -79,7 +79,7 @@ async function run(
   return { mode, settings: withoutSecrets(settings), result };
 }
 
-/** Reports are passed around. */
+/** Removes secrets from the settings, because reports get shared. */
 function withoutSecrets<S extends { readonly server: ServerSettings }>(settings: S): S {
   const { password, tls, proxy, ...server } = settings.server;
   return { ...settings, server };

@@ -112,7 +112,7 @@ function reportText({ version, counts, left }: MigrationReport, isVerbose: boole
   if (left.length > 0) lines.push('not taken over');
   for (const [reason, items] of reasons) {
     lines.push(`  ${items.length} ${reason}`);
-    // What they are called may hold anything, line feeds too.
+    // Quote the names: they may contain anything, including line feeds.
     if (isVerbose) for (const { what } of items) lines.push(`    ${JSON.stringify(what)}`);
   }
   return `${lines.join('\n')}\n`;

@@ -77,14 +77,14 @@ async function textOf(file: string): Promise<string> {
   }
 }
 
-/** A reader sees the old file or the new one, whatever happens; only its owner may read a new one. */
+/** Replaces a file atomically. A newly created file is readable only by its owner. */
 async function replace(file: string, text: string): Promise<void> {
   const found = await stat(file).catch(() => undefined);
   const mode = found === undefined ? 0o600 : found.mode & 0o777;
   const next = `${file}.${randomUUID()}`;
   try {
     await writeFile(next, text, { mode, flush: true });
-    // It stays the broker's, whoever edits it.
+    // Keep the file's owner, so that the broker can still read it.
     if (found !== undefined) await chown(next, found.uid, found.gid);
     await rename(next, file);
   } catch (error) {

@@ -85,7 +85,7 @@ async function probe(
   }
 }
 
-/** Refused, and not because the server is busy, or on its way out: that passes. */
+/** Whether the server refused this client for good, not because it is busy or stopping. */
 function isAboutUs(error: unknown): boolean {
   return error instanceof MqttError && error.code === ErrorCode.connectRefused && !error.retryable;
 }

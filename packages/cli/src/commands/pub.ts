@@ -126,7 +126,7 @@ async function publishLines(
   void client.closed.then(error => {
     if (error === undefined) return;
     failed.reject(error);
-    // nobody may ever type the line that would let the loop below see it
+    // End the input, or the loop below would see the error only after another line.
     input.destroy(error);
   });
   try {

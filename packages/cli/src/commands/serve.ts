@@ -17,7 +17,7 @@ interface Values {
   readonly config?: string;
   readonly set?: readonly string[];
   readonly dataDir?: string;
-  /** True without a port. */
+  /** The admin port; true if `--admin` was given without one. */
   readonly admin?: number | true;
 }
 
@@ -111,7 +111,7 @@ async function serve(values: Values): Promise<number> {
   return exitCode;
 }
 
-/** What is wrong with the configuration is logged. */
+/** Reloads the configuration. The server itself logs any errors. */
 async function reload(server: Pick<Server, 'reread'>): Promise<void> {
   await server.reread().catch(() => {});
 }

@@ -25,7 +25,7 @@ interface Values {
 }
 
 const queuesMax = 1_000_000;
-/** Of JSON; what a string can hold. */
+/** Longest JSON line of an archive, about the most that a string can hold. */
 const archiveLineBytesMax = 500_000_000;
 
 export function storeCommand(): CliCommand {
@@ -116,7 +116,7 @@ async function importFrom(
   return ExitCode.success;
 }
 
-/** What `reading` gives; null when the data is damaged, which is told then. */
+/** Awaits `reading`. If the data is damaged, prints the damage and returns null. */
 async function readable<T>(reading: Promise<T>, json: boolean | undefined): Promise<T | null> {
   try {
     return await reading;

@@ -10,7 +10,7 @@ export interface PrinterOptions {
   readonly filterOut?: readonly string[];
   readonly skipRetained?: boolean;
   readonly retainedOnly?: boolean;
-  /** Messages until it is done; without end by default. */
+  /** Number of messages to print before stopping. Default: unlimited. */
   readonly count?: number;
 }
 

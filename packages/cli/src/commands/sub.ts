@@ -104,7 +104,7 @@ async function receive(
   printer: Printer,
 ): Promise<void> {
   const debug = debugTo(values.debug === true ? process.stderr : undefined);
-  // what earlier subscriptions of the session still bring
+  // Also print messages from the session's earlier subscriptions.
   const enough = Promise.withResolvers<undefined>();
   client.on('unhandled', message => {
     const settle = (isLast: boolean): void => {

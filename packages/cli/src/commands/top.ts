@@ -1,4 +1,4 @@
-/** `godwit top`: what a running server does, again and again; a line each where nobody watches. */
+/** `godwit top`: a live view of a running server, or one line per update without a terminal. */
 import type { Sample } from '@godwit/admin';
 import { Command } from 'commander';
 import { integer } from '../arguments/numbers.ts';
@@ -20,10 +20,10 @@ interface Values {
 
 const secondsMax = 3_600;
 const countMax = 1_000_000_000;
-/** Of a second each. */
+/** Upper bound on samples, each of one second. */
 const samplesMax = 300;
 const clientsMax = 100;
-/** Cursor to the corner, and nothing below it. */
+/** Moves the cursor to the top left and clears the screen. */
 const clear = '\u001b[H\u001b[J';
 
 export function topCommand(): CliCommand {

@@ -46,7 +46,7 @@ export class AdminClient {
     this.#credentials = {};
   }
 
-  /** Signs out who has signed in. */
+  /** Signs out, if this client signed in. */
   async close(): Promise<void> {
     if (this.#credentials.cookie !== undefined) await this.call('POST', '/logout');
   }
@@ -55,11 +55,11 @@ export class AdminClient {
     const path = `${prefix}/login`;
     const { headers } = await this.#fetch('POST', path, { body: { username, password } });
     const [cookie] = (headers.get('set-cookie') ?? '').split(';');
-    // What is sent by cookie has to come from here, as far as a browser could tell.
+    // Requests with a cookie must carry the server's own Origin, as a browser's would.
     this.#credentials = { cookie, origin: this.#url.origin };
   }
 
-  /** @returns what the API answers; undefined where that is nothing. Rejects with what it says is wrong. */
+  /** @returns the API's answer, or undefined if it has no content. Rejects with the API's error. */
   async call(method: string, path: string, query: Query = {}, body?: object): Promise<unknown> {
     const response = await this.#fetch(method, prefix + path, { query, body });
     return response.status === 204 ? undefined : await response.json();

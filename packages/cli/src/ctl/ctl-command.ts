@@ -13,7 +13,7 @@ export interface CtlOption {
 }
 
 export interface CtlCommand {
-  /** As `kick <clientId>`. */
+  /** The command and its arguments, such as `kick <clientId>`. */
   readonly usage: string;
   readonly summary: string;
   readonly options?: readonly CtlOption[];
@@ -41,7 +41,7 @@ export const paging: readonly CtlOption[] = [
 /** Options of every command. */
 const ours = ['url', 'tokenFile', 'user', 'json'];
 
-/** What options say, for the server: without those that are for us. */
+/** Converts options to query parameters, leaving out those of `ctl` itself. */
 export function queryOf(values: CtlValues): Query {
   const texts = Object.entries(values).filter(
     ([name, value]) => value !== undefined && !ours.includes(name),
@@ -63,7 +63,7 @@ interface Listing {
   readonly argument?: string;
   readonly columns: readonly string[];
   readonly options?: readonly CtlOption[];
-  /** What of an item stands in the columns; the item itself by default. */
+  /** Maps an item to its table row. Default: the item itself. */
   readonly row?: (item: Row) => Row;
   readonly query?: (values: CtlValues) => Query;
 }

@@ -32,7 +32,7 @@ interface Metric {
   readonly histogram: { readonly count: number; readonly sum: number } | null;
 }
 
-/** Of a histogram the mean. */
+/** The table rows of a metric. A histogram is shown as its mean. */
 function rowsOf({ name, values, histogram }: Metric): Row[] {
   if (histogram !== null) {
     const { count, sum } = histogram;

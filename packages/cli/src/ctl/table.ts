@@ -20,7 +20,7 @@ export function table(rows: readonly Row[], columns: readonly string[]): string 
     .join('');
 }
 
-/** What a client has chosen must not move the cursor. */
+/** Replaces control characters, so that a client's text cannot move the cursor. */
 function plain(value: unknown): string {
   if (value === null || value === undefined) return '-';
   return String(value).replace(/\p{Cc}/gu, '�');

@@ -8,9 +8,9 @@ export interface Alarm {
   readonly message: string;
 }
 
-/** What there is to see at one time. */
+/** The data of one screen update. */
 export interface Look {
-  /** The oldest first; there is one. */
+  /** At least one sample, oldest first. */
   readonly samples: readonly Sample[];
   readonly alarms: readonly Alarm[];
   readonly clients: readonly Row[];

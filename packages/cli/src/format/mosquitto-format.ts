@@ -68,8 +68,8 @@ const sequence =
   /%(?<flags>[-0]*)(?<width>\d*)(?:\.(?<precision>\d+))?(?<letter>.?)|@(?<time>.?)|\\(?<escaped>.?)/gsu;
 
 /**
- * @param isPretty `%j` and `%J` over several lines
- * @throws UsageError for what is no format
+ * @param isPretty prints `%j` and `%J` over several lines
+ * @throws UsageError for an invalid format
  */
 export function mosquittoFormat(format: string, isPretty: boolean): Parts {
   const parts: ((message: Message, wallMs: number) => Part)[] = [];

@@ -23,7 +23,7 @@ export function storeText({ format, counts, queues, files }: StoreReport): strin
   const table = [
     headings,
     ...queues.map(({ clientId, waiting, inFlight, payloadBytes }) => [
-      // It may hold anything, line feeds too.
+      // Escape the identifier: it may contain anything, including line feeds.
       JSON.stringify(clientId).slice(1, -1).slice(0, clientIdShown),
       count(waiting),
       count(inFlight),

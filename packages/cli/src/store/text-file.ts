@@ -1,4 +1,4 @@
-/** A file that is there when it is complete, and not before. */
+/** Writes a text file that appears under its name only when it is complete. */
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 
 const chunkBytes = 1024 * 1024;

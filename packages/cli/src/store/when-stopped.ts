@@ -1,6 +1,6 @@
 /** Work on the data of a broker, which must not be running meanwhile. */
 
-/** As `work`, but says what to do when the data is in use. */
+/** Awaits `work`, and adds advice to the error if the data directory is locked. */
 export async function whenStopped(work: Promise<number>): Promise<number> {
   try {
     return await work;

@@ -1,4 +1,4 @@
-/** The way to anything by typing a part of its name: pages, clients, topics. */
+/** The command palette: finds pages, clients and topics by part of their name. */
 import { systemClock, type Timer } from '@godwit/runtime';
 import { signal } from '@preact/signals';
 import { useLayoutEffect, useRef } from 'preact/hooks';
@@ -36,7 +36,7 @@ addEventListener('keydown', event => {
   openPalette();
 });
 
-// Whoever goes back leaves it, too.
+// Navigating, for example back, closes the palette.
 addEventListener('hashchange', () => {
   isOpen.value = false;
 });
@@ -82,7 +82,7 @@ function hits(): readonly Hit[] {
 export function Palette() {
   const dialog = useRef<HTMLDialogElement>(null);
   const open = isOpen.value;
-  // before the next key, which is for its field
+  // Open before the next keystroke, which belongs in the search field.
   useLayoutEffect(() => {
     if (open && !dialog.current?.open) dialog.current?.showModal();
   }, [open]);

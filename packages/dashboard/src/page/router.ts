@@ -1,7 +1,4 @@
-/**
- * Where one is: a path and a query behind the `#` of the address, so that the dashboard works
- * wherever a proxy puts it.
- */
+/** Hash routing: path and query follow the `#`, so the dashboard works under any proxy path. */
 import { computed, type ReadonlySignal, signal } from '@preact/signals';
 import { type Query, queryText } from './format/query.ts';
 
@@ -31,7 +28,7 @@ export function goTo(path: string, query?: Query): void {
   location.hash = linkTo(path, query);
 }
 
-/** Changes the query of where one is, without a step in the browser's history. */
+/** Changes the current query without adding a history entry. */
 export function refine(changes: Query): void {
   const { path, query } = place.peek();
   const link = linkTo(path, { ...Object.fromEntries(query), ...changes });

@@ -7,7 +7,7 @@ import { ApiError, onUnauthorized } from './api/request.ts';
 /** Undefined until it is known; null when somebody has to sign in. */
 export const me: Signal<Me | null | undefined> = signal(undefined);
 
-/** Why it is not known who is there. */
+/** The error, if the current user could not be fetched. */
 export const unreachable: Signal<string | undefined> = signal(undefined);
 
 export const mayWrite: ReadonlySignal<boolean> = computed(
@@ -18,7 +18,7 @@ onUnauthorized(() => {
   me.value = null;
 });
 
-/** Asks the broker who one is. */
+/** Fetches the current user from the broker. */
 export async function recall(): Promise<void> {
   unreachable.value = undefined;
   try {

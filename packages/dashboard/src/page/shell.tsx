@@ -1,4 +1,4 @@
-/** The frame around every page: where one can go, how the broker is, and who one is. */
+/** The frame around every page: navigation, broker status and the current user. */
 import { signal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { alarms, useAlarms } from './live/alarms.ts';
@@ -15,7 +15,7 @@ import './shell.css';
 import { type Theme, theme } from './theme.ts';
 
 const entries = pages.filter(({ within }) => within === undefined);
-/** Those of the bar on a phone; the others are behind `More`. */
+/** Number of entries in the navigation bar on a phone. The others are under `More`. */
 const inBar = 4;
 
 export function Shell() {

@@ -1,4 +1,4 @@
-/** Where people say who they are. */
+/** The sign-in page. */
 import { useSignal } from '@preact/signals';
 import { Godwit } from './parts/icon.tsx';
 import { signIn } from './session.ts';

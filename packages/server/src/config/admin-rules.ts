@@ -1,4 +1,4 @@
-/** What the schema of the admin listener cannot say, and how its tokens are read. */
+/** Admin listener checks that the schema cannot express, and the reading of its tokens. */
 import { createHash } from 'node:crypto';
 import { userOf } from '@godwit/auth';
 import { readTextFile, whyUnreadable } from '@godwit/runtime/text-file';
@@ -8,7 +8,7 @@ import type { AdminConfig, AdminTokenConfig, AdminUserConfig } from './config.ts
 const tokenLengthMin = 16;
 
 interface AdminFault {
-  /** Below `admin`. */
+  /** The key's path below `admin`. */
   readonly key: string;
   readonly message: string;
 }
@@ -70,7 +70,7 @@ function userFaults(user: AdminUserConfig): AdminFault[] {
   } catch (error) {
     return [{ key, message: (error as Error).message }];
   }
-  // Never what it is: it may be the password itself.
+  // Never quote the value: it may be the password itself.
   return [{ key, message: 'is no hash of a password; expected one as godwit passwd makes it' }];
 }
 
@@ -81,7 +81,7 @@ function userFaults(user: AdminUserConfig): AdminFault[] {
 export function userHash({ name, passwordHash, file = '' }: AdminUserConfig): string {
   if (passwordHash !== undefined) return passwordHash;
   const text = textOf(file).trim();
-  // As `godwit passwd - name` prints it.
+  // Also accept `name:hash`, as `godwit passwd - name` prints it.
   return text.startsWith(`${name}:`) ? text.slice(name.length + 1) : text;
 }
 

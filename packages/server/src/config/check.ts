@@ -1,4 +1,4 @@
-/** Holds the configuration against its schema, and says of each fault where it stands. */
+/** Validates the configuration against its schema, and reports where each error is. */
 
 import { nearest } from '@godwit/runtime';
 import type { z } from 'zod';
@@ -37,7 +37,7 @@ export async function checkConfig(layers: Layers): Promise<Config> {
   return data;
 }
 
-/** What is said of a key that the schema does not have. */
+/** The error message for an unknown key. */
 export function unknownKey(path: Path): string {
   const name = path.at(-1) ?? '';
   const siblings = Object.keys(nodeAt(path.slice(0, -1))?.properties ?? {});

@@ -1,12 +1,12 @@
 /** What is different between two configurations, key by key, in an order people can read. */
 
-/** A value at the bottom of a configuration; lists of texts count as one. */
+/** A changed leaf value. A list of strings counts as one value. */
 export interface ConfigChange {
-  /** As `limits.inflightMax`, `listeners.0.port`. */
+  /** The key's path, such as `limits.inflightMax` or `listeners.0.port`. */
   readonly path: string;
-  /** Undefined where there was none. */
+  /** The old value; undefined if the key was added. */
   readonly before: unknown;
-  /** Undefined where there is none any more. */
+  /** The new value; undefined if the key was removed. */
   readonly after: unknown;
 }
 

@@ -1,7 +1,7 @@
 /** Everything that is wrong with a configuration, told at once. */
 
 export interface ConfigIssue {
-  /** Where it stands: `godwit.toml:12`, the name of an environment variable, or an option. */
+  /** The error's location: `godwit.toml:12`, an environment variable, or an option. */
   readonly place: string;
   /** What, which value, what was expected. */
   readonly message: string;

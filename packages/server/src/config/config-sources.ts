@@ -8,7 +8,7 @@ export interface ConfigSources {
   readonly environment?: Readonly<Record<string, string | undefined>>;
   /** Each `path.to.key=value`. */
   readonly set?: readonly string[];
-  /** Overrides what is said of the first listener; has been checked. */
+  /** Already validated overrides for the first listener. */
   readonly firstListener?: Partial<ListenerConfig>;
   /** Overrides `storage.dataDir`. */
   readonly dataDir?: string;
@@ -18,8 +18,8 @@ export interface ConfigSources {
 export interface LoadedConfig {
   readonly config: Config;
   /**
-   * Where values that are no defaults stand, by their keys, as `limits.inflightMax`: `godwit.toml:12`,
-   * the name of a variable, or an option.
+   * The origin of each non-default value by key, such as `limits.inflightMax`: `godwit.toml:12`, a
+   * variable, or an option.
    */
   readonly places: ReadonlyMap<string, string>;
   /** Reads the same sources once more. @throws ConfigError */

@@ -9,7 +9,7 @@ import { isLiveKey } from './live-keys.ts';
 import { nodeAt } from './schema-node.ts';
 import { shownConfig, shownValue } from './shown-config.ts';
 
-/** What is in use, and where the values came from that are no defaults. */
+/** The configuration in use, and the origins of its non-default values. */
 type InUse = Pick<LoadedConfig, 'config' | 'places'>;
 
 /** All that is in use, key by key. */
@@ -28,7 +28,7 @@ export function configValues({ config, places }: InUse): readonly ConfigValue[] 
   });
 }
 
-/** What is different in another configuration; of secrets only that they are. */
+/** The differences between two configurations, with secret values hidden. */
 export function shownChanges(before: Config, after: Config): readonly ConfigChange[] {
   return configDiff(before, after).map(({ path, ...values }) => ({
     path,
@@ -51,7 +51,7 @@ export async function checkAgain(inUse: Config, { again }: LoadedConfig): Promis
   }
 }
 
-/** An option has its value in it, which may be a secret. */
+/** Strips the value from a `--set` option, because it may be a secret. */
 function sourceOf(place: string | undefined): string | null {
   return place?.replace(/^(--set [^=]+)=.*$/s, '$1') ?? null;
 }

@@ -8,7 +8,7 @@ import { nearest } from '@godwit/runtime';
 import { environmentPrefix } from './config.ts';
 import { type Path, rootNode, type SchemaNode } from './schema-node.ts';
 
-/** The path that a variable stands for; undefined when there is no such key. */
+/** The key path that a variable sets; undefined if there is no such key. */
 export function environmentPath(variable: string): Path | undefined {
   const path: string[] = [];
   let node: SchemaNode | undefined = rootNode;

@@ -1,6 +1,6 @@
 /**
- * The configuration as it is put together: one source laid over the other, and for each value the
- * place that it came from. Does not know what is right; see `checkConfig`.
+ * Merges configuration sources in layers and records each value's origin. Validation is in
+ * `checkConfig`.
  */
 import { parse, TomlError } from 'smol-toml';
 import { ConfigError, type ConfigIssue } from './config-error.ts';
@@ -12,7 +12,7 @@ type Table = Record<string, unknown>;
 
 export class Layers {
   readonly value: Table;
-  /** What could not be laid over. */
+  /** Errors found while merging the layers. */
   readonly issues: ConfigIssue[];
   readonly #places: Map<string, string>;
   #file = { name: '', text: '' };
@@ -24,8 +24,8 @@ export class Layers {
   }
 
   /**
-   * Takes over a file, as the first layer.
-   * @throws ConfigError when it is no TOML
+   * Adds a file as the first layer.
+   * @throws ConfigError if it is not valid TOML
    */
   addFile(name: string, text: string): void {
     try {

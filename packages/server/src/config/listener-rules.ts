@@ -1,6 +1,6 @@
 /**
- * What the schema of a listener cannot say: which keys go with which type, which a type cannot do
- * without, and that its files are there and fit together.
+ * Listener checks that the schema cannot express: the allowed and required keys of each type, and
+ * that the files exist and match.
  */
 
 import { type ListenerConfig, type ListenerType, listenerTypes } from './config.ts';
@@ -10,7 +10,7 @@ import { credentialsOf, FileError } from './tls-files.ts';
 /** A fault, at a key of the listener; '' is the listener itself. */
 export interface ListenerFault {
   readonly key: string;
-  /** Goes on from the path of the key. */
+  /** The rest of a sentence that begins with the key's path. */
   readonly message: string;
 }
 

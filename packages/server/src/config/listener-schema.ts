@@ -14,7 +14,7 @@ import {
 } from './config.ts';
 
 const backlogMax = 65_535;
-/** Those before are standard input, output and error. */
+/** File descriptors 0 to 2 are standard input, output and error. */
 const fdMin = 3;
 const fdMax = 1_023;
 const hostLengthMax = 253;

@@ -15,7 +15,7 @@ export async function loadConfig(sources: ConfigSources): Promise<Config> {
   return (await readConfig(sources)).config;
 }
 
-/** As {@link loadConfig}, with what it takes to do so again. */
+/** Like {@link loadConfig}, but the result can also be reloaded. */
 export async function readConfig(sources: ConfigSources): Promise<LoadedConfig> {
   const loaded = applyStartClosed(await read(sources), sources.environment);
   return { ...loaded, again: () => readConfig(sources) };

@@ -1,6 +1,6 @@
 /**
- * The schema as a tree that can be asked: what stands at a path, what is expected there, how a text
- * of the environment or the command line becomes a value. Made from the schema, never beside it.
+ * The schema as a queryable tree, always derived from the schema itself. It finds the node at a
+ * path, describes the expected value, and converts environment and command line strings.
  */
 import { z } from 'zod';
 import { configSchema } from './schema.ts';
@@ -72,7 +72,7 @@ export function expectation(node: SchemaNode): string {
   }
 }
 
-/** A text as the type that is expected; the text itself where it cannot be that. */
+/** Converts a string to the node's type, or returns it unchanged if that is impossible. */
 export function valueOfText(node: SchemaNode, text: string): unknown {
   if (node.type === 'boolean') return text === 'true' ? true : text === 'false' ? false : text;
   return node.type === 'integer' && /^[+-]?\d[\d_]*$/.test(text)

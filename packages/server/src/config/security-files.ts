@@ -1,4 +1,4 @@
-/** Reads the files that say who may connect and what they may do, at the start and ever after. */
+/** Reads the authentication and authorization files, at start and on each reload. */
 import { X509Certificate } from 'node:crypto';
 import {
   Acl,
@@ -32,7 +32,7 @@ export function readAcl({ file, mosquittoFile }: AclConfig): Acl | null {
   return file === undefined ? null : aclOf(file, textOf(file));
 }
 
-/** @throws Error that goes on from the name of a key of the configuration */
+/** @throws Error whose message is meant to follow the name of a configuration key */
 export function textOf(file: string): string {
   try {
     return readTextFile(file);
@@ -59,7 +59,7 @@ export function secretOf(file: string): string {
   return textOf(file).replace(/[\r\n]+$/, '');
 }
 
-/** @throws Error that goes on from the name of a key of the configuration */
+/** @throws Error whose message is meant to follow the name of a configuration key */
 export function checkJwtKey(kind: 'secret' | 'public', file: string): void {
   const text = textOf(file);
   try {

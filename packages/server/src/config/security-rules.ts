@@ -1,6 +1,6 @@
 /**
- * What the schema of authenticators and access rules cannot say: which keys go with which type, and
- * that files are there and can be understood.
+ * Authenticator and access rule checks that the schema cannot express: the keys of each type, and
+ * that the files exist and parse.
  */
 
 import { nameAttribute } from '@godwit/auth';
@@ -56,7 +56,7 @@ const typesOf: Readonly<Record<Key, readonly AuthenticatorType[]>> = {
   ca: ['ldap', 'http', 'jwt'],
 };
 
-/** Of each type: sets of keys of which there has to be one, and only one. */
+/** For each type, the sets of keys of which exactly one must be given. */
 const oneOf: Readonly<Record<AuthenticatorType, readonly (readonly Key[])[]>> = {
   password: [['file']],
   store: [],
@@ -184,7 +184,7 @@ function authenticatorIssues(
   );
 }
 
-/** Those that name a file, with what reads it. */
+/** The keys that name a file, each with its reader. */
 const readers: Partial<Readonly<Record<Key, (file: string) => unknown>>> = {
   file: readUsers,
   secretFile: file => checkJwtKey('secret', file),
@@ -194,7 +194,7 @@ const readers: Partial<Readonly<Record<Key, (file: string) => unknown>>> = {
   ca: authoritiesOf,
 };
 
-/** Never with what it is: there is a secret in it. */
+/** The error for a URL with credentials. It must never quote the URL. */
 const credentialsFault = 'has a user name or a password in it; expected none';
 
 function hasCredentials(url: URL | null): boolean {

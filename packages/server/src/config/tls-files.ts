@@ -7,14 +7,14 @@ import { decodeText, trimPem, whyUnreadable } from '@godwit/runtime/text-file';
 import type { TlsCertificate, TlsCredentials } from '@godwit/transport/node';
 import type { CertificateConfig, ListenerConfig } from './config.ts';
 
-/** More than the longest list of a public authority; what is read is held in memory. */
+/** Largest file read into memory; above the longest CRL of a public authority. */
 const fileBytesMax = 64 * 1024 * 1024;
 
 /** A file, or a list of names, cannot be used. */
 export class FileError extends Error {
   /** Path of the configuration's key below the listener, as `cert`, `moreCertificates.0.key`. */
   readonly key: string;
-  /** The file and what is wrong with it; goes on from the key. */
+  /** The file and its fault, worded to follow the key's name. */
   readonly fault: string;
 
   constructor(key: string, fault: string) {
@@ -100,7 +100,7 @@ function certificateOf(files: CertificateConfig, prefix: string): TlsCertificate
   return { cert, key, ocspResponse: responseOf(files.ocspResponse, `${prefix}ocspResponse`) };
 }
 
-/** A sequence, the first element of which says in one byte that the answer is one: 0, successful. */
+/** Reads an OCSP response: a DER sequence whose first element is the status byte 0, successful. */
 function responseOf(file: string, key: string): Buffer {
   const bytes = bytesOf(file, key);
   const isLong = bytes[1] > 0x80;

@@ -170,7 +170,7 @@ function recordOf(line: number, value: unknown): LineRecord {
   throw new ArchiveError(line, path.length === 0 ? message : `${path.join('.')}: ${message}`);
 }
 
-/** Without what is the same if left out. */
+/** Converts a value for JSON, leaving out fields that have their default. */
 function plain(value: unknown): unknown {
   if (value instanceof Uint8Array) return Buffer.from(value).toString('base64');
   if (Array.isArray(value)) return value.map(plain);
@@ -181,7 +181,7 @@ function plain(value: unknown): unknown {
   return Object.fromEntries(entries);
 }
 
-/** As the publisher's order is lost when they are written anew, it must not show. */
+/** Sorts properties by name, because re-encoding loses the publisher's order. */
 function inOrder(properties: object): object {
   return Object.fromEntries(Object.entries(properties).sort(([a], [b]) => (a < b ? -1 : 1)));
 }

@@ -1,6 +1,6 @@
 /**
- * The data directory of a server that is stopped, for those who look after it: opened only if
- * there is one, and filled only as a whole.
+ * Maintenance access to a stopped server's data directory. Opens only an existing directory, and
+ * fills one completely or not at all.
  */
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { systemClock } from '@godwit/runtime';
 import type { Engine } from '@godwit/storage';
 import { DataDirectory, LocalEngine, type LocalLimits, NodeDisk } from '@godwit/storage-local';
 
-/** Bounds are for servers: whatever is there can be read, and made again. */
+/** Maintenance has no limits, so that any existing data can be read and rewritten. */
 export const noLimits: Partial<LocalLimits> = {
   acceptBytesMax: Number.MAX_SAFE_INTEGER,
   sessionBytesMax: Number.MAX_SAFE_INTEGER,
@@ -19,13 +19,13 @@ export const noLimits: Partial<LocalLimits> = {
   userBytesMax: Number.MAX_SAFE_INTEGER,
 };
 
-/** Until the engine has written what it was given, in milliseconds. */
+/** Time that the engine gets to finish its writes, in milliseconds. */
 const stopMs = 60_000;
-/** Says that a directory has data; the last file to come, the first to go. */
+/** The file that marks a directory as holding data. Created last, removed first. */
 const superblock = 'godwit.json';
 const dataFile = /^(godwit\.json|(accept|state|flows|(flow|dead)-\w+)-\d+\.log)$/;
 const lockFile = /^lock(\.holder|-journal)?$/;
-/** Within the directory, since that may be a file system of its own. */
+/** The staging folder. It is inside the data directory, which may be its own file system. */
 const stagingName = 'import.new';
 
 /** The files in `path`. Rejects when there are none of a server. */
@@ -52,10 +52,10 @@ export async function withEngine<T>(
 }
 
 /**
- * Has `fill` make data in an empty folder, and makes it that of `path` when it is complete: what
- * goes wrong before leaves `path` as it was, and after a crash on the way no server starts on it.
+ * Lets `fill` create data in an empty staging folder, then moves it to `path`. An earlier failure
+ * leaves `path` unchanged, and no server starts on it after a crash during the move.
  *
- * @param replace whether `path` may have data, which is removed then
+ * @param replace whether existing data in `path` may be removed
  */
 export async function fillFolder(
   path: string,

@@ -12,14 +12,14 @@ import {
 import { ArchiveError, archiveLines, archiveRecords } from './archive-lines.ts';
 import { fillFolder, noLimits, openDisk, withEngine } from './data-folder.ts';
 
-/** What a session is to get. */
+/** The pending messages of one session. */
 export interface QueueReport {
   readonly clientId: string;
   /** Messages that were not sent yet. */
   waiting: number;
   /** Messages that were sent and not acknowledged, and PUBRELs that are owed. */
   inFlight: number;
-  /** Of the payloads of both. */
+  /** Payload bytes of the waiting and in-flight messages. */
   payloadBytes: number;
 }
 

@@ -1,11 +1,11 @@
 /**
- * For what strangers can cause as often as they like: of each message so many lines a second, then how
- * many more there were, and no long texts of theirs. Else they could fill the disk.
+ * A rate-limited log for events that clients can trigger at will, so that they cannot fill the
+ * disk. Limits the lines per message and second, counts the rest, and truncates long texts.
  */
 import { type Clock, systemClock } from '@godwit/runtime';
 import type { Log, LogFields } from './log.ts';
 
-/** Of one message. */
+/** Upper bound on lines per second with the same message. */
 const linesPerSecondMax = 50;
 /** Characters of a text, such as a name that a client gives. */
 const textLengthMax = 256;
@@ -35,7 +35,7 @@ export class FrequentLog {
     if (!this.#log.has(level)) return;
     const nowMs = this.#clock.monotonicMs();
     let lines = this.#lines.get(message);
-    // More than are written end when their number is.
+    // A window with suppressed lines ends only when their count is logged.
     const isOver = lines !== undefined && nowMs - lines.sinceMs >= windowMs;
     if (lines === undefined || (isOver && lines.count <= linesPerSecondMax)) {
       lines = { sinceMs: nowMs, count: 0 };

@@ -7,7 +7,7 @@ const levelNames: Readonly<Record<number, string>> = {
   50: 'ERROR',
 };
 
-/** Anything but these needs quotes, and so cannot forge a line of its own. */
+/** Values that need no quotes. All others are quoted, so that they cannot forge a line. */
 const plain = /^[\w.:/@+-]+$/;
 
 /** `2026-01-02T03:04:05.678Z INFO  message key=value` */

@@ -19,7 +19,7 @@ export interface MigrateOptions {
   readonly replace: boolean;
 }
 
-/** What was taken over. */
+/** The result of a migration. */
 export interface MigrationReport {
   readonly version: number;
   readonly counts: {

@@ -232,7 +232,7 @@ function readClient(chunk: Fields, version: number): MosquittoClient {
   return { clientId, expiresAt, expirySeconds };
 }
 
-/** Has the codec read topic and properties, which may be absent, as those of a PUBLISH. */
+/** Decodes a stored message by rebuilding its PUBLISH packet. Properties may be absent. */
 function publishOf(
   topic: Buffer,
   payload: Buffer,
@@ -257,7 +257,7 @@ function publishOf(
   throw new MosquittoDbError(offset, 'the properties are of another length');
 }
 
-/** Fields one after the other, up to an end. */
+/** Reads consecutive fields from a range of bytes. */
 class Fields {
   readonly #bytes: Buffer;
   /** Where `#bytes` begins in the file. */
@@ -270,7 +270,7 @@ class Fields {
     this.#at = 0;
   }
 
-  /** Of the next field in the file. */
+  /** File offset of the next field. */
   get offset(): number {
     return this.#base + this.#at;
   }

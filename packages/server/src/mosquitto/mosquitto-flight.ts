@@ -1,6 +1,6 @@
 /**
- * The messages of one client in the order in which it is to get them, and their numbers: those that
- * it knows by a packet identifier get numbers that stand for the same identifiers here.
+ * Orders and numbers one client's messages. Messages in flight get numbers that map to the packet
+ * identifiers that the client already knows.
  */
 import type { MosquittoQueued } from './mosquitto-db.ts';
 
@@ -11,7 +11,7 @@ export interface Delivery {
 }
 
 const packetIds = 65_535;
-/** What a session can have in flight. */
+/** Upper bound on a session's messages in flight. */
 const flightMax = 4096;
 
 interface Sent {
@@ -57,7 +57,7 @@ export class Flight {
   number(): { readonly sentUpTo: number; readonly received: readonly number[] } {
     let sent = numbered([...this.#sent.values()]);
     const [first] = sent;
-    // Identifiers in no order at all: then only they matter.
+    // The identifiers are not in sequence: keep them, and give up the file's order.
     if (sent.length > 0 && sent.at(-1)!.number - first.number >= packetIds) {
       sent = numbered([...this.#sent.values()].sort((a, b) => a.packetId - b.packetId));
     }

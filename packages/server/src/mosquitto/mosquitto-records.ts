@@ -1,7 +1,4 @@
-/**
- * What a `mosquitto.db` holds as the records of an archive, and what of it cannot be taken over:
- * nothing is left out without being told.
- */
+/** Converts a `mosquitto.db` to archive records, and reports everything that cannot be migrated. */
 import type {
   ArchivedContent,
   ArchivedMessage,
@@ -13,10 +10,10 @@ import { parseTopicFilter, type QoS } from '@godwit/protocol';
 import type { MosquittoDb, MosquittoMessage, MosquittoQueued } from './mosquitto-db.ts';
 import { type Delivery, Flight } from './mosquitto-flight.ts';
 
-/** Something that is not taken over. */
+/** An item that is not migrated. */
 export interface LeftBehind {
   readonly reason: string;
-  /** Which one. */
+  /** Identifies the item. */
   readonly what: string;
 }
 
@@ -49,7 +46,7 @@ const State = {
   queued: 11,
 } as const;
 
-/** @param nowMs what is over by then is left behind */
+/** @param nowMs items that have expired by this time are not migrated */
 export function mosquittoRecords(db: MosquittoDb, nowMs: number): MosquittoRecords {
   const mapping = new Mapping(db, nowMs);
   return mapping.run();
@@ -138,7 +135,7 @@ class Mapping {
     if (client === undefined) {
       this.#leave('messages without a session', what);
     } else if (isFromClient) {
-      // Of the others the client was not told, or they are done with: it sends them again.
+      // In other states the message is finished, or unacknowledged and so resent by the client.
       if (state === State.waitForPubrel) this.#inbound(client, queued, what);
     } else if (qos === 0 || state === State.publishQos0) {
       this.#leave('messages of QoS 0 that wait', what);

@@ -6,7 +6,7 @@ import { decodeText, whyUnreadable } from '@godwit/runtime/text-file';
 export interface ConfLine {
   /** Name of the file, without its folder. */
   readonly file: string;
-  /** From 1. */
+  /** Line number, counted from 1. */
   readonly line: number;
   readonly text: string;
   /** The line is from a file of an `include_dir`. */

@@ -46,7 +46,7 @@ export const api = {
   reloadConfig: () => request<ConfigReport>('POST', '/config/reload'),
   limits: (signal?: AbortSignal) =>
     request<{ items: readonly Limit[] }>('GET', '/limits', { signal }),
-  /** Until the configuration is read again; the name is without `limits.`. */
+  /** Changes a limit until the next reload. `name` has no `limits.` prefix. */
   setLimit: (name: string, value: number) =>
     request<void>('PATCH', '/limits', { body: { [name]: value } }),
 
@@ -67,7 +67,7 @@ export const api = {
     request<Page<Subscription>>('GET', `${client(id)}/subscriptions`, { query, signal }),
   attributes: (id: string, signal?: AbortSignal) =>
     request<{ items: readonly Attribute[] }>('GET', `${client(id)}/attributes`, { signal }),
-  /** Null removes one. */
+  /** A null value removes the attribute. */
   setAttribute: (id: string, path: string, value: string | null) =>
     request<void>('PATCH', `${client(id)}/attributes`, { body: { [path]: value } }),
   disconnect: (id: string) => request<void>('DELETE', `${client(id)}/connection`),
@@ -94,14 +94,14 @@ export const api = {
   users: (query: Query, signal?: AbortSignal) =>
     request<Page<User>>('GET', '/users', { query, signal }),
   addUser: (user: User & { password: string }) => request<User>('POST', '/users', { body: user }),
-  /** Without a password, that stays as it is. */
+  /** An undefined password leaves the password unchanged. */
   changeUser: ({ name, ...change }: User & { password: string | undefined }) =>
     request<User>('PATCH', `/users/${encodeURIComponent(name)}`, { body: change }),
   removeUser: (name: string) => request<void>('DELETE', `/users/${encodeURIComponent(name)}`),
 
   bans: (query: Query, signal?: AbortSignal) =>
     request<Page<Ban>>('GET', '/bans', { query, signal }),
-  /** For ever without `seconds`. */
+  /** Without `seconds`, the ban is permanent. */
   ban: (ban: Omit<Ban, 'expiresAtMs'> & { seconds: number | undefined }) =>
     request<{ disconnected: number }>('POST', '/bans', { body: ban }),
   unban: ({ kind, value }: Ban) => request<void>('DELETE', '/bans', { query: { kind, value } }),

@@ -7,11 +7,11 @@ export function fromBase64(text: string): Uint8Array {
   return Uint8Array.from(atob(text), letter => letter.charCodeAt(0));
 }
 
-/** The payload as text; undefined for bytes that are none. */
+/** The payload as text; undefined if it is binary. */
 export function textOf(payload: Uint8Array): string | undefined {
   const shown = payload.subarray(0, bytesShownMax);
   try {
-    // What is cut may end inside a letter.
+    // A truncated payload may end inside a character.
     const text = new TextDecoder('utf-8', { fatal: true }).decode(shown, { stream: true });
     return text.includes('\0') ? undefined : text;
   } catch {
@@ -19,13 +19,13 @@ export function textOf(payload: Uint8Array): string | undefined {
   }
 }
 
-/** In one line, for lists. */
+/** A one-line preview of a payload, for lists. */
 export function shortPayload(payload: Uint8Array): string {
   const text = textOf(payload.subarray(0, 512));
   return text === undefined ? hexOf(payload.subarray(0, 48)) : text.replaceAll(/\s+/g, ' ').trim();
 }
 
-/** In full, up to 64 KiB. */
+/** A payload formatted in full, up to 64 KiB. */
 export function longPayload(payload: Uint8Array): string {
   const text = textOf(payload);
   const rest = payload.length - bytesShownMax;

@@ -1,9 +1,9 @@
 /** The query of an address. */
 
-/** What is undefined, false or empty is left out; null is there, and empty. */
+/** Query parameters. Undefined, false and '' are omitted; null gives an empty parameter. */
 export type Query = Readonly<Record<string, string | number | boolean | null | undefined>>;
 
-/** With its `?`, or empty. */
+/** The query string with its `?`, or '' without parameters. */
 export function queryText(query: Query): string {
   const given = Object.entries(query).flatMap(([name, value = '']) =>
     value === '' || value === false ? [] : [[name, String(value ?? '')]],

@@ -1,6 +1,6 @@
 /** Numbers as people read them: short, with their unit, and always as wide as the last one. */
 
-/** Does not break. */
+/** A non-breaking space. */
 const space = '\u00a0';
 const whole = new Intl.NumberFormat('en');
 const short = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
@@ -10,7 +10,7 @@ export function count(value: number): string {
   return Math.abs(value) < 1_000_000 ? whole.format(Math.round(value)) : short.format(value);
 }
 
-/** Of something in a second: small ones with a decimal. */
+/** Formats a rate per second, with one decimal for small values. */
 export function rate(value: number): string {
   return value > 0 && value < 9.95 ? value.toFixed(1) : count(value);
 }

@@ -1,4 +1,4 @@
-/** What somebody should look at, on every page. */
+/** The current alarms, available on every page. */
 import { type Signal, signal } from '@preact/signals';
 import type { Alarm } from '../api/answers.ts';
 import { api } from '../api/api.ts';

@@ -12,10 +12,10 @@ export class History<Name extends string> {
     for (const name of names) this.#series.set(name, []);
   }
 
-  /** As long as {@link times}; null where there was nothing to measure. */
+  /** One value for each of {@link times}; null where there was nothing to measure. */
   readonly series = (name: Name): readonly (number | null)[] => this.#series.get(name)!;
 
-  /** Takes what was at a time later than all before; a time again is passed over. */
+  /** Appends a sample. A time that is not later than the last one is ignored. */
   add(seconds: number, measured: (name: Name) => number | null): void {
     if (seconds <= (this.times.at(-1) ?? 0)) return;
     this.times.push(seconds);

@@ -30,7 +30,7 @@ const tickMs = 1_000;
 
 export class Pulse {
   readonly #beats = new Map<string, Counted>();
-  /** Of the levels that follow a prefix, which ends in `/`; of the topmost it is empty. */
+  /** Child level names by prefix. A prefix ends in `/`, or is empty for the top level. */
   readonly #names = new Map<string, string[]>();
   readonly #version = signal(0);
   readonly #paths = signal(0);
@@ -48,7 +48,7 @@ export class Pulse {
     return this.#beats.get(path);
   }
 
-  /** Levels after a prefix, as `site/`, over which something has gone. */
+  /** The levels below a prefix, such as `site/`, that have seen messages. */
   after(prefix: string): readonly string[] {
     this.#paths.value;
     return this.#names.get(prefix) ?? [];

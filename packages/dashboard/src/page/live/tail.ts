@@ -5,7 +5,7 @@ import { type ReadonlySignal, signal } from '@preact/signals';
 import { follow } from './mqtt.ts';
 
 export interface Received {
-  /** Counts up. */
+  /** The message's sequence number. */
   readonly number: number;
   readonly atMs: number;
   readonly message: Message;
@@ -19,7 +19,7 @@ export class Tail {
   readonly #error = signal<string | undefined>(undefined);
   readonly #isOpen = signal(false);
   readonly #filter: string;
-  /** Come since the screen was last drawn; the oldest first. */
+  /** Messages received since the last render, oldest first. */
   #fresh: Received[] = [];
   #number = 0;
   #isDue = false;
@@ -35,7 +35,7 @@ export class Tail {
     return this.#messages;
   }
 
-  /** All that have come. */
+  /** Total number of messages received. */
   get count(): ReadonlySignal<number> {
     return this.#count;
   }

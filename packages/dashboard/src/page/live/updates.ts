@@ -1,4 +1,4 @@
-/** What the broker does, told by it each second: the one stream that all pages live on. */
+/** The broker's per-second statistics stream, shared by all pages. */
 import { systemClock } from '@godwit/runtime';
 import { computed, effect, type ReadonlySignal, signal } from '@preact/signals';
 import type { Sample } from '../api/answers.ts';
@@ -9,7 +9,7 @@ import { History } from './history.ts';
 
 const secondsMax = 3_600;
 const retryMs = 3_000;
-/** What is missing for longer is shown as missing. */
+/** A longer pause between samples is drawn as a gap. */
 const gapSeconds = 5;
 
 /** What is kept of each second, by name. */
@@ -36,9 +36,9 @@ export type SeriesName = keyof typeof measures;
 const names = Object.keys(measures) as SeriesName[];
 
 interface Updates {
-  /** Whether the broker tells. */
+  /** Whether the statistics stream is connected. */
   readonly isLive: ReadonlySignal<boolean>;
-  /** Undefined before the first one. */
+  /** The latest sample; undefined until one arrives. */
   readonly latest: ReadonlySignal<Sample | undefined>;
   /** Of the last hour, as far as the broker remembers or this page was open. */
   readonly history: History<SeriesName>;
@@ -82,7 +82,7 @@ effect(() => {
   let isPastThere = Promise.resolve();
   stream.addEventListener('open', () => {
     isLive.value = true;
-    // What this page has missed, or was before it.
+    // Fetch the samples from before this stream opened.
     isPastThere = api.stats().then(
       ({ items }) => take(items),
       () => {},
@@ -90,7 +90,7 @@ effect(() => {
   });
   stream.addEventListener('error', () => {
     isLive.value = false;
-    // It tries again by itself, unless a server answered: a proxy, while the broker is away.
+    // EventSource retries by itself, except after an HTTP error, as from a proxy without a broker.
     if (stream.readyState !== EventSource.CLOSED) return;
     systemClock.after(retryMs, () => {
       refusals.value += 1;

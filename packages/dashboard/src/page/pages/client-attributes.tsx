@@ -56,7 +56,7 @@ export function ClientAttributes({ id }: { readonly id: string }) {
   );
 }
 
-/** Leads to all clients that share it. */
+/** An attribute value, linked to all clients that share it. */
 function Value({ path, value }: Attribute) {
   return <a href={linkTo('/clients', { search: `${path}=${value}` })}>{value}</a>;
 }

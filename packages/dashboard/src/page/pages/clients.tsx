@@ -9,7 +9,7 @@ import { Empty } from '../parts/states.tsx';
 import { linkTo, place, refine } from '../router.ts';
 import { protocolNames } from './protocol-names.ts';
 
-/** As many as the broker sorts. */
+/** The most rows that the broker sorts. */
 const sortedMax = 10_000;
 
 const columns: readonly Column<Session>[] = [

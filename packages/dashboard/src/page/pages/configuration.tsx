@@ -99,7 +99,7 @@ function Values({ values }: { readonly values: readonly ConfigValue[] }) {
   );
 }
 
-/** What is on the disk, where it is not what the broker runs on. */
+/** Shows how the configuration on disk differs from the one in use. */
 function Report({ issues, changes }: ConfigReport) {
   if (issues.length > 0) {
     return (

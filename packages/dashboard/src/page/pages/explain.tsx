@@ -21,7 +21,7 @@ export function Explain() {
   const answer = useSignal<Explanation | null>(null);
   const error = useSignal<string | null>(null);
   const explain = async (fields: FormData): Promise<void> => {
-    // What is left empty is not said.
+    // Leave out empty fields.
     const said = [...fields.keys()].filter(name => textOf(fields, name) !== '');
     const question = Object.fromEntries(said.map(name => [name, textOf(fields, name)]));
     try {

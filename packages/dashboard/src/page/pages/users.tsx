@@ -95,9 +95,9 @@ function KeptUsers() {
 }
 
 interface FormProps {
-  /** Null: a new one. */
+  /** The user to edit; null for a new user. */
   readonly user: User | null;
-  /** Or nothing is to be changed after all. */
+  /** Called after saving or cancelling. */
   readonly changed: () => void;
 }
 

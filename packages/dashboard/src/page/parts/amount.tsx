@@ -1,4 +1,4 @@
-/** A number in a table: nothing is quieter than something. */
+/** A number in a table. Zero is dimmed. */
 
 interface Props {
   readonly value: number;

@@ -1,4 +1,4 @@
-/** One of a few, all to be seen. */
+/** A choice among a few options, all visible at once. */
 
 interface Props<T> {
   /** For a screen reader. */

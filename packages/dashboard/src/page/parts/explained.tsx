@@ -7,7 +7,7 @@ interface Props {
   readonly name: string;
   /** What stands between backticks is code. */
   readonly meaning: string;
-  /** Stands below it, while it is open. */
+  /** Shown below the explanation while it is open. */
   readonly children?: ComponentChildren;
 }
 

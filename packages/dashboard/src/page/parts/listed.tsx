@@ -5,7 +5,7 @@ import { Failed, Loading } from './states.tsx';
 
 interface Props<T> {
   readonly list: Resource<{ readonly items: readonly T[] }>;
-  /** Said of an empty one. */
+  /** Shown when the list is empty. */
   readonly none: ComponentChildren;
   readonly children: (items: readonly T[]) => ComponentChildren;
 }

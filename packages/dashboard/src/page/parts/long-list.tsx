@@ -1,6 +1,6 @@
 /**
- * A table of as many rows as there are: only those in sight exist, and only the pages of them are
- * asked for. It scrolls with the page.
+ * A virtualised table that scrolls with the page. It renders only the visible rows and fetches only
+ * their pages.
  */
 import { systemClock, type Timer } from '@godwit/runtime';
 import { useSignal } from '@preact/signals';
@@ -14,7 +14,7 @@ import { Failed } from './states.tsx';
 
 export interface Column<T> {
   readonly title: string;
-  /** Of the grid, as `minmax(10rem, 2fr)`. */
+  /** The grid column width, such as `minmax(10rem, 2fr)`. */
   readonly width: string;
   /** What the broker sorts by. */
   readonly sort?: string;
@@ -34,10 +34,10 @@ interface Props<T> {
   /** What a row is: `client`. */
   readonly noun: string;
   readonly columns: readonly Column<T>[];
-  /** Says what is listed, in which order: another one begins afresh. */
+  /** Identifies the list and its order. A new value resets the table. */
   readonly list: string;
   readonly load: (offset: number, limit: number, signal: AbortSignal) => Promise<Page<T>>;
-  /** As many as the broker hands over. */
+  /** The most rows that the broker returns. */
   readonly rowsMax?: number;
   readonly keyOf: (row: T) => string;
   readonly order?: Order | undefined;
@@ -45,7 +45,7 @@ interface Props<T> {
   readonly empty: ComponentChildren;
 }
 
-/** Above and below what is in sight. */
+/** Extra rows rendered above and below the visible ones. */
 const spareRows = 8;
 const refreshMs = 4_000;
 
@@ -133,7 +133,7 @@ function Heads<T>({ columns, order, onOrder }: Props<T>) {
       {columns.map(({ title, sort, isNumber, isMinor }) => {
         const isSorted = sort !== undefined && order?.sort === sort;
         const direction = order?.isDescending ? 'descending' : 'ascending';
-        // Numbers are looked at for the largest.
+        // Numeric columns sort in descending order first.
         const next = isSorted ? !order?.isDescending : isNumber === true;
         return (
           <div
@@ -178,7 +178,7 @@ function widths<T>(columns: readonly Column<T>[]): string {
   return columns.map(({ width }) => width).join(' ');
 }
 
-/** Of a cell; style sheets know what it means. */
+/** The CSS classes of a cell. */
 export function classOf(isNumber = false, isMinor = false): string {
   return `${isNumber ? 'number' : ''} ${isMinor ? 'minor' : ''}`.trim();
 }

@@ -23,7 +23,10 @@ export function notify(text: string, isError = false): void {
   });
 }
 
-/** Does something, and says that it is done or why not. @returns whether it is */
+/**
+ * Runs `work` and shows `done` or the error.
+ * @returns whether it succeeded
+ */
 export async function attempt(done: string, work: () => Promise<unknown>): Promise<boolean> {
   try {
     await work();

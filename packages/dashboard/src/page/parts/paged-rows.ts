@@ -3,9 +3,9 @@ import { signal } from '@preact/signals';
 import type { Page } from '../api/answers.ts';
 
 export const rowsOfPage = 100;
-/** Browsers draw no page that is higher. */
+/** Upper bound on rows, because browsers limit the height of a page. */
 const drawnMax = 300_000;
-/** Kept at once; those that were looked at longest ago go first. */
+/** Upper bound on cached pages. The least recently viewed is evicted first. */
 const pagesMax = 20;
 
 export type LoadRows<T> = (offset: number, limit: number, signal: AbortSignal) => Promise<Page<T>>;
@@ -13,7 +13,7 @@ export type LoadRows<T> = (offset: number, limit: number, signal: AbortSignal) =
 export class PagedRows<T> {
   readonly #load: LoadRows<T>;
   readonly #rowsMax: number;
-  /** By number, the one looked at last at the end. */
+  /** Cached pages by number, most recently viewed last. */
   readonly #pages = new Map<number, readonly T[]>();
   readonly #version = signal(0);
   readonly #request = new AbortController();
@@ -24,7 +24,7 @@ export class PagedRows<T> {
   #error: string | undefined;
   #inSight: readonly number[] = [0];
 
-  /** @param rowsMax as many as the broker hands over */
+  /** @param rowsMax the most rows that the broker returns */
   constructor(load: LoadRows<T>, rowsMax = drawnMax) {
     this.#load = load;
     this.#rowsMax = rowsMax;
@@ -51,7 +51,7 @@ export class PagedRows<T> {
     return this.#error;
   }
 
-  /** Those between two places that are at hand, with their places. */
+  /** The loaded rows in an index range, with their indexes. */
   slice(from: number, to: number): (readonly [at: number, row: T])[] {
     this.#version.value;
     const rows: (readonly [number, T])[] = [];

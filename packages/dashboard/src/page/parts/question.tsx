@@ -7,20 +7,20 @@ interface Question {
   readonly title: string;
   /** What will happen. */
   readonly text: string;
-  /** On the button that does it. */
+  /** The label of the confirm button. */
   readonly action: string;
   readonly answer: (isMeant: boolean) => void;
 }
 
 const question = signal<Question | null>(null);
 
-// Whoever goes elsewhere has not said yes.
+// Navigating away counts as no.
 addEventListener('hashchange', () => {
   question.value?.answer(false);
   question.value = null;
 });
 
-/** @returns whether it is meant */
+/** @returns whether the user confirmed */
 export function ask(title: string, text: string, action: string): Promise<boolean> {
   return new Promise(answer => {
     question.value = { title, text, action, answer };

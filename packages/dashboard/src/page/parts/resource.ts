@@ -1,4 +1,4 @@
-/** Something the broker is asked for: what it last said, and why it did not. */
+/** Data loaded from the broker: the last answer and the last error. */
 
 import { systemClock, type Timer } from '@godwit/runtime';
 import { signal } from '@preact/signals';
@@ -52,7 +52,7 @@ export class Resource<T> {
   }
 }
 
-/** @param key says what is loaded: another one begins afresh */
+/** @param key identifies the data; a new key starts a new resource */
 export function useResource<T>(
   key: string,
   load: (signal: AbortSignal) => Promise<T>,

@@ -1,11 +1,11 @@
-/** A form beside what it is about: open where there is room, else above it and to be opened. */
+/** A form beside the content. On narrow screens it is collapsed above the content. */
 import type { ComponentChildren } from 'preact';
 import { useMemo } from 'preact/hooks';
 import './side-form.css';
 
 interface Props {
   readonly title: string;
-  /** Open wherever it stands. */
+  /** Opens the form on narrow screens too. */
   readonly isWanted?: boolean;
   readonly onSubmit: (fields: FormData) => Promise<void>;
   readonly children: ComponentChildren;

@@ -1,4 +1,4 @@
-/** What stands where there is nothing to show: yet, at all, or because something is wrong. */
+/** Placeholders for the loading, empty and failed states. */
 import type { ComponentChildren } from 'preact';
 import { Icon } from './icon.tsx';
 import './states.css';

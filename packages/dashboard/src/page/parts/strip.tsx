@@ -1,6 +1,6 @@
 /**
- * A strip of the record: lines over time, with what they are now, or at the moment that is pointed
- * at. All strips of a page share that moment.
+ * A time series chart with its current values, or those under the pointer. All charts on a page
+ * share the pointer position.
  */
 import { systemClock } from '@godwit/runtime';
 import { type ReadonlySignal, type Signal, signal } from '@preact/signals';
@@ -30,20 +30,20 @@ interface Props {
   readonly title: string;
   readonly lines: readonly Line[];
   readonly format: (value: number) => string;
-  /** Small and large numbers can be told apart: ten times as many are one step up. */
+  /** Uses a logarithmic axis: each step is a factor of ten. */
   readonly hasSteps?: boolean;
-  /** There is something between 0 and 1. */
+  /** Whether values between 0 and 1 occur. */
   readonly hasFractions?: boolean;
   readonly record: Record;
   /** Changes with the record. */
   readonly version: ReadonlySignal<number>;
   /** Seconds to show. */
   readonly span: number;
-  /** Whether it has the times that all strips above share. */
+  /** Whether this chart shows the time axis for all charts above it. */
   readonly isLast: boolean;
 }
 
-/** As many are always shown. */
+/** The shortest time span shown. */
 const secondsMin = 30;
 
 /** Which of the times is pointed at, with the mouse. */
@@ -92,7 +92,7 @@ function useCanvas(props: Props): { readonly current: HTMLDivElement | null } {
       const series = lines.map(line => record.series(line.series));
       const last = times.at(-1) ?? systemClock.wallMs() / 1000;
       plot.setData([times, ...series] as uPlot.AlignedData, false);
-      // No longer than there is something to see.
+      // Show no longer a span than there is data for.
       const min = Math.min(Math.max(last - span, times[0] ?? last), last - secondsMin);
       plot.setScale('x', { min, max: last });
     };

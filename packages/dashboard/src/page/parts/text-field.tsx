@@ -1,9 +1,9 @@
-/** A field of a form for a name, a topic and the like, which no keyboard should improve. */
+/** A text field without autocorrection, for names, topics and the like. */
 
 interface Props {
   readonly label: string;
   readonly name: string;
-  /** What it begins with. */
+  /** The initial value. */
   readonly value?: string | null | undefined;
   readonly placeholder?: string;
   readonly isRequired?: boolean;
