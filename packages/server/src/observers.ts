@@ -1,6 +1,6 @@
 /**
- * Who wants to hear what clients do. The broker's hooks are set only while somebody does, so that
- * nobody else pays for them.
+ * Observers of client events. The broker's hooks are set only while there is an observer, so they
+ * cost nothing otherwise.
  */
 import type { Observer } from '@godwit/admin';
 import type { Hooks } from '@godwit/broker';
@@ -15,7 +15,7 @@ export class Observers {
     this.#all = new Set();
   }
 
-  /** @returns a function that has it hear nothing more */
+  /** @returns a function that removes the observer */
   add(observer: Observer): () => void {
     this.#all.add(observer);
     this.#install();

@@ -12,10 +12,10 @@ import type { AuthenticatorConfig } from './config/config.ts';
 import { authoritiesOf, secretOf } from './config/security-files.ts';
 
 /**
- * @param gate bounds the checks of passwords
- * @param users those that are looked after while the server runs
- * @param timeoutMs that it may take over one client
- * @throws Error when a file cannot be used
+ * @param gate limits concurrent password checks
+ * @param users the user store
+ * @param timeoutMs time limit for one client
+ * @throws Error if a file is unusable
  */
 export async function openAuthenticator(
   config: AuthenticatorConfig,

@@ -1,4 +1,4 @@
-/** Opens the engine in which a server keeps what has to survive it. */
+/** Opens the storage engine for a server's durable data. */
 
 import { systemClock } from '@godwit/runtime';
 import type { Engine } from '@godwit/storage';
@@ -11,7 +11,7 @@ const replicatedLimits = { segmentBytes: 16 * 1024 ** 2 };
 
 export interface OpenStorage {
   readonly engine: Engine;
-  /** What it counts, by name. */
+  /** The engine's counters, by name. */
   readonly stats: Readonly<Record<string, number>>;
   /** To be called when the engine has stopped. */
   close(): void;

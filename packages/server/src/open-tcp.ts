@@ -1,11 +1,11 @@
-/** Listens on TCP by whatever carries it best here, or by what the configuration asks for. */
+/** Listens on TCP with the configured driver, or the best one available. */
 import type { ByteStream, Listener } from '@godwit/transport';
 import { type ListenPortOptions, listenTcp } from '@godwit/transport/node';
 import type { TcpDriver } from './config/config.ts';
 import type { Log } from './log/log.ts';
 
 interface TcpListener extends Listener {
-  /** It is carried by what is compiled for this system. */
+  /** Whether the listener uses the native driver. */
   readonly isNative: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** Has the broker take part in its clients' traces; what that takes is installed by those who want it. */
+/** Adds the broker to its clients' traces, using an optional package. */
 import type { Broker } from '@godwit/broker';
 import type { TelemetryConfig } from './config/config.ts';
 import type { Log } from './log/log.ts';
@@ -7,8 +7,8 @@ const packageName = '@godwit/telemetry';
 
 /**
  * @param load imports the package
- * @returns what sends the last spans, and ends it
- * @throws Error when the package is not installed
+ * @returns a function that flushes the spans and stops tracing
+ * @throws Error if the package is not installed
  */
 export async function openTelemetry(
   { endpoint = '', serviceName }: TelemetryConfig,

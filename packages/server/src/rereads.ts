@@ -1,4 +1,4 @@
-/** Reads files again, when they have changed and when somebody says so: one thing after the other. */
+/** Reloads files when they change or on request, one reload at a time. */
 import type { Clock } from '@godwit/runtime';
 import { FileWatch } from './file-watch.ts';
 import type { Log } from './log/log.ts';
@@ -41,7 +41,10 @@ export class Rereads {
     for (const reload of this.#tracked) reload();
   }
 
-  /** Calls `read` whenever some files have changed. @returns null where that will not be noticed */
+  /**
+   * Calls `read` when any of the files changes.
+   * @returns null if nothing is watched
+   */
   watch(files: readonly string[], read: () => Promise<void>): FileWatch | null {
     if (files.length === 0) return null;
     try {

@@ -1,6 +1,6 @@
 /**
- * Who may connect and what they may do, as the configuration says: the authenticators, the rules,
- * and both anew when it or their files change. What is done at the hooks is theirs.
+ * The configured authenticators and access rules, reloaded when the configuration or their files
+ * change. They make the decisions at the broker's hooks.
  */
 import { isDeepStrictEqual } from 'node:util';
 import {
@@ -65,10 +65,10 @@ export class Security {
   readonly #auth: AuthConfig;
   readonly #gate: Gate;
   readonly #store: UserStore;
-  /** Of the store, once there is one; null after it was read. */
+  /** The user store's table, from when storage is open until it is loaded; otherwise null. */
   #table: UserTable | null;
   #access: Access;
-  /** Those of `#access`, in its order. */
+  /** The open authenticators, in the order of `#access`. */
   #opened: readonly Opened[] = [];
   /** By the listener's name; undefined stands for all listeners without a name. */
   #policies: ReadonlyMap<string | undefined, Policy> = new Map();
@@ -149,24 +149,24 @@ export class Security {
   /** Whether somebody who has proved a user name may connect with a client identifier. */
   mayTake(clientId: string, username: string): boolean {
     if (this.#auth.clientIds === 'any') return true;
-    // One that the broker has made up is nobody else's.
+    // An identifier that the broker assigned cannot belong to another user.
     const [, prefix] = /^(.+)[\da-f]{32}$/.exec(clientId) ?? [];
     const prefixes = this.#access.listeners?.flatMap(one => one.assignedClientIdPrefix ?? []) ?? [];
     if (prefix === 'godwit-' || prefixes.includes(prefix)) return true;
     return clientId === username || clientId.startsWith(`${username}/`);
   }
 
-  /** Users that are looked after while the server runs; null where nobody asks for them. */
+  /** The user store; null if no authenticator uses it. */
   get users(): UserStore | null {
     return hasStore(this.#access) ? this.#store : null;
   }
 
-  /** Has `listener` hear of each of those users who was changed or removed. */
+  /** Calls `listener` for each user of the store who is changed or removed. */
   onUserChange(listener: (username: string) => void): void {
     this.#store.onChange(listener);
   }
 
-  /** Where those users are kept. Rejects when they cannot be read. */
+  /** Sets the user store's table. Rejects if the users cannot be read. */
   async openUsers(table: UserTable): Promise<void> {
     this.#table = table;
     await this.#readUsers(this.#access);
@@ -179,7 +179,7 @@ export class Security {
     this.#table = null;
   }
 
-  /** Files whose change is to be heard of. */
+  /** The files to watch for changes. */
   get files(): readonly string[] {
     const { acl, authenticators } = this.#access;
     const keys = authenticators.flatMap(one => [
@@ -223,8 +223,8 @@ export class Security {
   }
 
   /**
-   * Reads all files again. Each takes effect that can be used; the others leave things as they were.
-   * @returns what is wrong with those
+   * Reloads all files. An unusable file leaves its previous contents in force.
+   * @returns the errors of the unusable files
    */
   async reload(): Promise<readonly string[]> {
     const faults: string[] = [];

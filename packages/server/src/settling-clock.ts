@@ -1,4 +1,4 @@
-/** A clock for tests of what waits until the system tells of something: it runs when it is told. */
+/** A test clock for code that waits for system events. Its timers run only on request. */
 import type { Clock, Timer } from '@godwit/runtime';
 
 export class SettlingClock implements Clock {
@@ -15,7 +15,7 @@ export class SettlingClock implements Clock {
     return { cancel: () => void this.#due.delete(call) };
   };
 
-  /** Waits until something is set, and runs it. */
+  /** Waits until a timer is set, then runs all timers. */
   async settled(): Promise<void> {
     while (this.#due.size === 0) {
       await new Promise<void>(resolve => {

@@ -7,10 +7,10 @@ import type { Clock, Timer } from '@godwit/runtime';
 import { version } from './version.ts';
 
 interface Counter {
-  /** What only grows, read when it is asked for. */
+  /** Reads the counter's current value. */
   readonly read: (broker: Broker) => number;
   readonly topic?: string;
-  /** Below `load`: how fast it grows. */
+  /** The topic below `load` that carries the counter's rate. */
   readonly load?: string;
 }
 
@@ -56,9 +56,9 @@ export class SysTopics {
   readonly #startedMs: number;
   /** What was published last, by topic. */
   readonly #said: Map<string, string>;
-  /** A minute's worth, averaged over some, by topic. */
+  /** Moving averages of the rates per minute, by topic. */
   readonly #averages: Map<string, number>;
-  /** Of each counter, what it was. */
+  /** Each counter's value at the previous tick. */
   readonly #before: Map<Counter, number>;
   readonly #highest: Map<string, number>;
   /** Null while it is stopped. */
@@ -91,7 +91,7 @@ export class SysTopics {
     this.#timer = timer;
     this.#average(intervalSeconds);
     const totals = await this.#broker.inspector.totals();
-    // It may have been stopped meanwhile, and the broker with it.
+    // Publishing, and the broker, may have stopped in the meantime.
     if (this.#timer !== timer) return;
     for (const [name, value] of this.#values(totals)) this.#say(name, String(value));
   }

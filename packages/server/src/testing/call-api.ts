@@ -1,7 +1,7 @@
 /** Asks the HTTP API of a server in a test. */
 import type { Server } from '../server.ts';
 
-/** Of whatever type the test takes it for. */
+/** Parsed JSON, untyped for the convenience of tests. */
 export type Json = ReturnType<typeof JSON.parse>;
 
 /** @returns status and answer; undefined for no content */
