@@ -20,7 +20,7 @@ import { exportedFiles } from './support/exported-files.ts';
 import { suiteMs } from './support/inbox.ts';
 
 /** Of core and WebSocket, in bytes, minified and compressed. */
-const bundleBytesMax = 19_101;
+const bundleBytesMax = 19_106;
 
 const root = join(import.meta.dirname, '..');
 const run = promisify(execFile);

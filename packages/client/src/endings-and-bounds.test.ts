@@ -208,3 +208,14 @@ test('a message with a schema keeps its place', async t => {
     ['first', 'second'],
   );
 });
+
+test('a server may exceed the default Receive Maximum', async t => {
+  const { client, server, clock } = await meet(t);
+  const subscribing = client.subscribe('#', { qos: 1 });
+  await clock.settle();
+  server.send(...Array.from({ length: 1_500 }, (_, at) => publish({ qos: 1, packetId: at + 1 })));
+  await clock.settle();
+  void (await subscribing).each(() => {});
+  await clock.settle();
+  assert.equal(server.got(PacketType.puback).length, 1_500);
+});

@@ -146,7 +146,8 @@ export class Inbound {
 
   /** [MQTT-3.3.4-7] [MQTT-3.3.4-9] */
   #takeSlot(receipt: Receipt): void {
-    if (this.#usedSlots >= this.#session.receiveMaximum) {
+    // Mosquitto 2.0.11 exceeds the limit on a backlog, so only one that the user set is enforced.
+    if (this.#usedSlots >= (this.#session.settings.receiveMaximum ?? 65_535)) {
       throw new ProtocolError(receiveMaximumExceeded, 'receiveMaximum exceeded');
     }
     this.#usedSlots += 1;
