@@ -179,6 +179,21 @@ suite('a disk that fails', () => {
     assert.equal((await world.start()).found.size, taken.length + 1);
   });
 
+  test('a disk that is too full to create a file leaves no gap in the segment numbers', async t => {
+    const world = new World();
+    const first = await world.start();
+    await world.clock.settle();
+    const noRoom = Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
+    const open = t.mock.method(world.disk, 'open', () => Promise.reject(noRoom));
+    await fill(first, 150);
+    assert.ok(open.mock.callCount() > 0);
+    open.mock.restore();
+    await world.clock.advance(5000);
+    await fill(first, 250);
+    await world.crash();
+    assert.equal((await world.start()).found.size, 400);
+  });
+
   for (const hasData of [false, true]) {
     test(`starts on a full disk ${hasData ? 'with' : 'without'} data, and writes when there is room`, async () => {
       const world = new World();

@@ -240,9 +240,11 @@ export class SegmentedLog {
     this.#spare = null;
     try {
       if (spare === null) {
-        this.#number += 1;
-        const name = segmentName(prefix, this.#number);
-        spare = { name, number: this.#number, file: await disk.open(name, true), size: 0 };
+        const number = this.#number + 1;
+        const name = segmentName(prefix, number);
+        spare = { name, number, file: await disk.open(name, true), size: 0 };
+        // A failed create must not use up a number: recovery takes a gap for a lost file.
+        this.#number = number;
         await disk.syncDirectory();
       }
       if (spare.file.fill !== undefined && spare.size < size) {
