@@ -7,6 +7,7 @@ import { EngineError } from '@godwit/storage';
 import { checkSuperblock } from '../data-directory.ts';
 import type { Disk } from '../disk/disk.ts';
 import { diskFailure } from '../disk/disk-failure.ts';
+import { defaultLocalLimits } from '../local-limits.ts';
 import { decodeSegmentHeader, SEGMENT_HEADER_BYTES } from '../log/log-format.ts';
 import { listLogs, segmentName } from '../log/segment-files.ts';
 import { type FoundRecord, measureSegment, recordsIn } from '../log/segment-scan.ts';
@@ -36,7 +37,7 @@ export interface ScannedData {
   readonly problems: readonly DataProblem[];
 }
 
-/** Called for each intact record. `bodyAddress` is unique within its log. */
+/** Called for each intact record, valid during the call. `bodyAddress` is unique within its log. */
 export type OnRecord = (log: string, record: FoundRecord, bodyAddress: number) => void;
 
 /**
@@ -55,9 +56,9 @@ export async function scanData(disk: Disk, onRecord: OnRecord): Promise<ScannedD
       }
     });
     const segments = new Map<string, ScannedSegment[]>();
+    const scan = new LogScan(disk, problems, onRecord);
     for (const [log, numbers] of await listLogs(disk)) {
-      const scan = new LogScan(disk, log, problems, onRecord);
-      segments.set(log, await scan.run(numbers));
+      segments.set(log, await scan.run(log, numbers));
     }
     return { segments, problems };
   } catch (error) {
@@ -67,51 +68,53 @@ export async function scanData(disk: Disk, onRecord: OnRecord): Promise<ScannedD
   }
 }
 
-/** A file in memory, with what its header says. */
-interface LoadedFile {
+/** A segment file and its decoded header. */
+interface FileHead {
+  readonly log: string;
   readonly number: number;
-  readonly content: Buffer;
   readonly header: ReturnType<typeof decodeSegmentHeader>;
 }
 
 class LogScan {
   readonly #disk: Disk;
-  readonly #log: string;
   readonly #problems: DataProblem[];
   readonly #onRecord: OnRecord;
+  /** One buffer serves all files, which keeps the peak memory at one segment. */
+  #space = Buffer.allocUnsafeSlow(defaultLocalLimits.segmentBytes);
 
-  constructor(disk: Disk, log: string, problems: DataProblem[], onRecord: OnRecord) {
+  constructor(disk: Disk, problems: DataProblem[], onRecord: OnRecord) {
     this.#disk = disk;
-    this.#log = log;
     this.#problems = problems;
     this.#onRecord = onRecord;
   }
 
-  async run(numbers: readonly number[]): Promise<ScannedSegment[]> {
+  async run(log: string, numbers: readonly number[]): Promise<ScannedSegment[]> {
     const found: ScannedSegment[] = [];
-    let next = numbers.length > 0 ? await this.#load(numbers[0]) : null;
-    for (let index = 0; next !== null; index += 1) {
-      const file: LoadedFile = next;
-      next = index + 1 < numbers.length ? await this.#load(numbers[index + 1]) : null;
-      found.push(this.#scan(file, next));
+    const heads: FileHead[] = [];
+    for (const number of numbers) {
+      const header = decodeSegmentHeader(await this.#load(log, number, SEGMENT_HEADER_BYTES));
+      heads.push({ log, number, header });
+    }
+    for (const [index, head] of heads.entries()) {
+      found.push(this.#scan(head, await this.#load(log, head.number), heads.at(index + 1)));
     }
     return found;
   }
 
-  async #load(number: number): Promise<LoadedFile> {
-    const file = await this.#disk.open(segmentName(this.#log, number), false);
+  /** Reads the first `bytes` of a file, by default all. The next call overwrites the result. */
+  async #load(log: string, number: number, bytes?: number): Promise<Buffer> {
+    const file = await this.#disk.open(segmentName(log, number), false);
     try {
-      const bytes = Buffer.allocUnsafeSlow(await file.size());
-      const content = bytes.subarray(0, await file.read(bytes, 0));
-      const header = decodeSegmentHeader(content.subarray(0, SEGMENT_HEADER_BYTES));
-      return { number, content, header };
+      const size = bytes ?? (await file.size());
+      if (size > this.#space.length) this.#space = Buffer.allocUnsafeSlow(size);
+      return this.#space.subarray(0, await file.read(this.#space.subarray(0, size), 0));
     } finally {
       await file.close();
     }
   }
 
-  #scan({ number, content, header }: LoadedFile, next: LoadedFile | null): ScannedSegment {
-    const file = segmentName(this.#log, number);
+  #scan({ log, number, header }: FileHead, content: Buffer, next?: FileHead): ScannedSegment {
+    const file = segmentName(log, number);
     const size = content.length;
     if (header === null) {
       const unused = content.subarray(SEGMENT_HEADER_BYTES).every(byte => byte === 0);
@@ -122,14 +125,14 @@ class LogScan {
     const { end, damaged } = measureSegment(content, header.salt, expectedEnd);
     if (damaged) this.#note(file, end, 'no good record where one was written');
     if (next?.header && next.number !== number + 1) {
-      this.#note(segmentName(this.#log, number + 1), 0, 'it is missing');
+      this.#note(segmentName(log, number + 1), 0, 'it is missing');
     } else if (next?.header && !damaged && next.header.base !== header.base + end) {
-      this.#note(segmentName(this.#log, next.number), 0, 'it does not follow the file before');
+      this.#note(segmentName(log, next.number), 0, 'it does not follow the file before');
     }
     let records = 0;
     for (const record of recordsIn(content, header.salt, SEGMENT_HEADER_BYTES, end)) {
       records += 1;
-      this.#onRecord(this.#log, record, header.base + record.bodyAt);
+      this.#onRecord(log, record, header.base + record.bodyAt);
     }
     return { file, size, bytes: end, records };
   }
