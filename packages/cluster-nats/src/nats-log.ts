@@ -14,6 +14,7 @@ import {
   replacedError,
 } from '@godwit/storage-local/replicated';
 import { headers, type Msg, type NatsConnection } from '@nats-io/transport-node';
+import { freeBuffers } from './free-buffers.ts';
 import type { ServerPool } from './server-pool.ts';
 
 export const recordBytesMax: number = 512 * 1024;
@@ -25,6 +26,7 @@ const patienceMs = 12_000;
 /** A process that was frozen for longer than its patience still asks again. */
 const attemptsMin = 4;
 const batch = { batch: 1_000, max_bytes: 1024 * 1024 };
+const unfreedBytesMax = 512 * 1024;
 const idHeader = 'Nats-Msg-Id';
 const ErrorCode = { nameInUse: 10_058, wrongLastSequence: 10_071, appendInFlight: 10_164 } as const;
 
@@ -47,6 +49,8 @@ export class NatsLog implements ReplicatedLog {
   readonly #subject: string;
   readonly #stream: string;
   readonly #recordsMax: number;
+  /** Bytes read since the last `freeBuffers`. */
+  #unfreedBytes = 0;
 
   /** @param recordsMax how many of the newest records are kept; -1: all */
   constructor(pool: ServerPool, clock: Clock, subject: string, recordsMax: number) {
@@ -94,6 +98,11 @@ export class NatsLog implements ReplicatedLog {
   }
 
   read(from: number): Promise<readonly LogRecord[]> {
+    // Between two batches, few buffers are alive to survive the collection.
+    if (this.#unfreedBytes >= unfreedBytesMax) {
+      this.#unfreedBytes = 0;
+      freeBuffers();
+    }
     return this.#once(async connection => {
       const request = JSON.stringify({ ...batch, seq: from, next_by_subj: this.#subject });
       const options = { strategy: 'sentinel', maxWait: batchMs } as const;
@@ -101,6 +110,7 @@ export class NatsLog implements ReplicatedLog {
       for await (const message of await connection.requestMany(this.#direct, request, options)) {
         if (!hasRecord(message)) return records;
         records.push(recordOf(message));
+        this.#unfreedBytes += message.data.length;
       }
       if (records.length === 0) throw new Error('timeout');
       return records;
