@@ -1,7 +1,16 @@
 /** Trials of starting a cluster, of moving data in and out, and of what its nodes tell. */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  copyFileSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -28,6 +37,22 @@ async function alone(machine: Machine, folder: string, use: () => Promise<void>)
   broker.start();
   await use();
   equal(await broker.stop('SIGTERM'), 0);
+}
+
+/** Runs the manual's `openssl` commands: a new authority, and a certificate for each machine. */
+function certifyByManual(...machines: Machine[]): void {
+  const manual = readFileSync(new URL('../../docs/operate/cluster.md', import.meta.url), 'utf8');
+  const [, authority, node] = /^(key=.*\n.*\n)([^`]+)/m.exec(manual)!;
+  const nodes = machines.map(({ name, serverHost }) =>
+    node.replace(/\ba\b/g, name).replace('10.0.0.1', serverHost),
+  );
+  const cwd = mkdtempSync(machines[0].path('authority-'));
+  execFileSync('sh', ['-ec', authority + nodes.join('')], { cwd, stdio: 'pipe' });
+  for (const machine of machines) {
+    copyFileSync(join(cwd, 'ca.pem'), machine.path('ca.pem'));
+    copyFileSync(join(cwd, `${machine.name}.pem`), machine.path('cert.pem'));
+    copyFileSync(join(cwd, `${machine.name}.key`), machine.path('key.pem'));
+  }
 }
 
 /** Resolves with `open` or the error's code. */
@@ -100,6 +125,24 @@ export const setupTrials: Trials = {
       return true;
     });
     await expectRefusal(a, /logs have format 99/);
+  },
+
+  async 'foreign-authority'(site) {
+    const [a, b, c] = site.machines;
+    certifyByManual(a, b);
+    certifyByManual(c);
+    const both = Buffer.concat([a, c].map(machine => readFileSync(machine.path('ca.pem'))));
+    for (const machine of site.machines) {
+      writeFileSync(machine.path('both.pem'), both);
+      machine.edit('nats.conf', /ca\.pem/g, 'both.pem');
+    }
+    for (const service of [a.server, b.server, c.server, a.node, b.node]) service.start();
+    await Promise.all([site.served(a), site.served(b)]);
+    await expectRefusal(c, /shares no certificate authority with the cluster/);
+    // A node that trusts no running log server cannot read the home record, so it waits.
+    await c.server.stop();
+    c.node.start();
+    await site.problem(c, new RegExp(`no quorum.*${a.serverHost}:4222 \\([^)]*certificate`));
   },
 
   async doors(site) {
