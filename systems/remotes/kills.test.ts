@@ -29,7 +29,8 @@ describe(`nothing is lost in ${kills} kills of each side`, { concurrency: 3 }, (
     test(kind.name, async t => {
       const remote = await kind.start();
       t.after(remote.close);
-      t.diagnostic(await surviveKills(kind, remote, kills));
+      // A diagnostic would appear only after all earlier kinds have finished.
+      console.log(await surviveKills(kind, remote, kills));
     });
   }
 });

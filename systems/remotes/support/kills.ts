@@ -19,13 +19,19 @@ import {
 import { startFlowBroker } from './flow-broker.ts';
 
 const burstMessages = 20;
-const burstPauseMs = 20;
+const burstPauseMs = 40;
+/** These bursts last longer than `killWithinMs`, so each kill hits a running flow. */
+const burstsPerKill = 30;
+/** Longer than the interval between two files. */
+const killWithinMs = 1100;
 
 const delay = (ms: number): Promise<void> => new Promise(resolve => systemClock.after(ms, resolve));
 
-/** Sends numbered messages until it is disposed of. No number is sent twice. */
+/** Sends numbered messages in bursts. No number is sent twice. */
 class Load implements AsyncDisposable {
   readonly acknowledged: number[] = [];
+  /** The bursts that are still to be acknowledged. */
+  burstsLeft = 0;
   readonly #ended: Promise<void>;
   #isStopped = false;
 
@@ -58,12 +64,16 @@ class Load implements AsyncDisposable {
 
   async #run(send: (numbers: number[]) => Promise<unknown>): Promise<void> {
     for (let last = 0; !this.#isStopped; last += burstMessages) {
-      const numbers = range(last + 1, last + burstMessages);
-      await send(numbers).then(
-        () => this.acknowledged.push(...numbers),
-        () => delay(200),
-      );
       await delay(burstPauseMs);
+      if (this.burstsLeft === 0) continue;
+      const numbers = range(last + 1, last + burstMessages);
+      try {
+        await send(numbers);
+        this.acknowledged.push(...numbers);
+        this.burstsLeft -= 1;
+      } catch {
+        await delay(500);
+      }
     }
   }
 }
@@ -99,8 +109,12 @@ export async function surviveKills(
     );
   });
   await using inbound = source && new Load(numbers => source.send(numbers.map(payloadOf)));
+  const sendBursts = (count: number): void => {
+    for (const load of [outbound, inbound]) if (load) load.burstsLeft += count;
+  };
   const untilProgress = async (): Promise<void> => {
     const before = new Map((await broker.flows()).map(flow => [flow.name, flow.counts.done]));
+    sendBursts(1);
     await broker.until(
       flow => flow.state === 'flowing' && flow.counts.done > before.get(flow.name)!,
     );
@@ -109,7 +123,8 @@ export async function surviveKills(
   for (const _ of range(1, kills)) {
     for (const server of remote.server ? [remote.server, broker.server] : [broker.server]) {
       await untilProgress();
-      await delay(random.uint32() % 500);
+      sendBursts(burstsPerKill);
+      await delay(random.uint32() % killWithinMs);
       await server.kill();
       await server.start();
     }
