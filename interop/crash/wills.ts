@@ -5,7 +5,7 @@
 import { endless, Peer } from './peer.ts';
 import { type Strand, type StrandContext, waitFor } from './strand.ts';
 
-interface Mourned {
+interface WillTrial {
   readonly key: string;
   readonly peer: Peer;
   readonly delaySeconds: number;
@@ -25,9 +25,9 @@ const heardMs = 500;
 export class WillStrand implements Strand {
   readonly #context: StrandContext;
   readonly #watcher: Peer;
-  #all: Mourned[] = [];
+  #all: WillTrial[] = [];
   /** The open connection of each client, or null. */
-  readonly #current: (Mourned | null)[] = new Array<Mourned | null>(clientCount).fill(null);
+  readonly #current: (WillTrial | null)[] = new Array<WillTrial | null>(clientCount).fill(null);
   #made = 0;
   #port = 0;
   #run = 0;
@@ -84,7 +84,7 @@ export class WillStrand implements Strand {
     this.#run += 1;
     const { clock, faults } = this.#context;
     for (let i = 0; i < clientCount; i += 1) if (this.#current[i] !== null) this.#end(i, 'cut');
-    const owed = (): Mourned[] =>
+    const owed = (): WillTrial[] =>
       this.#all.filter(one => one.isArmed && one.end !== 'left' && one.came === 0);
     await waitFor(
       clock,
@@ -112,7 +112,7 @@ export class WillStrand implements Strand {
     const clientId = `mortal-${this.#made}`;
     const expirySeconds = i % 3 === 0 && delaySeconds === 0 ? 0 : 60;
     const peer = new Peer({ clientId, version: 5, expirySeconds, clock, faults, will });
-    const one: Mourned = {
+    const one: WillTrial = {
       ...{ key, peer, delaySeconds, isArmed: false, end: 'open', endMs: 0, came: 0 },
     };
     this.#all.push(one);
@@ -163,7 +163,7 @@ export class WillStrand implements Strand {
   }
 }
 
-function describe({ key, peer, delaySeconds, end, endMs, came }: Mourned): string {
+function describe({ key, peer, delaySeconds, end, endMs, came }: WillTrial): string {
   const { clientId, expirySeconds } = peer.options;
   const who = `${key} of ${clientId}, session expiry ${expirySeconds} s, delay ${delaySeconds} s`;
   return `${who}: ${end} at ${endMs}, came ${came} times`;

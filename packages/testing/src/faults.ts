@@ -1,6 +1,11 @@
 /** Fault injection for tests: drops, delays or refuses packets, and freezes clients. */
 import { ReasonCode } from '@godwit/protocol';
-import { describeFilter, isMeant, type PacketFilter, type PassingPacket } from './packet-filter.ts';
+import {
+  describeFilter,
+  matchesFilter,
+  type PacketFilter,
+  type PassingPacket,
+} from './packet-filter.ts';
 import { refusalOf } from './refusal.ts';
 import type { Waits } from './waits.ts';
 import type { Fate, Wire } from './wire.ts';
@@ -93,7 +98,7 @@ export class Faults {
   /** Decides what happens to a packet. The oldest matching fault wins. */
   fateOf(passing: PassingPacket): Fate {
     for (const rule of this.#rules) {
-      if (!isMeant(rule, passing)) continue;
+      if (!matchesFilter(rule, passing)) continue;
       const { nth = 1, times = 1 } = rule;
       rule.seen += 1;
       if (rule.seen < nth) continue;

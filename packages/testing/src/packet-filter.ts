@@ -25,7 +25,7 @@ export interface PassingPacket {
   readonly topic: string | undefined;
 }
 
-export function isMeant(filter: PacketFilter, passing: PassingPacket): boolean {
+export function matchesFilter(filter: PacketFilter, passing: PassingPacket): boolean {
   const { from, to, type, topic } = filter;
   const { direction, clientId, packet } = passing;
   if (from !== undefined && !(direction === 'toBroker' && from === clientId)) return false;

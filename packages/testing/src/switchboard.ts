@@ -3,7 +3,7 @@ import type { Packet } from '@godwit/protocol';
 import type { Clock } from '@godwit/runtime';
 import type { ByteStream } from '@godwit/transport';
 import { Faults } from './faults.ts';
-import { isMeant, type PacketFilter, type PassingPacket } from './packet-filter.ts';
+import { matchesFilter, type PacketFilter, type PassingPacket } from './packet-filter.ts';
 import type { RecordedEvent, Recording } from './recording.ts';
 import type { Waits } from './waits.ts';
 import { type Ender, type Fate, Wire, type WireOwner } from './wire.ts';
@@ -41,7 +41,7 @@ export class Switchboard implements WireOwner {
 
   /** Removes and returns the oldest matching packet. */
   take(filter: PacketFilter): Packet | undefined {
-    const index = this.#packets.findIndex(passing => isMeant(filter, passing));
+    const index = this.#packets.findIndex(passing => matchesFilter(filter, passing));
     return index < 0 ? undefined : this.#packets.splice(index, 1)[0].packet!;
   }
 

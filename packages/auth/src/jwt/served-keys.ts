@@ -19,7 +19,7 @@ const bytesMax = 1024 * 1024;
 const ageMs = 600_000;
 const cooldownMs = 30_000;
 /** Longest time that cached keys are used while the issuer is down. */
-const lastMs = 24 * 3_600_000;
+const staleMsMax = 24 * 3_600_000;
 
 export class ServedKeys {
   /** Finds the key that verifies a token. */
@@ -81,7 +81,7 @@ export class ServedKeys {
       this.#fault = null;
       return text;
     } catch (error) {
-      if (this.#last === null || nowMs - this.#last.atMs >= lastMs) throw error;
+      if (this.#last === null || nowMs - this.#last.atMs >= staleMsMax) throw error;
       this.#fault = error instanceof Error ? error : new Error(String(error));
       return this.#last.text;
     }

@@ -80,7 +80,7 @@ export class PasswordAuthenticator implements Authenticator {
    * Options for the fake salts of unknown users. The secret derives from a real user's hash, so it
    * is as secret as that hash and, like real salts, survives a restart.
    */
-  #madeUp(random: Random): ScramOptions {
+  #decoyOptions(random: Random): ScramOptions {
     const one = this.#users.decoy('');
     if (one === undefined) return { random };
     const secret = createHash('sha256').update(one.hash).digest();
@@ -98,7 +98,7 @@ export class PasswordAuthenticator implements Authenticator {
     return {
       name: `SCRAM-${hash}`,
       begin: request => {
-        const exchange = scramMethod(hash, lookup, this.#madeUp(random)).begin(request);
+        const exchange = scramMethod(hash, lookup, this.#decoyOptions(random)).begin(request);
         return {
           next: async data => {
             const step = await exchange.next(data);

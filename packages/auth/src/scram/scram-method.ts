@@ -55,7 +55,7 @@ export function scramMethod(
   const { secret = random.bytes(secretBytes) } = options;
   const known = (username: string, credential: ScramCredential | undefined): ScramUser => {
     // Always build the fake credential, so that known and unknown users take the same time.
-    const nobody = nobodysCredential(hash, secret, username, iterations);
+    const nobody = decoyCredential(hash, secret, username, iterations);
     return { credential: credential ?? nobody, isKnown: credential !== undefined };
   };
   const find = (username: string): Awaitable<ScramUser> => {
@@ -74,7 +74,7 @@ export function scramMethod(
 }
 
 /** A fake credential for an unknown user: stable for each name, and looks like a real one. */
-function nobodysCredential(
+function decoyCredential(
   hash: ScramHash,
   secret: Uint8Array,
   username: string,

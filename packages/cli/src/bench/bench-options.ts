@@ -185,7 +185,7 @@ export function trafficSettings(mode: TrafficMode, values: BenchValues): Traffic
     throw new UsageError('-w is for closed loops, -r for open ones: give only one of them');
   }
   if (group !== undefined && mode !== 'share') throw new UsageError('--group needs mode share');
-  const { publishers, subscribers } = casting(mode, values);
+  const { publishers, subscribers } = clientCounts(mode, values);
   const topic = values.topic ?? values.url?.topic ?? topicDefault;
   if (isPlain && (subscribers > 0 || message === '')) {
     throw new UsageError('--plain needs mode pub and a message: others know theirs by the header');
@@ -256,7 +256,7 @@ export function idleSettings(values: BenchValues): IdleSettings {
 }
 
 /** The numbers of publishers and subscribers: from the options, or else the mode's defaults. */
-function casting(
+function clientCounts(
   mode: TrafficMode,
   values: BenchValues,
 ): Record<'publishers' | 'subscribers', number> {

@@ -76,7 +76,7 @@ async function probe(
     return ExitCode.success;
   } catch (error) {
     const { message } = failureOf(error);
-    if (values.refusedOk === true && isAboutUs(error)) {
+    if (values.refusedOk === true && isPermanentRefusal(error)) {
       say(process.stdout, `${url} answered ${took()}: ${message}`);
       return ExitCode.success;
     }
@@ -86,6 +86,6 @@ async function probe(
 }
 
 /** Whether the server refused this client for good, not because it is busy or stopping. */
-function isAboutUs(error: unknown): boolean {
+function isPermanentRefusal(error: unknown): boolean {
   return error instanceof MqttError && error.code === ErrorCode.connectRefused && !error.retryable;
 }

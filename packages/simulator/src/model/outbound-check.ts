@@ -40,7 +40,7 @@ export class OutboundCheck {
   published(packet: PublishPacket, heldMs: number): void {
     const message = this.#ledger.find(packet);
     if (message === null && packet.payload.length > 0) this.#fail(packet, 'nobody has sent that');
-    const isBegun = packet.qos === 0 || this.#takeOff(packet, message);
+    const isBegun = packet.qos === 0 || this.#trackInflight(packet, message);
     if (message === null || !isBegun) return;
     this.#entitled(packet, message, heldMs);
   }
@@ -88,7 +88,7 @@ export class OutboundCheck {
    * Records a PUBLISH as in flight.
    * @returns false if it is a retransmission
    */
-  #takeOff(packet: PublishPacket, message: Published | null): boolean {
+  #trackInflight(packet: PublishPacket, message: Published | null): boolean {
     const { packetId, qos, dup } = packet;
     const { connection, receiveMaximum } = this.#terms;
     if (this.#unanswered.has(packetId)) this.#fail(packet, 'its packet identifier is in use');

@@ -46,11 +46,11 @@ export class AcceptLane implements Lane {
   #isOpen = false;
   #parked = false;
   /** True while the disk has no space even for marks. */
-  #held = false;
+  #reserveFull = false;
   #closing = false;
   #marksDue = false;
   /** Number of dead segments at the time when the current batch took its marks. */
-  #dead = 0;
+  #deadSegments = 0;
   #marksTimer: Timer | null = null;
 
   constructor(options: AcceptLaneOptions) {
@@ -123,7 +123,7 @@ export class AcceptLane implements Lane {
   /** Resumes writing when a full disk has space again. */
   roomIsBack(): void {
     this.#parked = false;
-    this.#held = false;
+    this.#reserveFull = false;
     this.#journal.kick();
     this.#onRoom();
   }
@@ -132,7 +132,7 @@ export class AcceptLane implements Lane {
     const { marks, mover, set } = this.#store;
     if (!this.#isOpen) return false;
     if (set.oldestIsDead) return true;
-    if (this.#held) return false;
+    if (this.#reserveFull) return false;
     return (
       (this.#batches.length > 0 && !this.#parked) ||
       this.#settles.ready(this.#accepted) ||
@@ -144,13 +144,13 @@ export class AcceptLane implements Lane {
   take(): void {
     if (!this.#isOpen) return;
     const { marks, mover, set } = this.#store;
-    this.#dead = set.deadCount;
-    const batch = this.#parked || this.#held ? null : (this.#batches.shift() ?? null);
+    this.#deadSegments = set.deadCount;
+    const batch = this.#parked || this.#reserveFull ? null : (this.#batches.shift() ?? null);
     if (batch === this.#last) this.#last = null;
     this.#batch = batch;
     this.#marksDue = false;
     mover.take();
-    if (this.#held) return;
+    if (this.#reserveFull) return;
     batch?.close();
     marks.write(batch?.writer ?? this.#markWriter);
     this.#settles.take();
@@ -165,7 +165,7 @@ export class AcceptLane implements Lane {
     const needed = this.#bytes;
     const adding = this.#batch !== null;
     if (needed > 0 && !(await log.reserve(needed, adding, this.#accepted + 1))) {
-      await this.#reduce();
+      await this.#handleFullDisk();
     }
     if (this.#journal.error !== null) return;
     const entries = this.#batch !== null;
@@ -192,9 +192,9 @@ export class AcceptLane implements Lane {
     if (this.#journal.error !== null) return;
     mover.finish(null);
     // Segments that died later may hold entries released by a mark that is not yet written.
-    log.retire(this.#dead);
+    log.retire(this.#deadSegments);
     this.#onRoom();
-    if ((this.#parked || this.#held) && !log.lacksRoom) this.roomIsBack();
+    if ((this.#parked || this.#reserveFull) && !log.lacksRoom) this.roomIsBack();
     if (!log.lacksRoom) cleaner.consider();
   }
 
@@ -231,7 +231,7 @@ export class AcceptLane implements Lane {
   }
 
   /** Handles a full disk: requeues the entries and writes only the marks. */
-  async #reduce(): Promise<void> {
+  async #handleFullDisk(): Promise<void> {
     const { log, marks, mover } = this.#store;
     const batch = this.#batch;
     marks.takeBack();
@@ -250,7 +250,7 @@ export class AcceptLane implements Lane {
     marks.takeBack();
     this.#settles.putBack();
     this.#markWriter.clear();
-    this.#held = true;
+    this.#reserveFull = true;
   }
 
   async #append(): Promise<void> {

@@ -85,7 +85,7 @@ export class EntryIndex {
     this.goneAddress = chunk.addresses[slot];
     this.goneLength = chunk.lengths[slot];
     chunk.count -= 1;
-    if (chunk.count <= SPARSE && chunk !== this.#newest) this.#giveUp(chunk);
+    if (chunk.count <= SPARSE && chunk !== this.#newest) this.#dissolve(chunk);
     return 0;
   }
 
@@ -119,11 +119,11 @@ export class EntryIndex {
     if (number < before.number) return this.#chunks.get(number) ?? null;
     this.#newest = newChunk(number);
     this.#chunks.set(number, this.#newest);
-    if (before.count <= SPARSE) this.#giveUp(before);
+    if (before.count <= SPARSE) this.#dissolve(before);
     return this.#newest;
   }
 
-  #giveUp(chunk: Chunk): void {
+  #dissolve(chunk: Chunk): void {
     this.#chunks.delete(chunk.number);
     if (this.#hot === chunk) this.#hot = this.#newest;
     for (let slot = 0; chunk.count > 0; slot += 1) {

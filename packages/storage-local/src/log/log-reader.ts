@@ -15,7 +15,7 @@ const READ_BYTES_MIN = 16 * 1024;
 const READ_BYTES_MAX = 1024 * 1024;
 
 /** Records that are being read. */
-interface Coming {
+interface PendingRead {
   readonly from: number;
   readonly to: number;
   readonly bytes: Promise<Buffer>;
@@ -35,7 +35,7 @@ export class LogReader {
   readonly #cache: LogCache;
   readonly #disk: string;
   readonly #stats: LocalStats;
-  readonly #coming: Coming[] = [];
+  readonly #pending: PendingRead[] = [];
 
   /** @param disk the disk's name in error messages */
   constructor(set: SegmentSet, cache: LogCache, disk: string, stats: LocalStats) {
@@ -60,16 +60,16 @@ export class LogReader {
   }
 
   async #fetch(address: number, length: number): Promise<Uint8Array> {
-    let coming = this.#coming.find(({ from, to }) => from <= address && address + length <= to);
-    if (coming === undefined) {
-      coming = this.#begin(address);
-      this.#coming.push(coming);
+    let pending = this.#pending.find(({ from, to }) => from <= address && address + length <= to);
+    if (pending === undefined) {
+      pending = this.#begin(address);
+      this.#pending.push(pending);
     }
-    const bytes = await coming.bytes;
-    return new Uint8Array(bytes.buffer, bytes.byteOffset + address - coming.from, length);
+    const bytes = await pending.bytes;
+    return new Uint8Array(bytes.buffer, bytes.byteOffset + address - pending.from, length);
   }
 
-  #begin(address: number): Coming {
+  #begin(address: number): PendingRead {
     const segment = this.#set.at(address);
     const first = segment.recordAt(address - segment.base);
     const offset = segment.recordOffset(first);
@@ -87,8 +87,8 @@ export class LogReader {
         return read;
       })
       .finally(() => {
-        const at = this.#coming.findIndex(coming => coming.bytes === bytes);
-        this.#coming.splice(at, 1);
+        const at = this.#pending.findIndex(pending => pending.bytes === bytes);
+        this.#pending.splice(at, 1);
       });
     return { from, to: segment.base + end, bytes };
   }

@@ -30,7 +30,7 @@ export class StateLane implements Lane {
   /** A finished batch, kept to reuse its memory. */
   #spare: StateBatch | null = null;
   /** True while the disk has no space even for removals. */
-  #held = false;
+  #reserveFull = false;
   #refusing = false;
   #closing = false;
 
@@ -55,7 +55,7 @@ export class StateLane implements Lane {
   put(held: HeldValues, key: string, bytes: Uint8Array | null): Promise<void> {
     if (this.#journal.error !== null) return Promise.reject(this.#journal.error);
     if (this.#closing) return Promise.reject(new EngineError('closed', 'the engine is stopping'));
-    if (bytes !== null && this.#held) return Promise.reject(this.#refusal());
+    if (bytes !== null && this.#reserveFull) return Promise.reject(this.#refusal());
     if (bytes !== null && !held.reserve(key, bytes.length)) {
       this.#stats.fullRefusals += 1;
       return Promise.reject(held.quota.refusal());
@@ -74,7 +74,7 @@ export class StateLane implements Lane {
   /** Resumes writing when a full disk has space again. */
   roomIsBack(): void {
     this.#refusing = false;
-    this.#held = false;
+    this.#reserveFull = false;
     this.#journal.kick();
     this.#onRoom();
   }
@@ -82,11 +82,11 @@ export class StateLane implements Lane {
   get waiting(): boolean {
     const { set, mover } = this.#store;
     if (set.oldestIsDead) return true;
-    return !this.#held && (this.#batches.length > 0 || mover.waiting);
+    return !this.#reserveFull && (this.#batches.length > 0 || mover.waiting);
   }
 
   take(): void {
-    if (this.#held) return;
+    if (this.#reserveFull) return;
     this.#batch = this.#batches.shift() ?? null;
     if (this.#batch === this.#last) this.#last = null;
     this.#store.mover.take();
@@ -96,7 +96,7 @@ export class StateLane implements Lane {
     const { log } = this.#store;
     const needed = this.#bytes;
     const adding = this.#batch?.adds ?? true;
-    if (needed > 0 && !(await log.reserve(needed, adding, 1))) await this.#reduce();
+    if (needed > 0 && !(await log.reserve(needed, adding, 1))) await this.#handleFullDisk();
     if (this.#journal.error !== null) return;
     await this.#append();
     await log.sync();
@@ -114,7 +114,7 @@ export class StateLane implements Lane {
     mover.finish(null);
     log.retire();
     if (log.lacksRoom) return;
-    if (this.#held || this.#refusing) this.roomIsBack();
+    if (this.#reserveFull || this.#refusing) this.roomIsBack();
     cleaner.consider();
   }
 
@@ -143,7 +143,7 @@ export class StateLane implements Lane {
   }
 
   /** Handles a full disk: refuses the puts and writes only the removals. */
-  async #reduce(): Promise<void> {
+  async #handleFullDisk(): Promise<void> {
     const { log, mover } = this.#store;
     const batch = this.#batch;
     const full = new EngineError('full', 'the medium has no room left');
@@ -154,7 +154,7 @@ export class StateLane implements Lane {
     if (needed === 0 || (await log.reserve(needed, false, 1))) return;
     this.#batch = null;
     this.#batches.unshift(batch);
-    this.#held = true;
+    this.#reserveFull = true;
     for (const waiting of this.#batches) if (waiting.adds) waiting.refuse(this.#refusal());
     this.#last = null;
   }
