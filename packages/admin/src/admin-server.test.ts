@@ -139,7 +139,7 @@ suite('the admin listener', () => {
     match(await detail('/api/v1/messages', { method: 'POST', body: '{}' }), /^415 expected/);
     match(await detail('/api/v1/nothing'), /^404 /);
     const foreign = { method: 'POST', headers: { origin: 'http://evil.example' } };
-    match(await detail('/api/v1/config/reload', foreign), /^403 expected a request of a page from/);
+    match(await detail('/api/v1/config/reload', foreign), /^403 cross-origin request: Origin must/);
     match(
       await detail('/api/v1/messages', post({ topic: 'x', payload: 'y'.repeat(2e6) })),
       /^413 /,

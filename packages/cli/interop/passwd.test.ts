@@ -47,17 +47,9 @@ suite('godwit passwd', { timeout: 30_000 }, () => {
       ['x\n', [join(folder, 'none'), 'eve'], 'there is no none; -c makes it'],
       ['x\n', [users, 'a:b'], 'user "a:b" has a colon or a control character'],
       ['', [users, 'eve'], 'no password was given'],
-      [
-        '',
-        ['-b', users, 'eve'],
-        'a password on the command line goes with -b, and -b with a password',
-      ],
-      [
-        '',
-        [users, 'eve', 'x'],
-        'a password on the command line goes with -b, and -b with a password',
-      ],
-      ['', ['-D', '-c', users, 'eve'], '-D goes with no other option'],
+      ['', ['-b', users, 'eve'], 'give both -b and a password argument, or neither'],
+      ['', [users, 'eve', 'x'], 'give both -b and a password argument, or neither'],
+      ['', ['-D', '-c', users, 'eve'], '-D cannot be combined with other options'],
     ];
     for (const [input, args, message] of cases) {
       deepEqual(await passwd(input, ...args), [1, `godwit passwd: ${message}\n`]);

@@ -80,7 +80,7 @@ suite('godwit store', { timeout }, () => {
     const wrong = await store('import', data, file, '--replace');
     deepEqual(
       [wrong.code, wrong.stderr],
-      [1, 'godwit store: line 4: clientId: no session before has it\n'],
+      [1, 'godwit store: line 4: clientId: no earlier record defines this session\n'],
     );
     equal((await store('export', data)).stdout, stdout, 'nothing has changed');
     equal((await store('import', join(folder, 'new'), file)).code, 1);
@@ -117,7 +117,10 @@ suite('godwit store', { timeout }, () => {
 
   test('a folder without data is none', async () => {
     const { code, stderr } = await store('verify', join(folder, 'nothing'));
-    deepEqual([code, stderr], [1, `godwit store: ${folder}/nothing has no data of a broker\n`]);
+    deepEqual(
+      [code, stderr],
+      [1, `godwit store: ${folder}/nothing is not a Godwit data directory\n`],
+    );
     equal((await store('verify')).code, 1);
     equal((await store('forget', data)).code, 1);
   });

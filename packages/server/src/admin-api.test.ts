@@ -95,7 +95,7 @@ ${limits}
     deepEqual([wrong.reasonCode, wrong.steps.length], [0x86, 1]);
     await call('POST', '/users', { name: 'bob', password: 'builder' });
     const bob = { question: 'connect', clientId: 'one', username: 'bob', password: 'builder' };
-    match((await ask(bob)).why, /0x85 .*: the session is that of "ada"$/);
+    match((await ask(bob)).why, /0x85 .*: the session belongs to "ada"$/);
     equal((await ask({ ...bob, clientId: 'two' })).why, 'let in as "bob"');
     equal((await call('POST', '/explain', { question: 'publish' }))[0], 400);
 

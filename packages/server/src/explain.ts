@@ -19,7 +19,7 @@ export async function explain(
   const judged = await judge(security, asked);
   if ('refusal' in judged) return judged.refusal;
   if (question === 'publish' && isReserved(topic)) {
-    return refused(ReasonCode.notAuthorized, 'below $SYS only the broker speaks');
+    return refused(ReasonCode.notAuthorized, 'only the broker may publish below $SYS');
   }
   const acl = security.authorizerOf(client).of(judged.client);
   if (acl === null) return allowed('there are no rules', 2);
@@ -48,7 +48,7 @@ async function explainConnect(
   const username = (answer !== true && answer.username) || request.username;
   const isNamed = !(answer !== true && identityOf({ ...request, ...answer })?.isAnonymous);
   if (owner !== null && !(isNamed && username === owner)) {
-    const why = `the session is that of ${JSON.stringify(owner)}`;
+    const why = `the session belongs to ${JSON.stringify(owner)}`;
     return { ...refused(ReasonCode.clientIdentifierNotValid, why), steps };
   }
   if (isNamed && username !== undefined && !security.mayTake(request.clientId, username)) {
@@ -82,7 +82,7 @@ async function judge(security: Security, asked: Question): Promise<Judged> {
 }
 
 function byRule({ isAllowed, rule, qosMax }: AclDecision): Explanation {
-  if (isAllowed && rule === null) return allowed('no rule is about it', qosMax);
+  if (isAllowed && rule === null) return allowed('no rule applies', qosMax);
   const place = rule?.place ?? null;
   const found = isAllowed
     ? { ...allowed('', qosMax), why: `allowed by ${place}` }

@@ -125,7 +125,10 @@ suite('a server', { skip }, () => {
     lines.length = 0;
     await server.reload();
     equal(await shown(), 'renewed');
-    match(lines.join(''), /ERROR certificates stay .*url=mqtts:.* error="key is .* no key in PEM/);
+    match(
+      lines.join(''),
+      /ERROR certificates stay .*url=mqtts:.* error="key is .* not an unencrypted PEM key/,
+    );
     deepEqual(await connack(stays), [0x20, 0]);
   });
 

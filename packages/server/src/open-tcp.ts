@@ -26,7 +26,7 @@ export async function openTcp(
     const { listenNative, nativeMissing } = await import('@godwit/transport-linux');
     const missing = nativeMissing();
     if (missing === null) return { ...(await listenNative(options, onStream)), isNative: true };
-    if (driver === 'native') throw new Error(`native TCP cannot be had: ${missing}`);
+    if (driver === 'native') throw new Error(`the native TCP driver is unavailable: ${missing}`);
     log.info('TCP is carried by Node, which costs more', { error: missing });
   }
   return { ...(await listenTcp(options, onStream)), isNative: false };

@@ -43,7 +43,7 @@ export function openApi(version: string): object {
 /** Describes a route's required permission in one sentence. */
 export function permissionText(permission: Permission): string {
   if (permission === 'none') return 'For everybody.';
-  return permission === 'known' ? 'For everybody who is known.' : `Scope: \`${permission}\`.`;
+  return permission === 'known' ? 'For any authenticated caller.' : `Scope: \`${permission}\`.`;
 }
 
 function operation({ path, summary, scope, query, body, answer }: Route): object {

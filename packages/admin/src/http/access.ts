@@ -84,7 +84,7 @@ export class Access {
     const secret = cookieOf(request);
     if (authorization === undefined && secret !== undefined) {
       const login = this.logins.find(secret);
-      if (login === undefined) this.#refuse(address, 'this login is over');
+      if (login === undefined) this.#refuse(address, 'the login has ended; sign in again');
       requireOwnPage(request);
       return { ...login, login };
     }
@@ -128,7 +128,7 @@ export function isSameOrigin({ headers }: IncomingMessage): boolean {
 /** @throws Problem for a change that a page of another site may have had the browser send */
 function requireOwnPage(request: IncomingMessage): void {
   if (request.method === 'GET' || isSameOrigin(request)) return;
-  throw new Problem(403, 'expected a request of a page from here');
+  throw new Problem(403, 'cross-origin request: Origin must match Host');
 }
 
 function cookieOf(request: IncomingMessage): string | undefined {

@@ -24,7 +24,8 @@ export class EventStreams {
 
   /** @throws Problem when there are too many */
   response(source: EventSource): Response {
-    if (this.#open.size >= streamsMax) throw new Problem(503, `at most ${streamsMax} streams`);
+    if (this.#open.size >= streamsMax)
+      throw new Problem(503, `at most ${streamsMax} streams; close one`);
     let end = (): void => {};
     const stream = new ReadableStream<Uint8Array>(
       {

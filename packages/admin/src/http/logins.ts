@@ -85,7 +85,7 @@ export class Logins {
     // Check an unknown name against a real user, so that it takes the same time.
     const checked = user ?? Array.from(this.#users.values())[name.length % this.#users.size];
     const isRight = await checked?.check(password).catch(() => {
-      throw new Problem(503, 'too many are signing in');
+      throw new Problem(503, 'too many sign-ins at once; try again shortly');
     });
     if (user === undefined || !isRight || user !== this.#users.get(name)) {
       throw new Problem(401, 'name or password is wrong');

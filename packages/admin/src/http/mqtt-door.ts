@@ -58,7 +58,7 @@ export class MqttDoor {
     if (request.url?.split('?', 1)[0] !== path) throw new Problem(404, `expected ${path}`);
     // Browsers let every page ask for a WebSocket, and send their cookies along.
     if (request.headers.origin !== undefined && !isSameOrigin(request)) {
-      throw new Problem(403, 'expected a page from here');
+      throw new Problem(403, 'cross-origin request: Origin must match Host');
     }
     return this.#access.admit(request, 'known');
   }

@@ -20,12 +20,16 @@ const statMetrics: Readonly<Record<string, StatMetric>> = {
   },
   bytesWritten: info('godwit_storage_written_bytes_total', 'counter', 'Bytes written to the logs.'),
   entries: info('godwit_storage_entries', 'gauge', 'Stored messages that somebody waits for.'),
-  entryBytes: info('godwit_storage_entry_bytes', 'gauge', 'Bytes of these messages.'),
+  entryBytes: info(
+    'godwit_storage_entry_bytes',
+    'gauge',
+    'Bytes of stored messages that await delivery.',
+  ),
   segments: info('godwit_storage_segments', 'gauge', 'Files of the logs.'),
   cleanedBytes: info(
     'godwit_storage_cleaned_bytes_total',
     'counter',
-    'Bytes written again so that old files could go.',
+    'Bytes rewritten by log compaction.',
   ),
   fullRefusals: info(
     'godwit_storage_full_refusals_total',
@@ -37,7 +41,7 @@ const statMetrics: Readonly<Record<string, StatMetric>> = {
   acceptErrors: info(
     'godwit_accept_errors_total',
     'counter',
-    'Connections that the system did not hand over, as for want of file descriptors.',
+    'Connections that could not be accepted, for example for lack of file descriptors.',
   ),
   handshakesFailed: info(
     'godwit_handshakes_failed_total',
@@ -52,7 +56,7 @@ const statMetrics: Readonly<Record<string, StatMetric>> = {
   certificateReloadsFailed: info(
     'godwit_certificate_reloads_failed_total',
     'counter',
-    'Times that they could not be used, and stayed as they were.',
+    'Certificate reloads that failed and kept the previous certificates.',
   ),
   ...clusterMetrics,
 };

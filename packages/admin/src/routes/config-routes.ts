@@ -9,7 +9,7 @@ import { limitUses } from '../stats/limit-uses.ts';
 import { done } from './done.ts';
 
 const key = z.string().describe('As `limits.inflightMax`, `listeners.0.port`.');
-const isLive = z.boolean().describe('Whether a running server takes over another value.');
+const isLive = z.boolean().describe('Whether a change applies without a restart.');
 
 const value = z.object({
   key,
@@ -17,7 +17,7 @@ const value = z.object({
   source: z
     .string()
     .nullable()
-    .describe('Where it stands: `godwit.toml:12`, a variable, an option; null: a default.'),
+    .describe('Its origin: `godwit.toml:12`, a variable, an option; null: a default.'),
   isLive,
   description: z.string(),
 });
@@ -25,7 +25,7 @@ const value = z.object({
 const report = z.object({
   issues: z
     .array(z.object({ place: z.string(), message: z.string() }))
-    .describe('What is wrong with it; then nothing of it is taken over.'),
+    .describe('Configuration errors. If there are any, nothing is applied.'),
   changes: z.array(
     z.object({
       key,
@@ -48,7 +48,7 @@ export const configRoutes: readonly Route[] = [
   route({
     method: 'get',
     path: '/config/values',
-    summary: 'The same key by key, with what each means and where its value comes from.',
+    summary: 'Each configuration key with its value, meaning and origin.',
     scope: 'read',
     answer: z.object({ items: z.array(value) }),
     run: async (_, { configuration }) => ({ items: await configuration.values() }),
@@ -56,7 +56,7 @@ export const configRoutes: readonly Route[] = [
   route({
     method: 'get',
     path: '/config/check',
-    summary: 'What reading the configuration again would change, or what is wrong with it.',
+    summary: 'The changes that a reload would make, or the configuration’s errors.',
     scope: 'read',
     answer: report,
     run: (_, system) => sourcesOf(system).check(),
@@ -115,5 +115,5 @@ function isBound({ key, value }: ConfigValue): boolean {
 
 function sourcesOf({ configuration }: AdminSystem): NonNullable<Configuration['sources']> {
   if (configuration.sources !== null) return configuration.sources;
-  throw new Problem(409, 'a program made the configuration: there is nothing to read again');
+  throw new Problem(409, 'the configuration was built in code and cannot be reloaded');
 }

@@ -39,7 +39,7 @@ export const loginRoutes: readonly Route[] = [
       const request = call.env.incoming;
       const { origin } = request.headers;
       if (origin !== undefined && !isSameOrigin(request)) {
-        throw new Problem(403, 'expected a request of a page from here');
+        throw new Problem(403, 'cross-origin request: Origin must match Host');
       }
       const { username, password } = body;
       note({ user: access.logins.shownName(username) });
@@ -66,7 +66,7 @@ export const loginRoutes: readonly Route[] = [
   route({
     method: 'get',
     path: '/me',
-    summary: 'Who asks, and what they may.',
+    summary: 'The caller’s name and scopes.',
     scope: 'known',
     answer: me,
     run: ({ caller }) => described(caller),

@@ -45,7 +45,7 @@ export const statsRoutes: readonly Route[] = [
   route({
     method: 'get',
     path: '/alarms',
-    summary: 'What somebody should look at: bounds hit in the last minute, storage, load, files.',
+    summary: 'Current alarms: limits hit in the last minute, storage, load, files.',
     scope: 'read',
     answer: z.object({
       items: z.array(

@@ -35,7 +35,7 @@ export function parseNetwork(text: string): IpNetwork {
   const isPrefix = length === undefined || /^\d{1,3}$/.test(length);
   if (address === null || !isPrefix || prefix > address.bits || more.length > 0) {
     throw new RangeError(
-      `address: ${JSON.stringify(text)} is no address and no network as 10.0.0.0/8`,
+      `address: ${JSON.stringify(text)} is not an IP address or a network such as 10.0.0.0/8`,
     );
   }
   return { key: networkKey(address, prefix), bits: address.bits, prefix };

@@ -213,7 +213,8 @@ export class ArchiveWriter {
 
   #progressOf(clientId: string): ArchivedProgress {
     const progress = this.#sessions.get(clientId);
-    if (progress === undefined) throw new RangeError('clientId: no session before has it');
+    if (progress === undefined)
+      throw new RangeError('clientId: no earlier record defines this session');
     return progress;
   }
 

@@ -212,7 +212,7 @@ suite('ArchiveWriter', () => {
     ['received twice', /^received: 1 .* twice/, session('a', { sentUpTo: 1, received: [1, 1] })],
     ['packet identifier 0', /^inbound: is 0/, session('a', { inbound: [0] })],
     ['nobody', /^targets: there are none/, session('a'), message()],
-    ['an unknown client', /^clientId: no session/, message(1)],
+    ['an unknown client', /^clientId: no earlier record/, message(1)],
     ['number 0', /^number: is 0/, session('a'), message(0)],
     ['numbers that do not grow', /^number: 2 comes after 2/, session('a'), message(2), message(2)],
     ['in flight too long', /^number: 1 cannot/, session('a', { sentUpTo: 65_536 }), message(1)],

@@ -32,7 +32,8 @@ export class ArchivedProgress {
       this.#checkFlight(each, 'received');
       this.#flight.add(each);
     }
-    if (new Set(inbound).size < inbound.length) throw new RangeError('inbound: one is there twice');
+    if (new Set(inbound).size < inbound.length)
+      throw new RangeError('inbound: has a duplicate packet identifier');
     for (const packetId of inbound) {
       if (Number.isInteger(packetId) && packetId >= 1 && packetId <= packetIdMax) continue;
       throw new RangeError(`inbound: is ${packetId}, expected an integer from 1 to ${packetIdMax}`);

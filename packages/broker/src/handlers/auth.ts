@@ -45,7 +45,7 @@ export class AuthHandler {
     const { authMethods = [] } = context.hooks;
     this.#context = context;
     if (new Set(authMethods.map(({ name }) => name)).size < authMethods.length) {
-      throw new RangeError('hooks.authMethods: two of them have one name');
+      throw new RangeError('hooks.authMethods: two methods have the same name');
     }
     this.#admit = admit;
   }
@@ -81,7 +81,7 @@ export class AuthHandler {
     }
     // [MQTT-4.12.0-5] [MQTT-4.12.1-1]
     if (packet.properties?.authenticationMethod !== authentication.method.name) {
-      throw new ProtocolError(ReasonCode.protocolError, 'AUTH is not of the method of CONNECT');
+      throw new ProtocolError(ReasonCode.protocolError, 'AUTH and CONNECT name different methods');
     }
     // A second re-authentication must wait for the first. [MQTT-4.12.0-3] [MQTT-4.12.1-1]
     const isBegun = authentication.exchange !== null;

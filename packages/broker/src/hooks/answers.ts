@@ -61,7 +61,9 @@ export function checkedRefusal<Given extends ConnectRefusal>(
     reasonCode !== ReasonCode.useAnotherServer &&
     reasonCode !== ReasonCode.serverMoved
   ) {
-    throw new TypeError(`serverReference: stands with ${reasonCode}, expected 0x9C or 0x9D`);
+    throw new TypeError(
+      `serverReference: given with reason code ${reasonCode}, expected 0x9C or 0x9D`,
+    );
   }
   return refusal;
 }

@@ -26,7 +26,7 @@ export function ackRules(rules: readonly AckRule[]): (topic: string) => AckLevel
   for (const { filter, ack } of rules) {
     const parsed = parseTopicFilter(filter);
     if (parsed === null || parsed.share !== null) {
-      throw new RangeError(`ackRules: ${JSON.stringify(filter)} is no topic filter`);
+      throw new RangeError(`ackRules: ${JSON.stringify(filter)} is not a valid topic filter`);
     }
     checkAckLevel(ack);
   }

@@ -76,7 +76,7 @@ suite('options of the connection', () => {
     const unindented = readFileSync(file, 'utf8').replaceAll(/^ +/gm, '');
     for (const text of [tls?.ca, tls?.cert, tls?.key]) equal(text, unindented);
     throws(() => parse('--cafile', '/nowhere/ca.crt'), /cannot read .*: ENOENT/);
-    throws(() => parse('--cert', file), /go together/);
+    throws(() => parse('--cert', file), /must both be given/);
     throws(() => parse('-L', 'ws://h', '--insecure'), /need mqtts:.* or wss:/);
   });
 

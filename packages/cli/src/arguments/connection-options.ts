@@ -47,8 +47,8 @@ const versions: Readonly<Record<string, 3 | 4 | 5>> = {
 /** Adds the options; their values are {@link ConnectionValues}. */
 export function addConnectionOptions(command: Command): Command {
   return addServerOptions(command, 'localhost')
-    .option('-i, --id <id>', 'client id; else the server gives one')
-    .option('-I, --id-prefix <prefix>', "client id: this, followed by the process's number")
+    .option('-i, --id <id>', 'client id (default: assigned by the server)')
+    .option('-I, --id-prefix <prefix>', 'use this prefix and the process id as client id')
     .option(
       '-V, --protocol-version <version>',
       '5, 311 or 31, also mqttv5 and so on',
@@ -56,7 +56,7 @@ export function addConnectionOptions(command: Command): Command {
       5,
     )
     .option('-k, --keepalive <seconds>', 'longest silence', integer(0, keepAliveMax), 60)
-    .option('-c, --disable-clean-session', 'go on with the session of this client id')
+    .option('-c, --disable-clean-session', 'resume the session of this client id')
     .option(
       '-x, --session-expiry-interval <seconds>',
       'how long the session outlives the connection; -1: for ever',
@@ -67,12 +67,12 @@ export function addConnectionOptions(command: Command): Command {
       'a property of MQTT 5, as -D publish content-type text/plain',
       property,
     )
-    .option('--will-topic <topic>', 'the will: what the server publishes should we vanish')
+    .option('--will-topic <topic>', 'topic of the will, published if the connection is lost')
     .option('--will-payload <text>', 'payload of the will')
     .option('--will-qos <qos>', 'QoS of the will', qos)
-    .option('--will-retain', 'the will is to be retained')
-    .option('-d, --debug', 'say what happens on the connection')
-    .option('--quiet', 'say nothing when something fails, except about the options');
+    .option('--will-retain', 'retain the will')
+    .option('-d, --debug', 'log connection events')
+    .option('--quiet', 'print no errors, except usage errors');
 }
 
 /** @throws UsageError for options that do not go together */
@@ -84,7 +84,7 @@ export function connecting(values: ConnectionValues): Connecting {
   }
   const clientId = idPrefix === undefined ? values.id : `${idPrefix}${process.pid}`;
   if (disableCleanSession && clientId === undefined) {
-    throw new UsageError('-c goes on with the session of a client id: give one with -i');
+    throw new UsageError('-c needs a client id to resume a session: give one with -i');
   }
   const session = { cleanStart: !disableCleanSession, ...property.connect.session };
   if (values.sessionExpiryInterval !== undefined) session.expiryMs = values.sessionExpiryInterval;

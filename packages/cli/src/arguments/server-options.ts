@@ -45,15 +45,15 @@ export function addServerOptions(command: Command, host: string): Command {
     .option('--unix <path>', 'its Unix socket')
     .option(
       '-L, --url <url>',
-      'all at once: mqtt(s)://[user[:password]@]host[:port]/topic, ws(s)://host[:port]/path',
+      'server URL: mqtt(s)://[user[:password]@]host[:port]/topic, ws(s)://host[:port]/path',
       readUrl,
     )
     .option('-u, --username <name>', 'user name')
     .option('-P, --pw <password>', 'password')
-    .option('--cafile <file>', "TLS: who may have signed the server's certificate, in PEM")
-    .option('--cert <file>', 'TLS: our own certificate, in PEM')
+    .option('--cafile <file>', 'TLS: trusted CA certificates, in PEM')
+    .option('--cert <file>', 'TLS: client certificate, in PEM')
     .option('--key <file>', 'TLS: its key, in PEM')
-    .option('--insecure', 'TLS: take any certificate, whoever shows it')
+    .option('--insecure', 'TLS: do not verify the server certificate')
     .option('--proxy <url>', 'go through socks5:// or http://[user:password@]host[:port]');
 }
 
@@ -63,7 +63,7 @@ export function serverAddress(values: ServerValues): ServerAddress {
   const tls = tlsOptions(values);
   const url = given?.server ?? ownUrl(values, tls !== undefined);
   if (given !== undefined && (values.unix ?? values.port) !== undefined) {
-    throw new UsageError('-L says all of the server: leave out -p and --unix');
+    throw new UsageError('-L already gives the server address: leave out -p and --unix');
   }
   if (tls !== undefined && !/^(mqtts|wss):/.test(url)) {
     throw new UsageError('--cafile, --cert, --key and --insecure need mqtts:// or wss://');
@@ -96,7 +96,7 @@ function ownUrl({ host, port, unix }: ServerValues, isSecure: boolean): string {
 function tlsOptions(values: ServerValues): TlsClientOptions | undefined {
   const { cafile, cert, key, insecure } = values;
   if ((cert === undefined) !== (key === undefined)) {
-    throw new UsageError('--cert and --key go together');
+    throw new UsageError('--cert and --key must both be given');
   }
   if ((cafile ?? cert ?? insecure) === undefined) return undefined;
   return {

@@ -87,7 +87,7 @@ function addConnectionOptions(parser: Command): Command {
     .option('-V, --protocol-version <version>', '5, 311 or 31', protocolVersion, 5)
     .option('-k, --keepalive <seconds>', '0: no pings', integer(0, keepAliveMax), 0)
     .option('--session-expiry <seconds>', 'sessions outlive connections', integer(0, expiryMax), 0)
-    .option('--concurrency <count>', 'connections in the making', integer(1, 10_000), 64)
+    .option('--concurrency <count>', 'concurrent connection attempts', integer(1, 10_000), 64)
     .option('--ramp <seconds>', 'spread connecting over this time', secondsToMs, 0);
 }
 
@@ -106,29 +106,37 @@ function addTrafficOptions(parser: Command): Command {
     .option('--topics-each <count>', 'topics of a publisher, in turn', integer(1, 10_000), 1)
     .option('--group <name>', 'name of the shared subscription')
     .option('-q, --qos <qos>', '0, 1 or 2', qos, 0)
-    .option('--subscriber-qos <qos>', 'of the subscriptions; as -q by default', qos)
+    .option('--subscriber-qos <qos>', 'subscription QoS (default: same as -q)', qos)
     .option('--retain', 'messages are to be retained')
     .option('-s, --size <bytes>', `payload, ${headerBytes} B of header included`, payloadSize)
     .option('-m, --message <text>', 'payload behind the header; %d, %n, %u, %r are filled in', '')
     .option('--plain', 'mode pub: payloads without header, the message alone')
-    .option('-w, --window <count>', 'messages under way for each publisher', count)
+    .option('-w, --window <count>', 'messages in flight per publisher', count)
     .option('-r, --rate <count>', 'messages per second, of all publishers', integer(1, 10 ** 8))
     .option('--inflight <count>', 'unacknowledged messages, QoS 1 and 2', integer(1, 32_767), 1000);
 }
 
 function addCompanyOptions(parser: Command): Command {
-  const kind = new Option('--background-filters <kind>', 'of which kind').choices(filterKinds);
+  const kind = new Option(
+    '--background-filters <kind>',
+    'filter kind of the background subscriptions',
+  ).choices(filterKinds);
   return parser
     .option('--background <count>', 'subscriptions that match nothing', integer(0, 10 ** 7), 0)
     .addOption(kind.default('mixed'))
     .option(
       '--churn <count>',
-      'subscribe and unsubscribe so often a second',
+      'subscribe and unsubscribe cycles per second',
       integer(0, 10 ** 6),
       0,
     )
-    .option('--slow <count>', 'subscribers besides that read slowly', integer(0, 100_000), 0)
-    .option('--slow-rate <bytes>', 'that each of them reads a second', integer(0, 10 ** 9), 10_000);
+    .option('--slow <count>', 'additional slow subscribers', integer(0, 100_000), 0)
+    .option(
+      '--slow-rate <bytes>',
+      'bytes per second that a slow subscriber reads',
+      integer(0, 10 ** 9),
+      10_000,
+    );
 }
 
 function addRunOptions(parser: Command): Command {
@@ -188,7 +196,9 @@ export function trafficSettings(mode: TrafficMode, values: BenchValues): Traffic
   const { publishers, subscribers } = clientCounts(mode, values);
   const topic = values.topic ?? values.url?.topic ?? topicDefault;
   if (isPlain && (subscribers > 0 || message === '')) {
-    throw new UsageError('--plain needs mode pub and a message: others know theirs by the header');
+    throw new UsageError(
+      '--plain needs mode pub and a message; other modes need the payload header',
+    );
   }
   const isOneTopic = mode === 'fan' || mode === 'share';
   return {

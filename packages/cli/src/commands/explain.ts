@@ -36,16 +36,24 @@ export function explainCommand(): CliCommand {
     .argument('<question>', questionKinds.join(', '), questionOf)
     .argument('[topic]', 'topic or topic filter')
     .option('-c, --config <file>', 'configuration in TOML')
-    .option('--set <key=value>', 'one key of it; repeatable', append)
+    .option('--set <key=value>', 'set a configuration key; repeatable', append)
     .option('-u, --username <name>', 'user name of the client')
-    .option('-P, --pw <password>', 'its password; without one, only connect asks for a proof')
+    .option('-P, --pw <password>', 'client password; without it, only connect authenticates')
     .option('-i, --id <id>', 'client identifier', 'client')
-    .option('--address <ip>', 'where it connects from', '127.0.0.1')
+    .option('--address <ip>', 'client address', '127.0.0.1')
     .option('--listener <name>', 'name of the listener that it connects to')
     .option('--common-name <name>', 'CN of its certificate')
-    .option('--alt-name <name>', 'another name in it, as DNS:a.example; repeatable', append)
-    .option('--group <name>', 'a group that a token or a service would put it in', append)
-    .option('--attribute <name=value>', 'what a token or a service would say of it', attribute)
+    .option(
+      '--alt-name <name>',
+      'subject alternative name, such as DNS:a.example; repeatable',
+      append,
+    )
+    .option('--group <name>', 'assume this group, as if from a token or service', append)
+    .option(
+      '--attribute <name=value>',
+      'assume this attribute, as if from a token or service',
+      attribute,
+    )
     .option('-q, --qos <qos>', 'QoS to publish or subscribe with', qos, 0 as QoS)
     .option('-r, --retain', 'publish with RETAIN');
   return {

@@ -40,12 +40,12 @@ export function migrateCommand(): CliCommand {
     .helpOption('--help', 'show this')
     .requiredOption('--data-dir <folder>', 'make the data directory of the broker there')
     .option('--db <file>', 'its mosquitto.db')
-    .option('--conf <file>', 'its mosquitto.conf, for a configuration of ours')
-    .option('--passwd <file>', 'its password_file, for a configuration of ours')
-    .option('--acl <file>', 'its acl_file, for a configuration of ours')
+    .option('--conf <file>', 'the mosquitto.conf to convert')
+    .option('--passwd <file>', 'the password_file for the new configuration')
+    .option('--acl <file>', 'the acl_file for the new configuration')
     .option('--config <file>', 'write the configuration there', 'godwit.toml')
-    .option('--replace', 'remove what the folder and the configuration hold')
-    .option('-v, --verbose', 'list all that is not taken over')
+    .option('--replace', 'overwrite existing data and configuration')
+    .option('-v, --verbose', 'list every item that is not migrated')
     .option('--json', 'print JSON')
     .action(values => {
       run = () => migrate(values);

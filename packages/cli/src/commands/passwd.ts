@@ -29,10 +29,10 @@ export function passwdCommand(): CliCommand {
     .argument('<file>', 'the password file, or -')
     .argument('<user>', 'name of the user')
     .argument('[password]', 'with -b: the password; other users of the machine may see it')
-    .option('-c, --create', 'make the file, or begin it anew')
+    .option('-c, --create', 'create the file, or overwrite it')
     .option('-D, --delete', 'remove the user')
     .option('-b, --batch', 'take the password from the command line')
-    .option('--scram', 'store what checks a password that never travels, not argon2id');
+    .option('--scram', 'store a SCRAM credential instead of an argon2id hash');
   return { parser, run: () => passwd(parser.args, parser.opts<Values>()) };
 }
 
@@ -41,10 +41,10 @@ async function passwd(args: readonly string[], values: Values): Promise<number> 
   const fault = userNameFault(user);
   if (fault !== null) throw new UsageError(`user ${JSON.stringify(user)} ${fault}`);
   if ((values.batch ?? false) !== (given !== undefined)) {
-    throw new UsageError('a password on the command line goes with -b, and -b with a password');
+    throw new UsageError('give both -b and a password argument, or neither');
   }
   if (values.delete && (values.create || values.batch || values.scram)) {
-    throw new UsageError('-D goes with no other option');
+    throw new UsageError('-D cannot be combined with other options');
   }
   if (file === '-') {
     if (values.delete) throw new UsageError('-D needs a file');

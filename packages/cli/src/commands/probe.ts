@@ -33,7 +33,7 @@ export function probeCommand(): CliCommand {
           .argParser(secondsToMs)
           .default(5_000, '5'),
       )
-      .option('--refused-ok', 'to be refused for who we are is fine: for checks without a password')
+      .option('--refused-ok', 'count a refused login as success, for checks without a password')
       .option('--quiet', 'print nothing, whatever happens'),
     'localhost',
   );

@@ -49,8 +49,8 @@ export function pubCommand(): CliCommand {
       .option('-n, --null-message', 'an empty payload')
       .option('-q, --qos <qos>', '0, 1 or 2', qos, 0)
       .option('-r, --retain', 'the server keeps the message for later subscribers')
-      .option('--repeat <count>', 'publish it so many times', integer(1, repeatMax), 1)
-      .option('--repeat-delay <seconds>', 'wait between two times', secondsToMs, 0),
+      .option('--repeat <count>', 'number of times to publish', integer(1, repeatMax), 1)
+      .option('--repeat-delay <seconds>', 'delay between repeats', secondsToMs, 0),
   );
   return { parser, run: () => publish(parser.opts<Values>(), systemClock) };
 }

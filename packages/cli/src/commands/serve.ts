@@ -28,8 +28,9 @@ export function serveCommand(): CliCommand {
   const parser = new Command('godwit serve')
     .usage('[options]')
     .description(
-      'Runs a broker until SIGINT or SIGTERM; SIGHUP has it read its configuration, certificates, ' +
-        'users and rules again. Without a data directory all it has ends with it.',
+      'Runs a broker until SIGINT or SIGTERM. SIGHUP reloads the configuration, ' +
+        'certificates, users and rules. Without a data directory, all data is lost when it ' +
+        'stops.',
     )
     .helpOption('--help', 'show this')
     .option('-h, --host <address>', `where to listen (default: ${host}, this machine only)`)
@@ -39,7 +40,11 @@ export function serveCommand(): CliCommand {
       integer(0, portMax),
     )
     .option('-c, --config <file>', 'configuration in TOML')
-    .option('--set <key=value>', 'one key of it, as limits.inflightMax=20; repeatable', append)
+    .option(
+      '--set <key=value>',
+      'set a configuration key, such as limits.inflightMax=20; repeatable',
+      append,
+    )
     .option('--data-dir <folder>', 'keep sessions, messages and wills in this folder')
     .option(
       '--admin [port]',

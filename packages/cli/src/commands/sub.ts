@@ -43,7 +43,7 @@ export function subCommand(): CliCommand {
       .option('-U, --unsubscribe <filter>', 'what to unsubscribe from; repeatable', append)
       .option('-T, --filter-out <filter>', 'what not to print; repeatable', append)
       .option('-q, --qos <qos>', 'highest QoS: 0, 1 or 2', qos, 0)
-      .option('-C, --count <count>', 'end after so many messages', integer(1, countMax))
+      .option('-C, --count <count>', 'exit after this many messages', integer(1, countMax))
       .option('-W, --timeout <seconds>', 'end with code 27 after this time', secondsToMs)
       .option('-E, --exit-subscribed', 'end when the server has answered')
       .option('--no-reconnect', 'end when the connection is lost')

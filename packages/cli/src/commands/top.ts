@@ -32,11 +32,11 @@ export function topCommand(): CliCommand {
     .description('Shows what a running server does, and its busiest clients, until SIGINT.')
     .helpOption('--help', 'show this')
     .option('--url <url>', 'admin listener of the server', 'http://127.0.0.1:9090')
-    .option('--token-file <file>', 'file that a token for it is in')
-    .option('--user <name>', 'instead of a token: sign in, with a password that is asked for')
-    .option('--interval <seconds>', 'between two looks', integer(1, secondsMax), 2)
-    .option('--count <times>', 'looks, then it ends', integer(1, countMax))
-    .option('--sort <field>', 'what the clients with the most come first of', 'outboundBytes');
+    .option('--token-file <file>', 'file containing an API token')
+    .option('--user <name>', 'sign in as this user; prompts for the password')
+    .option('--interval <seconds>', 'time between updates', integer(1, secondsMax), 2)
+    .option('--count <times>', 'exit after this many updates', integer(1, countMax))
+    .option('--sort <field>', 'sort clients by this field, largest first', 'outboundBytes');
   return { parser, run: () => top(parser.opts<Values>()) };
 }
 

@@ -47,7 +47,7 @@ export const accessCommands: readonly CtlCommand[] = [
   },
   listing({
     usage: 'bans',
-    summary: 'who is not let in',
+    summary: 'active bans',
     path: '/bans',
     columns: ['kind', 'value', 'until', 'reason'],
     options: [...paging, option('--search <text>', 'part of the value or the reason')],
@@ -58,7 +58,7 @@ export const accessCommands: readonly CtlCommand[] = [
   }),
   {
     usage: 'ban <kind> <value>',
-    summary: 'bans a clientId, a username or an address, and disconnects those it is for',
+    summary: 'bans a clientId, a username or an address, and disconnects matching clients',
     options: [option('--seconds <count>', 'for ever if not given'), option('--reason <text>')],
     async run(api, [kind, value], { seconds, reason }) {
       const time = seconds === undefined ? {} : { seconds: Number(seconds) };
@@ -67,7 +67,7 @@ export const accessCommands: readonly CtlCommand[] = [
   },
   {
     usage: 'unban <kind> <value>',
-    summary: 'lets in again who was banned',
+    summary: 'removes a ban',
     async run(api, [kind, value]) {
       await api.call('DELETE', '/bans', { kind, value });
     },
@@ -90,7 +90,7 @@ export const accessCommands: readonly CtlCommand[] = [
     usage: 'explain <question> [topic]',
     summary: 'what a client would be answered: connect, publish, subscribe or receive',
     options: [
-      option('--client-id <id>', 'one that is connected is taken as it is'),
+      option('--client-id <id>', 'client id; a connected client keeps its identity'),
       option('--username <name>'),
       option('--address <address>'),
       repeated('--group <name>', 'a group that a token would put it in'),

@@ -45,12 +45,12 @@ export const clientCommands: readonly CtlCommand[] = [
     options: [
       ...paging,
       option('--search <text>', 'part of the client identifier'),
-      option('--prefix <text>', 'what it begins with'),
+      option('--prefix <text>', 'prefix of the client identifier'),
       option('--username <name>'),
       option('--address <address>'),
       repeated('--attr <path=value>', 'value of an attribute'),
       option('--connected <bool>', 'true or false'),
-      option('--slow <bool>', 'whether it takes less than it is sent'),
+      option('--slow <bool>', 'whether the client reads too slowly'),
       option('--sort <field>', 'as queuedMessages or outboundBytes'),
       option('--descending <bool>', 'the largest first: true'),
     ],
@@ -74,7 +74,7 @@ export const clientCommands: readonly CtlCommand[] = [
   }),
   listing({
     usage: 'inflight <clientId>',
-    summary: 'messages that it has not acknowledged',
+    summary: 'messages that a client has not acknowledged',
     path: ([id]) => `${clientPath(id)}/inflight`,
     columns: ['packetId', 'state', 'topic', 'qos', 'payloadBytes'],
     options: [paging[0]],
@@ -89,7 +89,7 @@ export const clientCommands: readonly CtlCommand[] = [
   }),
   listing({
     usage: 'attributes <clientId>',
-    summary: 'what else is known of a client',
+    summary: 'attributes of a client',
     path: ([id]) => `${clientPath(id)}/attributes`,
     columns: ['path', 'value', 'source'],
   }),

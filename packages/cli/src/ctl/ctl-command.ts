@@ -35,7 +35,7 @@ export function repeated(flags: string, summary: string): CtlOption {
 
 export const paging: readonly CtlOption[] = [
   option('--limit <count>', 'items at most; 100 by default'),
-  option('--offset <count>', 'items to pass over'),
+  option('--offset <count>', 'items to skip'),
 ];
 
 /** Options of every command. */

@@ -13,7 +13,7 @@ export const messageCommands: readonly CtlCommand[] = [
   }),
   listing({
     usage: 'tree [prefix]',
-    summary: 'the next levels of topics that have some',
+    summary: 'child topic levels that have retained messages',
     path: '/retained/tree',
     argument: 'prefix',
     columns: ['name', 'below', 'qos', 'payloadBytes'],

@@ -66,16 +66,16 @@ const expected = (text: string): Error => new UsageError(`${text}: expected name
 const shown = ({ value, ...row }: Row): Row => ({ ...row, value: JSON.stringify(value) });
 
 export const serverCommands: readonly CtlCommand[] = [
-  showing('status', 'how the server is', '/status'),
+  showing('status', 'server status', '/status'),
   listing({
     usage: 'alarms',
-    summary: 'what somebody should look at',
+    summary: 'current alarms',
     path: '/alarms',
     columns: ['severity', 'name', 'message'],
   }),
   {
     usage: 'metrics',
-    summary: 'what it measures, a line each',
+    summary: 'all metrics, one per line',
     async run(api, _, { json }) {
       const answer = (await api.call('GET', '/metrics')) as { readonly items: readonly Metric[] };
       if (json !== undefined) print(answer);
@@ -98,15 +98,15 @@ export const serverCommands: readonly CtlCommand[] = [
       await api.call('PATCH', '/limits', {}, Object.fromEntries(limits));
     },
   },
-  showing('config', 'what it runs on, without secrets', '/config'),
+  showing('config', 'configuration in use, without secrets', '/config'),
   listing({
     usage: 'values',
-    summary: 'the same key by key, with where each value stands',
+    summary: 'each configuration key with its value and origin',
     path: '/config/values',
     columns: ['key', 'value', 'source'],
     row: shown,
   }),
-  reading('check', 'GET', 'what reading the configuration again would change'),
+  reading('check', 'GET', 'what a reload would change'),
   reading('reload', 'POST', 'reads the configuration, certificates, users and rules again'),
   listing({
     usage: 'audit',

@@ -33,9 +33,9 @@ test('adminFaults says what is wrong with tokens and users', t => {
     { key: 'tokens.2.file', message: 'is "/nowhere/token", which does not exist' },
     {
       key: 'users.0.passwordHash',
-      message: 'is no hash of a password; expected one as godwit passwd makes it',
+      message: 'is not a password hash; create one with godwit passwd',
     },
-    { key: 'users.1.name', message: 'is "anna", as that of another user' },
+    { key: 'users.1.name', message: 'is "anna", which another user already has' },
     { key: 'users.3.file', message: 'is "/nowhere/hash", which does not exist' },
     { key: 'users.4', message: 'needs either passwordHash or file' },
   ]);

@@ -25,7 +25,7 @@ export function adminFaults({ host, port, tokens, users }: AdminConfig): readonl
     }));
     faults.push(...found);
     if (users.findIndex(other => other.name === name) < at) {
-      const message = `is ${JSON.stringify(name)}, as that of another user`;
+      const message = `is ${JSON.stringify(name)}, which another user already has`;
       faults.push({ key: `users.${at}.name`, message });
     }
   }
@@ -71,7 +71,7 @@ function userFaults(user: AdminUserConfig): AdminFault[] {
     return [{ key, message: (error as Error).message }];
   }
   // Never quote the value: it may be the password itself.
-  return [{ key, message: 'is no hash of a password; expected one as godwit passwd makes it' }];
+  return [{ key, message: 'is not a password hash; create one with godwit passwd' }];
 }
 
 /**

@@ -17,7 +17,7 @@ const textLengthMax = 253;
 const requestsMax = 100_000;
 
 const token: z.ZodType<AdminTokenConfig> = z.strictObject({
-  name: z.string().min(1).max(textLengthMax).describe('Stands in the log for whoever has it.'),
+  name: z.string().min(1).max(textLengthMax).describe('Identifies the token in the log.'),
   sha256: z
     .string()
     .min(64)
@@ -27,18 +27,18 @@ const token: z.ZodType<AdminTokenConfig> = z.strictObject({
     .describe('SHA-256 of the token, in hexadecimal digits.'),
   file: z.string().min(1).max(pathLengthMax).optional().describe('File that the token is in.'),
   scopes: z.array(z.enum(adminScopes)).min(1).max(3).describe('What its owner may do.'),
-  expires: z.string().min(1).max(textLengthMax).optional().describe('Until when, as 2027-01-31.'),
+  expires: z.string().min(1).max(textLengthMax).optional().describe('Expiry, such as 2027-01-31.'),
 });
 
 const user: z.ZodType<AdminUserConfig> = z.strictObject({
-  name: z.string().min(1).max(textLengthMax).describe('To sign in with; stands in the log.'),
+  name: z.string().min(1).max(textLengthMax).describe('The sign-in name; appears in the log.'),
   passwordHash: z
     .string()
     .min(1)
     .max(textLengthMax)
     .optional()
     .meta({ secret: true })
-    .describe('As `godwit passwd` makes it: what follows the name and the colon.'),
+    .describe('The hash from `godwit passwd`, without the name and colon.'),
   file: z.string().min(1).max(pathLengthMax).optional().describe('File that this hash is in.'),
   scopes: z.array(z.enum(adminScopes)).min(1).max(3).describe('What the user may do.'),
 });
@@ -50,7 +50,7 @@ export const admin: z.ZodType<AdminConfig> = z
       .min(1)
       .max(textLengthMax)
       .default(defaultConfig.admin.host)
-      .describe('Address to listen on; one that other machines reach takes tokens or users.'),
+      .describe('Address to listen on. Any but a loopback address requires tokens or users.'),
     port: z
       .int()
       .min(0)
@@ -64,9 +64,9 @@ export const admin: z.ZodType<AdminConfig> = z
       .max(tokensMax)
       .default([])
       .describe(
-        'Who may ask: tables of `name`, `scopes` (of `metrics`, `read` and `write`), `expires` (a ' +
+        'API tokens: tables of `name`, `scopes` (of `metrics`, `read` and `write`), `expires` (a ' +
           'time, as `2027-01-31`) and either `sha256` (of the token, in hexadecimal) or `file` ' +
-          '(which the token is in). A token is 16 characters or longer and goes into ' +
+          '(containing the token). A token is 16 characters or longer and goes into ' +
           '`Authorization: Bearer`. Without any, and without users, everybody on this machine may ask ' +
           'everything.',
       ),
@@ -76,7 +76,7 @@ export const admin: z.ZodType<AdminConfig> = z
       .default([])
       .describe(
         'People who may sign in to the dashboard and the API: tables of `name`, `passwordHash` ' +
-          '(as `godwit passwd` makes it) or `file` (which that is in), and `scopes`.',
+          '(as `godwit passwd` makes it) or `file` (containing that hash), and `scopes`.',
       ),
     loginSeconds: z
       .int()
@@ -90,7 +90,8 @@ export const admin: z.ZodType<AdminConfig> = z
       .max(requestsMax)
       .default(defaultConfig.admin.requestsPerSecondMax)
       .describe(
-        'Requests of one token or user, or of one address without them; more are refused with 429.',
+        'Requests per second for each token, user or anonymous address. More are refused with ' +
+          '429.',
       ),
   })
   .prefault({})

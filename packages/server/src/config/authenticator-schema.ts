@@ -26,9 +26,9 @@ const jwtKeys = {
   jwksUrl: text
     .optional()
     .describe(
-      'For `jwt`, instead of `secretFile`: where the issuer serves its keys (JWKS). They are ' +
-        'asked for again after 10 minutes, and for a key that is not among them; those served last ' +
-        'are good for 24 hours when that fails.',
+      'For `jwt`, instead of `secretFile`: URL of the issuer’s keys (JWKS). They are ' +
+        'fetched again after 10 minutes, or for an unknown key. If that fails, the last keys ' +
+        'stay valid for 24 hours.',
     ),
   issuer: text
     .optional()
@@ -41,7 +41,9 @@ const jwtKeys = {
     .enum(['password', 'username'])
     .optional()
     .describe('For `jwt`: where CONNECT has the token; `password` if not given.'),
-  usernameClaim: text.optional().describe('For `jwt`: who it is; `sub` if not given.'),
+  usernameClaim: text
+    .optional()
+    .describe('For `jwt`: claim with the user name; `sub` if not given.'),
   groupsClaim: text
     .optional()
     .describe(
@@ -50,29 +52,29 @@ const jwtKeys = {
     ),
   aclClaim: text
     .optional()
-    .describe('For `jwt`: list of rules for the client; `acl` if not given.'),
+    .describe('For `jwt`: claim with the client’s rules; `acl` if not given.'),
 };
 
 const httpKeys = {
   url: text
     .optional()
-    .describe('For `http`: what is asked, by POST. For `ldap`: the directory, `ldaps://…`.'),
+    .describe('For `http`: the URL to POST to. For `ldap`: the directory, `ldaps://…`.'),
   bearerFile: file
     .optional()
-    .describe('For `http`: file of a token that goes along as `Authorization: Bearer`.'),
+    .describe('For `http`: file of a token to send as `Authorization: Bearer`.'),
   cacheSeconds: count(0, 86_400)
     .optional()
-    .describe('For `http`: seconds that a yes is remembered; 0 if not given.'),
+    .describe('For `http`: seconds to cache an acceptance; 0 if not given.'),
   cacheDeniedSeconds: count(0, 86_400)
     .optional()
-    .describe('For `http`: seconds that a no is remembered; 0 if not given.'),
+    .describe('For `http`: seconds to cache a refusal; 0 if not given.'),
   cacheEntriesMax: count(1, 10_000_000)
     .optional()
-    .describe('For `http`: answers that are remembered; 10_000 if not given.'),
+    .describe('For `http`: maximum cached answers; 10_000 if not given.'),
   requestsMax: count(1, 1000)
     .optional()
     .describe(
-      'For `http` and `ldap`: clients that are asked about at the same time; 16 and 8 if not ' +
+      'For `http` and `ldap`: maximum concurrent requests; 16 and 8 if not ' +
         'given. 1,000 may wait, more are refused with 0x89.',
     ),
 };
@@ -80,21 +82,19 @@ const httpKeys = {
 const ldapKeys = {
   userDn: text
     .optional()
-    .describe(
-      'For `ldap`: how a user is named, as `uid=%u,ou=people,dc=example`; the broker binds as that.',
-    ),
+    .describe('For `ldap`: the DN to bind as, such as `uid=%u,ou=people,dc=example`.'),
   searchBase: text
     .optional()
     .describe('For `ldap`, instead of `userDn`: entry below which the user is searched for.'),
   searchFilter: text
     .optional()
-    .describe('For `ldap`, with `searchBase`: what finds the user; `(uid=%u)` if not given.'),
+    .describe('For `ldap`, with `searchBase`: the search filter; `(uid=%u)` if not given.'),
   bindDn: text.optional().describe('For `ldap`, with `searchBase`: who searches.'),
   bindPasswordFile: file.optional().describe('For `ldap`, with `bindDn`: file of its password.'),
   usernameAttribute: text
     .optional()
     .describe(
-      'For `ldap`: attribute of the user’s entry with the name that the user goes by; if not given, ' +
+      'For `ldap`: attribute of the user’s entry with the canonical user name; if not given, ' +
         'the one that `%u` is compared with, as `uid`.',
     ),
   groupAttribute: text
@@ -124,7 +124,7 @@ export const authenticator: z.ZodType<AuthenticatorConfig> = z.strictObject({
     .enum(['refuse', 'next'])
     .default('refuse')
     .describe(
-      'When it cannot tell: refuse the client with 0x88, server unavailable, or ask the next one.',
+      'If the authenticator fails: refuse the client with 0x88, server unavailable, or ask the next one.',
     ),
   file: file
     .optional()

@@ -98,7 +98,7 @@ export function listenerFaults(
     others.push({ key: 'crl', message: 'needs ca, a PEM file' });
   }
   if (listener.driver === 'native' && listener.proxyProtocol !== undefined) {
-    others.push({ key: 'driver', message: 'is "native", which knows no proxyProtocol' });
+    others.push({ key: 'driver', message: 'is "native", which does not support proxyProtocol' });
   }
   if (listener.driver === 'native' && listener.ipv6Only) {
     others.push({ key: 'driver', message: 'is "native", which does not support ipv6Only' });

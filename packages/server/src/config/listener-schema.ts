@@ -82,7 +82,7 @@ export const listener: z.ZodType<ListenerConfig> = z
       .enum(listenerTypes)
       .default(defaultListener.type)
       .describe(
-        'What is spoken there: MQTT over TCP (`mqtt`), TLS (`mqtts`), WebSocket (`ws`), WebSocket ' +
+        'The protocol: MQTT over TCP (`mqtt`), TLS (`mqtts`), WebSocket (`ws`), WebSocket ' +
           'over TLS (`wss`) or a Unix socket (`unix`).',
       ),
     host: text(hostLengthMax)
@@ -107,9 +107,9 @@ export const listener: z.ZodType<ListenerConfig> = z
       .max(fdMax)
       .optional()
       .describe(
-        'Not for `unix`. File descriptor of a socket that listens already, instead of `host` and ' +
-          '`port`, which do not count then: systemd passes those of a socket unit from 3 on. Once ' +
-          'closed by a reload, it is gone until a restart.',
+        'Not for `unix`. File descriptor of an already listening socket; `host` and `port` ' +
+          'are then ignored. systemd numbers the sockets of a socket unit from 3. If a reload ' +
+          'closes the socket, only a restart brings it back.',
       ),
     ipv6Only: z
       .boolean()
@@ -121,13 +121,13 @@ export const listener: z.ZodType<ListenerConfig> = z
       .min(1)
       .max(backlogMax)
       .default(defaultListener.backlog)
-      .describe('Connections that may wait to be accepted; the system may cut it.'),
+      .describe('Connections that may wait to be accepted; the system may lower this.'),
     driver: z
       .enum(tcpDrivers)
       .optional()
       .describe(
         'For `mqtt` and `mqtts`: `native` costs less for each connection and message, and ' +
-          'needs `@godwit/transport-linux` with what is compiled for this system; `node` works ' +
+          'needs `@godwit/transport-linux` with a binary for this system; `node` works ' +
           'everywhere; `auto`, if not given, is `native` where that is possible.',
       ),
     proxyProtocol: z
@@ -136,10 +136,10 @@ export const listener: z.ZodType<ListenerConfig> = z
       .max(networksMax)
       .optional()
       .describe(
-        'Networks, as `10.0.0.0/8`, or addresses of the proxies in front. Each of their ' +
-          'connections must begin with a PROXY header (version 1 or 2), whose client then counts ' +
-          'instead of the proxy; connections from elsewhere are closed. To a `unix` listener any ' +
-          'list says that everybody there is a proxy.',
+        'Addresses or networks (`10.0.0.0/8`) of trusted proxies. Their connections must ' +
+          'begin with a PROXY header (version 1 or 2), which supplies the client’s address. ' +
+          'Connections from elsewhere are closed. On a `unix` listener, any list makes every ' +
+          'peer a proxy.',
       ),
     handshakeTimeoutMs: z
       .int()
@@ -147,8 +147,8 @@ export const listener: z.ZodType<ListenerConfig> = z
       .max(handshakeMsMax)
       .optional()
       .describe(
-        'Milliseconds that a connection may take for its PROXY header, TLS and the request of a ' +
-          'WebSocket, all together; 10_000 if not given. Then it is closed.',
+        'Total milliseconds allowed for the PROXY header, TLS handshake and WebSocket ' +
+          'request. A slower connection is closed. Default: 10_000.',
       ),
     handshakesMax: z
       .int()
@@ -156,8 +156,8 @@ export const listener: z.ZodType<ListenerConfig> = z
       .max(handshakesMax)
       .optional()
       .describe(
-        'Connections that may be that far, 4_096 if not given; one more closes the one that has ' +
-          'taken longest.',
+        'Maximum unfinished handshakes. At the limit, a new connection closes the oldest. ' +
+          'Default: 4_096.',
       ),
     path: text(pathLengthMax)
       .optional()
@@ -169,8 +169,8 @@ export const listener: z.ZodType<ListenerConfig> = z
       .enum(['600', '660', '666'])
       .optional()
       .describe(
-        'For `unix`: who may connect: the user that runs the broker, its group too, or everybody. If not ' +
-          'given, as the umask has it.',
+        'For `unix`: the socket’s permissions: the broker’s user, also its group, or ' +
+          'everybody. Default: set by the umask.',
       ),
     origins: z
       .array(text(hostLengthMax))
@@ -178,10 +178,10 @@ export const listener: z.ZodType<ListenerConfig> = z
       .max(originsMax)
       .optional()
       .describe(
-        'For `ws` and `wss`: origins whose pages may connect from a browser, as ' +
-          '`https://app.example.com`; `*` is every one. Pages of this machine and of the ' +
-          'host and port of the broker always may, others are refused with 403. Programs that ' +
-          'are no browsers are not asked.',
+        'For `ws` and `wss`: allowed browser origins, such as `https://app.example.com`; `*` ' +
+          'allows all. Pages from this machine, or from the broker’s own host and port, are ' +
+          'always allowed; others are refused with 403. Clients other than browsers are not ' +
+          'checked.',
       ),
     forwardedFor: z
       .array(text(networkLengthMax))
@@ -189,9 +189,8 @@ export const listener: z.ZodType<ListenerConfig> = z
       .max(networksMax)
       .optional()
       .describe(
-        'For `ws` and `wss`: networks, as `10.0.0.0/8`, or addresses of the HTTP proxies in front ' +
-          'that are believed what they say in `X-Forwarded-For`. Whoever else says something ' +
-          'there is not.',
+        'For `ws` and `wss`: addresses or networks (`10.0.0.0/8`) of the HTTP proxies whose ' +
+          '`X-Forwarded-For` header is trusted. The header is not trusted from anyone else.',
       ),
     messageBytesMax: z
       .int()
@@ -207,15 +206,15 @@ export const listener: z.ZodType<ListenerConfig> = z
     cert: file
       .optional()
       .describe(
-        'For `mqtts` and `wss`: file of the certificate, in PEM, followed by those between it and ' +
-          'its root.',
+        'For `mqtts` and `wss`: PEM file with the certificate, followed by its intermediate ' +
+          'certificates.',
       ),
-    key: file.optional().describe('For `mqtts` and `wss`: file of its key, in PEM.'),
+    key: file.optional().describe('For `mqtts` and `wss`: PEM file with the private key.'),
     ocspResponse: file
       .optional()
       .describe(
-        'For `mqtts` and `wss`: file of an OCSP response about the certificate, in DER, for ' +
-          'clients that ask; it is passed on unread. Something else has to renew it.',
+        'For `mqtts` and `wss`: DER file with an OCSP response, stapled as it is for clients ' +
+          'that ask. The broker does not renew it.',
       ),
     moreCertificates: z
       .array(certificate)
@@ -229,8 +228,8 @@ export const listener: z.ZodType<ListenerConfig> = z
     ca: file
       .optional()
       .describe(
-        'For `mqtts` and `wss`: file of the certificates, in PEM, that may have signed those of ' +
-          'clients. Clients are asked for one; who shows one that is not trusted is refused.',
+        'For `mqtts` and `wss`: PEM file with the CAs trusted to sign client certificates. ' +
+          'Clients are asked for a certificate, and refused if they present an untrusted one.',
       ),
     caFolder: file
       .optional()
@@ -244,9 +243,8 @@ export const listener: z.ZodType<ListenerConfig> = z
       .max(listsMax)
       .optional()
       .describe(
-        'For `mqtts` and `wss`, with `ca`: files of the lists, in PEM, of the certificates that ' +
-          'were revoked. Every authority in a client’s chain must have one whose time is not ' +
-          'over; without, its certificates are refused.',
+        'For `mqtts` and `wss`, with `ca`: PEM files with certificate revocation lists. Every ' +
+          'CA in a client’s chain needs an unexpired list, or its certificates are refused.',
       ),
     requireClientCert: z
       .boolean()
@@ -258,15 +256,15 @@ export const listener: z.ZodType<ListenerConfig> = z
     minVersion: z
       .enum(['TLSv1.2', 'TLSv1.3'])
       .optional()
-      .describe('For `mqtts` and `wss`: the oldest TLS that is spoken, `TLSv1.2` if not given.'),
+      .describe('For `mqtts` and `wss`: the oldest TLS version allowed, `TLSv1.2` if not given.'),
     connectionsMax: z
       .int()
       .min(1)
       .max(connectionsMax)
       .optional()
       .describe(
-        'Open connections of this listener, no bound of its own if not given; one more is closed ' +
-          'unanswered (`connectionsRefusedListener`).',
+        'Maximum open connections on this listener. Further ones are closed without an answer ' +
+          '(`connectionsRefusedListener`). Default: no separate limit.',
       ),
     connectsPerSecond: z
       .int()
@@ -274,13 +272,10 @@ export const listener: z.ZodType<ListenerConfig> = z
       .max(connectsPerSecondMax)
       .optional()
       .describe(
-        'Connections a second by this listener, no bound of its own if not given; those above are ' +
-          'refused with 0x9F (`connectsRefusedRate`).',
+        'Maximum new connections per second on this listener. Further ones are refused with ' +
+          '0x9F (`connectsRefusedRate`). Default: no separate limit.',
       ),
-    ack: z
-      .enum(ackLevels)
-      .optional()
-      .describe('What acknowledgements promise here, instead of `storage.ack`.'),
+    ack: z.enum(ackLevels).optional().describe('Overrides `storage.ack` on this listener.'),
     ciphers: text(pathLengthMax)
       .optional()
       .describe(

@@ -42,7 +42,7 @@ function addVariable(layers: Layers, name: string, text: string): void {
   }
   const guess = nearestVariable(name);
   const hint = guess === undefined ? '' : `; did you mean ${guess}?`;
-  layers.issues.push({ place: name, message: `stands for no key of the configuration${hint}` });
+  layers.issues.push({ place: name, message: `matches no configuration key${hint}` });
 }
 
 function addAssignment(layers: Layers, assignment: string): void {

@@ -47,7 +47,7 @@ export function authoritiesOf(file: string): string {
   try {
     return new X509Certificate(pem) && pem;
   } catch {
-    throw new Error(`is ${JSON.stringify(file)}, which is no certificate in PEM`);
+    throw new Error(`is ${JSON.stringify(file)}, which is not a PEM certificate`);
   }
 }
 

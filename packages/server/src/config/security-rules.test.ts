@@ -79,7 +79,7 @@ suite('authenticators and rules', () => {
     ]);
     const storage = `[storage]\ndataDir = ${at('data')}\n`;
     deepEqual(await faults(`${store}${store}${storage}`), [
-      'godwit.toml:3: authenticators.1 is a second one of type "store"; there is one store',
+      'godwit.toml:3: authenticators.1 is a second authenticator of type "store"; remove it',
     ]);
     deepEqual(await faults(`${store}${storage}`), []);
   });
@@ -190,7 +190,7 @@ suite('authenticators and rules', () => {
       'acl:4: expected user, topic or pattern, with what belongs to it',
     ]);
     deepEqual(await faults(`[acl]\nfile = "a"\nmosquittoFile = "b"\n`), [
-      'godwit.toml:3: acl.mosquittoFile stands beside file; expected one',
+      'godwit.toml:3: acl.mosquittoFile and acl.file are both set; remove one',
     ]);
     deepEqual(await faults('[acl]\nfile = "none"\n'), [
       'godwit.toml:2: acl.file is "none", which does not exist',

@@ -89,7 +89,10 @@ export function securityIssues(config: Config, layers: Layers): ConfigIssue[] {
   const { file, mosquittoFile } = config.acl;
   if (file !== undefined && mosquittoFile !== undefined) {
     const place = layers.placeOf(['acl', 'mosquittoFile']);
-    return [...issues, { place, message: 'acl.mosquittoFile stands beside file; expected one' }];
+    return [
+      ...issues,
+      { place, message: 'acl.mosquittoFile and acl.file are both set; remove one' },
+    ];
   }
   const key = file === undefined ? 'mosquittoFile' : 'file';
   return [...issues, ...fileIssues(['acl', key], layers, () => readAcl(config.acl))];
@@ -133,7 +136,7 @@ function storeIssues({ authenticators, storage }: Config, layers: Layers): Confi
     const issue = (message: string): ConfigIssue[] => [
       { place: layers.placeOf(path), message: `${path.join('.')} ${message}` },
     ];
-    if (index > 0) return issue('is a second one of type "store"; there is one store');
+    if (index > 0) return issue('is a second authenticator of type "store"; remove it');
     return storage.dataDir === undefined ? issue('of type "store" needs storage.dataDir') : [];
   });
 }

@@ -93,7 +93,7 @@ function certificateOf(files: CertificateConfig, prefix: string): TlsCertificate
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     const isForeign = code === 'ERR_OSSL_X509_KEY_VALUES_MISMATCH';
-    const why = isForeign ? `is not the key of ${files.cert}` : 'is no key in PEM without password';
+    const why = isForeign ? `is not the key of ${files.cert}` : 'is not an unencrypted PEM key';
     throw new FileError(`${prefix}key`, `is ${shown(files.key)}, which ${why}`);
   }
   if (files.ocspResponse === undefined) return { cert, key };
@@ -107,7 +107,7 @@ function responseOf(file: string, key: string): Buffer {
   const status = isLong ? 2 + (bytes[1] & 0x7f) : 2;
   const isSuccess = bytes.subarray(status, status + 3).equals(Buffer.from([0x0a, 1, 0]));
   if (bytes[0] === 0x30 && isSuccess) return bytes;
-  throw new FileError(key, `is ${shown(file)}, which is no successful OCSP response in DER`);
+  throw new FileError(key, `is ${shown(file)}, which is not a successful OCSP response in DER`);
 }
 
 function listText(file: string, key: string): string {
@@ -118,7 +118,7 @@ function listText(file: string, key: string): string {
     });
     return text;
   } catch {
-    throw new FileError(key, `is ${shown(file)}, which is no CRL in PEM`);
+    throw new FileError(key, `is ${shown(file)}, which is not a PEM CRL`);
   }
 }
 
@@ -127,7 +127,7 @@ function certificateText(file: string, key: string): string {
   try {
     return new X509Certificate(text) && text;
   } catch {
-    throw new FileError(key, `is ${shown(file)}, which is no certificate in PEM`);
+    throw new FileError(key, `is ${shown(file)}, which is not a PEM certificate`);
   }
 }
 

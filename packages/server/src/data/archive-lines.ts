@@ -155,7 +155,7 @@ function parse(line: number, bytesOfLine: Uint8Array): unknown {
 function checkHeader(line: number, value: unknown): void {
   const { archive, version } = (value ?? {}) as { archive?: unknown; version?: unknown };
   if (archive !== header.archive) {
-    throw new ArchiveError(line, `is not the beginning, expected ${JSON.stringify(header)}`);
+    throw new ArchiveError(line, `is not the archive header, expected ${JSON.stringify(header)}`);
   }
   if (version !== formatVersion) {
     const found = JSON.stringify(version);

@@ -31,7 +31,7 @@ const stagingName = 'import.new';
 /** The files in `path`. Rejects when there are none of a server. */
 export async function openDisk(path: string): Promise<NodeDisk> {
   if (!(await namesIn(path)).some(name => dataFile.test(name))) {
-    throw new Error(`${path} has no data of a broker`);
+    throw new Error(`${path} is not a Godwit data directory`);
   }
   return NodeDisk.open(path);
 }
@@ -69,7 +69,7 @@ export async function fillFolder(
   try {
     const found = (await namesIn(path)).filter(name => name !== stagingName);
     if (found.length > 0 && !replace) {
-      throw new Error(`${path} is not empty; expected a new folder, or that it may be replaced`);
+      throw new Error(`${path} is not empty; choose a new folder, or use --replace`);
     }
     await rm(staging, { recursive: true, force: true });
     await fill(staging).catch(async error => {

@@ -120,7 +120,11 @@ suite('readMosquittoDb', () => {
   });
 
   const faults: [string, Buffer, RegExp][] = [
-    ['another file', Buffer.from('not a database at all'), /^byte 0: it does not begin/],
+    [
+      'another file',
+      Buffer.from('not a database at all'),
+      /^byte 0: the mosquitto.db header is missing/,
+    ],
     ['an old version', file(4, config), /^byte 19: it is of version 4, expected 5 or 6/],
     ['a chunk of unknown kind', file(6, bytes`00 00 00 09 00 00 00 00`), /^byte 23: .* kind 9/],
     [

@@ -93,7 +93,7 @@ export class MosquittoDbError extends Error {
 export function readMosquittoDb(bytes: Uint8Array): MosquittoDb {
   const file = new Fields(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length), 0);
   if (!file.bytes(magic.length).equals(magic)) {
-    throw new MosquittoDbError(0, 'it does not begin as a mosquitto.db');
+    throw new MosquittoDbError(0, 'the mosquitto.db header is missing');
   }
   file.skip(4);
   const version = file.uint32();
@@ -146,7 +146,7 @@ function readChunk(db: MosquittoDb, kind: number, chunk: Fields, offset: number)
       return;
     }
     default:
-      throw new MosquittoDbError(offset, `there is no kind ${kind} of chunk`);
+      throw new MosquittoDbError(offset, `unknown chunk kind ${kind}`);
   }
 }
 
@@ -199,7 +199,7 @@ function readSubscription(chunk: Fields): MosquittoSubscription {
   const { offset } = chunk;
   const identifier = chunk.uint32();
   if (identifier > identifierMax) {
-    throw new MosquittoDbError(offset, `${identifier} is no Subscription Identifier`);
+    throw new MosquittoDbError(offset, `${identifier} is not a valid Subscription Identifier`);
   }
   const clientLength = chunk.uint16();
   const filterLength = chunk.uint16();
@@ -250,11 +250,11 @@ function publishOf(
     const packet = decodePacket(frame, 0x30, head.length - 2, frame.length, 5) as PublishPacket;
     if (packet.payload.length === payload.length) return packet;
   } catch (error) {
-    throw new MosquittoDbError(offset, 'topic or properties are not those of a message', {
+    throw new MosquittoDbError(offset, 'a message has an invalid topic or properties', {
       cause: error,
     });
   }
-  throw new MosquittoDbError(offset, 'the properties are of another length');
+  throw new MosquittoDbError(offset, 'the properties have the wrong length');
 }
 
 /** Reads consecutive fields from a range of bytes. */
@@ -300,7 +300,7 @@ class Fields {
     const { offset } = this;
     const seconds = this.#bytes.readBigInt64LE(this.#take(8));
     if (seconds >= 0n && seconds <= timeMax) return Number(seconds);
-    throw new MosquittoDbError(offset, `${seconds} is no time`);
+    throw new MosquittoDbError(offset, `${seconds} is not a valid time`);
   }
 
   qos(): number {

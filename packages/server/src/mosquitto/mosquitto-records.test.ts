@@ -150,7 +150,7 @@ suite('mosquittoRecords', () => {
       ([reason, items]) => `${items.length} ${reason}`,
     );
     assert.deepEqual(reasons.sort(), [
-      '1 filters that are none',
+      '1 invalid topic filters',
       '1 messages of QoS 0 that wait',
       '1 messages without a session',
       '1 sessions that ended with their connection',

@@ -78,7 +78,7 @@ class Mapping {
       }
       const parsed = parseTopicFilter(filter);
       if (parsed === null || (parsed.share !== null && each.noLocal)) {
-        return this.#leave('filters that are none', `${each.clientId}: ${filter}`);
+        return this.#leave('invalid topic filters', `${each.clientId}: ${filter}`);
       }
       return [{ kind: 'subscription', ...each, qos: each.qos as QoS } as const];
     });
