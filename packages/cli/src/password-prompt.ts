@@ -13,7 +13,7 @@ export async function promptedPassword(isNew = true): Promise<string> {
   if (!process.stdin.isTTY) return checked(await firstLine());
   const password = checked(await typed('Password: '));
   if (!isNew || (await typed('Again: ')) === password) return password;
-  throw new UsageError('the two are not the same');
+  throw new UsageError('the passwords do not match');
 }
 
 async function firstLine(): Promise<string> {

@@ -42,7 +42,7 @@ export const banRoutes: readonly Route[] = [
   route({
     method: 'post',
     path: '/bans',
-    summary: 'Bans, in place of a ban of the same value, and disconnects those it is for (0x98).',
+    summary: 'Adds or replaces a ban, and disconnects the matching clients (0x98).',
     scope: 'write',
     body: z.strictObject({
       ...banned,
@@ -58,7 +58,7 @@ export const banRoutes: readonly Route[] = [
   route({
     method: 'delete',
     path: '/bans',
-    summary: 'Lets in again who was banned.',
+    summary: 'Removes a ban.',
     scope: 'write',
     query: z.strictObject(banned),
     async run({ query }, { broker }) {

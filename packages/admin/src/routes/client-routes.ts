@@ -32,7 +32,7 @@ const session = z.object({
       silentSeconds: count.describe('Since the last packet that came from the client.'),
       silentSecondsMax: count.nullable().describe('Silence that ends the connection.'),
       outboundBytes: count.describe('Bytes written that the client has not taken.'),
-      isSlow: z.boolean().describe('These are as many as may wait.'),
+      isSlow: z.boolean().describe('The outbound buffer is at its limit.'),
     })
     .nullable()
     .describe('Null while the client is away.'),
@@ -201,7 +201,7 @@ export const clientRoutes: readonly Route[] = [
   route({
     method: 'get',
     path: '/clients/{clientId}/attributes',
-    summary: 'What is known of a client besides its name, and who says so.',
+    summary: 'The attributes of a client, with their sources.',
     scope: 'read',
     answer: knownAttributes,
     run: ({ params }, { broker }) => described(broker.inspector.attributes(params.clientId)),
@@ -211,7 +211,7 @@ export const clientRoutes: readonly Route[] = [
     path: '/clients/{clientId}/attributes',
     summary:
       'Changes attributes by path, as `{ "preferred.language": "zh", "site": null }`: null removes a ' +
-      'path and what is below it, all others stay. The client is judged anew.',
+      'path and what is below it, all others stay. The client is reauthorized.',
     scope: 'write',
     body: z.record(z.string(), z.string().nullable()),
     answer: knownAttributes,
@@ -223,7 +223,7 @@ export const clientRoutes: readonly Route[] = [
   route({
     method: 'delete',
     path: '/clients/{clientId}/connection',
-    summary: 'Disconnects a client (0x98); its session stays as long as it is to.',
+    summary: 'Disconnects a client (0x98); its session stays until it expires.',
     scope: 'write',
     run({ params }, { broker }) {
       if (!broker.disconnect(params.clientId))

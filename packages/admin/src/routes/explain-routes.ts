@@ -26,7 +26,9 @@ const body = z.strictObject({
   username: text.optional(),
   password: text
     .optional()
-    .describe('Checked as at CONNECT; takes the scope `write`. Without it, who asks is believed.'),
+    .describe(
+      'Checked as at CONNECT; takes the scope `write`. Without it, the user name is trusted.',
+    ),
   address: text.optional().describe('Where it connects from; 127.0.0.1 by default.'),
   listener: text.optional().describe('Name of the listener that it connects to.'),
   groups: z.array(text).max(1000).optional().describe('That a token or a service says it is in.'),
@@ -84,7 +86,10 @@ export const explainRoutes: readonly Route[] = [
       if (question !== 'connect' && topic === '')
         throw new Problem(400, `${question} takes a topic`);
       if (body.password !== undefined && !caller.scopes.includes('write')) {
-        throw new Problem(403, `${caller.name} lacks the scope write, which passwords take`);
+        throw new Problem(
+          403,
+          `${caller.name} lacks the scope write, which checking a password requires`,
+        );
       }
       const client = clientOf(body, system);
       return system.explain({

@@ -28,7 +28,7 @@ export const groupRoutes: readonly Route[] = [
   route({
     method: 'get',
     path: '/groups/members',
-    summary: 'The members of a shared subscription, with what each has before it.',
+    summary: 'The members of a shared subscription, with the backlog of each.',
     scope: 'read',
     query: z.strictObject({ ...pageQuery, filter }),
     answer: pageOf(

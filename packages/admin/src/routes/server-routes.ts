@@ -36,7 +36,7 @@ export const serverRoutes: readonly Route[] = [
   route({
     method: 'get',
     path: '/status',
-    summary: 'How the server is.',
+    summary: 'The status of the server.',
     scope: 'read',
     answer: z.object({
       version: z.string(),

@@ -55,7 +55,7 @@ export const userRoutes: readonly Route[] = [
   route({
     method: 'patch',
     path: '/users/{name}',
-    summary: 'Changes the password or the groups of a user, whose clients are judged anew.',
+    summary: 'Changes the password or the groups of a user, whose clients are reauthorized.',
     scope: 'write',
     body: z.strictObject(change),
     answer: user,

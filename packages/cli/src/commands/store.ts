@@ -42,28 +42,28 @@ export function storeCommand(): CliCommand {
       .helpOption('--help', 'show this')
       .argument('<folder>', 'the data directory');
   const json = ['--json', 'print JSON'] as const;
-  action('inspect', 'Says what is in it.')
+  action('inspect', 'Summarizes the stored data.')
     .option('--top <count>', 'sessions shown, longest queues first', integer(0, queuesMax), 10)
     .option(...json)
     .action((folder, values) => {
       run = () => inspect(folder, values);
     });
-  action('verify', 'Reads everything; ends with 1 when something is damaged.')
+  action('verify', 'Checks all files; exits with 1 if any is damaged.')
     .option(...json)
     .action((folder, values) => {
       run = () => verify(folder, values);
     });
-  action('compact', 'Makes its files as small as what they hold.')
+  action('compact', 'Rewrites the files to free unused space.')
     .option(...json)
     .action((folder, values) => {
       run = () => compact(folder, values);
     });
-  action('export', 'Writes all of it as lines of JSON.')
+  action('export', 'Exports all data as JSON lines.')
     .option('-o, --out <file>', 'write there instead of standard output')
     .action((folder, values) => {
       run = () => exportTo(folder, values);
     });
-  action('import', 'Makes it from what was exported.')
+  action('import', 'Creates a data directory from an export.')
     .argument('[file]', 'read this instead of standard input')
     .option('--replace', 'remove what the folder holds')
     .action((folder, file, values) => {

@@ -44,42 +44,41 @@ const auth = z
       .enum(['loopback', 'always', 'never'])
       .optional()
       .describe(
-        'Who may connect without having proved who they are: clients of this machine ' +
-          '(`loopback`), everybody (`always`), or nobody (`never`). Others are refused with 0x87. ' +
-          'If not given, `never` with authenticators and `loopback` without. With ' +
-          'authenticators, a client that gives a user name or a password has to prove it; ' +
-          'without, it may give any name.',
+        'Who may connect without authenticating: clients on this machine (`loopback`), ' +
+          'everybody (`always`), or nobody (`never`). Others are refused with 0x87. Default: ' +
+          '`never` with authenticators, `loopback` without. With authenticators, a client that ' +
+          'sends a user name or password must authenticate; without, it may use any name.',
       ),
     sessionTakeover: z
       .enum(sessionTakeovers)
       .default(defaultConfig.auth.sessionTakeover)
       .describe(
-        'Who may connect with a client identifier that has a session: only the user who has it ' +
-          '(others are refused with 0x85, `connectsRefusedOwner`), or whoever may connect. ' +
-          'Sessions of clients that have not proved who they are are open to all.',
+        'Who may take over an existing session: only the user who owns it (others are refused ' +
+          'with 0x85, `connectsRefusedOwner`), or any client that may connect. Sessions of ' +
+          'anonymous clients are open to all.',
       ),
     clientIds: z
       .enum(['any', 'own'])
       .default(defaultConfig.auth.clientIds)
       .describe(
-        'Which client identifiers a client may take that has proved a user name: `any`, or its `own`: ' +
-          'the user name, and what begins with it and `/`. Others are refused with 0x87. So nobody ' +
-          'can take the place of another who is not there.',
+        'The client identifiers that an authenticated user may use: `any`, or only its `own`, ' +
+          'which are the user name and anything that starts with the user name and `/`. Others ' +
+          'are refused with 0x87, so nobody can take the identifier of an offline user.',
       ),
     timeoutMs: z
       .int()
       .min(100)
       .max(60_000)
       .default(defaultConfig.auth.timeoutMs)
-      .describe('Milliseconds that one authenticator may take; then it has failed.'),
+      .describe('Milliseconds after which an authenticator counts as failed.'),
     checksMax: z
       .int()
       .min(1)
       .max(64)
       .default(defaultConfig.auth.checksMax)
       .describe(
-        'Passwords that are checked at the same time; each check of argon2id takes its memory, ' +
-          '19 MiB by default.',
+        'Maximum concurrent password checks. Each argon2id check needs its own memory, 19 MiB ' +
+          'by default.',
       ),
     checksWaitingMax: z
       .int()
@@ -87,8 +86,9 @@ const auth = z
       .max(1_000_000)
       .default(defaultConfig.auth.checksWaitingMax)
       .describe(
-        'Clients that wait for that, each address having its turn. One more takes the place of one ' +
-          'whose address has more waiting; else it is refused with 0x89, server busy.',
+        'Maximum clients waiting for a password check; addresses take turns. At the limit, a ' +
+          'new client replaces one from an address with more waiting clients, or else is ' +
+          'refused with 0x89, server busy.',
       ),
   })
   .prefault({})
@@ -101,7 +101,7 @@ const acl = z
       .describe('File of rules, in TOML; see the guide to authorization. Read again on SIGHUP.'),
     mosquittoFile: file
       .optional()
-      .describe('Instead of `file`: an `acl_file` as Mosquitto has it.'),
+      .describe('Instead of `file`: an `acl_file` in Mosquitto’s format.'),
   })
   .prefault({})
   .describe(
@@ -109,25 +109,29 @@ const acl = z
   );
 
 const attribute: z.ZodType<AttributeConfig> = z.strictObject({
-  name: z.string().min(1).max(255).describe('As `site` or `preferred.language`.'),
+  name: z
+    .string()
+    .min(1)
+    .max(255)
+    .describe('The attribute’s name, such as `site` or `preferred.language`.'),
   from: z
     .enum(attributeOrigins)
     .optional()
     .describe(
-      'What it is taken from when a client connects: a user property of CONNECT, which access rules ' +
-        'do not go by; a part of its certificate’s subject; or what a token or a service says of the ' +
-        'client. If not given, only the HTTP API sets it.',
+      'The attribute’s source when a client connects: a user property of CONNECT (ignored ' +
+        'by access rules), a part of the certificate’s subject, or a value from a token or ' +
+        'service. If not given, only the HTTP API sets the attribute.',
     ),
   key: z
     .string()
     .min(1)
     .max(255)
     .optional()
-    .describe('What it is called there, as `OU` of a subject; `name` if not given.'),
+    .describe('The name in the source, such as `OU` of a subject. Default: `name`.'),
   indexed: z
     .boolean()
     .default(false)
-    .describe('Whether clients with a value are found without looking at all clients.'),
+    .describe('Indexes the attribute, so that a search by value need not scan all clients.'),
 });
 
 const log = z
@@ -135,14 +139,14 @@ const log = z
     level: z
       .enum(['debug', 'info', 'warn', 'error', 'silent'])
       .default(defaultConfig.log.level)
-      .describe('The least that is logged; `debug` has every connection and subscription.'),
+      .describe('The lowest level logged. `debug` logs every connection and subscription.'),
     format: z
       .enum(['pretty', 'json'])
       .default(defaultConfig.log.format)
       .describe('`pretty` is for people, `json` is one object a line.'),
   })
   .prefault({})
-  .describe('What is written to standard error.');
+  .describe('The log, written to standard error.');
 
 const delivery = z
   .strictObject({
@@ -150,17 +154,17 @@ const delivery = z
       .enum(sharedStrategyNames)
       .default(defaultConfig.delivery.sharedStrategy)
       .describe(
-        'Which member of a shared subscription gets a message: each in turn, whoever has the ' +
-          'fewest unacknowledged and waiting, the same for all messages of a publisher, or the ' +
-          'same for all messages of a topic.',
+        'Which member of a shared subscription gets a message: each in turn, the one with the ' +
+          'fewest unacknowledged and queued messages, one fixed member per publisher, or one ' +
+          'fixed member per topic.',
       ),
     queueFullPolicy: z
       .enum(queueFullPolicies)
       .default(defaultConfig.delivery.queueFullPolicy)
       .describe(
-        'What happens to a message with QoS 1 or 2 for a session whose queue is full: it is ' +
-          'dropped for that session, or the oldest one there is dropped for it, or its publisher ' +
-          'is refused with 0x97 (before 5.0: it waits for room) (`messagesDroppedQueueFull`).',
+        'What happens to a QoS 1 or 2 message when a session’s queue is full: the session ' +
+          'drops the new message, or drops its oldest, or the publisher is refused with 0x97 ' +
+          '(before 5.0 it waits for room). Counted in `messagesDroppedQueueFull`.',
       ),
     publishRatePolicy: z
       .enum(publishRatePolicies)
@@ -174,8 +178,8 @@ const delivery = z
       .boolean()
       .default(defaultConfig.delivery.checkPayloadFormat)
       .describe(
-        'Whether payloads that say they are UTF-8 are checked; those that are not go nowhere, ' +
-          'and their publisher is told 0x99 (`payloadsInvalid`).',
+        'Validates payloads that are marked as UTF-8. An invalid message is dropped and its ' +
+          'publisher gets 0x99 (`payloadsInvalid`).',
       ),
   })
   .prefault({})
@@ -189,51 +193,49 @@ const storage = z
       .max(pathLengthMax)
       .optional()
       .describe(
-        'Folder for what has to survive; made if it is not there, used by one server at a time. ' +
-          'Without it everything is kept in memory and ends with the server.',
+        'The folder for durable data. It is created if missing and used by one server at a ' +
+          'time. Without it, all data is in memory and is lost when the server stops.',
       ),
     ack: z
       .enum(ackLevels)
       .default(defaultConfig.storage.ack)
       .describe(
-        'What the acknowledgement of a message promises that a durable session is to get or that ' +
-          'is retained: with `disk` it is on the disk and survives a crash and a power cut; with ' +
-          '`memory` it is written as well, but the acknowledgement does not wait. Messages that ' +
-          'nothing durable is to get never wait. `quorum` needs a cluster, where `disk` means ' +
-          'the same: the message is on the disks of a majority of the log servers.',
+        'When a message that must be stored (for a durable session, or as retained) is ' +
+          'acknowledged. `disk`: once it is on disk, so it survives a crash and a power cut. ' +
+          '`memory`: without waiting for the write. Other messages never wait. `quorum` needs a ' +
+          'cluster, where `disk` means the same: the message is on the disks of a majority of ' +
+          'the log servers.',
       ),
     ackRules: z
       .array(
         z.strictObject({
           filter: z.string().min(1).max(65_535).describe('Topics that the rule is for.'),
-          ack: z.enum(ackLevels).describe('What acknowledgements promise there.'),
+          ack: z.enum(ackLevels).describe('The acknowledgement level for these topics.'),
         }),
       )
       .max(ackRulesMax)
       .default([])
-      .describe(
-        'Topics for which `ack` is another, whatever the listener; the first match counts.',
-      ),
+      .describe('Overrides `ack` by topic, on every listener. The first matching rule applies.'),
     bytesMax: z
       .int()
       .min(512 * 1024 ** 2)
       .max(Number.MAX_SAFE_INTEGER)
       .default(defaultConfig.storage.bytesMax)
       .describe(
-        'Bytes of messages that wait on the disk, for all sessions together; a message for many ' +
-          'counts once. On the disk it may take twice that. Beyond, and when the disk is full, ' +
-          'a message that would have to be stored is refused with 0x97 ' +
-          '(`messagesDroppedStorageFull`; a publisher before 5.0 waits), until there is room again.',
+        'Maximum bytes of messages queued on disk for all sessions; a message for several ' +
+          'sessions counts once. The files may take twice as much. At the limit, or on a full ' +
+          'disk, a message that must be stored is refused with 0x97 until there is room again ' +
+          '(`messagesDroppedStorageFull`; a publisher before 5.0 waits).',
       ),
     cacheBytesMax: z
       .int()
       .min(1024 ** 2)
       .max(Number.MAX_SAFE_INTEGER)
       .default(defaultConfig.storage.cacheBytesMax)
-      .describe('Memory for messages that were written or read last.'),
+      .describe('Bytes of cache for recently written or read messages.'),
   })
   .prefault({})
-  .describe('What survives the server, and what its acknowledgements promise.');
+  .describe('Durable storage and acknowledgement levels.');
 
 const ban: z.ZodType<BanRequest> = z.strictObject({
   kind: z.enum(banKinds).describe('What is banned.'),
@@ -247,8 +249,13 @@ const ban: z.ZodType<BanRequest> = z.strictObject({
     .min(1)
     .max(0xffffffff)
     .optional()
-    .describe('How long from the start of the server; for ever if not given.'),
-  reason: z.string().min(1).max(1024).optional().describe('For people; clients are not told.'),
+    .describe('Duration, counted from the start of the server. Default: permanent.'),
+  reason: z
+    .string()
+    .min(1)
+    .max(1024)
+    .optional()
+    .describe('A note for operators; not sent to clients.'),
 });
 
 const sys = z
@@ -259,8 +266,8 @@ const sys = z
       .max(86_400)
       .default(defaultConfig.sys.intervalSeconds)
       .describe(
-        'Seconds between two looks at what `$SYS/broker/…` says; what has changed is published ' +
-          'then, retained. 0: there are no such topics.',
+        'Seconds between updates of `$SYS/broker/…`. Changed values are published as retained ' +
+          'messages. 0 turns these topics off.',
       ),
     alarms: z
       .boolean()
@@ -270,7 +277,7 @@ const sys = z
       ),
   })
   .prefault({})
-  .describe('What the broker tells about itself by MQTT, under the names that Mosquitto has.');
+  .describe('Broker statistics over MQTT, under the same topics as in Mosquitto.');
 
 const telemetry = z
   .strictObject({
@@ -287,10 +294,10 @@ const telemetry = z
       .min(1)
       .max(255)
       .default(defaultConfig.telemetry.serviceName)
-      .describe('What the spans are of (`service.name`).'),
+      .describe('The `service.name` of the spans.'),
   })
   .prefault({})
-  .describe('The broker’s part of the traces that messages of clients carry (OpenTelemetry).');
+  .describe('OpenTelemetry spans for messages that carry a trace context.');
 
 const shutdown = z
   .strictObject({
@@ -308,13 +315,13 @@ const shutdown = z
       .max(referenceLengthMax)
       .optional()
       .describe(
-        'Where clients are to go when the server stops, as `broker2.example:1883`; several with ' +
-          'spaces between. Those of MQTT 5.0 are told so with 0x9C, use another server; without ' +
-          'it they are told 0x8B, server shutting down.',
+        'The server that clients should use when this one stops, such as ' +
+          '`broker2.example:1883`; separate several with spaces. MQTT 5.0 clients get it with ' +
+          '0x9C, use another server. If not given, they get 0x8B, server shutting down.',
       ),
   })
   .prefault({})
-  .describe('How a server says goodbye; how long that may take is `limits.closeGraceMs`.');
+  .describe('How the server shuts down. `limits.closeGraceMs` limits the time.');
 
 const featureEntries = Object.entries(defaultFeatures).map(([name, isOn]) => [
   name,
@@ -325,7 +332,7 @@ const features = z
   .strictObject(Object.fromEntries(featureEntries))
   .prefault({})
   .describe(
-    'What clients may use. What is off is declared in CONNACK.',
+    'The MQTT features that clients may use. CONNACK announces disabled features.',
   ) as unknown as z.ZodType<Features>;
 
 const limitEntries = Object.entries(limitRanges).map(([name, [min, max]]) => [
@@ -340,7 +347,7 @@ const limitEntries = Object.entries(limitRanges).map(([name, [min, max]]) => [
 const limits = z
   .strictObject(Object.fromEntries(limitEntries))
   .prefault({})
-  .describe('Bounds, and what happens at each.') as unknown as z.ZodType<Limits>;
+  .describe('Limits, and what happens when each is reached.') as unknown as z.ZodType<Limits>;
 
 export const configSchema: z.ZodType<Config> = z.strictObject({
   listeners: z
@@ -354,7 +361,7 @@ export const configSchema: z.ZodType<Config> = z.strictObject({
     .min(0)
     .max(bansMax)
     .default([])
-    .describe('Who is refused with 0x8A, before anybody is asked who they are.'),
+    .describe('Banned clients. They are refused with 0x8A before authentication.'),
   auth,
   authenticators: z
     .array(authenticator)
@@ -362,8 +369,8 @@ export const configSchema: z.ZodType<Config> = z.strictObject({
     .max(authenticatorsMax)
     .default([])
     .describe(
-      'How clients prove who they are. Each is asked in turn, and lets the client in, refuses it, ' +
-        'or leaves it to the next one. Whom nobody knows is refused with 0x86.',
+      'How clients authenticate. Authenticators are asked in order; each accepts the ' +
+        'client, refuses it, or passes it on. A client that none knows is refused with 0x86.',
     ),
   acl,
   attributes: z
@@ -371,7 +378,7 @@ export const configSchema: z.ZodType<Config> = z.strictObject({
     .min(0)
     .max(attributesMax)
     .default([])
-    .describe('What is known of clients besides their names, and kept with their sessions.'),
+    .describe('Client attributes, which are stored with the sessions.'),
   log,
   delivery,
   storage,
