@@ -1,3 +1,4 @@
+export { backupStore, repairStore, restoreStore } from './data/backup.ts';
 export {
   compactStore,
   DamageError,

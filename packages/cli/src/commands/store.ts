@@ -1,11 +1,14 @@
-/** `godwit store`: looks after the data directory of a broker that is stopped. */
+/** `godwit store`: looks after the data directory of a broker. */
 import { createReadStream } from 'node:fs';
 import {
+  backupStore,
   compactStore,
   DamageError,
   exportStore,
   importStore,
   inspectStore,
+  repairStore,
+  restoreStore,
   verifyStore,
 } from '@godwit/server/data';
 import { Command } from 'commander';
@@ -20,6 +23,7 @@ import { whenStopped } from '../store/when-stopped.ts';
 interface Values {
   readonly json?: boolean;
   readonly top: number;
+  readonly since?: string;
   readonly out?: string;
   readonly replace?: boolean;
 }
@@ -31,7 +35,7 @@ const archiveLineBytesMax = 500_000_000;
 export function storeCommand(): CliCommand {
   const parser = new Command('godwit store')
     .usage('<action> [options]')
-    .description('Looks after the data directory of a broker that is stopped.')
+    .description('Looks after the data directory of a broker. Only backup works while it runs.')
     .helpOption('--help', 'show this')
     .helpCommand(false);
   let run = async (): Promise<number> => ExitCode.failure;
@@ -69,7 +73,48 @@ export function storeCommand(): CliCommand {
     .action((folder, file, values) => {
       run = () => importFrom(folder, file, values);
     });
+  action('backup', 'Copies it consistently, even while the broker runs.')
+    .argument('<backup>', 'a new folder')
+    .option('--since <backup>', 'share unchanged files with this earlier backup')
+    .action((folder, target, values) => {
+      run = () => backup(folder, target, values);
+    });
+  action('restore', 'Makes it from a backup.')
+    .argument('<backup>', 'the folder that backup made')
+    .option('--replace', 'remove what the folder holds')
+    .action((folder, source, values) => {
+      run = () => restore(folder, source, values);
+    });
+  action('repair', 'Saves everything readable into a new folder; ends with 1 if anything is lost.')
+    .argument('<repaired>', 'a new folder')
+    .action((folder, target) => {
+      run = () => repair(folder, target);
+    });
   return { parser, run: () => whenStopped(run()) };
+}
+
+async function backup(folder: string, target: string, { since }: Values): Promise<number> {
+  const { copiedBytes, linkedBytes } = await backupStore(folder, target, since);
+  const shared =
+    since === undefined ? '' : `, ${linkedBytes.toLocaleString('en')} shared with ${since}`;
+  process.stdout.write(
+    `${target} is verified: ${copiedBytes.toLocaleString('en')} bytes copied${shared}\n`,
+  );
+  return ExitCode.success;
+}
+
+async function restore(folder: string, source: string, { replace }: Values): Promise<number> {
+  await restoreStore(folder, source, replace === true);
+  process.stdout.write(`restored ${folder} from ${source}\n`);
+  return ExitCode.success;
+}
+
+async function repair(folder: string, target: string): Promise<number> {
+  const { saved, lost } = await repairStore(folder, target);
+  for (const loss of lost) process.stdout.write(`lost: ${loss}\n`);
+  const counts = Object.entries(saved).map(([kind, count]) => `${kind} ${count}`);
+  process.stdout.write(`saved in ${target}: ${counts.join(', ') || 'nothing'}\n`);
+  return lost.length === 0 ? ExitCode.success : ExitCode.failure;
 }
 
 async function inspect(folder: string, { json, top }: Values): Promise<number> {

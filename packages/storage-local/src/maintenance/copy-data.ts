@@ -1,0 +1,76 @@
+/** Copies a data directory, even while its broker runs. It never writes to the source. */
+import { fstatSync } from 'node:fs';
+import { link, mkdir, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { decodeSegmentHeader, SEGMENT_HEADER_BYTES } from '../log/log-format.ts';
+import { damage, measureSegment } from '../log/segment-scan.ts';
+import { DataSnapshot, headerOf, readAt, type SnapshotFile } from './data-snapshot.ts';
+
+export interface CopiedData {
+  copiedBytes: number;
+  /** Bytes in files that are hard links into the earlier copy. */
+  linkedBytes: number;
+}
+
+/** @param earlier an earlier copy, whose unchanged files are linked instead of copied */
+export async function copyData(
+  source: string,
+  target: string,
+  earlier?: string,
+): Promise<CopiedData> {
+  const result = { copiedBytes: 0, linkedBytes: 0 };
+  const write = (name: string, bytes: Buffer): Promise<void> =>
+    writeFile(join(target, name), bytes, { mode: 0o600, flush: true });
+  await mkdir(target, { recursive: true, mode: 0o700 });
+  const snapshot = new DataSnapshot(source);
+  try {
+    snapshot.take();
+    for (const [name, file] of snapshot.files) {
+      if (earlier !== undefined && (await tryLink(file, join(earlier, name), join(target, name)))) {
+        result.linkedBytes += file.end;
+        continue;
+      }
+      // A read that overlaps a write can look like damage, so only a second failure counts.
+      const bytes = contentOf(file) ?? contentOf(file);
+      if (bytes === null)
+        throw damage(source, name, file.end, 'at or before it; see godwit store repair');
+      if (bytes.length > 0) await write(name, bytes);
+      result.copiedBytes += bytes.length;
+    }
+  } finally {
+    snapshot.close();
+  }
+  await write('godwit.json', await readFile(join(source, 'godwit.json')));
+  return result;
+}
+
+/** The file's bytes at the time of the snapshot; null if they are damaged. */
+function contentOf({ fd, header, end, isSealed }: SnapshotFile): Buffer | null {
+  const bytes = readAt(fd, 0, isSealed ? end : fstatSync(fd).size);
+  if (header === null) {
+    const body = bytes.subarray(SEGMENT_HEADER_BYTES);
+    const wasUnused = headerOf(fd) !== null || body.equals(Buffer.alloc(body.length));
+    return wasUnused ? Buffer.alloc(0) : null;
+  }
+  const found = measureSegment(bytes, header.salt, isSealed ? end : null);
+  return found.damaged && found.end <= end ? null : bytes.subarray(0, Math.min(end, found.end));
+}
+
+/** Links an earlier copy of a sealed file if it is whole. After any failure the caller copies. */
+async function tryLink(
+  { header, end, isSealed }: SnapshotFile,
+  from: string,
+  to: string,
+): Promise<boolean> {
+  if (!isSealed) return false;
+  try {
+    const bytes = await readFile(from);
+    if (!isDeepStrictEqual(decodeSegmentHeader(bytes), header)) return false;
+    if (measureSegment(bytes, header!.salt, end).damaged) return false;
+    await link(from, to);
+    return true;
+  } catch {
+    return false;
+  }
+}
