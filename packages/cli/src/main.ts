@@ -16,6 +16,10 @@ const commands: Readonly<Record<string, Entry>> = {
     summary: 'run a broker',
     load: async () => (await import('./commands/serve.ts')).serveCommand(),
   },
+  setup: {
+    summary: 'set up a broker with a user, TLS and a service',
+    load: async () => (await import('./commands/setup.ts')).setupCommand(),
+  },
   config: {
     summary: 'check a configuration, print it, compare it',
     load: async () => (await import('./commands/config.ts')).configCommand(),
@@ -57,7 +61,7 @@ const commands: Readonly<Record<string, Entry>> = {
     load: async () => (await import('./commands/flow.ts')).flowCommand(),
   },
   store: {
-    summary: 'inspect, verify, compact, export or import the data of a stopped broker',
+    summary: 'back up, restore, inspect or repair the data of a broker',
     load: async () => (await import('./commands/store.ts')).storeCommand(),
   },
   cluster: {
