@@ -31,6 +31,7 @@ import type {
 } from './options/broker-options.ts';
 import { checkListenerOptions, checkOptions } from './options/check-options.ts';
 import { publishArguments } from './options/publish-arguments.ts';
+import { DelayedMessages } from './publishing/delayed-messages.ts';
 import { LocalPublisher } from './publishing/local-publisher.ts';
 import { type PublishedDurably, publishDurably } from './publishing/publish-durably.ts';
 import type { Reader, Readers } from './reader/reader.ts';
@@ -63,6 +64,7 @@ export class Broker {
   readonly #context: BrokerParts;
   readonly #readers: ReaderTable;
   readonly #publisher: LocalPublisher;
+  readonly #delayed: DelayedMessages;
   readonly #connections: ConnectionTable;
   readonly #clients: ClientControl;
   readonly #lifecycle: Lifecycle;
@@ -89,7 +91,12 @@ export class Broker {
     this.#readers = new ReaderTable(context, options.readers ?? {});
     for (const ban of options.bans ?? []) context.admission.bans.add(ban);
     this.#publisher = new LocalPublisher(context);
-    const handlers = packetHandlers(context, will => this.#publisher.publishWill(will));
+    this.#delayed = new DelayedMessages(context);
+    const handlers = packetHandlers(
+      context,
+      will => this.#publisher.publishWill(will),
+      this.#delayed,
+    );
     this.#connections = new ConnectionTable(context, handlers, engine);
     this.#clients = new ClientControl(context, this.#connections.all);
     this.#lifecycle = new Lifecycle(context, this.#connections, this.#readers);
@@ -110,7 +117,13 @@ export class Broker {
    * no start. Rejects with `EngineError`.
    */
   start(): Promise<void> {
-    return this.#lifecycle.start(will => this.#publisher.publishWill(will));
+    const started = this.#lifecycle.start(will => this.#publisher.publishWill(will));
+    // The caller handles a failure.
+    started.then(
+      () => this.#delayed.start(),
+      () => {},
+    );
+    return started;
   }
 
   /**
@@ -331,6 +344,7 @@ export class Broker {
    * Resolves when all connections are closed and all data is stored. Close your listeners first.
    */
   close(options: CloseOptions = {}): Promise<void> {
+    this.#delayed.stop();
     return this.#lifecycle.close(options);
   }
 }

@@ -9,6 +9,7 @@ import { ConnectionTable } from './lifecycle/connection-table.ts';
 import type { Message } from './message/message.ts';
 import type { PublishRun } from './message/publish-run.ts';
 import { newContext } from './new-context.ts';
+import { DelayedMessages } from './publishing/delayed-messages.ts';
 import type { Receiver } from './routing/receiver.ts';
 import { Subscription } from './routing/subscription.ts';
 import type { Outlet } from './session/outlet.ts';
@@ -44,7 +45,7 @@ async function joined() {
   const parts = newContext({ clock, random: new SeededRandom(1) });
   const connections = new ConnectionTable(
     parts,
-    packetHandlers(parts, () => {}),
+    packetHandlers(parts, () => {}, new DelayedMessages(parts)),
     undefined,
   );
   const entrance = new Entrance({}, { ack: 'memory', access: {}, burstMs: 1000 }, clock);

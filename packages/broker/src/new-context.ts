@@ -27,6 +27,7 @@ import { Retained } from './retained/retained.ts';
 import { QueueGate } from './routing/queue-gate.ts';
 import { Router } from './routing/router.ts';
 import { sharedStrategy } from './routing/shared-strategy.ts';
+import type { TopicRules } from './routing/topic-rules.ts';
 import { QueueTotal } from './session/delivery.ts';
 import type { Session } from './session/session.ts';
 import { type SessionTakeover, sessionTakeovers } from './session/session-owner.ts';
@@ -63,6 +64,7 @@ export interface BrokerParts {
   readonly slabs: SlabPool;
   readonly turns: Turns;
   readonly router: Router;
+  readonly topicRules: TopicRules | null;
   readonly retained: Retained;
   readonly sessions: SessionTable;
   readonly attributes: AttributeTable<Session>;
@@ -124,6 +126,7 @@ export function newContext(options: BrokerOptions): BrokerParts {
       newStrategy,
       ackRules(options.ackRules ?? []),
     ),
+    topicRules: options.topics ?? null,
     retained: new Retained(limits, metrics, random.uint32()),
     sessions: new SessionTable(() => parts),
     attributes: new AttributeTable(options.indexedAttributes ?? []),

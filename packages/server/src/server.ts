@@ -177,6 +177,7 @@ export class Server {
     this.broker = new Broker({
       limits: config.limits,
       bans: config.bans,
+      topics: config.topics,
       indexedAttributes: config.attributes.filter(one => one.indexed).map(one => one.name),
       features: config.features,
       ...config.delivery,

@@ -1,16 +1,18 @@
 /** Dispatches each packet to its handler. Only this file knows all handlers. */
+
 import { decodePacket, PacketType, ProtocolError, ReasonCode } from '@godwit/protocol';
 import { Portions } from '@godwit/runtime';
 import type { Connection, PacketHandlers } from '../connection/connection.ts';
 import { Phase } from '../connection/phase.ts';
 import { hookClient } from '../hooks/hook-arguments.ts';
+import type { DelayedMessages } from '../publishing/delayed-messages.ts';
 import type { PendingWill } from '../session/will.ts';
 import { onAcknowledgement } from './acknowledgement.ts';
 import { type ConnectContext, ConnectHandler } from './connect.ts';
 import { onDisconnect } from './disconnect.ts';
 import { FastLane } from './fast-lane.ts';
 import { type PublishContext, PublishHandler } from './publish.ts';
-import { onSubscribe, onUnsubscribe, type SubscribeContext } from './subscribe.ts';
+import { autoSubscribe, onSubscribe, onUnsubscribe, type SubscribeContext } from './subscribe.ts';
 
 interface HandlerContext extends ConnectContext, PublishContext, SubscribeContext {}
 
@@ -23,19 +25,23 @@ const pingresp = new Uint8Array([PacketType.pingresp << 4, 0]);
 export function packetHandlers(
   context: HandlerContext,
   publishWill: (will: PendingWill) => void,
+  delayed: DelayedMessages,
 ): PacketHandlers {
   const lane = new FastLane(context);
   const departures = new Portions<Connection>(context.clock, endedAtOnce, one => one.terminate());
-  const publish = new PublishHandler(context, lane);
+  const publish = new PublishHandler(context, lane, delayed);
   const connect = new ConnectHandler(context, publishWill, session => publish.onResumed(session));
   return {
     onPublish: connection => publish.onPublish(connection),
     onPublishRefused: connection => publish.onRefused(connection),
     onPacket(connection) {
       lane.flush();
-      return connection.phase === Phase.connecting
-        ? connect.onConnecting(connection)
-        : onOpenPacket(context, connection, connect);
+      if (connection.phase !== Phase.connecting) return onOpenPacket(context, connection, connect);
+      const pending = connect.onConnecting(connection);
+      if (!context.topicRules?.subscribe) return pending;
+      return pending === undefined
+        ? autoSubscribe(context, connection)
+        : pending.then(() => autoSubscribe(context, connection));
     },
     onChunkEnd: () => lane.flush(),
     onLeft: connection => departures.add(connection),

@@ -19,8 +19,10 @@ import type { HookRunner } from '../hooks/hook-runner.ts';
 import type { PublishAnswer, Refusal } from '../hooks/hook-types.ts';
 import type { AsyncHooks } from '../hooks/hooks.ts';
 import { type Turns, Work } from '../load/turns.ts';
+import { encodeMessage } from '../message/encode-message.ts';
 import { Message } from '../message/message.ts';
 import { publishHeader } from '../message/publish-header.ts';
+import { type DelayedMessages, splitDelay } from '../publishing/delayed-messages.ts';
 import {
   type DistributeContext,
   distribute,
@@ -30,6 +32,7 @@ import {
 import type { RefusalCause } from '../refusals/causes.ts';
 import { causeOf } from '../refusals/causes.ts';
 import type { Route } from '../routing/route.ts';
+import { rewriteTopic, type TopicRules } from '../routing/topic-rules.ts';
 import type { Session } from '../session/session.ts';
 import { accountName } from '../session/session-owner.ts';
 import { storedInflightMax } from '../session/session-store.ts';
@@ -47,6 +50,7 @@ export interface PublishContext extends DistributeContext, LaneContext {
   readonly hooks: AsyncHooks;
   readonly hookRunner: HookRunner;
   readonly turns: Turns;
+  readonly topicRules: TopicRules | null;
 }
 
 /** The refusal for a hook that times out. */
@@ -71,8 +75,12 @@ export class PublishHandler {
   readonly #view: PublishView;
   /** For each session, the message that waits for the answer of `authorizePublish`. */
   readonly #undecided: WeakMap<Session, Message>;
+  readonly #delayed: DelayedMessages;
+  /** The delay in seconds of each connection's current message, if it has one. */
+  readonly #delays = new WeakMap<Connection, number>();
 
-  constructor(context: PublishContext, lane: FastLane) {
+  constructor(context: PublishContext, lane: FastLane, delayed: DelayedMessages) {
+    this.#delayed = delayed;
     this.#context = context;
     this.#lane = lane;
     this.#live = new Message('live');
@@ -93,7 +101,9 @@ export class PublishHandler {
     const propertyBytes = view.propertiesEnd - view.propertiesStart;
     if (propertyBytes > propertyBytesFew) this.#context.turns.addProperties(propertyBytes);
     const route = this.#route(connection, view);
+    const target = this.#context.topicRules === null ? route : this.#redirect(connection, route);
     if (
+      target === route &&
       (reader.header & flagBits) === 0 &&
       view.topicAlias === 0 &&
       !view.hasSubscriptionIdentifier &&
@@ -108,7 +118,19 @@ export class PublishHandler {
       return undefined;
     }
     this.#lane.flush();
-    return this.#general(connection, view, route);
+    return this.#general(connection, view, target);
+  }
+
+  /** Notes the delay in the topic, if any, and returns the route of the rewritten topic. */
+  #redirect(connection: Connection, route: Route): Route {
+    const rules = this.#context.topicRules!;
+    const [seconds, undelayed] = splitDelay(route.topic, rules.delayMaxSeconds);
+    if (seconds > 0) this.#delays.set(connection, seconds);
+    else this.#delays.delete(connection);
+    const topic = rewriteTopic(rules, undelayed);
+    if (topic === route.topic) return route;
+    const bytes = Buffer.from(topic);
+    return this.#checked(bytes, 0, bytes.length);
   }
 
   /** Whether a QoS 1 or 2 message may use the fast lane: it is new and cannot be refused. */
@@ -183,7 +205,7 @@ export class PublishHandler {
       return undefined;
     }
     if (this.#isAllowed(connection, route)) {
-      return this.#accept(connection, message, route, packetId);
+      return this.#acceptOrDelay(connection, message, route, packetId);
     }
     return this.#authorize(connection, message, route, packetId);
   }
@@ -293,12 +315,27 @@ export class PublishHandler {
   ): void | Promise<void> {
     if (refusal === null) {
       this.#context.router.refresh(route);
-      return this.#accept(connection, message, route, packetId);
+      return this.#acceptOrDelay(connection, message, route, packetId);
     }
     this.#context.metrics.publishesUnauthorized += 1;
     recordRefusal(connection, message, causeOf(refusal.reasonCode));
     this.#acknowledge(connection, message, packetId, refusal.reasonCode, refusal);
     return undefined;
+  }
+
+  #acceptOrDelay(
+    connection: Connection,
+    message: Message,
+    route: Route,
+    packetId: number,
+  ): void | Promise<void> {
+    const seconds = this.#context.topicRules === null ? undefined : this.#delays.get(connection);
+    if (seconds === undefined) return this.#accept(connection, message, route, packetId);
+    const waiting = this.#delayed.wrap(message, seconds);
+    const { accounts } = this.#context.retained;
+    waiting.account = accounts.of(accountName(connection.session!, connection.client));
+    const shelf = this.#checked(waiting.bytes, waiting.topicStart, waiting.topicEnd);
+    return this.#accept(connection, waiting, shelf, packetId);
   }
 
   /** Distributes an authorized message. A promise pauses the connection until there is room. */
@@ -391,6 +428,7 @@ export class PublishHandler {
     if (connection.phase !== Phase.open) return;
     if (message.qos === 2) connection.session!.inbound.received(2, packetId);
     this.#context.router.refresh(route);
+    this.#delayed.expect(route.topic);
     await this.#accept(connection, message, route, packetId);
   }
 
@@ -510,13 +548,16 @@ export class PublishHandler {
   }
 
   #message(connection: Connection, view: PublishView, route: Route): Message {
-    const message = this.#live;
+    let message = this.#live;
     if (view.topicAlias === 0) {
       const { reader, client, withProperties } = connection;
       message.setView(view, route.topic, client.clientId, reader.start, withProperties);
     } else {
       message.setWithoutAlias(view, route.topic, route.topicBytes, connection.client.clientId);
     }
+    // The packet's bytes still hold the topic from before a rewrite.
+    if (route !== connection.route)
+      message = encodeMessage(publishedMessage(message), message.publisher);
     if (view.messageExpiryAt >= 0) message.startExpiry(this.#context.clock.wallMs());
     if (view.retain) {
       const { accounts } = this.#context.retained;

@@ -26,8 +26,10 @@ import { type Turns, Work } from '../load/turns.ts';
 import type { Metrics } from '../metrics/metrics.ts';
 import { causeOf } from '../refusals/causes.ts';
 import type { Retained } from '../retained/retained.ts';
+import { delayedPrefix } from '../routing/reserved-topic.ts';
 import type { Router } from '../routing/router.ts';
 import type { Subscription, SubscriptionOptions } from '../routing/subscription.ts';
+import { autoSubscriptions, rewriteFilter, type TopicRules } from '../routing/topic-rules.ts';
 import type { Session } from '../session/session.ts';
 import type { Features } from '../settings/features.ts';
 import type { Limits } from '../settings/limits.ts';
@@ -43,6 +45,7 @@ export interface SubscribeContext {
   readonly hookRunner: HookRunner;
   readonly turns: Turns;
   readonly router: Router;
+  readonly topicRules: TopicRules | null;
   readonly retained: Retained;
   readonly durability: Durability | null;
 }
@@ -88,8 +91,41 @@ export function onSubscribe(
   return inParts(
     connection,
     subscriptions,
-    requests => handle(context, connection, requests, identifier, answers),
+    requests => handle(context, connection, rewritten(context, requests), identifier, answers),
     () => confirm(context, connection, packetId, answers),
+  );
+}
+
+function rewritten(
+  { topicRules }: SubscribeContext,
+  requests: readonly SubscriptionRequest[],
+): readonly SubscriptionRequest[] {
+  if (topicRules === null) return requests;
+  return requests.map(request => ({
+    ...request,
+    filter: rewriteFilter(topicRules, request.filter),
+  }));
+}
+
+/** Gives a client that has just connected the automatic subscriptions that its session lacks. */
+export function autoSubscribe(
+  context: SubscribeContext,
+  connection: Connection,
+): void | Promise<void> {
+  if (connection.phase !== Phase.open) return undefined;
+  const session = connection.session!;
+  const options = { noLocal: false, retainAsPublished: false, retainHandling: 0 } as const;
+  const missing = autoSubscriptions(context.topicRules!, connection.client)
+    .filter(({ filter }) => session.subscriptions.get(filter) === undefined)
+    .map(request => ({ ...request, ...options }));
+  const answers: Answers = { reasonCodes: [], granted: [] };
+  return inParts(
+    connection,
+    missing,
+    requests => handle(context, connection, requests, 0, answers),
+    () => {
+      for (const one of answers.granted) if (one !== null) sendRetained(context, session, one);
+    },
   );
 }
 
@@ -148,7 +184,11 @@ function unsubscribe(
   const { hooks, hookRunner, durability, turns } = context;
   turns.add(filters.length * Work.unsubscribe);
   const removals: Promise<void>[] = [];
-  const codes = filters.map(filter => {
+  const codes = filters.map(given => {
+    // A stored subscription may be older than the rewrite rule.
+    const filter = session.subscriptions.get(given)
+      ? given
+      : rewriteFilter(context.topicRules, given);
     if (parseTopicFilter(filter) === null) return invalidFilter(connection);
     const subscription = session.subscriptions.get(filter);
     if (subscription === undefined) return ReasonCode.noSubscriptionExisted;
@@ -183,6 +223,7 @@ function refusal(
 ): number | undefined {
   const parsed = parseTopicFilter(filter);
   if (parsed === null) return invalidFilter(connection);
+  if (parsed.filter.startsWith(delayedPrefix)) return ReasonCode.notAuthorized;
   const { limits, features, metrics } = context;
   if (parsed.share !== null && !features.sharedSubscriptions) {
     return ReasonCode.sharedSubscriptionsNotSupported;

@@ -1,4 +1,5 @@
 /** The options of the broker's constructor and methods. */
+
 import type { PublishProperties, QoS } from '@godwit/protocol';
 import type { Clock, Random } from '@godwit/runtime';
 import type { Engine } from '@godwit/storage';
@@ -8,6 +9,7 @@ import type { ConnectRefusal } from '../hooks/hook-types.ts';
 import type { AsyncHooks } from '../hooks/hooks.ts';
 import type { ReaderOptions } from '../reader/reader.ts';
 import type { SharedStrategyName } from '../routing/shared-strategy.ts';
+import type { TopicRules } from '../routing/topic-rules.ts';
 import type { SessionTakeover } from '../session/session-owner.ts';
 import type { AckLevel, AckRule } from '../settings/ack-level.ts';
 import type { Features } from '../settings/features.ts';
@@ -15,6 +17,8 @@ import type { Limits } from '../settings/limits.ts';
 import type { QueueFullPolicy } from '../settings/queue-full-policy.ts';
 
 export interface BrokerOptions {
+  /** Topic rewriting, automatic subscriptions and delayed publishing. Default: none. */
+  readonly topics?: TopicRules | undefined;
   readonly limits?: Partial<Limits>;
   /** Optional MQTT features. All are on by default. */
   readonly features?: Partial<Features>;

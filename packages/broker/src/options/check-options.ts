@@ -1,6 +1,8 @@
 /** Refuses unknown option names, and says which name was probably meant. */
+
 import { isThenable, nearest } from '@godwit/runtime';
 import { checkHooks, hookMeantBy, misspelled } from '../hooks/check-hooks.ts';
+import { topicRuleFaults } from '../routing/topic-rules.ts';
 import { defaultFeatures } from '../settings/features.ts';
 import { limitRanges } from '../settings/limits.ts';
 import type { BrokerOptions } from './broker-options.ts';
@@ -17,6 +19,7 @@ const optionNames = Object.keys({
   engine: true,
   readers: true,
   bans: true,
+  topics: true,
   ack: true,
   ackRules: true,
   willGraceMs: true,
@@ -46,6 +49,9 @@ export function checkOptions(options: BrokerOptions): void {
   refuseUnknown(options, optionNames, 'option', optionMeantBy);
   refuseUnknown(options.limits ?? {}, limitNames, 'limit');
   refuseUnknown(options.features ?? {}, featureNames, 'feature');
+  refuseUnknown(options.topics ?? {}, ['rewrite', 'subscribe', 'delayMaxSeconds'], 'topic');
+  const [fault] = topicRuleFaults(options.topics ?? {}, options.features?.retain);
+  if (fault !== undefined) throw new RangeError(`topics.${fault.join(': ')}`);
   if (options.hooks !== undefined) checkHooks(options.hooks);
   if (isThenable(options.engine))
     throw new RangeError('engine: is a promise; did you forget await?');

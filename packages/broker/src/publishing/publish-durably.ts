@@ -8,7 +8,7 @@ import type { Features } from '../settings/features.ts';
 import type { Limits } from '../settings/limits.ts';
 import { type DistributeContext, distribute, needsStorage, unstored } from './distribute.ts';
 
-interface DurablePublishContext extends DistributeContext {
+export interface DurablePublishContext extends DistributeContext {
   readonly limits: Limits;
   readonly features: Features;
   readonly hooks: AsyncHooks;

@@ -1,5 +1,6 @@
 /** Validates the configuration against its schema, and reports where each error is. */
 
+import { topicRuleFaults } from '@godwit/broker';
 import { nearest } from '@godwit/runtime';
 import type { z } from 'zod';
 import { adminFaults } from './admin-rules.ts';
@@ -25,6 +26,12 @@ export async function checkConfig(layers: Layers): Promise<Config> {
   if (success) {
     faults.push(...listenerIssues(data, layers), ...securityIssues(data, layers));
     faults.push(...clusterIssues(data, layers));
+    for (const [key, message] of topicRuleFaults(data.topics ?? {}, data.features.retain)) {
+      faults.push({
+        place: layers.placeOf(['topics', ...key.split('.')]),
+        message: `topics.${key} ${message}`,
+      });
+    }
     faults.push(...banIssues(data, layers));
     faults.push(...adminIssues(data, layers));
     if (data.flows !== undefined || data.remotes !== undefined) {

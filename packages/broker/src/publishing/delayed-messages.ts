@@ -1,0 +1,162 @@
+/**
+ * Publishes messages after a delay. Each waits as a retained message on a private topic,
+ * `$godwit-delayed/DUE_SECOND/ID`, so it is stored, limited and replicated like any other. That
+ * message's payload is a line of JSON (a `Header`), followed by the original payload.
+ */
+import { ProtocolError, ReasonCode } from '@godwit/protocol';
+import type { Timer } from '@godwit/runtime';
+import { publishedMessage } from '../hooks/hook-arguments.ts';
+import { encodeMessage, type MessageInit } from '../message/encode-message.ts';
+import type { Message } from '../message/message.ts';
+import type { RefusalLog } from '../refusals/refusal-log.ts';
+import { delayedPrefix } from '../routing/reserved-topic.ts';
+import { type DurablePublishContext, publishDurably } from './publish-durably.ts';
+
+interface DelayContext extends DurablePublishContext {
+  readonly refusals: RefusalLog;
+}
+
+interface Header {
+  readonly topic: string;
+  readonly retain: boolean;
+  readonly messageExpiryInterval: number | undefined;
+}
+
+const publishedAtOnce = 256;
+
+/** Splits `$delayed/SECONDS/topic`. Any other topic has the delay 0. @throws ProtocolError */
+export function splitDelay(topic: string, maxSeconds = 0): [seconds: number, topic: string] {
+  if (maxSeconds === 0 || !topic.startsWith('$delayed/')) return [0, topic];
+  const match = /^\$delayed\/(\d+)\/(.+)$/s.exec(topic);
+  if (match !== null && Number(match[1]) <= maxSeconds) return [Number(match[1]), match[2]];
+  throw new ProtocolError(
+    ReasonCode.topicNameInvalid,
+    `expected $delayed/SECONDS/topic with at most ${maxSeconds} seconds`,
+  );
+}
+
+export class DelayedMessages {
+  readonly #context: DelayContext;
+  /** The seconds of wall time in which a message is due. */
+  readonly #seconds = new Set<number>();
+  #lastId = 0;
+  #timer: Timer | null = null;
+  #isStopped = false;
+
+  constructor(context: DelayContext) {
+    this.#context = context;
+  }
+
+  /** Schedules the messages of earlier runs. */
+  start(): void {
+    const { retained, clock } = this.#context;
+    for (const message of retained.match(`${delayedPrefix}+/+`, clock)) {
+      if (message) this.expect(message.topic);
+    }
+  }
+
+  /** Schedules the message that is or will be retained on `topic`, if it is a delayed one. */
+  expect(topic: string): void {
+    if (!topic.startsWith(delayedPrefix)) return;
+    this.#seconds.add(Number(topic.split('/')[1]));
+    this.#schedule();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  /** Returns the retained message that the caller must publish in place of `message`. */
+  wrap(message: Message, delaySeconds: number): Message {
+    const { topic, retain, qos, payload, properties: all = {} } = publishedMessage(message);
+    const { messageExpiryInterval, ...properties } = all;
+    const header: Header = { topic, retain, messageExpiryInterval };
+    const nowMs = this.#context.clock.wallMs();
+    const second = Math.ceil(nowMs / 1000) + delaySeconds;
+    this.#lastId = Math.max(this.#lastId + 1, Math.floor(nowMs) * 1000);
+    this.#seconds.add(second);
+    this.#schedule();
+    return encodeMessage(
+      {
+        topic: `${delayedPrefix}${second}/${`${this.#lastId}`.padStart(16, '0')}`,
+        payload: Buffer.concat([Buffer.from(`${JSON.stringify(header)}\n`), payload]),
+        qos,
+        retain: true,
+        properties,
+      },
+      message.publisher,
+    );
+  }
+
+  #schedule(): void {
+    if (this.#timer !== null || this.#isStopped || this.#seconds.size === 0) return;
+    const { clock, hookRunner } = this.#context;
+    this.#timer = clock.after(1000 - (Math.floor(clock.wallMs()) % 1000), () => {
+      void this.#publishDue()
+        .catch(error => hookRunner.failed('publishing a delayed message', null, error))
+        .then(() => {
+          this.#timer = null;
+          this.#schedule();
+        });
+    });
+  }
+
+  async #publishDue(): Promise<void> {
+    const { retained, clock, hookRunner } = this.#context;
+    const now = clock.wallMs() / 1000;
+    for (const second of [...this.#seconds].filter(due => due <= now).sort((a, b) => a - b)) {
+      const found = Array.from(
+        retained.match(`${delayedPrefix}${second}/+`, clock),
+        message => message?.topic ?? [],
+      );
+      const keys = found.flat().sort();
+      if (keys.length === 0) this.#seconds.delete(second);
+      for (let at = 0; at < keys.length; at += publishedAtOnce) {
+        if (this.#isStopped || hookRunner.isStopped) return;
+        await Promise.all(keys.slice(at, at + publishedAtOnce).map(key => this.#publish(key)));
+        await new Promise<void>(resolve => clock.defer(resolve));
+      }
+    }
+  }
+
+  /** A message that finds no room stays, and is tried again a second later. */
+  async #publish(key: string): Promise<void> {
+    const context = this.#context;
+    const waiting = context.retained.get(key);
+    // A message that cannot be removed would be published again and again.
+    if (waiting === undefined || context.durability?.isFull || !context.features.retain) return;
+    const client = { clientId: waiting.publisher };
+    const message = unwrap(waiting);
+    const removal: MessageInit = { topic: key, payload: new Uint8Array(0), qos: 1, retain: true };
+    const { fault } = await publishDurably(
+      context,
+      message === null ? [removal] : [message, removal],
+    );
+    if (fault === null || this.#isStopped) return;
+    context.refusals.note(client, { topic: message?.topic ?? key, detail: fault });
+    context.refusals.add('publish', 'quota', client, message?.topic ?? key);
+    await publishDurably(context, [removal]);
+  }
+}
+
+/** @returns null for a message that `wrap` did not make */
+function unwrap(waiting: Message): MessageInit | null {
+  const { qos, payload, properties } = publishedMessage(waiting);
+  const end = payload.indexOf(0x0a);
+  try {
+    const { topic, retain, ...expiry } = JSON.parse(
+      Buffer.from(payload.subarray(0, end)).toString(),
+    ) as Header;
+    if (typeof topic !== 'string') return null;
+    return {
+      topic,
+      retain,
+      qos,
+      payload: payload.subarray(end + 1),
+      properties: { ...properties, ...expiry },
+    };
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,102 @@
+/** Optional rules about topics: rewriting, automatic subscriptions and delayed publishing. */
+import { isValidTopicName, parseTopicFilter, type QoS, topicMatchesFilter } from '@godwit/protocol';
+
+export interface TopicRewrite {
+  /** A topic filter. */
+  readonly from: string;
+  /** The new topic. `{1}`, `{2}` and so on stand for the levels that the wildcards matched. */
+  readonly to: string;
+}
+
+export interface AutoSubscription {
+  /** May contain `{clientId}` and `{username}`. */
+  readonly filter: string;
+  /** Default: 0. */
+  readonly qos?: number | undefined;
+}
+
+export interface TopicRules {
+  /** Applies to the topics that clients publish and subscribe to. The first match wins. */
+  readonly rewrite?: readonly TopicRewrite[] | undefined;
+  /** Subscriptions that each client gets when it connects. */
+  readonly subscribe?: readonly AutoSubscription[] | undefined;
+  /** Enables `$delayed/SECONDS/topic` up to this delay. */
+  readonly delayMaxSeconds?: number | undefined;
+}
+
+const isWildcard = (level: string): boolean => level === '+' || level === '#';
+const capture = /\{(\d+)\}/g;
+const clientField = /\{(clientId|username)\}/g;
+
+/** Lists the mistakes in `rules`, each with its key, such as `rewrite.0.to`. */
+export function* topicRuleFaults(
+  { rewrite = [], subscribe = [], delayMaxSeconds }: TopicRules,
+  mayRetain = true,
+): Generator<[key: string, message: string]> {
+  if (delayMaxSeconds && !mayRetain) yield ['delayMaxSeconds', 'needs features.retain'];
+  for (const [at, { from, to }] of rewrite.entries()) {
+    const wildcards = from.split('/').filter(isWildcard).length;
+    if (parseTopicFilter(from)?.share !== null)
+      yield [`rewrite.${at}.from`, 'must be a topic filter without $share'];
+    if (!isValidTopicName(to))
+      yield [`rewrite.${at}.to`, 'must be a topic; write {1} for the first wildcard'];
+    for (const [text, number] of to.matchAll(/\{(\w+)\}/g)) {
+      if (!(Number(number) >= 1 && Number(number) <= wildcards))
+        yield [`rewrite.${at}.to`, `has ${text}, but "from" has no such wildcard`];
+    }
+  }
+  for (const [at, { filter, qos = 0 }] of subscribe.entries()) {
+    if (
+      parseTopicFilter(filter) === null ||
+      /\$\{/.test(filter) ||
+      /[{}]/.test(filter.replace(clientField, ''))
+    ) {
+      yield [
+        `subscribe.${at}.filter`,
+        'must be a topic filter, which may have {clientId} and {username}',
+      ];
+    }
+    if (![0, 1, 2].includes(qos)) yield [`subscribe.${at}.qos`, 'must be 0, 1 or 2'];
+  }
+}
+
+/** Applies the first matching rule to a topic. */
+export function rewriteTopic({ rewrite }: TopicRules, topic: string): string {
+  const rule = rewrite?.find(({ from }) => topicMatchesFilter(topic, from));
+  if (rule === undefined) return topic;
+  const levels = topic.split('/');
+  const pattern = rule.from.split('/');
+  // The `#` of a subscription covers more than a `+` of the rule.
+  if (levels.at(-1) === '#' && pattern[levels.length - 1] === '+') return topic;
+  const matched = pattern.flatMap((level, at) => {
+    if (level === '#') return levels.slice(at).join('/');
+    return level === '+' ? levels[at] : [];
+  });
+  // `a/#` also matches `a`, which must not gain an empty level.
+  const to = levels.length < pattern.length ? rule.to.replace(`/{${matched.length}}`, '') : rule.to;
+  return to.replace(capture, (_, number) => matched[number - 1]);
+}
+
+/** Rewrites a filter like a topic. It stays unchanged if the result would be invalid. */
+export function rewriteFilter(rules: TopicRules | null, filter: string): string {
+  const parsed = rules?.rewrite && parseTopicFilter(filter);
+  if (!parsed) return filter;
+  const rewritten = filter.slice(0, -parsed.filter.length) + rewriteTopic(rules, parsed.filter);
+  return parseTopicFilter(rewritten)?.share === parsed.share ? rewritten : filter;
+}
+
+/** A client's automatic subscriptions. A name that could widen a filter gets no subscription. */
+export function autoSubscriptions(
+  { subscribe = [] }: TopicRules,
+  client: { clientId: string; username: string | undefined },
+): { filter: string; qos: QoS }[] {
+  return subscribe.flatMap(({ filter: template, qos = 0 }) => {
+    let isSafe = true;
+    const filter = template.replace(clientField, (_, field: keyof typeof client) => {
+      const name = client[field] ?? '';
+      if (/^$|^\$|[/+#]/.test(name)) isSafe = false;
+      return name;
+    });
+    return isSafe ? { filter, qos: qos as QoS } : [];
+  });
+}

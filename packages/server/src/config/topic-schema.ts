@@ -1,0 +1,49 @@
+/** The schema of `[topics]`. */
+import type { TopicRules } from '@godwit/broker';
+import { z } from 'zod';
+
+const rulesMax = 64;
+const topic = z.string().min(1).max(65_535);
+
+export const topics: z.ZodType<TopicRules | undefined> = z
+  .strictObject({
+    delayMaxSeconds: z
+      .int()
+      .min(1)
+      .max(4_294_967)
+      .optional()
+      .describe('Enables `$delayed/SECONDS/topic` up to this delay.'),
+    rewrite: z
+      .array(
+        z.strictObject({
+          from: topic.describe('A topic filter.'),
+          to: topic.describe('The new topic; `{1}` stands for the match of the first wildcard.'),
+        }),
+      )
+      .min(0)
+      .max(rulesMax)
+      .optional()
+      .describe('Rewrites the topics that clients publish and subscribe to. The first match wins.'),
+    subscribe: z
+      .array(
+        z.strictObject({
+          filter: topic.describe(
+            'A topic filter, which may contain `{clientId}` and `{username}`.',
+          ),
+          qos: z
+            .int()
+            .min(0)
+            .max(2)
+            .optional()
+            .describe('The QoS of the subscription; 0 if not given.'),
+        }),
+      )
+      .min(0)
+      .max(rulesMax)
+      .optional()
+      .describe('Subscriptions that each client gets when it connects.'),
+  })
+  .optional()
+  .describe(
+    'Delayed publishing, topic rewriting and automatic subscriptions. All are off by default.',
+  );
