@@ -25,9 +25,8 @@ async function firstLine(): Promise<string> {
 
 /** Reads a line from the terminal without echo. */
 async function typed(prompt: string): Promise<string> {
+  const reader = createInterface({ input: process.stdin, terminal: true });
   process.stderr.write(prompt);
-  const silent = { write: () => true } as unknown as NodeJS.WritableStream;
-  const reader = createInterface({ input: process.stdin, output: silent, terminal: true });
   const answer = Promise.withResolvers<string>();
   reader.once('line', answer.resolve);
   reader.once('SIGINT', () => reader.close());
