@@ -1,6 +1,8 @@
 /** Configurations written as TOML: one in use, and one of all keys with what they mean. */
+
 import { stringify } from 'smol-toml';
 import type { Config } from './config.ts';
+import { defaultConfig } from './config.ts';
 import { brokerFieldTexts } from './field-texts.ts';
 import { expectation, rootNode, type SchemaNode, sectionOf } from './schema-node.ts';
 import { shownConfig } from './shown-config.ts';
@@ -20,9 +22,9 @@ export function referenceToml(): string {
     const keys = section.keys.map(([key, child]) =>
       entry(key, child, child.description ?? texts.get(key) ?? ''),
     );
-    // A table with required keys must not stand there empty.
+    // A table with required keys, or one that is off by default, must not stand there empty.
     const heading =
-      node.properties === undefined || 'required' in node
+      node.properties === undefined || 'required' in node || !(name in defaultConfig)
         ? `# ${section.heading}`
         : section.heading;
     return `${comment(node.description ?? '')}${heading}\n\n${keys.join('\n')}`;

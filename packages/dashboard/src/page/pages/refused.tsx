@@ -51,7 +51,7 @@ export function Refused() {
         <input
           type="search"
           aria-label="Search refusals"
-          placeholder="Client, user, address or topic"
+          placeholder="Search"
           onInput={event => {
             search.value = event.currentTarget.value;
           }}
@@ -77,7 +77,7 @@ export function LatestRefusals() {
   const rows = useRefusals(3).data?.items ?? [];
   if (rows.length === 0) return null;
   return (
-    <section>
+    <section style={{ marginBottom: '2rem' }}>
       <div class="section-head">
         <h2>Latest refusals</h2>
         <a href={linkTo('/refused')}>Show all</a>
