@@ -103,6 +103,7 @@ export type {
 export { type RefusalEntry, type RefusalLog, refusalKinds } from './refusals/refusal-log.ts';
 export { isReserved } from './routing/reserved-topic.ts';
 export { type SharedStrategyName, sharedStrategyNames } from './routing/shared-strategy.ts';
+export { type TopicRules, topicRuleFaults } from './routing/topic-rules.ts';
 export { type SessionTakeover, sessionTakeovers } from './session/session-owner.ts';
 export { type AckLevel, type AckRule, ackLevels } from './settings/ack-level.ts';
 export {

@@ -5,6 +5,7 @@ export { LocalEngine, type LocalEngineOptions } from './local-engine.ts';
 export { defaultLocalLimits, type LocalLimits } from './local-limits.ts';
 export type { LocalStats } from './local-stats.ts';
 export { type Compacted, compactData } from './maintenance/compact-data.ts';
+export { type CopiedData, copyData } from './maintenance/copy-data.ts';
 export {
   type DataReport,
   type ItemCount,
@@ -12,5 +13,6 @@ export {
   type LogReport,
   verifyData,
 } from './maintenance/inspect-data.ts';
+export { salvageData } from './maintenance/salvage-data.ts';
 export type { DataProblem, ScannedSegment } from './maintenance/scan-data.ts';
 export { openEngine } from './open-engine.ts';

@@ -4,7 +4,7 @@
  */
 
 import type { CertificateName, SubjectFormat } from '@godwit/auth';
-import type { ClientLimitRule } from '@godwit/broker';
+import type { ClientLimitRule, TopicRules } from '@godwit/broker';
 import {
   type AckLevel,
   type AckRule,
@@ -227,6 +227,7 @@ export interface Config extends FlowsSettings {
   readonly shutdown: ShutdownConfig;
   readonly features: Features;
   readonly limits: Limits;
+  readonly topics?: TopicRules | undefined;
   readonly clientLimits?: readonly ClientLimitRule[] | undefined;
 }
 

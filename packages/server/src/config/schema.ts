@@ -28,6 +28,7 @@ import {
 } from './config.ts';
 import { flows, remotes } from './flow-schema.ts';
 import { listener } from './listener-schema.ts';
+import { topics } from './topic-schema.ts';
 
 const listenersMax = 64;
 const ackRulesMax = 1024;
@@ -392,4 +393,5 @@ export const configSchema: z.ZodType<Config> = z.strictObject({
   features,
   limits,
   clientLimits,
+  topics,
 });
