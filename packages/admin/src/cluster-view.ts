@@ -1,4 +1,5 @@
 /** A cluster as one of its nodes sees it; the API reference describes the fields. */
+import type { DrainOptions } from '@godwit/broker';
 
 export interface ClusterNodeStatus {
   readonly name: string;
@@ -32,7 +33,21 @@ export interface ClusterStatus {
   readonly problems: readonly string[];
 }
 
+/** The changes that the active node can make. `RangeError` stands for a wrong argument. */
+export interface ClusterControl {
+  /** Name of the active node. */
+  readonly node: string;
+  drain(node: string, options: DrainOptions): Promise<void>;
+  undrain(node: string): Promise<void>;
+  spread(rate: number, notify?: boolean): void;
+  forget(node: string): Promise<void>;
+  /** Resolves with the newest allowed data format, before and after the call. */
+  upgrade(): Promise<{ before: number; after: number }>;
+}
+
 export interface ClusterView {
+  /** Absent on a door. */
+  readonly control?: ClusterControl;
   status(): ClusterStatus;
   /** The node's counters and gauges, by name. */
   stats(): Readonly<Record<string, number>>;

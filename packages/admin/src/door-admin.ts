@@ -21,6 +21,7 @@ interface DoorAdminOptions extends AdminAccess {
   readonly clock: Clock;
   readonly cluster: ClusterView;
   readonly isReady: () => boolean;
+  readonly isDraining: () => boolean;
 }
 
 export class DoorAdmin extends StreamServer {
@@ -41,12 +42,13 @@ export class DoorAdmin extends StreamServer {
   }
 }
 
-function httpServer({ cluster, isReady }: DoorAdminOptions, access: Access): Server {
+function httpServer({ cluster, isReady, isDraining }: DoorAdminOptions, access: Access): Server {
   const app = new Hono<{ Bindings: HttpBindings }>();
   app.get('/livez', call => call.text('alive\n'));
-  app.get('/readyz', call =>
-    isReady() ? call.text('ready\n') : call.text(`not ready: ${noHome}\n`, 503),
-  );
+  app.get('/readyz', call => {
+    if (isDraining()) return call.text('not ready: draining\n', 503);
+    return isReady() ? call.text('ready\n') : call.text(`not ready: ${noHome}\n`, 503);
+  });
   app.get('/metrics', call => {
     access.admit(call.env.incoming, 'metrics');
     const text = measuredStats(cluster.stats()).map(metricText).join('');
@@ -60,7 +62,12 @@ function httpServer({ cluster, isReady }: DoorAdminOptions, access: Access): Ser
   app.onError(error =>
     (error instanceof Problem ? error : new Problem(500, error.message)).response(),
   );
-  const server = createAdaptorServer({ fetch: app.fetch, overrideGlobalObjects: false }) as Server;
+  const server = createAdaptorServer({
+    fetch: app.fetch,
+    // HAProxy's health check sends no Host header by default.
+    hostname: 'localhost',
+    overrideGlobalObjects: false,
+  }) as Server;
   // The next request of this client may be one for the home.
   server.prependListener('request', (_, response) => response.setHeader('connection', 'close'));
   boundConnections(server, connectionsMax);

@@ -13,6 +13,8 @@ import { damage } from './log/segment-scan.ts';
 export const DATA_FORMAT = 2;
 /** The newest format. It adds streams and arrival times; data gets it with its first flow. */
 export const STREAMS_FORMAT = 3;
+/** The highest format that this program reads and writes. */
+export const NEWEST_FORMAT: number = Math.max(DATA_FORMAT, STREAMS_FORMAT);
 
 const SUPERBLOCK = 'godwit.json';
 
@@ -57,7 +59,8 @@ export class DataDirectory {
   useFormat(format: number): Promise<void> {
     const upgraded = this.#upgrade.then(async () => {
       if (format <= this.#format) return;
-      if (format > STREAMS_FORMAT) throw new EngineError('version', `format ${format} is unknown`);
+      if (format > NEWEST_FORMAT) throw new EngineError('version', `format ${format} is unknown`);
+      this.disk.checkFormat?.(format);
       await writeSuperblock(this.disk, format).catch(error => {
         throw diskFailure(error);
       });

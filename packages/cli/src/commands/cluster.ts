@@ -1,9 +1,11 @@
 /** `godwit cluster`: tries out, sets up and inspects a cluster. */
+
 import type { ClusterStatus } from '@godwit/admin';
 import type { ClusterConfig } from '@godwit/server/cluster';
 import { Command } from 'commander';
 import { integer } from '../arguments/numbers.ts';
 import type { CliCommand } from '../cli-command.ts';
+import { addChanges, withAccess } from '../cluster/running-cluster.ts';
 import { statusText } from '../cluster/status-text.ts';
 import { type AdminAccess, AdminClient } from '../ctl/admin-client.ts';
 import { ExitCode } from '../exit-code.ts';
@@ -38,10 +40,7 @@ export function clusterCommand(): CliCommand {
     .action(values => {
       run = async () => (await import('../cluster/try-cluster.ts')).tryCluster(values);
     });
-  action('status', 'Shows nodes and log servers; exits with 1 if there is a problem.')
-    .option('--url <url>', 'admin listener of any node', 'http://127.0.0.1:9090')
-    .option('--token-file <file>', 'file with a token for it')
-    .option('--user <name>', 'sign in instead; asks for the password')
+  withAccess(action('status', 'Shows nodes and log servers; exits with 1 if there is a problem.'))
     .option('--json', 'print JSON')
     .action(values => {
       run = () => status(values);
@@ -53,13 +52,23 @@ export function clusterCommand(): CliCommand {
     .action(values => {
       run = () => nats(values);
     });
-  action('adopt', 'Brings the data of a stopped broker into the cluster.')
+  action('adopt', 'Brings a backup, or the data of a stopped broker, into the cluster.')
+    .alias('restore')
     .argument('<folder>', 'the data directory; it is only read')
     .requiredOption(...config)
     .option('--replace', 'discard the data that the cluster has')
     .action((folder, values) => {
       run = () => whenStopped(adopt(folder, values));
     });
+  action('backup', 'Saves the data of the running cluster.')
+    .argument('<folder>', 'a folder that does not exist yet')
+    .requiredOption(...config)
+    .action((folder, values) => {
+      run = () => backup(folder, values);
+    });
+  addChanges(parser, chosen => {
+    run = chosen;
+  });
   return { parser, run: () => run() };
 }
 
@@ -88,6 +97,14 @@ async function adopt(folder: string, { config, replace = false }: Values): Promi
   process.stdout.write(
     `the cluster "${cluster.name}" has the data of ${folder} (${bytes} bytes)\n`,
   );
+  return ExitCode.success;
+}
+
+async function backup(folder: string, { config }: Values): Promise<number> {
+  const { backUpData } = await import('@godwit/server/cluster');
+  const cluster = await clusterOf(config);
+  await backUpData(cluster, folder);
+  process.stdout.write(`${folder} has a verified backup of the cluster "${cluster.name}"\n`);
   return ExitCode.success;
 }
 

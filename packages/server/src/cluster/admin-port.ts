@@ -26,6 +26,7 @@ export async function openAdminPort(config: AdminConfig, parts: NodeParts): Prom
   const own = new DoorAdmin({
     ...adminAccess(config, door.front),
     clock,
+    isDraining: () => door.isDraining,
     isReady: () => door.route !== null,
     cluster: { ...view, stats: () => ({ ...door.front.metrics, ...view.stats() }) },
   });

@@ -73,6 +73,7 @@ export class ClusterNode {
     const onAnnouncement = (text: string): void => peers.receive(text);
     const context: NodeContext = {
       cluster,
+      instance: peers.instance,
       clock,
       log,
       logs: new NatsLogs({ ...cluster, tls: pemFiles(cluster), clock, onAnnouncement }),

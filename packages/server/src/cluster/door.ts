@@ -2,7 +2,9 @@
  * A node's client ports. It passes each connection to the home, here or on another node. Without a
  * home, clients wait; then the ports close, since many balancers only test whether a port is open.
  */
+
 import type { Timer } from '@godwit/runtime';
+import type { NodeDrain } from '@godwit/storage-local/replicated';
 import type { ByteStream } from '@godwit/transport';
 import type { ListenerConfig } from '../config/config.ts';
 import { FrontEnd } from '../front-end.ts';
@@ -15,8 +17,11 @@ const closePortsMs = 8_000;
 /** The way to the home. */
 export interface HomeRoute {
   readonly isLocal: boolean;
-  /** @param listener its settings as JSON; listeners with equal settings share their limits */
-  serve(stream: ByteStream, listener: string, messageBytesMax?: number): void;
+  /**
+   * @param listener its settings as JSON; listeners with equal settings share their limits
+   * @param node the node that accepted the connection; by default this one
+   */
+  serve(stream: ByteStream, listener: string, messageBytesMax?: number, node?: string): void;
   /** @param port the admin port at which the connection arrived */
   administer(stream: ByteStream, port: number): void;
 }
@@ -30,6 +35,7 @@ export class Door {
   #remote: HomeRoute | null = null;
   #closingPorts: Timer | null = null;
   #arePortsOpen = true;
+  #drain: NodeDrain | undefined;
   #changing: Promise<void> = Promise.resolve();
 
   constructor(context: NodeContext) {
@@ -75,6 +81,19 @@ export class Door {
     this.#onRouteChange();
   }
 
+  get isDraining(): boolean {
+    return this.#drain !== undefined;
+  }
+
+  /** A drain closes the ports, unless the home is to redirect new clients. */
+  setDrain(drain: NodeDrain | undefined): void {
+    if (JSON.stringify(drain) === JSON.stringify(this.#drain)) return;
+    this.#drain = drain;
+    const alarm = 'a drain keeps new clients out until "godwit ctl undrain" or a restart';
+    this.#context.alarms.set('drain', drain ? alarm : null);
+    void this.#setPorts(this.#arePortsOpen);
+  }
+
   changeListeners(wanted: readonly ListenerConfig[]): Promise<void> {
     this.#wanted = wanted;
     return this.#setPorts(this.#arePortsOpen);
@@ -107,9 +126,10 @@ export class Door {
       'ports',
       areOpen ? null : 'no home (active node) is in reach; client ports are closed',
     );
+    const isListening = areOpen && (!this.#drain || this.#drain.serverReference !== undefined);
     // An inherited socket and a port that the system chose could not be opened again.
     const wanted = this.#wanted.filter(
-      ({ fd, port, type }) => areOpen || fd !== undefined || (port === 0 && type !== 'unix'),
+      ({ fd, port, type }) => isListening || fd !== undefined || (port === 0 && type !== 'unix'),
     );
     this.#changing = this.#changing.then(async () => {
       if (!stopping.aborted) await this.front.listeners.change(wanted);

@@ -1,4 +1,5 @@
 /** One term of a node as the home: it takes over the data, and runs a server until the term ends. */
+
 import type { AdminHandler } from '@godwit/admin';
 import type { Clock } from '@godwit/runtime';
 import {
@@ -13,6 +14,7 @@ import { FrequentLog } from '../log/frequent-log.ts';
 import { isLoopback } from '../loopback.ts';
 import { Server } from '../server.ts';
 import type { HomeRoute } from './door.ts';
+import { Maintenance } from './maintenance.ts';
 import type { NodeParts } from './node-parts.ts';
 import { nodesMax } from './peers.ts';
 import { isolatedMs } from './takeover-reason.ts';
@@ -32,9 +34,10 @@ export class HomeTerm implements HomeRoute {
   readonly #lease: HomeLease;
   readonly #often: FrequentLog;
   readonly #ending = new AbortController();
-  readonly #entrances = new Map<string, (stream: ByteStream) => void>();
+  readonly #entrances = new Map<string, (stream: ByteStream, node: string) => void>();
   #disk: ReplicatedDisk | null = null;
   #admin: AdminHandler | null = null;
+  #maintenance: Maintenance | null = null;
 
   constructor(parts: NodeParts, lease: HomeLease) {
     this.#parts = parts;
@@ -80,10 +83,10 @@ export class HomeTerm implements HomeRoute {
     }
   }
 
-  serve(stream: ByteStream, listener: string): void {
+  serve(stream: ByteStream, listener: string, _messageBytesMax?: number, node?: string): void {
     const entrance = this.#entrances.get(listener) ?? this.#newEntrance(listener);
     if (entrance === null) stream.destroy();
-    else entrance(stream);
+    else entrance(stream, node ?? this.#parts.cluster.node);
   }
 
   administer(stream: ByteStream, port: number): void {
@@ -94,7 +97,7 @@ export class HomeTerm implements HomeRoute {
     else stream.destroy();
   }
 
-  #newEntrance(settings: string): ((stream: ByteStream) => void) | null {
+  #newEntrance(settings: string): ((stream: ByteStream, node: string) => void) | null {
     const server = this.server!;
     try {
       const listener: ListenerConfig = JSON.parse(settings);
@@ -131,14 +134,21 @@ export class HomeTerm implements HomeRoute {
       changeListeners: wanted => door.changeListeners(wanted),
     });
     this.server = server;
+    const control = new Maintenance(this.#parts, this.#lease, server.broker.drains);
+    this.#maintenance = control;
     if (server.config.admin.port !== undefined) {
       const { adminHandler } = await import('../open-admin.ts');
-      this.#admin = adminHandler(server.config.admin, server, view, this.#parts.door.front);
+      this.#admin = adminHandler(
+        server.config.admin,
+        server,
+        { ...view, control },
+        this.#parts.door.front,
+      );
     }
     return server;
   }
 
-  /** Keeps the list of nodes, the authorities and the isolation flag of the record up to date. */
+  /** Keeps the nodes, drains, authorities, cut and isolation flag of the record up to date. */
   async #tendRecord(isRescue: boolean): Promise<void> {
     const { clock, peers, linkPort, cluster } = this.#parts;
     const { signal } = this.#ending;
@@ -146,6 +156,7 @@ export class HomeTerm implements HomeRoute {
     let unlinkedMs = isRescue ? Number.NEGATIVE_INFINITY : 0;
     while (!signal.aborted) {
       unlinkedMs = linkPort.linkCount > 0 ? 0 : unlinkedMs + tendMs;
+      this.#maintenance?.endStaleDrains().catch(() => {});
       const { record } = this.#lease;
       const joined = peers.reports
         .filter(({ role }) => role !== 'starting')
@@ -153,6 +164,7 @@ export class HomeTerm implements HomeRoute {
       const changes = {
         nodes: [...new Set([...record.nodes, cluster.node, ...joined])].slice(0, nodesMax),
         ca: linkPort.certificates?.authorities ?? [],
+        cut: this.#disk?.cut,
         isIsolated: unlinkedMs >= isolatedMs,
       };
       if (JSON.stringify({ ...record, ...changes }) !== JSON.stringify(record)) {

@@ -109,6 +109,7 @@ export class HomeWatch {
   #link(): void {
     const home = this.seen?.record;
     if (home === undefined) return;
+    this.#door.setDrain(home.drains?.find(({ instance }) => instance === this.#context.instance));
     const isActive = home.phase === 'recovering' || home.phase === 'serving';
     const isWanted =
       isActive && home.clusterId === this.#joined && home.node !== this.#context.cluster.node;

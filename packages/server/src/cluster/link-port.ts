@@ -116,6 +116,7 @@ export class LinkPort {
     const { clock, cluster, counters } = this.#context;
     let link: Link | undefined;
     let isNode = false;
+    let node = '';
     let isClosed = false;
     link = new Link(
       connection,
@@ -123,13 +124,14 @@ export class LinkPort {
       {
         onHello: hello => {
           isNode = this.#isNode(hello, connection);
+          node = String(hello.node);
           if (!isNode) connection.destroy();
         },
         onStream: (stream, entrance, { port }) => {
           const { route } = this.#door;
           if (!isNode || route?.isLocal !== true) stream.destroy();
           else if (entrance === adminEntrance) route.administer(stream, Number(port));
-          else route.serve(stream, entrance);
+          else route.serve(stream, entrance, undefined, node);
         },
         onEvict: () => {
           counters.clusterStreamsEvicted += 1;

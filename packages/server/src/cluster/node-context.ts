@@ -43,6 +43,8 @@ export class NodeAlarms {
 
 export interface NodeContext {
   readonly cluster: ClusterConfig;
+  /** Random identity of this process. */
+  readonly instance: string;
   readonly clock: Clock;
   readonly log: Log;
   readonly logs: NatsLogs;

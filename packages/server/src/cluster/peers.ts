@@ -14,6 +14,10 @@ export interface NodeReport {
   /** Random for each process; it reveals two nodes with one name. */
   readonly instance: string;
   readonly version: string;
+  /** The newest data format that the node knows. The first version does not report it. */
+  readonly dataFormatMax?: number | undefined;
+  /** Wall time of the node's start; absent if it does not want to be the next home. */
+  readonly candidateSinceMs?: number | undefined;
   readonly link: string;
   readonly wallMs: number;
   readonly role: 'starting' | 'door' | 'home';
@@ -36,6 +40,8 @@ const reportSchema: z.ZodType<NodeReport> = z.object({
   node: z.string(),
   instance: z.string(),
   version: z.string(),
+  dataFormatMax: z.number().optional(),
+  candidateSinceMs: z.number().optional(),
   link: z.string(),
   wallMs: z.number(),
   role: z.enum(['starting', 'door', 'home']),

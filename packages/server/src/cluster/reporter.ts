@@ -1,5 +1,7 @@
 /** Checks this node and its log servers, tells the other nodes, and knows the cluster's status. */
+
 import type { ClusterStatus } from '@godwit/admin';
+import { NEWEST_FORMAT } from '@godwit/storage-local';
 import { pause } from '@godwit/storage-local/replicated';
 import { version } from '../version.ts';
 import { checkServers } from './check-servers.ts';
@@ -79,13 +81,16 @@ export class Reporter {
     const { logs, peers, alarms, linkPort, cluster } = this.#parts;
     peers.compareClocks();
     alarms.set('clock', clockFault(peers.clockLeads()));
-    const expiresAtMs = linkPort.certificates?.expiresAtMs ?? Number.POSITIVE_INFINITY;
-    const date = expiresAtMs - peers.wallMs() < expiryAlarmMs ? new Date(expiresAtMs) : null;
-    alarms.set(
-      'expiry',
-      date && `the certificate ${cluster.cert} expires at ${date.toISOString()}`,
-    );
+    const { certificates } = linkPort;
+    this.#warnOfExpiry(`the certificate ${cluster.cert}`, certificates?.expiresAtMs);
+    this.#warnOfExpiry(`the authority of ${cluster.cert}`, certificates?.authorityExpiresAtMs);
     logs.announce(JSON.stringify(this.#report()));
+  }
+
+  #warnOfExpiry(subject: string, atMs: number | undefined): void {
+    const { alarms, peers } = this.#parts;
+    const isNear = atMs !== undefined && atMs - peers.wallMs() < expiryAlarmMs;
+    alarms.set(subject, isNear ? `${subject} expires at ${new Date(atMs).toISOString()}` : null);
   }
 
   async #checkServers(): Promise<void> {
@@ -103,6 +108,8 @@ export class Reporter {
       node: cluster.node,
       instance: peers.instance,
       version: this.#version,
+      dataFormatMax: NEWEST_FORMAT,
+      candidateSinceMs: this.#succession.candidateSinceMs,
       link: cluster.link,
       wallMs: clock.wallMs(),
       role,

@@ -10,7 +10,7 @@ const ownKeys = [
   /^log\./,
   /^storage\.dataDir$/,
   /^admin\.(host|port)$/,
-  /^cluster\.(node|link|cert|key|servers|monitors)$/,
+  /^cluster\.(node|link|cert|key|servers|monitors|trustServers)$/,
   /^listeners\.\d+\.(host|port|fd|cert|key|ocspResponse|moreCertificates\..*)$/,
 ];
 const fileKey = /(\.file|File|\.ca|\.crl)$/;

@@ -14,8 +14,10 @@ import type { NodeParts } from './node-parts.ts';
 import type { NodeReport } from './peers.ts';
 
 const stepMs = 100;
-/** A node whose clock is wrong, or whose last term failed, lets the others go first. */
+/** A node that is draining, has a wrong clock or failed its last term lets the others go first. */
 const holdBackMs = 3_000;
+/** After a planned stop, the node that started last has this head start. */
+const headStartMs = 1_500;
 const copyRetryMs = 5_000;
 const copyAlarmMs = 15_000;
 const adoptingAlarm =
@@ -26,12 +28,14 @@ export class Succession {
   /** Null unless this node is the home. */
   term: HomeTerm | null = null;
   readonly #parts: NodeParts;
+  readonly #startedAtMs: number;
   #copiedMs = 0;
   #dueSinceMs: number | null = null;
   #hasFailed = false;
 
   constructor(parts: NodeParts) {
     this.#parts = parts;
+    this.#startedAtMs = parts.clock.wallMs();
   }
 
   get canTakeOver(): boolean {
@@ -49,6 +53,14 @@ export class Succession {
       if (copy !== null && !stopping.aborted) await this.#takeOverIfDue(copy);
       await pause(clock, stepMs, stopping);
     }
+  }
+
+  get candidateSinceMs(): number | undefined {
+    return this.canTakeOver && !this.#holdsBack ? this.#startedAtMs : undefined;
+  }
+
+  get #holdsBack(): boolean {
+    return this.#hasFailed || this.#parts.peers.isOutvoted || this.#parts.door.isDraining;
   }
 
   get #isCopyLate(): boolean {
@@ -94,7 +106,10 @@ export class Succession {
       return;
     }
     this.#dueSinceMs ??= clock.monotonicMs();
-    const waitMs = this.#hasFailed || peers.isOutvoted ? holdBackMs : 0;
+    // In a rolling restart, a node that has had its turn will not hand over again.
+    const hasYounger = peers.reports.some(peer => (peer.candidateSinceMs ?? 0) > this.#startedAtMs);
+    const yieldMs = reason === 'no home' && hasYounger ? headStartMs : 0;
+    const waitMs = this.#holdsBack ? holdBackMs : yieldMs;
     if (clock.monotonicMs() - this.#dueSinceMs < waitMs) return;
     const { node, link } = cluster;
     // If this fails, another node was first or the quorum is gone; the watch will show which.

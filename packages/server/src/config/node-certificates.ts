@@ -9,6 +9,8 @@ export interface NodeCertificates {
   /** SHA-256 of each authority. */
   readonly authorities: readonly string[];
   readonly expiresAtMs: number;
+  /** When the first authority in the certificate's chain expires. */
+  readonly authorityExpiresAtMs: number;
 }
 
 /**
@@ -36,14 +38,23 @@ export function readNodeCertificates(config: ClusterConfig): NodeCertificates | 
   if (own.checkHost(config.node, { subject: 'never', wildcards: false }) === undefined) {
     throw unusable('cert', `lacks the subject alternative name DNS:${config.node}`);
   }
-  if (!chain.some(link => authorities.some(({ publicKey }) => link.verify(publicKey)))) {
+  const roots = authorities.filter(({ publicKey }) => chain.some(link => link.verify(publicKey)));
+  if (roots.length === 0) {
     throw unusable('cert', 'is not signed by an authority in cluster.ca');
   }
   return {
     pem: { ca, cert, key },
     authorities: authorities.map(({ fingerprint256 }) => fingerprint256),
-    expiresAtMs: own.validToDate.getTime(),
+    expiresAtMs: expiryOf(own),
+    authorityExpiresAtMs: Math.min(
+      Math.max(...roots.map(expiryOf)),
+      ...chain.slice(1).map(expiryOf),
+    ),
   };
+}
+
+function expiryOf(certificate: X509Certificate): number {
+  return certificate.validToDate.getTime();
 }
 
 function certificatesIn(text: string): X509Certificate[] {

@@ -53,6 +53,8 @@ export interface Disk {
   confirm?(): Promise<void>;
   /** False when the last confirmation is so old that another node may be serving by now. */
   isCurrent?(): boolean;
+  /** Throws `EngineError`, `version`, if the data must not be raised to this format yet. */
+  checkFormat?(format: number): void;
   /** Reports a final failure that no call has to run into, such as a takeover by another node. */
   onFailure?(listener: (error: Error) => void): void;
 }

@@ -40,6 +40,15 @@ export class DiskCopy {
     for (const prefix of home.logs) await this.#readerOf(prefix).catchUp(this.files, signal);
   }
 
+  /** Reads exactly up to `home.cut`. Resolves with false if there is no cut, or the copy is past it. */
+  async advanceToCut(home: HomeRecord): Promise<boolean> {
+    const { cut = {}, logs } = home;
+    await this.#follow(home);
+    if (!logs.every(prefix => this.#readerOf(prefix).number <= cut[prefix])) return false;
+    for (const prefix of logs) await this.#readerOf(prefix).advanceTo(this.files, cut[prefix]);
+    return true;
+  }
+
   /**
    * Reads each log to its end, shuts out the previous home, and waits until that home has stopped
    * serving. A failure ends the lease.

@@ -43,11 +43,21 @@ export class FileLogReader implements LogEnd {
       throw new EngineError('io', `the log servers have no records of the log "${this.#prefix}"`);
     }
     if (this.term === 0) this.number = decodeFileRecord(last.bytes).keepFrom - 1;
-    while (this.number < last.number) {
+    await this.#read(files, last.number, Number.POSITIVE_INFINITY, signal);
+  }
+
+  /** Applies the records up to number `end`, and no later one. Fails like `catchUp`. */
+  advanceTo(files: Disk, end: number): Promise<void> {
+    return this.#read(files, end, end);
+  }
+
+  async #read(files: Disk, endMin: number, endMax: number, signal?: AbortSignal): Promise<void> {
+    while (this.number < endMin) {
       signal?.throwIfAborted();
       const records = await this.#log.read(this.number + 1);
       if (records.length === 0) throw new EngineError('io', 'a log server is behind the others');
-      for (const record of records) await this.#applyRecord(files, record);
+      for (const record of records.slice(0, endMax - this.number))
+        await this.#applyRecord(files, record);
       await this.#writeRun(files);
     }
   }

@@ -1,9 +1,24 @@
 /** The record that names a cluster's home (its active node). It is stored as JSON. */
+
 import type { Clock } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
+import { NEWEST_FORMAT } from '../data-directory.ts';
 import { checkLogFormat, LOG_FORMAT } from './file-record.ts';
 import type { ReplicatedLog } from './replicated-log.ts';
 
+/** The newest data format that every version with a cluster knows. */
+export const FIRST_CLUSTER_FORMAT = 3;
+
+/** A node that admits no new clients. */
+export interface NodeDrain {
+  readonly node: string;
+  /** Identifies the node's process; a restart ends the drain. */
+  readonly instance: string;
+  readonly serverReference?: string | undefined;
+  readonly isPermanent?: boolean | undefined;
+}
+
+/** A home passes on the fields that it does not know, so optional ones need no new format. */
 export interface HomeRecord {
   /** Random identity of the cluster; it tells two clusters of one name apart. */
   readonly clusterId: string;
@@ -24,6 +39,11 @@ export interface HomeRecord {
   readonly superblock: string;
   /** Prefixes of all file logs. */
   readonly logs: readonly string[];
+  /** The last record of each file log at one recent instant. A backup ends there. */
+  readonly cut?: Readonly<Record<string, number>> | undefined;
+  /** The newest data format that a home may move to. Default: `FIRST_CLUSTER_FORMAT`. */
+  readonly dataFormatMax?: number;
+  readonly drains?: readonly NodeDrain[];
 }
 
 /** A home record as a node has read it. Number 0 stands for a cluster that has none yet. */
@@ -37,7 +57,13 @@ export interface SeenHome {
 /** Returns the state from which the first node of a new cluster takes over. */
 export function emptyHome(id: string): SeenHome {
   const home = { phase: 'released', node: '', link: '', isIsolated: false } as const;
-  const data = { clusterId: id, dataId: id, superblock: '', logs: [] };
+  const data = {
+    clusterId: id,
+    dataId: id,
+    superblock: '',
+    logs: [],
+    dataFormatMax: NEWEST_FORMAT,
+  };
   return { number: 0, seenMs: 0, record: { ...home, ...data, ca: [], nodes: [] } };
 }
 

@@ -1,8 +1,16 @@
 export { DiskCopy } from './disk-copy.ts';
+export { downloadData } from './download-data.ts';
 export { StaleCopyError } from './file-log-reader.ts';
 export { LOG_FORMAT } from './file-record.ts';
 export { HomeLease } from './home-lease.ts';
-export { emptyHome, type HomeRecord, readHome, type SeenHome } from './home-record.ts';
+export {
+  emptyHome,
+  FIRST_CLUSTER_FORMAT,
+  type HomeRecord,
+  type NodeDrain,
+  readHome,
+  type SeenHome,
+} from './home-record.ts';
 export { pause } from './pause.ts';
 export type { ReplicatedDisk } from './replicated-disk.ts';
 export {

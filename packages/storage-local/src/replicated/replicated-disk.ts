@@ -3,6 +3,7 @@
  * logs; a sync resolves once a majority of the log servers has it. The node's files are only a
  * cache and are never synced. Segment files and the superblock are replicated, no other file is.
  */
+
 import assert from 'node:assert/strict';
 import type { Clock, Timer } from '@godwit/runtime';
 import { type Durability, EngineError } from '@godwit/storage';
@@ -11,6 +12,7 @@ import { LogName } from '../log/segment-files.ts';
 import { FileLogWriter } from './file-log-writer.ts';
 import { OperationKind, prefixOf } from './file-record.ts';
 import type { HomeLease } from './home-lease.ts';
+import { FIRST_CLUSTER_FORMAT } from './home-record.ts';
 import type { Logs } from './replicated-log.ts';
 import { readText, SUPERBLOCK } from './whole-files.ts';
 
@@ -60,6 +62,18 @@ export class ReplicatedDisk implements Disk {
   /** Number of records in all file logs together, trimmed ones included. */
   get position(): number {
     return this.#writers.values().reduce((sum, { number }) => sum + number, 0);
+  }
+
+  /** The last confirmed record of each file log: a state that a crash could leave now. */
+  get cut(): Record<string, number> {
+    return Object.fromEntries(
+      Array.from(this.#writers, ([prefix, { number }]) => [prefix, number]),
+    );
+  }
+
+  checkFormat(format: number): void {
+    if (format <= (this.#options.lease.record.dataFormatMax ?? FIRST_CLUSTER_FORMAT)) return;
+    throw new EngineError('version', `data format ${format} needs "godwit cluster upgrade" first`);
   }
 
   confirm(): Promise<void> {

@@ -63,7 +63,7 @@ export class LocalStreams implements Streams {
         return await call();
       } catch (error) {
         const failure = diskFailure(error);
-        if (failure.code !== 'full') onError(failure);
+        if (failure.code !== 'full' && failure.code !== 'version') onError(failure);
         throw failure;
       }
     });

@@ -1,0 +1,139 @@
+/**
+ * Disconnects clients gradually before maintenance, and keeps new ones out. A cluster drains one
+ * node at a time; the connections of a single broker all have the node name `''`.
+ */
+import { ReasonCode } from '@godwit/protocol';
+import type { Clock, Timer } from '@godwit/runtime';
+import type { Connection } from '../connection/connection.ts';
+import { Phase } from '../connection/phase.ts';
+import type { ConnectRefusal } from '../hooks/hook-types.ts';
+
+const stepMs = 100;
+
+export interface DrainOptions {
+  /** Clients to disconnect per second, 1 to 100,000. Default: 100. */
+  readonly rate?: number | undefined;
+  /** Share of the connected clients to disconnect, 0 to 100, rounded up. Default: 100. */
+  readonly percent?: number | undefined;
+  /** Where MQTT 5.0 clients should go, as `host:port`. New clients are told so in CONNACK. */
+  readonly serverReference?: string | undefined;
+  /** Sends 0x9D (server moved) instead of 0x9C (use another server). */
+  readonly isPermanent?: boolean | undefined;
+  /** False closes connections without a DISCONNECT, unless there is a `serverReference`. */
+  readonly notify?: boolean | undefined;
+}
+
+interface Eviction {
+  pending: number;
+  timer: Timer | null;
+}
+
+export class Drains {
+  readonly #connections: ReadonlySet<Connection>;
+  readonly #nodes: WeakMap<Connection, string>;
+  readonly #clock: Clock;
+  readonly #refusals = new Map<string, ConnectRefusal>();
+  readonly #evictions = new Map<string, Eviction>();
+
+  /** @param nodes the cluster node through which each connection came */
+  constructor(
+    connections: ReadonlySet<Connection>,
+    nodes: WeakMap<Connection, string>,
+    clock: Clock,
+  ) {
+    this.#connections = connections;
+    this.#nodes = nodes;
+    this.#clock = clock;
+  }
+
+  /**
+   * Keeps new clients out until `stop`, and disconnects clients, oldest connection first. Replaces
+   * a running drain.
+   * @throws RangeError for an option out of its range; then nothing changes
+   */
+  start(options: DrainOptions = {}, node = ''): void {
+    const { percent = 100 } = options;
+    checkRange('percent', percent, 0, 100);
+    this.evict(Math.ceil((this.clients(node) * percent) / 100), options, node);
+    this.#refusals.set(node, refusalFor(options));
+    for (const connection of this.#inPhase(Phase.connecting, node)) connection.terminate();
+  }
+
+  /** Disconnects `count` clients gradually, without keeping new ones out. Throws like `start`. */
+  evict(count: number, options: Omit<DrainOptions, 'percent'> = {}, node = ''): void {
+    const { rate = 100, notify = true } = options;
+    checkRange('rate', rate, 1, 100_000);
+    const refusal = refusalFor(options);
+    const details = notify || refusal.serverReference !== undefined ? refusal : null;
+    const candidates = this.#inPhase(Phase.open, node);
+    const eviction: Eviction = { pending: count, timer: null };
+    // Steps are counted, not timed: a stalled broker must not catch up in a burst.
+    let steps = 0;
+    const step = (): void => {
+      steps += 1;
+      const pendingMax = Math.max(0, count - Math.floor((steps * stepMs * rate) / 1000));
+      while (eviction.pending > pendingMax) {
+        const { value: connection } = candidates.next();
+        eviction.pending = connection === undefined ? 0 : eviction.pending - 1;
+        connection?.disconnect(refusal.reasonCode, details);
+      }
+      if (eviction.pending > 0) eviction.timer = this.#clock.after(stepMs, step);
+    };
+    this.#endEviction(node);
+    this.#evictions.set(node, eviction);
+    eviction.timer = this.#clock.after(stepMs, step);
+  }
+
+  /** Stops disconnecting clients, and admits new ones again. */
+  stop(node = ''): void {
+    this.#endEviction(node);
+    this.#refusals.delete(node);
+  }
+
+  /** Ends the drains of all nodes. */
+  stopAll(): void {
+    for (const node of this.#evictions.keys()) this.stop(node);
+  }
+
+  /** The answer to a new client; undefined while new clients are admitted. */
+  refusal(node = ''): ConnectRefusal | undefined {
+    return this.#refusals.get(node);
+  }
+
+  /** Number of clients that are still to be disconnected. */
+  pending(node = ''): number {
+    return this.#evictions.get(node)?.pending ?? 0;
+  }
+
+  /** Counts the connected clients, in one pass over all connections. */
+  clients(node = ''): number {
+    return this.#inPhase(Phase.open, node).reduce(count => count + 1, 0);
+  }
+
+  #endEviction(node: string): void {
+    const eviction = this.#evictions.get(node);
+    if (eviction === undefined) return;
+    eviction.pending = 0;
+    eviction.timer?.cancel();
+    this.#evictions.delete(node);
+  }
+
+  *#inPhase(phase: number, node: string): Generator<Connection, undefined> {
+    for (const connection of this.#connections) {
+      if (connection.phase === phase && (this.#nodes.get(connection) ?? '') === node)
+        yield connection;
+    }
+  }
+}
+
+function refusalFor({ serverReference, isPermanent }: DrainOptions): ConnectRefusal {
+  const reasonCode = isPermanent ? ReasonCode.serverMoved : ReasonCode.useAnotherServer;
+  if (serverReference === undefined) return { reasonCode };
+  if (/^[ -~]{1,1024}$/.test(serverReference)) return { reasonCode, serverReference };
+  throw new RangeError('serverReference: expected 1 to 1,024 printable ASCII characters');
+}
+
+function checkRange(name: string, value: number, min: number, max: number): void {
+  if (value >= min && value <= max) return;
+  throw new RangeError(`${name} is ${value}; expected ${min} to ${max}`);
+}

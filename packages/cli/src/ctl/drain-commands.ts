@@ -1,0 +1,94 @@
+/** Draining a broker, or one node of a cluster, before maintenance. */
+import { systemClock } from '@godwit/runtime';
+import { UsageError } from '../usage-error.ts';
+import type { AdminClient } from './admin-client.ts';
+import {
+  type CtlCommand,
+  type CtlValues,
+  listing,
+  option,
+  print,
+  queryOf,
+  say,
+} from './ctl-command.ts';
+
+const pollMs = 1_000;
+const nodeOption = option('--node <name>', 'the node, in a cluster');
+
+interface DrainState {
+  readonly node: string | null;
+  readonly isDraining: boolean;
+  readonly clients: number;
+  readonly pending: number;
+}
+
+/** Prints the progress until no client is left to disconnect at `node`, or at any node. */
+export async function followDrain(api: AdminClient, node?: string): Promise<DrainState[]> {
+  for (;;) {
+    const { items } = (await api.call('GET', '/drain')) as { items: DrainState[] };
+    const states = items.filter(item => node === undefined || item.node === node);
+    const pending = states.reduce((sum, state) => sum + state.pending, 0);
+    if (pending === 0) return states;
+    process.stderr.write(`clients to disconnect: ${pending}\n`);
+    await new Promise<void>(resolve => systemClock.after(pollMs, resolve));
+  }
+}
+
+function numberOf(flag: string, text: CtlValues[string]): number | undefined {
+  if (text === undefined) return undefined;
+  if (/^\d+(\.\d+)?$/.test(String(text))) return Number(text);
+  throw new UsageError(`${flag} is ${JSON.stringify(text)}; expected a number`);
+}
+
+export const drainCommands: readonly CtlCommand[] = [
+  {
+    usage: 'drain',
+    summary: 'keeps new clients out, and disconnects clients gradually',
+    options: [
+      nodeOption,
+      option('--rate <count>', 'clients per second; 100 by default'),
+      option('--percent <share>', 'share of the clients to disconnect; 100 by default'),
+      option('--to <host:port>', 'redirect MQTT 5.0 clients to this server'),
+      option('--permanent', 'send 0x9D (server moved) instead of 0x9C (use another server)'),
+      option('--silent', 'close connections without a DISCONNECT packet'),
+      option('--detach', 'do not wait for the end'),
+    ],
+    async run(api, _, values) {
+      if (values.silent && (values.to ?? values.permanent) !== undefined) {
+        throw new UsageError('--silent sends no packet, so it excludes --to and --permanent');
+      }
+      const node = values.node as string | undefined;
+      const body = {
+        node,
+        rate: numberOf('--rate', values.rate),
+        percent: numberOf('--percent', values.percent),
+        serverReference: values.to,
+        isPermanent: values.permanent,
+        notify: !values.silent,
+      };
+      const started = await api.call('PUT', '/drain', {}, body);
+      if (values.detach) return values.json ? print(started) : undefined;
+      const items = await followDrain(api, node);
+      if (!items[0]?.isDraining) throw new Error('the drain was ended by undrain or a restart');
+      if (values.json) return print({ items });
+      return say(
+        `drained; clients left: ${items[0].clients}. "godwit ctl undrain" or a restart admits new ones.`,
+      );
+    },
+  },
+  {
+    usage: 'undrain',
+    summary: 'ends a drain and admits clients again',
+    options: [nodeOption],
+    async run(api, _, values) {
+      await api.call('DELETE', '/drain', queryOf(values));
+    },
+  },
+  listing({
+    usage: 'drains',
+    summary: 'clients and the progress of a drain, for each node',
+    path: '/drain',
+    columns: ['node', 'draining', 'clients', 'pending'],
+    row: item => ({ ...item, draining: item.isDraining }),
+  }),
+];
