@@ -6,7 +6,9 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { ClusterStatus } from '@godwit/admin';
 
-const launcher = fileURLToPath(new URL('../../packages/cli/bin/godwit.js', import.meta.url));
+export const launcher: string = fileURLToPath(
+  new URL('../../packages/cli/bin/godwit.js', import.meta.url),
+);
 export const token = 'a-token-for-the-cluster-tests-0123456789';
 const faults = new URL('./machine-faults.ts', import.meta.url).href;
 
@@ -27,6 +29,10 @@ export class Service {
 
   constructor(command: readonly string[]) {
     this.#command = command;
+  }
+
+  get pid(): number | undefined {
+    return this.#child?.pid;
   }
 
   /** Does nothing while it runs. */
@@ -62,8 +68,8 @@ export class Machine {
   /** The log server's address. The node has its own, so that its ports can be cut separately. */
   readonly serverHost: string;
   host: string;
-  readonly node: Service;
-  readonly server: Service;
+  node: Service;
+  server: Service;
   readonly #enter: readonly string[];
 
   /** Makes the namespace and plugs it into the bridge `hub`. */
@@ -94,6 +100,11 @@ export class Machine {
       '-c',
       this.path('nats.conf'),
     ]);
+  }
+
+  /** Returns any command on this machine, not yet started. */
+  service(...command: string[]): Service {
+    return new Service([...this.#enter, ...command]);
   }
 
   /** Returns the command `godwit` on this machine, not yet started. */

@@ -14,7 +14,7 @@ import { connectAsync, type IClientOptions, type MqttClient } from 'mqtt';
 import { pause } from '../../interop/crash/strand.ts';
 import { ip, Machine, token } from './machine.ts';
 
-const patienceMs = 120_000;
+const patienceMs = 300_000;
 const pollMs = 200;
 
 /** Polls until `find` returns something truthy; an error counts as "not yet". */

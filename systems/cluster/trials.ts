@@ -1,13 +1,23 @@
 /** All trials of a cluster. As a program, it runs the one that it is given, inside `runIsolated`. */
+
 import { systemClock } from '@godwit/runtime';
+import { balancerTrials } from './balancer-trials.ts';
 import { flowTrials } from './flow-trials.ts';
 import { homeTrials } from './home-trials.ts';
 import { logServerTrials } from './log-server-trials.ts';
+import { maintenanceTrials } from './maintenance-trials.ts';
 import { setupTrials } from './setup-trials.ts';
 import { Site } from './site.ts';
 import type { Trials } from './trial.ts';
 
-export const trials: Trials = { ...setupTrials, ...logServerTrials, ...homeTrials, ...flowTrials };
+export const trials: Trials = {
+  ...setupTrials,
+  ...logServerTrials,
+  ...homeTrials,
+  ...flowTrials,
+  ...balancerTrials,
+  ...maintenanceTrials,
+};
 export const trialProgram: string = import.meta.filename;
 
 if (import.meta.main) {

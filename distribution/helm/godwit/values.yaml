@@ -26,6 +26,18 @@ secretName: ""
 # env:
 #   GODWIT__LIMITS__CONNECTIONS_MAX: 50000
 
+# Three nodes, each with a log server in its pod: docs/operate/cluster-containers.md.
+cluster:
+  enabled: false
+  # A Secret with ca.crt, tls.crt and tls.key for the nodes and log servers.
+  secretName: ""
+  # NATS 2.15 or newer, with sh and wget.
+  logServerImage: nats:2.15-alpine
+  logServerResources:
+    requests:
+      cpu: 250m
+      memory: 256Mi
+
 # Parallel or OrderedReady. Default: Parallel for a new release; an installed one keeps its policy.
 podManagementPolicy: ""
 

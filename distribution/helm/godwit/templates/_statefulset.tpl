@@ -7,6 +7,11 @@ Kubernetes' default.
 {{- $name := include "godwit.name" . -}}
 {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "podManagementPolicy" "" -}}
 {{- $wanted := .Values.podManagementPolicy -}}
+{{- if include "godwit.isCluster" . -}}
+{{- if eq (toString $wanted) "OrderedReady" }}{{ fail "a cluster needs podManagementPolicy Parallel: no pod is ready alone" }}{{ end -}}
+{{- $_ := include "godwit.serviceName" . -}}
+{{- $wanted = "Parallel" -}}
+{{- end -}}
 {{- if and $installed $wanted (ne $installed $wanted) -}}
 {{- fail (printf "podManagementPolicy cannot change from %s. First run (pod and volume stay): kubectl -n %s delete statefulset %s --cascade=orphan" $installed .Release.Namespace $name) -}}
 {{- end -}}
@@ -30,13 +35,15 @@ anything. A new size passes once the claim itself has been resized.
 {{- end -}}
 {{- $bytes := include "godwit.bytes" $size -}}
 {{- if ne $bytes (include "godwit.bytes" $installedSize) -}}
-{{- $claim := printf "data-%s-0" $name -}}
+{{- range include "godwit.replicas" $ | int | until -}}
+{{- $claim := printf "data-%s-%d" $name . -}}
 {{- $claimed := lookup "v1" "PersistentVolumeClaim" $namespace $claim | dig "spec" "resources" "requests" "storage" $installedSize -}}
 {{- $claimedBytes := include "godwit.bytes" $claimed -}}
 {{- if lt (int64 $bytes) (int64 $claimedBytes) -}}
 {{- fail (printf "storage.size is %s, but the volume has %s and cannot shrink." $size $claimed) -}}
 {{- else if ne $bytes $claimedBytes -}}
 {{- fail (printf `storage.size is %s, but the volume has %s. Resize it, then upgrade again: kubectl -n %s patch pvc %s -p '{"spec":{"resources":{"requests":{"storage":"%s"}}}}'` $size $claimed $namespace $claim $size) -}}
+{{- end -}}
 {{- end -}}
 {{- $size = $installedSize -}}
 {{- end -}}

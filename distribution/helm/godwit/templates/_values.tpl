@@ -16,6 +16,7 @@
 {{- define "godwit.env" -}}
 {{- $own := dict "GODWIT_START_CLOSED" "true" "GODWIT_HEARTBEAT_FILE" "/dev/shm/godwit-heartbeat" -}}
 {{- $all := list -}}
+{{- if include "godwit.isCluster" . }}{{ $all = include "godwit.clusterEnv" . | fromYamlArray }}{{ end -}}
 {{- range $key, $item := .Values.env -}}
 {{- $variable := kindIs "map" $item | ternary $item (dict "name" $key "value" $item) | deepCopy -}}
 {{- if hasKey $variable "value" }}{{ $_ := set $variable "value" (include "godwit.text" $variable.value) }}{{ end -}}

@@ -1,19 +1,25 @@
-# One broker has its data for itself: never more than one replica.
+{{- $isCluster := include "godwit.isCluster" . -}}
+# Do not scale this: a single broker shares no data, and a cluster has three log servers.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ include "godwit.name" . | quote }}
   labels: {{- include "godwit.labels" . | nindent 4 }}
 spec:
-  replicas: 1
+  replicas: {{ include "godwit.replicas" . }}
+  {{- if $isCluster }}
+  # Time for a restarted node to rebuild its copy before the next one stops.
+  minReadySeconds: 30
+  {{- end }}
   podManagementPolicy: {{ include "godwit.podManagementPolicy" . }}
-  serviceName: {{ include "godwit.name" . | quote }}
+  serviceName: {{ include "godwit.serviceName" . | quote }}
   selector:
     matchLabels: {{- include "godwit.selector" . | nindent 6 }}
   template:
     metadata:
       labels: {{- include "godwit.labels" . | nindent 8 }}
       {{- $checksum := dict "checksum/config" (sha256sum .Values.config) }}
+      {{- if $isCluster }}{{ $_ := set $checksum "checksum/log-server" (include "godwit.logServerConfig" . | sha256sum) }}{{ end }}
       annotations: {{ include "godwit.textMap" (merge $checksum (.Values.podAnnotations | default dict)) }}
     spec:
       automountServiceAccountToken: false
@@ -30,6 +36,14 @@ spec:
       nodeSelector: {{ include "godwit.textMap" .Values.nodeSelector }}
       tolerations: {{ toJson .Values.tolerations }}
       affinity: {{ toJson .Values.affinity }}
+      {{- if $isCluster }}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector:
+            matchLabels: {{- include "godwit.selector" . | nindent 14 }}
+      {{- end }}
       containers:
         - name: godwit
           {{- $tag := .Values.image.tag }}
@@ -61,6 +75,11 @@ spec:
           readinessProbe:
             httpGet: { path: /readyz, port: admin }
             timeoutSeconds: 10
+          {{- else if $isCluster }}
+          # A node closes its client ports while it drains or has no home.
+          readinessProbe:
+            tcpSocket: { port: {{ values .Values.ports | compact | sortAlpha | first }} }
+            periodSeconds: 3
           {{- end }}
           resources: {{ toJson .Values.resources }}
           securityContext:
@@ -78,7 +97,16 @@ spec:
             {{- end }}
             - name: tmp
               mountPath: /tmp
+        {{- if $isCluster }}
+            - name: nodes
+              mountPath: /etc/godwit-nodes
+        - {{- include "godwit.logServer" . | nindent 10 }}
+        {{- end }}
       volumes:
+        {{- if $isCluster }}
+        - name: nodes
+          secret: { secretName: {{ required "cluster.secretName must name a Secret with the nodes' ca.crt, tls.crt and tls.key" .Values.cluster.secretName | quote }} }
+        {{- end }}
         - name: config
           configMap: { name: {{ include "godwit.name" . | quote }} }
         {{- if .Values.secretName }}

@@ -1,0 +1,101 @@
+{{/* "true" for a cluster, otherwise empty. Values reused from an older chart have no `cluster`. */}}
+{{- define "godwit.isCluster" -}}
+{{ if (.Values.cluster).enabled }}true{{ end }}
+{{- end -}}
+
+{{- define "godwit.replicas" -}}
+{{ if include "godwit.isCluster" . }}3{{ else }}1{{ end }}
+{{- end -}}
+
+{{/* The Service that names the pods. It is immutable, and the two kinds of volumes differ too. */}}
+{{- define "godwit.serviceName" -}}
+{{- $name := include "godwit.name" . -}}
+{{- $wanted := include "godwit.isCluster" . | empty | ternary $name (print $name "-nodes") -}}
+{{- if ne $wanted (lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "serviceName" $wanted) -}}
+{{- fail "cluster.enabled cannot change. Back up the data and restore it into a new release." -}}
+{{- end -}}
+{{ $wanted }}
+{{- end -}}
+
+{{/* The DNS names of the three pods, separated by spaces. */}}
+{{- define "godwit.podHosts" -}}
+{{- $name := include "godwit.name" . -}}
+{{- range until 3 }}{{ if . }} {{ end }}{{ $name }}-{{ . }}.{{ $name }}-nodes.{{ $.Release.Namespace }}.svc{{ end -}}
+{{- end -}}
+
+{{/* The table [cluster] as variables, which `kubectl exec … godwit cluster backup` sees too. */}}
+{{- define "godwit.clusterEnv" -}}
+- { name: GODWIT_POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
+- { name: GODWIT__CLUSTER__NODE, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+- { name: GODWIT__CLUSTER__NAME, value: godwit }
+- { name: GODWIT__CLUSTER__LINK, value: "[$(GODWIT_POD_IP)]:1884" }
+- { name: GODWIT__CLUSTER__CA, value: /etc/godwit-nodes/ca.crt }
+- { name: GODWIT__CLUSTER__CERT, value: /etc/godwit-nodes/tls.crt }
+- { name: GODWIT__CLUSTER__KEY, value: /etc/godwit-nodes/tls.key }
+- { name: GODWIT__STORAGE__DATA_DIR, value: /var/lib/godwit/data }
+{{- range $at, $host := include "godwit.podHosts" . | splitList " " }}
+- { name: GODWIT__CLUSTER__SERVERS__{{ $at }}, value: "nats://{{ $host }}:4222" }
+{{- end }}
+{{- end -}}
+
+{{- define "godwit.logServerConfig" -}}
+{{- $tls := `tls { ca_file: "/etc/godwit-nodes/ca.crt", cert_file: "/etc/godwit-nodes/tls.crt", key_file: "/etc/godwit-nodes/tls.key", verify: true }` -}}
+{{- $bytes := div (include "godwit.bytes" .Values.storage.size | int64) 2 -}}
+{{- if lt $bytes 1073741824 }}{{ fail "a cluster needs a storage.size of at least 2Gi" }}{{ end -}}
+server_name: $POD_NAME
+port: 4222
+http: "127.0.0.1:8222"
+{{ $tls }}
+jetstream {
+  store_dir: "/var/lib/godwit/logs"
+  max_file_store: {{ $bytes }}
+  sync_interval: always
+}
+cluster {
+  name: godwit
+  port: 6222
+  no_advertise: true
+  ping_interval: "2s"
+  routes: [
+  {{- range include "godwit.podHosts" . | splitList " " }}
+    "nats://{{ . }}:6222"
+  {{- end }}
+  ]
+  {{ $tls }}
+}
+{{ end -}}
+
+{{- define "godwit.logServer" -}}
+name: log-server
+image: {{ required "cluster.logServerImage is missing" .Values.cluster.logServerImage | quote }}
+command:
+  - sh
+  - -c
+  # nats-server reads renewed certificates only on SIGHUP. Kubernetes turns $$ into $.
+  - |
+    digest() { cat /etc/godwit-nodes/*.crt | sha256sum; }
+    seen=`digest`
+    while sleep 5; do
+      now=`digest`
+      [ "$now" = "$seen" ] || kill -HUP $$$$
+      seen=$now
+    done >/dev/null 2>&1 &
+    exec nats-server --config /etc/godwit/nats.conf
+env:
+  - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+# A rolling update waits until this server has caught up with the others.
+startupProbe:
+  exec: { command: [wget, -q, -O, /dev/null, "http://127.0.0.1:8222/healthz"] }
+  periodSeconds: 5
+  timeoutSeconds: 10
+  failureThreshold: 720
+resources: {{ toJson .Values.cluster.logServerResources }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: [ALL] }
+volumeMounts:
+  - { name: data, mountPath: /var/lib/godwit }
+  - { name: config, mountPath: /etc/godwit }
+  - { name: nodes, mountPath: /etc/godwit-nodes }
+{{- end -}}

@@ -1,0 +1,154 @@
+/**
+ * Runs the commands of a chart's pods or a Compose file's services on a test site, with their
+ * variables and files. Folders stand in for volumes. A program for `runIsolated`.
+ */
+import { equal, match } from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { appendFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { connectAsync } from 'mqtt';
+import { launcher, type Machine, Service } from './machine.ts';
+import { balancerHost } from './operator.ts';
+import { Site, until } from './site.ts';
+
+/** `{podIP}` in a variable stands for the machine's current address. */
+export interface Container {
+  readonly command: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+  readonly hostName: string;
+}
+
+export interface Deployment {
+  /** Texts by their path in the containers. */
+  readonly files: Readonly<Record<string, string>>;
+  readonly machines: readonly Readonly<Record<'node' | 'server', Container>>[];
+  /** Arguments with which `godwit ctl` reaches the API. */
+  readonly access: string;
+  readonly setup?: Container;
+  readonly balancer?: Container;
+  readonly serverProbe?: readonly string[];
+  readonly reloadsCertificates?: boolean;
+}
+
+const deployment: Deployment = JSON.parse(readFileSync(process.argv[2], 'utf8'));
+const site = await Site.create();
+const [a, b] = site.machines;
+const shared = dirname(a.folder);
+
+/** Turns the paths of a container into those of a machine. All machines share the certificates. */
+function localize({ folder, host }: Machine, text: string): string {
+  return text
+    .replace(
+      /\/(etc\/godwit(-nodes)?|var\/lib\/|dev\/shm\/)/g,
+      (path, _, isShared) => (isShared ? shared : folder) + path,
+    )
+    .replaceAll('{podIP}', host);
+}
+
+function commandLine(machine: Machine, { command, env }: Container): string[] {
+  const variables = Object.entries(env).map(pair => pair.join('='));
+  const path = `PATH=${shared}:${dirname(process.execPath)}:${process.env.PATH}`;
+  const own = [...variables, ...command].map(text => localize(machine, text));
+  return ['env', path, 'NODE_OPTIONS=--conditions=godwit-source', ...own];
+}
+
+/** Like `kubectl exec` in the first node's container. Rejects unless the command succeeds. */
+async function exec(...command: string[]): Promise<string> {
+  const service = a.service(...commandLine(a, { ...deployment.machines[0].node, command }));
+  service.start();
+  equal(await service.exited, 0, service.output);
+  return service.output;
+}
+
+function writeFiles(): void {
+  symlinkSync(launcher, join(shared, 'godwit'));
+  symlinkSync(process.env.NATS_SERVER!, join(shared, 'nats-server'));
+  for (const machine of site.machines) {
+    for (const folder of ['/etc/godwit', '/etc/godwit-nodes', '/dev/shm/']) {
+      mkdirSync(localize(machine, folder), { recursive: true });
+    }
+    for (const [path, text] of Object.entries(deployment.files)) {
+      writeFileSync(localize(machine, path), localize(machine, text));
+    }
+  }
+  // The mount is private to the namespaces of this run.
+  writeFileSync(join(shared, 'resolv.conf'), `nameserver ${balancerHost}\n`);
+  execFileSync('mount', ['-n', '--bind', join(shared, 'resolv.conf'), '/etc/resolv.conf']);
+}
+
+let nameServer: Service | undefined;
+let nextAddress = 100;
+
+/** Kills the machines' containers, and starts them again at new addresses. */
+async function recreate(machines: readonly Machine[]): Promise<void> {
+  for (const machine of machines) {
+    await Promise.all([machine.node.stop(), machine.server.stop()]);
+    nextAddress += 1;
+    machine.host = `192.0.2.${nextAddress}`;
+    machine.ip('addr flush dev eth0');
+    machine.ip(`addr add ${machine.host}/24 dev eth0`);
+  }
+  const records = deployment.machines.map(
+    ({ node, server }, at) =>
+      `--host-record=${node.hostName},${server.hostName},${site.machines[at].host}`,
+  );
+  await nameServer?.stop();
+  nameServer = new Service([
+    'dnsmasq',
+    '-d',
+    '-C',
+    '/dev/null',
+    '-R',
+    '-h',
+    '--local=/#/',
+    ...records,
+  ]);
+  nameServer.start();
+  await until('names resolve', () => nameServer?.output.includes('started'));
+  for (const machine of machines) {
+    for (const role of ['node', 'server'] as const) {
+      const container = deployment.machines[site.machines.indexOf(machine)][role];
+      machine[role] = machine.service(...commandLine(machine, container));
+      machine[role].start();
+    }
+  }
+  for (const { node } of machines)
+    await until('the node has joined', () => /this node is (a door|the home)/.test(node.output));
+  const status = await until('the cluster is healthy', () =>
+    exec('sh', '-c', `godwit cluster status --json ${deployment.access}`),
+  );
+  equal(JSON.parse(status).nodes.length, 3);
+}
+
+try {
+  const { setup, balancer, serverProbe, access } = deployment;
+  writeFiles();
+  if (setup) await exec(...setup.command);
+  if (balancer) new Service(commandLine(a, balancer)).start();
+  await recreate(site.machines);
+  await exec('sh', '-c', `echo secret | godwit ctl add-user ada ${access}`);
+  // The third machine keeps running, so it has to find the new addresses of the others.
+  await recreate([a, b]);
+  const login = { username: 'ada', password: 'secret', reconnectPeriod: 0 };
+  await until('the user connects', () =>
+    connectAsync(`mqtt://${balancer ? balancerHost : b.host}`, login, false),
+  );
+  match(
+    await exec(
+      'sh',
+      '-c',
+      'godwit cluster backup /var/lib/godwit/backup -c /etc/godwit/godwit.toml',
+    ),
+    /verified/,
+  );
+  if (serverProbe) await until('the probe passes', () => exec(...serverProbe).then(() => true));
+  if (deployment.reloadsCertificates) {
+    appendFileSync(localize(a, '/etc/godwit-nodes/ca.crt'), site.authority.ca);
+    await until('the log server reloads', () => a.server.output.includes('Reloaded server'));
+  }
+} catch (error) {
+  console.log(error, `\n${site.logs()}`);
+  process.exitCode = 1;
+}
+await site.remove();
+process.exit();

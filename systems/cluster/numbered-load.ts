@@ -1,0 +1,76 @@
+/** MQTT.js publishes numbered QoS 1 messages to two durable sessions: one online, one away. */
+import { deepEqual } from 'node:assert/strict';
+import { systemClock as clock } from '@godwit/runtime';
+import { connect, type MqttClient } from 'mqtt';
+import { until } from './site.ts';
+
+const intervalMs = 10;
+const inFlightMax = 50;
+
+export class NumberedLoad {
+  sent = 0;
+  readonly acknowledged: number[] = [];
+  readonly #host: string;
+  readonly #received = new Set<number>();
+  readonly #online: MqttClient;
+  readonly #publisher: MqttClient;
+  #isRunning = true;
+
+  constructor(host: string) {
+    this.#host = host;
+    this.#online = this.#connect('online', this.#received);
+    this.#publisher = this.#connect('publisher');
+  }
+
+  async start(): Promise<void> {
+    const away = this.#connect('away');
+    for (const client of [away, this.#online]) await client.subscribeAsync('numbers', { qos: 1 });
+    await away.endAsync();
+    this.#publish();
+    await this.flows();
+  }
+
+  /** Waits for more acknowledgements than can be in flight. */
+  async flows(): Promise<void> {
+    const count = this.acknowledged.length + 2 * inFlightMax;
+    await until('messages flow', () => this.acknowledged.length > count);
+  }
+
+  /** Stops publishing, and checks that the online session has received everything. */
+  async stop(): Promise<void> {
+    this.#isRunning = false;
+    await until('all are acknowledged', () => this.acknowledged.length === this.sent);
+    await until('all have arrived', () => this.#received.size === this.sent);
+    await Promise.all([this.#online.endAsync(), this.#publisher.endAsync()]);
+  }
+
+  /** Reads the queue of the absent session, and checks that it has no gap. Resolves with its size. */
+  async readQueue(): Promise<number> {
+    const received = new Set<number>();
+    const away = this.#connect('away', received);
+    away.publish('numbers', '-1', { qos: 1 });
+    await until('the queue is read', () => received.delete(-1));
+    away.end(true);
+    deepEqual(received, new Set(Array(received.size).keys()));
+    return received.size;
+  }
+
+  #publish(): void {
+    if (!this.#isRunning) return;
+    clock.after(intervalMs, () => this.#publish());
+    const number = this.sent;
+    if (number - this.acknowledged.length >= inFlightMax) return;
+    this.sent += 1;
+    this.#publisher.publish('numbers', `${number}`, { qos: 1 }, error => {
+      if (error) throw error;
+      this.acknowledged.push(number);
+    });
+  }
+
+  #connect(clientId: string, received?: Set<number>): MqttClient {
+    const session = { clientId, clean: false, properties: { sessionExpiryInterval: 3_600 } };
+    return connect(`mqtt://${this.#host}`, { ...session, protocolVersion: 5, resubscribe: false })
+      .on('error', () => {})
+      .on('message', (_, payload) => received?.add(Number(payload)));
+  }
+}
