@@ -37,6 +37,7 @@ const studies: readonly Study[] = [
 const parts: readonly string[] = [
   'client',
   'cluster',
+  'cluster-costs',
   'codec',
   'filter-tree',
   'history',

@@ -134,6 +134,8 @@ function httpServer(options: HandlerOptions): { server: Server; running: readonl
   const app = adminApp({ system, access, auditLog, events, pager, process: watch, stats, pages });
   const server = createAdaptorServer({
     fetch: app.fetch,
+    // HAProxy's health check sends no Host header by default.
+    hostname: 'localhost',
     overrideGlobalObjects: false,
   }) as Server;
   server.on('upgrade', (request, socket, head) => void mqtt.accept(request, socket, head));

@@ -2,6 +2,7 @@ export { type AdminAccess, AdminHandler, type AdminOptions, AdminServer } from '
 export type { AccessRule, AdminSystem, Observer } from './admin-system.ts';
 export { type CertificateInfo, certificateAlarms } from './certificates.ts';
 export type {
+  ClusterControl,
   ClusterNodeStatus,
   ClusterStatus,
   ClusterView,

@@ -15,6 +15,7 @@ import type { AccessHooks } from './hooks/hooks.ts';
 import { Inspector } from './inspect/inspector.ts';
 import { type ClientTraffic, measureTraffic, type TrafficQuery } from './inspect/traffic.ts';
 import { ConnectionTable } from './lifecycle/connection-table.ts';
+import type { Drains } from './lifecycle/drains.ts';
 import { Lifecycle } from './lifecycle/lifecycle.ts';
 import type { Load } from './load/load-monitor.ts';
 import type { MessageInit } from './message/encode-message.ts';
@@ -134,6 +135,11 @@ export class Broker {
     return this.#readers.get(name);
   }
 
+  /** Disconnects clients gradually before maintenance. */
+  get drains(): Drains {
+    return this.#connections.drains;
+  }
+
   /** Adds, changes and removes readers while the broker runs. */
   get readers(): Readers {
     return this.#readers;
@@ -162,15 +168,15 @@ export class Broker {
    * @returns a function that serves a client, like {@link accept}
    * @throws RangeError if a limit is not a positive integer
    */
-  entrance(options: EntranceOptions): (stream: ByteStream) => void {
+  entrance(options: EntranceOptions): (stream: ByteStream, node?: string) => void {
     checkListenerOptions(options);
     if (options.access) checkHooks(options.access, 'access');
     const entrance = this.#newEntrance(options);
-    return stream => this.#accept(stream, entrance);
+    return (stream, node) => this.#accept(stream, entrance, node);
   }
 
-  #accept(stream: ByteStream, entrance: Entrance): void {
-    if (this.#lifecycle.phase === 'running') this.#connections.accept(stream, entrance);
+  #accept(stream: ByteStream, entrance: Entrance, node?: string): void {
+    if (this.#lifecycle.phase === 'running') this.#connections.accept(stream, entrance, node);
     else this.#connections.refuse(stream);
   }
 

@@ -77,6 +77,7 @@ export {
 } from './inspect/session-search.ts';
 export type { Totals } from './inspect/totals.ts';
 export { type ClientTraffic, type TrafficQuery, trafficCounters } from './inspect/traffic.ts';
+export type { DrainOptions, Drains } from './lifecycle/drains.ts';
 export type { BrokerPhase } from './lifecycle/lifecycle.ts';
 export { type Load, type LoadState, loadStates } from './load/load-monitor.ts';
 export type { MessageInit } from './message/encode-message.ts';

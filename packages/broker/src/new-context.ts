@@ -11,6 +11,7 @@ import { type PublishRatePolicy, publishRatePolicies } from './connection/inboun
 import { UnfinishedConnects } from './connection/unfinished-connects.ts';
 import { Durability } from './durable/durability.ts';
 import { HookRunner } from './hooks/hook-runner.ts';
+import type { ConnectRefusal } from './hooks/hook-types.ts';
 import type { AsyncHooks } from './hooks/hooks.ts';
 import { LoadMonitor } from './load/load-monitor.ts';
 import { type MemoryUse, memoryUse } from './load/memory-use.ts';
@@ -53,6 +54,7 @@ export interface BrokerParts {
   readonly hookRunner: HookRunner;
   /** The HTTP request of each WebSocket connection, until its CONNECT arrives. */
   readonly httpRequests: WeakMap<object, HttpRequest>;
+  readonly redirects: WeakMap<object, ConnectRefusal>;
   readonly metrics: Metrics;
   readonly refusals: RefusalLog;
   readonly clientLimits: ClientLimitTable;
@@ -109,6 +111,7 @@ export function newContext(options: BrokerOptions): BrokerParts {
     hooks,
     hookRunner,
     httpRequests: new WeakMap(),
+    redirects: new WeakMap(),
     metrics,
     refusals: new RefusalLog(options.clock ?? systemClock, shownUsername),
     clientLimits: new ClientLimitTable(),

@@ -268,7 +268,7 @@ export class Server {
   }
 
   /** Returns the function that serves the connections of a listener, here or on another node. */
-  entrance(listener: ListenerConfig): (stream: ByteStream) => void {
+  entrance(listener: ListenerConfig): (stream: ByteStream, node?: string) => void {
     return this.broker.entrance(entranceOptions(listener));
   }
 

@@ -10,6 +10,7 @@ import { explainRoutes } from './explain-routes.ts';
 import { flowRoutes } from './flow-routes.ts';
 import { groupRoutes } from './group-routes.ts';
 import { loginRoutes } from './login-routes.ts';
+import { maintenanceRoutes } from './maintenance-routes.ts';
 import { messageRoutes } from './message-routes.ts';
 import { serverRoutes } from './server-routes.ts';
 import { statsRoutes } from './stats-routes.ts';
@@ -19,6 +20,7 @@ export const apiRoutes: readonly Route[] = [
   ...loginRoutes,
   ...serverRoutes,
   ...clusterRoutes,
+  ...maintenanceRoutes,
   ...statsRoutes,
   ...clientRoutes,
   ...diagnosisRoutes,

@@ -6,7 +6,7 @@ import { brokerMetrics } from '../metrics/broker-metrics.ts';
 import type { Stats } from './stats.ts';
 
 export interface Alarm {
-  /** `storage`, `load`, `file`, `flow`, `certificate`, or the name of the metric that counts a bound. */
+  /** `storage`, `load`, `file`, `flow`, `certificate`, `drain`, or the metric that counts a bound. */
   readonly name: string;
   /** `critical`: clients are not served as they should be. */
   readonly severity: 'warning' | 'critical';
@@ -27,6 +27,10 @@ export function alarmsOf(system: AdminSystem, stats: Stats): readonly Alarm[] {
   if (cluster !== undefined && cluster.problems.length > 0) {
     const severity = cluster.hasQuorum ? 'warning' : 'critical';
     alarms.push({ name: 'cluster', severity, message: cluster.problems.join('; ') });
+  }
+  if (system.broker.drains.refusal() !== undefined) {
+    const message = 'a drain keeps new clients out; "godwit ctl undrain" ends it';
+    alarms.push({ name: 'drain', severity: 'warning', message });
   }
   if (storage !== 'ready') {
     alarms.push({ name: 'storage', severity: 'critical', message: `the storage is ${storage}` });

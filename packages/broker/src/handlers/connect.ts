@@ -43,6 +43,8 @@ export interface ConnectContext extends ChecksContext, WillRules {
   readonly admission: Admission;
   readonly latencies: Latencies;
   readonly httpRequests: WeakMap<object, HttpRequest>;
+  /** The answers to connections that arrived during a drain. */
+  readonly redirects: WeakMap<object, ConnectRefusal>;
 }
 
 /** The Receive Maximum that applies if the property is absent. */
@@ -112,6 +114,11 @@ export class ConnectHandler {
     const { bytes, header, bodyStart, end } = reader;
     const packet = decodePacket(bytes, header, bodyStart, end, 5) as ConnectPacket;
     this.#adopt(connection, packet);
+    const redirect = this.#context.redirects.get(connection);
+    if (redirect !== undefined) {
+      connection.refuse((connection.version === 5 ? redirect : unavailable).reasonCode, redirect);
+      return undefined;
+    }
     const refusal = connection.ticket.refusal || this.#refusal(connection, packet);
     if (refusal !== 0) {
       connection.refuse(refusal);

@@ -1,4 +1,5 @@
 /** The open connections of a broker: accepts streams, tracks them, and closes them all at the end. */
+
 import { ReasonCode } from '@godwit/protocol';
 import type { Engine } from '@godwit/storage';
 import type { ByteStream, HttpRequest } from '@godwit/transport';
@@ -11,13 +12,16 @@ import {
   type PacketHandlers,
 } from '../connection/connection.ts';
 import type { ConnectionContext } from '../connection/connection-context.ts';
+import type { ConnectRefusal } from '../hooks/hook-types.ts';
 import type { CloseOptions } from '../options/broker-options.ts';
 import { Tracer } from '../trace/tracer.ts';
 import { drainAndDisconnect } from './drain-and-disconnect.ts';
+import { Drains } from './drains.ts';
 
 interface TableContext extends ConnectionContext {
   readonly admission: Admission;
   readonly httpRequests: WeakMap<object, HttpRequest>;
+  readonly redirects: WeakMap<object, ConnectRefusal>;
 }
 
 export class ConnectionTable {
@@ -25,6 +29,8 @@ export class ConnectionTable {
   /** Counts by reason code the connections that did not end with the client's DISCONNECT. */
   readonly endings: Map<number, number> = new Map();
   readonly tracer: Tracer;
+  readonly drains: Drains;
+  readonly #nodes = new WeakMap<Connection, string>();
   readonly #context: TableContext;
   readonly #engine: Engine | undefined;
   readonly #handlers: ConnectionHandlers;
@@ -34,13 +40,21 @@ export class ConnectionTable {
     this.tracer = new Tracer(this.all, (client, error) =>
       context.hookRunner.failed('a trace callback', client, error),
     );
+    this.drains = new Drains(this.all, this.#nodes, context.clock);
     this.#context = context;
     this.#engine = engine;
     this.#handlers = { ...handlers, onClosed: connection => this.#onClosed(connection) };
   }
 
   /** Serves a client on `stream`, or closes the stream at a limit. */
-  accept(stream: ByteStream, entrance: Entrance): void {
+  accept(stream: ByteStream, entrance: Entrance, node?: string): void {
+    const redirect = this.drains.refusal(node);
+    // Many clients give up after a refusing CONNACK, but retry after a closed connection.
+    if (redirect !== undefined && redirect.serverReference === undefined) {
+      // Not counted as refused: that counter means a limit was reached.
+      stream.destroy();
+      return;
+    }
     const { metrics, limits } = this.#context;
     if (this.all.size >= limits.connectionsMax) {
       this.#recordLimit(stream);
@@ -60,6 +74,8 @@ export class ConnectionTable {
     const connection = new Connection(this.#context, input, this.#handlers, ticket);
     const http = stream.takeHttpRequest?.();
     if (http !== undefined) this.#context.httpRequests.set(connection, http);
+    if (redirect !== undefined) this.#context.redirects.set(connection, redirect);
+    if (node !== undefined) this.#nodes.set(connection, node);
     this.all.add(connection);
     this.tracer.accepted(connection);
     connection.start();
@@ -73,6 +89,7 @@ export class ConnectionTable {
 
   /** Disconnects all clients in an orderly way, within `limits.closeGraceMs`. */
   async close({ serverReference, notify = true }: CloseOptions): Promise<void> {
+    this.drains.stopAll();
     // A Server Reference is valid only with 0x9C and 0x9D.
     const { serverShuttingDown, useAnotherServer } = ReasonCode;
     const reasonCode = serverReference === undefined ? serverShuttingDown : useAnotherServer;

@@ -7,6 +7,7 @@ import { AdminClient } from '../ctl/admin-client.ts';
 import { clientCommands } from '../ctl/client-commands.ts';
 import type { CtlCommand, CtlValues } from '../ctl/ctl-command.ts';
 import { diagnosisCommands } from '../ctl/diagnosis-commands.ts';
+import { drainCommands } from '../ctl/drain-commands.ts';
 import { flowCommands } from '../ctl/flow-commands.ts';
 import { messageCommands } from '../ctl/message-commands.ts';
 import { serverCommands } from '../ctl/server-commands.ts';
@@ -21,6 +22,7 @@ const groups: Readonly<Record<string, readonly CtlCommand[]>> = {
   'Messages:': messageCommands,
   'Flows:': flowCommands,
   'Access:': accessCommands,
+  'Maintenance:': drainCommands,
 };
 
 export function ctlCommand(): CliCommand {
