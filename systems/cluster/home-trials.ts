@@ -1,11 +1,11 @@
 /** Trials in which the home fails, or only seems to. */
 import { deepEqual, equal, ok } from 'node:assert/strict';
-import { createSecureContext } from 'node:tls';
+import { fileURLToPath } from 'node:url';
 import { systemClock as clock } from '@godwit/runtime';
 import type { IClientOptions, MqttClient } from 'mqtt';
 import { pause } from '../../interop/crash/strand.ts';
 import { type BlowKind, killRun } from './kill-run.ts';
-import type { Machine } from './machine.ts';
+import { type Machine, Service } from './machine.ts';
 import { clientOf, until } from './site.ts';
 import { expectQueued, queue, type Trials, within } from './trial.ts';
 
@@ -17,6 +17,8 @@ const kills: readonly BlowKind[] = [
   'home and log leader',
 ];
 const suspensions: readonly BlowKind[] = ['frozen home', 'unplugged home'];
+const crowdProgram = fileURLToPath(new URL('./crowd.ts', import.meta.url));
+const socketsMax = 10_000;
 const seed = Number(process.env.SEED ?? 1);
 
 function times<T>(count: number, make: (at: number) => T): T[] {
@@ -31,6 +33,27 @@ function crowd(
   const connect = (at: number): Promise<MqttClient> =>
     clientOf(machines[at % machines.length], optionsOf(at));
   return Promise.all(times(count, at => until('a client is connected', () => connect(at))));
+}
+
+/**
+ * Connects `count` durable sessions from several processes, since one may not open that many
+ * sockets. Resolves with the number of sessions that were resumed.
+ */
+async function largeCrowd(
+  transport: 'tcp' | 'tls',
+  count: number,
+  machines: readonly Machine[],
+): Promise<number> {
+  const hosts = machines.map(({ host }) => host);
+  const node = [process.execPath, '--conditions=godwit-source', crowdProgram, transport];
+  const parts = times(Math.ceil(count / socketsMax), at => {
+    const size = Math.min(socketsMax, count - at * socketsMax);
+    return new Service([...node, `device-${at}`, `${size}`, ...hosts]);
+  });
+  for (const part of parts) part.start();
+  while (parts.some(({ output }) => output === '')) await pause(clock, 200);
+  for (const { output } of parts) console.log(`${transport}: ${output.trim()}`);
+  return parts.reduce((sum, { output }) => sum + Number.parseInt(output, 10), 0);
 }
 
 export const homeTrials: Trials = {
@@ -163,18 +186,10 @@ export const homeTrials: Trials = {
   async 'tls-crowd'(site) {
     const count = Number(process.env.CLIENTS ?? 20_000);
     const home = await site.start();
-    const secureContext = createSecureContext();
-    const options = {
-      protocol: 'mqtts',
-      rejectUnauthorized: false,
-      keepalive: 0,
-      secureContext,
-    } as const;
-    const device = (at: number): IClientOptions => ({ ...options, clientId: `device-${at}` });
-    for (let from = 0; from < count; from += 500)
-      await crowd(500, site.machines, at => device(from + at));
+    equal(await largeCrowd('tcp', count, site.machines), 0);
     await home.node.stop();
-    await within(60, `${count} clients are back`, crowd(count, site.others(home), device));
+    const back = largeCrowd('tls', count, site.others(home));
+    equal(await within(60, `${count} clients are back`, back), count);
     equal(site.takeovers, 2);
     for (const door of site.others(home))
       equal(await door.metric('godwit_clients_flapping_total'), 0);
