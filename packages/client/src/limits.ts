@@ -42,3 +42,6 @@ export const backlogMessagesMax = 1_000_000;
 export const backlogBytesMax = 268_435_456;
 /** The largest packet that MQTT can express. */
 export const packetBytesMax = 268_435_460;
+
+/** A payload of at least this size goes to the transport without being copied. */
+export const uncopiedBytesMin = 16_384;

@@ -7,6 +7,7 @@ import type { Outbound } from './engine/outbound.ts';
 import type { Session } from './engine/session.ts';
 import { PublishError } from './errors.ts';
 import { Publication } from './journal/publication.ts';
+import { uncopiedBytesMin } from './limits.ts';
 import type { Middleware, OutboundMessage, PublishNext } from './middleware/middleware.ts';
 import { publishPacket } from './publish-packet.ts';
 
@@ -55,9 +56,14 @@ export class Publisher {
       options,
       settle => {
         const packet = publishPacket(version, topic, payload, options);
-        if (until !== 'acked') prepareFor(until, packet, settings.session?.store !== undefined);
-        const expiresAt =
-          expiryMs === undefined ? Number.POSITIVE_INFINITY : clock.monotonicMs() + expiryMs;
+        // An abort or a timeout settles the call while the transport may still hold a large payload.
+        if (
+          until !== 'acked' ||
+          (packet.payload.length >= uncopiedBytesMin && (options.signal || options.timeoutMs))
+        ) {
+          prepareFor(until, packet, !!settings.session?.store);
+        }
+        const expiresAt = clock.monotonicMs() + (expiryMs ?? Number.POSITIVE_INFINITY);
         publication = new Publication(packet, expiresAt, until, settle);
         this.#outbound.add(publication);
       },
@@ -70,7 +76,7 @@ export class Publisher {
 }
 
 /**
- * Copies the caller's bytes, because this `publish` resolves while they are still needed.
+ * Copies the caller's bytes, because this `publish` may settle while they are still needed.
  * @throws RangeError if `until` is invalid for this message
  */
 function prepareFor(until: Until, packet: PublishPacket, hasStore: boolean): void {
@@ -79,8 +85,6 @@ function prepareFor(until: Until, packet: PublishPacket, hasStore: boolean): voi
     throw new RangeError("until 'stored' needs a store, and QoS 1 or 2");
   }
   packet.payload = new Uint8Array(packet.payload);
-  const { correlationData } = packet.properties ?? {};
-  if (correlationData) {
-    packet.properties = { ...packet.properties, correlationData: new Uint8Array(correlationData) };
-  }
+  if (packet.properties)
+    packet.properties.correlationData &&= new Uint8Array(packet.properties.correlationData);
 }

@@ -40,9 +40,7 @@ export interface ConnectionHandlers {
  */
 type Phase = 'connecting' | 'verifying' | 'open' | 'ending' | 'down';
 
-const versionHint = 'if the server speaks only MQTT 3.1.1, set protocolVersion: 4';
-/** A payload of at least this size goes to the transport without being copied. */
-const uncopiedBytesMin = 16_384;
+const versionHint = 'for MQTT 3.1.1, set protocolVersion: 4';
 
 export class Connection {
   /** Whether reading is paused for a slow consumer. */
@@ -172,7 +170,8 @@ export class Connection {
 
   #append(packet: ClientPacket, onTaken?: (taken: boolean) => void): boolean {
     const { version, adapter } = this.#session;
-    const isLarge = packet.type === packetType.publish && packet.payload.length >= uncopiedBytesMin;
+    const isLarge =
+      packet.type === packetType.publish && packet.payload.length >= limits.uncopiedBytesMin;
     // [MQTT-3.2.2-15]
     const bytes = encodeClientPacket(packet, version, this.#serverPacketSize, isLarge);
     if (bytes === null) return false;
