@@ -186,6 +186,19 @@ describe('a reader', () => {
     await machine.connected({ clientId: '$flow/other' });
   });
 
+  it('leaves the stored session of a client that has its identifier', async () => {
+    const namesake = { clientId: '$flow/all', protocolVersion: 4, cleanStart: false } as const;
+    const machine = await new Machine().start({});
+    await machine.connected(namesake);
+    await machine.powerCut().start(all);
+    await machine.publish(1, 3);
+    await machine.powerCut().start(all);
+    assert.deepEqual(machine.broker.readers.names, ['all']);
+    assert.deepEqual(await machine.drain(), range(1, 3));
+    assert.equal(machine.broker.metrics.sessions, 1);
+    await machine.connected(namesake);
+  });
+
   it('keeps its messages and takes no new ones while nobody names it', async () => {
     const machine = await new Machine().start(all);
     await machine.publish(1, 5);

@@ -3,7 +3,7 @@
  * `$flow/NAME`, but is kept out of the session table, so nothing that deals with clients meets it.
  * Filters and bounds are not stored: the broker's options name them at each start.
  */
-import { parseTopicFilter, ReasonCode } from '@godwit/protocol';
+import { parseTopicFilter } from '@godwit/protocol';
 import type { Clock } from '@godwit/runtime';
 import { EngineError, type Stream } from '@godwit/storage';
 import type { Durability } from '../durable/durability.ts';
@@ -70,7 +70,7 @@ export class ReaderTable implements Readers {
     const { sessions } = this.#context;
     for (const session of sessions.values()) {
       if (session.owner !== readerOwner) continue;
-      const name = session.clientId.slice(sessionPrefix.length);
+      const [, name] = session.clientId.split('/');
       sessions.reserve(session);
       this.#add(name, session, await this.#backlogOf(name));
     }
@@ -123,13 +123,13 @@ export class ReaderTable implements Readers {
   async #create(name: string): Promise<Row> {
     const { sessions } = this.#context;
     const durability = this.#context.durability!;
-    const clientId = sessionPrefix + name;
     await durability.engine.useFormat?.(readersFormat);
     const stream = await this.#backlogOf(name);
-    // A client must not be able to block a reader by taking its identifier first.
-    sessions.get(clientId)?.outlet?.disconnect(ReasonCode.sessionTakenOver);
-    const taken = sessions.get(clientId);
-    if (taken !== undefined) sessions.end(taken, true);
+    // A client that already has the identifier keeps its session, and does not block the reader.
+    let clientId = sessionPrefix + name;
+    for (let suffix = 2; sessions.get(clientId) !== undefined; suffix += 1) {
+      clientId = `${sessionPrefix}${name}/${suffix}`;
+    }
     const session = sessions.create(clientId, neverExpires);
     sessions.give(session, readerOwner);
     sessions.reserve(session);
