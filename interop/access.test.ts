@@ -208,20 +208,22 @@ suite('access', { skip: await certificatesMissing(), timeout: 120_000 }, () => {
     await rejects(guarded.reread(), /a name needs a restart/);
   });
 
-  test('subjects keep their order, and their old spelling on request', async t => {
+  test('subjects are spelled as subjectFormat says', async t => {
     const { ca, server: pair, sign } = await sharedCertificates();
-    const subjects = ['u/O=a=b, c', 'x/OU=a/O=o/OU=b', 'x+OU=a'];
+    const subjects = ['u/O=a=b, c', 'x/OU=a/O=o/OU=b', 'x+OU=a', 'x/DC=a/DC=b'];
     const certificates = await Promise.all(subjects.map(one => sign(one)));
     const files = `ca = "${write('ca', ca)}"\ncert = "${write('cert', pair.cert)}"\nkey = "${write('key', pair.key)}"`;
     const expected = {
-      rfc4514: ['O=a\\=b\\, c,CN=u', 'OU=b,O=o,OU=a,CN=x', 'OU=a+CN=x'],
-      legacy: ['O=a\\=b\\, c,CN=u', 'O=o,OU=a,OU=b,CN=x', 'OU=a,CN=x'],
+      rfc4514: ['O=a\\=b\\, c,CN=u', 'OU=b,O=o,OU=a,CN=x', 'OU=a+CN=x', 'DC=b,DC=a,CN=x'],
+      default: ['O=a\\=b\\, c,CN=u', 'OU=b,O=o,OU=a,CN=x', 'OU=a+CN=x', 'DC=a,DC=b,CN=x'],
+      legacy: ['O=a\\=b\\, c,CN=u', 'O=o,OU=a,OU=b,CN=x', 'OU=a,CN=x', 'DC=a,DC=b,CN=x'],
     };
     for (const [format, names] of Object.entries(expected)) {
+      const setting = format === 'default' ? '' : `subjectFormat = "${format}"`;
       const server = await start(
         t,
         `${plain}type = "mqtts"\n${files}\n[[authenticators]]
-        type = "certificate"\nidentity = "subject"\nsubjectFormat = "${format}"`,
+        type = "certificate"\nidentity = "subject"\n${setting}`,
       );
       const seen: unknown[] = [];
       server.observers.add({ onConnect: ({ username }) => void seen.push(username) });

@@ -1,4 +1,4 @@
-import { deepEqual, equal, throws } from 'node:assert/strict';
+import { deepEqual, doesNotThrow, equal, throws } from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { request } from '../testing/requests.ts';
 import { parseMosquittoAcl } from './mosquitto-acl.ts';
@@ -45,6 +45,11 @@ suite('acl_file of Mosquitto', () => {
   test('a BOM, indents and line ends lose no rule', () => {
     const saved = `\uFEFF${text.replaceAll('\n', ' \r\n\t ')}`;
     deepEqual(parseMosquittoAcl('acl', saved).rules, acl.rules);
+  });
+
+  test('a number in a user name is not a comment', () => {
+    doesNotThrow(() => parseMosquittoAcl('acl', 'user pump #2\ntopic a\nuser pump #B7'));
+    throws(() => parseMosquittoAcl('acl', 'user pump #2 #old'), /acl:1: has a comment/);
   });
 
   test('a misspelled access and a trailing comment are errors', () => {

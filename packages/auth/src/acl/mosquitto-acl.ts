@@ -27,7 +27,8 @@ export function parseMosquittoAcl(file: string, text: string): Acl {
     const line = index + 1;
     const [keyword, rest] = halves(raw.trim());
     if (keyword === '' || keyword.startsWith('#')) continue;
-    if (/\s#\s/.test(rest) || (keyword === 'user' && /\s#/.test(rest))) {
+    // A number such as the one in `user pump #2` is part of the name.
+    if (/\s#\s/.test(rest) || (keyword === 'user' && /\s#(?!\S*\d)/.test(rest))) {
       faults.push({
         line,
         message: 'has a comment behind its value; move it to a line of its own',

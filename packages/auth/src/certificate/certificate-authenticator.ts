@@ -20,7 +20,7 @@ export class CertificateAuthenticator implements Authenticator {
   readonly #from: CertificateName;
   readonly #format: SubjectFormat;
 
-  constructor(from: CertificateName = 'commonName', format: SubjectFormat = 'rfc4514') {
+  constructor(from: CertificateName = 'commonName', format: SubjectFormat = 'compatible') {
     this.#format = format;
     this.#from = from;
   }

@@ -143,7 +143,8 @@ export const authenticator: z.ZodType<AuthenticatorConfig> = z.strictObject({
     .enum(subjectFormats)
     .optional()
     .describe(
-      'For `certificate` with `identity = "subject"`: how the name is spelled. Default: `rfc4514`. ' +
+      'For `certificate` with `identity = "subject"`: how the name is spelled. Default: ' +
+        '`compatible`, which is `rfc4514` with adjacent parts of one type reversed, as in 0.1.0. ' +
         '`mosquitto` escapes bytes outside ASCII. `legacy` is the spelling of 0.1.0, in which ' +
         'different subjects can share a name.',
     ),
