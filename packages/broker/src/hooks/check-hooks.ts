@@ -63,8 +63,9 @@ export function checkHooks(hooks: AsyncHooks, path = 'hooks'): void {
     if (isList ? Array.isArray(members[name]) : typeof members[name] === 'function') continue;
     throw new RangeError(`${path}.${name}: expected ${isList ? 'an array' : 'a function'}`);
   }
+  const helpers = membersUsedBy(members);
   for (const [name, { value }] of descriptorsOf(members)) {
-    if (Object.hasOwn(aliases, name)) continue;
+    if (Object.hasOwn(aliases, name) || helpers.has(name)) continue;
     const meant = hookMeantBy(name);
     if (meant === 'authMethods' ? typeof value !== 'object' : typeof value !== 'function') continue;
     const unknown = `${path}.${name}: there is no such hook`;
@@ -75,6 +76,14 @@ export function checkHooks(hooks: AsyncHooks, path = 'hooks'): void {
       throw new RangeError(`${unknown}; expected one of ${hookNames.join(', ')}`);
     }
   }
+}
+
+/** The members that the object's own methods call as `this.name()`. They are helpers, not hooks. */
+function membersUsedBy(object: object): Set<string> {
+  const calls = descriptorsOf(object)
+    .filter(([, { value }]) => typeof value === 'function')
+    .flatMap(([, { value }]) => String(value).matchAll(/\bthis\.(\w+)\(/g));
+  return new Set(calls.map(([, name]) => name));
 }
 
 /** Lists own and inherited members without running getters. */

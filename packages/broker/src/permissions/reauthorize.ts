@@ -23,7 +23,8 @@ export function keepsAll(context: PermissionContext, connection: Connection): Aw
   connection.allowedRoute = null;
   const welcome = falseOnError('isStillWelcome', context, client, () => {
     if (!access.isStillWelcome) return true;
-    return context.hookRunner.withinTime(access.isStillWelcome(hookClient(client)), false);
+    const answer = context.hookRunner.withinTime(access.isStillWelcome(hookClient(client)), false);
+    return whenAnswered(answer, isWelcome => isWelcome || isWelcome === undefined);
   });
   return whenAnswered(welcome, isWelcome => {
     if (!isWelcome) return false;
