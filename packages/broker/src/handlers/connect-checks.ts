@@ -134,7 +134,7 @@ export class ConnectChecks {
     const { access, client } = this.#connection;
     if (!access.isStillWelcome) return next();
     return this.#await(access.isStillWelcome(hookClient(client)), isWelcome => {
-      if (isWelcome) return next();
+      if (isWelcome || isWelcome === undefined) return next();
       this.#context.metrics.authenticationsRefused += 1;
       return this.#connection.refuse(ReasonCode.notAuthorized);
     });
