@@ -9,6 +9,8 @@ export const hidden = '(hidden)';
 const query = /^(https?:\/\/[^?#]*|\w+:\/\/[^?#]*(?=.*(?:password|secret|token)\w*=))\?.*$/is;
 /** The password in a URL. It runs to the last `@`, in case special characters are not encoded. */
 const password = /^(\s*[a-z][a-z\d+]*:\/\/[^:/]*):.*@/is;
+/** NATS URLs carry a token in place of user and password. */
+const token = /^(\s*(?:natss?|tls):\/\/)[^:@]+@/i;
 
 /** A copy of `config` with a placeholder for each value that the schema calls secret, and each query. */
 export function shownConfig(config: Config): Config {
@@ -23,8 +25,12 @@ export function shownValue(value: unknown, key: string): unknown {
 function withoutSecrets(value: unknown, node: SchemaNode | undefined): unknown {
   if (node?.secret === true) return hidden;
   if (Array.isArray(value)) return value.map(item => withoutSecrets(item, node?.items));
-  if (typeof value === 'string')
-    return value.replace(password, `$1:${hidden}@`).replace(query, `$1?${hidden}`);
+  if (typeof value === 'string') {
+    return value
+      .replace(password, `$1:${hidden}@`)
+      .replace(token, `$1${hidden}@`)
+      .replace(query, `$1?${hidden}`);
+  }
   if (typeof value !== 'object' || value === null) return value;
   return Object.fromEntries(
     Object.entries(value)
