@@ -1,10 +1,11 @@
 /*
- * TCP and Unix sockets for one Node thread over one epoll set. A wake-up accepts and reads whatever
- * is ready into one shared buffer and tells JavaScript in a single call, by records of integers.
+ * TCP and Unix sockets for one Node thread over one epoll set. A wake-up accepts and reads all
+ * ready sockets into one shared buffer, and reports them to JavaScript in one call, as records of
+ * integers.
  *
- * Of a connection nothing is kept here but a bit that says whose file descriptor it is: what it
- * waits for is in the epoll set, everything else in JavaScript. Node-API and libuv's uv_poll_t are
- * all that is used of Node, and both are stable across its versions.
+ * This file keeps one bit per connection, which marks the file descriptor as ours. The epoll set
+ * holds the watched events, and JavaScript all other state. Only Node-API and libuv's uv_poll_t are
+ * used, which are stable across versions of Node.
  */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
@@ -25,7 +26,7 @@
 #include <node_api.h>
 #include <uv.h>
 
-/* What a file descriptor is watched for; in the upper half of its epoll data. */
+/* The watched events of a file descriptor, stored in the upper half of its epoll data. */
 enum { WATCH_READ = 1, WATCH_WRITE = 2, WATCH_ACCEPT = 4 };
 
 /* Kinds of records; `sockets.ts` has the same. */
@@ -36,9 +37,9 @@ enum { RECORD_FIELDS = 5 };
 
 enum {
   /*
-   * Sockets that are seen to in one turn of the loop, and connections that a listener accepts in it.
-   * What is read is answered when the turn ends: with more of them, a thousand clients that come or go
-   * together hold everybody's messages for tens of milliseconds, and nothing is cheaper for it.
+   * Upper bounds on sockets served, and on connections accepted per listener, in one turn of the
+   * loop. Answers are written when the turn ends. With higher bounds, a thousand clients that come
+   * or go together delay all messages by tens of milliseconds, and no time is saved.
    */
   EVENTS_MAX = 64,
   ACCEPTS_MAX = 16,
@@ -94,11 +95,13 @@ static void disown_and_close(struct loop *loop, int fd) {
   loop->owned[fd / 8] &= (uint8_t)~(1 << (fd % 8));
   loop->owned_count -= 1;
   if (loop->owned_count == 0) uv_unref((uv_handle_t *)&loop->poll);
-  /* Not again after EINTR: Linux has closed it, and somebody else may have the number. */
+  /* No retry after EINTR: Linux has closed the descriptor, and its number may be in use again. */
   close(fd);
 }
 
-/* 0 or the negative error. What waits for nothing is not in the set, so it cannot keep us busy. */
+/*
+ * Returns 0 or the negative error. An unwatched socket leaves the set, so it cannot wake the loop.
+ */
 static int watch(struct loop *loop, int fd, uint32_t what, bool is_in_set) {
   struct epoll_event event = {
       .events = (what & (WATCH_READ | WATCH_ACCEPT) ? EPOLLIN : 0) |
@@ -155,7 +158,9 @@ static size_t accept_ready(struct loop *loop, int listener, size_t used) {
       if (errno == EAGAIN) return used;
       /* Errors of the one connection; the rest is about us, such as EMFILE. */
       if (errno == EINTR || errno == ECONNABORTED || errno == EPROTO || errno == EPERM) continue;
-      /* Who waits stays in the backlog until JavaScript watches again: no busy loop meanwhile. */
+      /*
+       * New clients stay in the backlog until JavaScript watches again, which avoids a busy loop.
+       */
       int error = errno;
       watch(loop, listener, 0, true);
       record(loop, RECORD_REFUSED, listener, -error, 0, 0);
@@ -214,7 +219,7 @@ static void on_ready(uv_poll_t *poll, int status, int events) {
   int ready = epoll_wait(loop->epoll, loop->events, EVENTS_MAX, 0);
   size_t used = 0;
   loop->record_count = 0;
-  /* What there is no room for is ready again in the next turn, and then comes first. */
+  /* Sockets that do not fit into this batch are reported first in the next turn. */
   for (int index = 0; index < ready && has_room(loop, used); index += 1) {
     const struct epoll_event *event = &loop->events[index];
     int fd = (int)(uint32_t)event->data.u64;
@@ -259,7 +264,7 @@ static napi_value adopt(napi_env env, napi_callback_info info) {
   struct loop *loop = arguments(env, info, 1, given);
   int fd = fcntl(integer(env, given[0]), F_DUPFD_CLOEXEC, 3);
   if (fd < 0) return number(env, -errno);
-  /* Inherited by what is accepted. A Unix socket refuses, and needs it not. */
+  /* Accepted sockets inherit these options. A Unix socket refuses them and does not need them. */
   int on = 1, interval = 10, count = 10;
   setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof interval);
   setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof count);

@@ -1,4 +1,4 @@
-/** What a stream has written and the system has not taken, or is held back; first in, first out. */
+/** A stream's queue of blocks that are corked, or that the kernel has not taken yet. */
 import type { SocketCalls } from './sockets.ts';
 
 export class Backlog {
@@ -7,9 +7,9 @@ export class Backlog {
   /** Above 0, nothing is to be sent. */
   corks: number;
   readonly #blocks: Uint8Array[];
-  /** As many as blocks. */
+  /** The callback of each block. */
   readonly #dones: ((() => void) | undefined)[];
-  /** Of the first block, what is taken. */
+  /** Bytes of the first block that the kernel has taken. */
   #from: number;
 
   constructor() {
@@ -20,7 +20,7 @@ export class Backlog {
     this.#from = 0;
   }
 
-  /** @param from what has been taken of it; not 0 only for the first */
+  /** @param from bytes already sent; must be 0 unless the backlog is empty */
   add(block: Uint8Array, from: number, done: (() => void) | undefined): void {
     if (from > 0) this.#from = from;
     this.bytes += block.length - from;
@@ -35,7 +35,7 @@ export class Backlog {
     return native.writeAll(fd, blocks, this.#from);
   }
 
-  /** Counts off what was taken, and gives back the blocks of which that was the rest. */
+  /** Removes sent bytes, and calls `done` for each block that is now complete. */
   taken(bytes: number): void {
     this.bytes -= bytes;
     this.#from += bytes;

@@ -1,4 +1,4 @@
-/** Finds what is compiled for this machine. There is one set of sockets for each thread. */
+/** Loads the compiled add-on. Each thread has one set of sockets. */
 import { createRequire } from 'node:module';
 import { Sockets } from './sockets.ts';
 

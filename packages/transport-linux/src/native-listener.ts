@@ -14,7 +14,7 @@ import { NativeStream } from './native-stream.ts';
 import { type AcceptOwner, type Sockets, Watch } from './sockets.ts';
 import { systemError } from './system-error.ts';
 
-/** From a connection that could not be accepted to the next attempt. */
+/** Delay before the next attempt after `accept` has failed. */
 const retryMs = 100;
 
 /** Options of {@link listenNative}. */
@@ -22,9 +22,8 @@ export interface ListenNativeOptions
   extends Omit<ListenPortOptions, 'proxyProtocol' | 'handshakeTimeoutMs' | 'handshakesMax'> {}
 
 /**
- * Binds and listens, as `listenTcp` does. Where a connection cannot be accepted, for want of file
- * descriptors as a rule, those that wait go on waiting, and `onAcceptError` is told once until it
- * works again.
+ * Binds and listens, like `listenTcp`. If `accept` fails, usually for lack of file descriptors, new
+ * clients keep waiting, and `onAcceptError` is called once until it works again.
  *
  * @param onStream gets each connection; calls `open` on it, at once or later
  * @throws Error with the system's `code` (`EADDRINUSE`, `EACCES`, …), or without where nothing is
@@ -54,7 +53,7 @@ async function listenOnAddress(
   onSocket: OnSocket,
 ): Promise<Listener> {
   const sockets = loadSockets();
-  // Node binds, for it knows names, both kinds of address, and what may go wrong.
+  // Node binds, because it handles host names, IPv4 and IPv6, and their errors.
   const server = createServer();
   server.listen({ ...(fd === undefined ? { host, port, reusePort } : { fd }), backlog });
   await once(server, 'listening');
@@ -79,7 +78,7 @@ class Acceptor implements AcceptOwner {
   readonly #onAcceptError: ((error: Error) => void) | undefined;
   readonly #clock: Clock;
   #retry: Timer | null;
-  /** The last attempt failed, and that has been told. */
+  /** The last `accept` failed, and the error has been reported. */
   #isStuck: boolean;
   #isOpen: boolean;
 

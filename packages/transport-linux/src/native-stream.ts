@@ -1,6 +1,6 @@
 /**
- * A connection over the sockets of this package. Kept small, for there may be a hundred thousand:
- * what only a slow peer needs exists while the peer is slow.
+ * A connection over the compiled sockets. There may be a hundred thousand, so the backlog exists
+ * only while a peer is slow.
  */
 import { constants } from 'node:os';
 import type { ByteStream, StreamHandlers } from '@godwit/transport';
@@ -8,20 +8,20 @@ import { Backlog } from './backlog.ts';
 import { type SocketHost, type SocketOwner, Watch } from './sockets.ts';
 import { systemError } from './system-error.ts';
 
-/** Flags of a stream; the lowest two are what it is watched for, as {@link Watch} has them. */
+/** Flags of a stream. The lowest two bits are the watched events of {@link Watch}. */
 const watched = Watch.read | Watch.write;
 const paused = 4;
 /** The peer sends no more. */
 const peerEnded = 8;
 /** We have been asked to end. */
 const ended = 16;
-/** We have told the peer that no more comes. */
+/** The socket is shut down for writing. */
 const finished = 32;
 const closed = 64;
 /** Something waits for {@link NativeStream.settle}. */
 const put = 128;
 const drained = 256;
-/** Blocks are being given back; whoever gets one may call anything here. */
+/** `done` callbacks are running; they may call any method of this stream. */
 const flushing = 512;
 /** A write has failed. Further writes are discarded, and the stream closes after the last read. */
 const unwritable = 1024;
@@ -35,7 +35,7 @@ export class NativeStream implements ByteStream, SocketOwner {
   #handlers: StreamHandlers | null;
   /** Null while the system takes everything at once. */
   #backlog: Backlog | null;
-  /** What had been read already when the owner paused. */
+  /** A chunk that was already read when the owner paused. */
   #held: Uint8Array | null;
   #error: Error | null;
 
@@ -102,7 +102,7 @@ export class NativeStream implements ByteStream, SocketOwner {
     const backlog = this.#backlog;
     if (backlog === null || backlog.corks === 0) return;
     backlog.corks -= 1;
-    // What the system is behind with goes on when it can take more.
+    // If the kernel's buffer is full, writing continues when the socket becomes writable.
     if (backlog.corks > 0 || this.#is(Watch.write)) return;
     const hadBytes = backlog.bytes > 0;
     if (this.#flush(backlog) && hadBytes) this.#later(drained);
@@ -131,7 +131,7 @@ export class NativeStream implements ByteStream, SocketOwner {
       backlog.corks = 0;
       if (!this.#is(Watch.write)) this.#flush(backlog);
     }
-    // What still arrives is dropped: closing on unread bytes would reset the connection.
+    // Further input is read and dropped: closing with unread bytes would reset the connection.
     this.#watch();
   }
 
@@ -204,7 +204,7 @@ export class NativeStream implements ByteStream, SocketOwner {
     if (!isPut) this.#sockets.later(this);
   }
 
-  /** Has the system tell of what we wait for, and of nothing else. */
+  /** Updates the epoll set to the events that this stream waits for. */
   #watch(): void {
     if (this.#is(closed)) return;
     const reads = this.#is(ended) || (this.#handlers !== null && !this.#is(paused));
@@ -219,7 +219,7 @@ export class NativeStream implements ByteStream, SocketOwner {
     if (code < 0) this.failed(code);
   }
 
-  /** Sends what the system takes of `backlog`, which is ours. @returns whether that was all */
+  /** Sends as much of the backlog as the kernel takes. @returns whether it is empty now */
   #flush(backlog: Backlog): boolean {
     if (this.#is(flushing)) return false;
     this.#flags |= flushing;
@@ -255,7 +255,7 @@ export class NativeStream implements ByteStream, SocketOwner {
   #finish(): void {
     if (this.#is(finished | closed)) return;
     this.#flags |= finished;
-    // The kernel still sends what it has.
+    // The kernel still sends its buffered bytes after the close.
     if (this.#is(peerEnded)) this.#close(null);
     // Where it fails the connection is gone, and reading says why.
     else this.#sockets.native.finish(this.#fd);

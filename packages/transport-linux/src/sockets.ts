@@ -1,10 +1,10 @@
 /**
- * The sockets of this thread: loads what is compiled, hands each thing that has happened to the
- * stream or listener it is about. Sees to it that what one of them throws costs no other its bytes.
+ * Dispatches the add-on's events to the streams and listeners of this thread. An exception in one
+ * handler does not affect the others.
  */
 import { beginInputBatch, endInputBatch } from '@godwit/runtime';
 
-/** What a socket is watched for; to be added up. */
+/** Bit flags for the watched events of a socket. */
 export const Watch = { nothing: 0, read: 1, write: 2, accept: 4 } as const;
 
 /** System calls on a connection. Where it says so, a negative number is the system's error. */
@@ -13,7 +13,7 @@ export interface SocketCalls {
   watch(fd: number, what: number, before: number): number;
   /** @returns how many bytes the system has taken of `bytes` from `from` on, or the error */
   write(fd: number, bytes: Uint8Array, from: number): number;
-  /** As {@link write}, of several blocks; `from` is in the first. Looks at 64 of them at most. */
+  /** Like {@link write}, for up to 64 blocks. `from` is an offset in the first block. */
   writeAll(fd: number, blocks: readonly Uint8Array[], from: number): number;
   /** Says that no more comes. @returns 0 or the error */
   finish(fd: number): number;
@@ -36,19 +36,19 @@ export interface SocketHost {
   later(owner: SocketOwner): void;
 }
 
-/** What the compiled file exports. */
+/** The exports of the add-on. */
 export interface NativeModule {
   open(bytes: Uint8Array, records: Int32Array, onRecords: (count: number) => void): NativeSockets;
 }
 
-/** What can happen to a connection. */
+/** Receives the events of a connection. */
 export interface SocketOwner {
   /** @param chunk only valid during the call */
   received(chunk: Uint8Array): void;
   peerEnded(): void;
   failed(code: number): void;
   writable(): void;
-  /** What was put off by {@link Sockets.later}. */
+  /** Does the work that was postponed with {@link Sockets.later}. */
   settle(): void;
 }
 
@@ -57,7 +57,7 @@ export interface AcceptOwner {
   refused(code: number): void;
 }
 
-/** As `epoll.c` has them. */
+/** Kinds of records; `epoll.c` has the same values. */
 const Record = { data: 0, end: 1, error: 2, writable: 3, accepted: 4, refused: 5 } as const;
 const recordFields = 5;
 const recordsMax = 1024;
@@ -70,7 +70,7 @@ export class Sockets implements SocketHost {
   /** The memory of `#bytes`. Chunks are plain views of it, since `slice` of a Buffer makes no copy. */
   readonly #memory: ArrayBufferLike;
   readonly #records: Int32Array;
-  /** By file descriptor. */
+  /** The owner of each connection, by file descriptor. */
   readonly #owners: (SocketOwner | undefined)[];
   readonly #listeners: Map<number, AcceptOwner>;
   #put: SocketOwner[];
@@ -87,7 +87,7 @@ export class Sockets implements SocketHost {
     this.native = module.open(this.#bytes, this.#records, count => this.#dispatch(count));
   }
 
-  /** Has `owner` told what happens to `fd`, once it watches; null: nobody any more. */
+  /** Sets the receiver of the events of `fd`; null removes it. */
   own(fd: number, owner: SocketOwner | null): void {
     this.#owners[fd] = owner ?? undefined;
   }
@@ -143,7 +143,7 @@ export class Sockets implements SocketHost {
       this.#listeners.get(fd)?.refused(records[at + 2]);
       return;
     }
-    // It may have been closed since, on behalf of another record of this batch.
+    // The handler of an earlier record in this batch may have closed the socket.
     const owner = this.#owners[fd];
     if (owner === undefined) return;
     if (kind === Record.data) {
@@ -167,7 +167,7 @@ export class Sockets implements SocketHost {
   }
 }
 
-/** As an exception that nobody has caught, where it costs nobody else anything. */
+/** Rethrows `error` as an uncaught exception, outside the current batch. */
 function throwLater(error: unknown): void {
   queueMicrotask(() => {
     throw error;
