@@ -1,6 +1,6 @@
 /**
- * Connections from being accepted to being streams: what a proxy says of the client, TLS, the
- * request for a WebSocket. Bounds how long that takes and how many are at it; does none of it.
+ * Tracks accepted connections during their handshakes: PROXY header, TLS and WebSocket upgrade. It
+ * limits their duration and number; other files perform them.
  */
 import type { Socket } from 'node:net';
 import {
@@ -15,19 +15,19 @@ import { Networks } from './networks.ts';
 import { type Peer, peerOf } from './peer.ts';
 import type { ProxyHeader } from './proxy-header.ts';
 
-/** Options that every kind of listener has for what comes before a stream. */
+/** The handshake options of every listener. */
 export interface ArrivalOptions {
   /**
-   * Networks, as `10.0.0.0/8`, of the proxies that say in a PROXY header (version 1 or 2) for whom
-   * they have connected; every connection must, and one from elsewhere is closed. On a Unix socket
-   * its permissions decide instead. By default nobody may.
+   * Networks of trusted proxies, such as `10.0.0.0/8`. Every connection must then come from one of
+   * them and begin with a PROXY header (version 1 or 2). On a Unix socket, the file's permissions
+   * decide who may connect. Off by default.
    */
   readonly proxyProtocol?: readonly string[] | undefined;
-  /** From accepting a connection to its being a stream, in milliseconds; 10,000 by default. */
+  /** Time limit for all handshakes of a connection, in milliseconds; 10,000 by default. */
   readonly handshakeTimeoutMs?: number | undefined;
   /** How many may be that far; one more closes the one that has taken longest. 4,096 by default. */
   readonly handshakesMax?: number | undefined;
-  /** For `handshakeTimeoutMs`; the system's by default. */
+  /** The clock for `handshakeTimeoutMs`; the system's by default. */
   readonly clock?: Clock | undefined;
   /** A connection was refused, or did not become a stream; it cost that connection only. */
   readonly onHandshakeError?: ((error: Error, remoteAddress: string) => void) | undefined;
@@ -97,7 +97,7 @@ export class Arrivals {
     });
   }
 
-  /** Closes those that are not streams yet. */
+  /** Closes all connections whose handshake is unfinished. */
   close(): void {
     this.#isOpen = false;
     for (const arrival of this.#waiting) arrival.drop();
@@ -110,7 +110,7 @@ export class Arrivals {
       handshakeTimeoutMs: ms = handshakeMsDefault,
       handshakesMax = handshakesMaxDefault,
     } = this.#options;
-    // Who has just come is likelier to be honest than who has been at it for seconds.
+    // A new client is more likely to be honest than one whose handshake has taken seconds.
     if (this.#waiting.size >= handshakesMax) {
       const [oldest] = this.#waiting;
       oldest.fail(new Error(`was the oldest of ${handshakesMax} that had not finished`));
@@ -154,19 +154,19 @@ export class Arrival {
     return !this.#waiting.has(this);
   }
 
-  /** It is a stream now. @returns false where it has been given up meanwhile */
+  /** Marks the handshake as finished. @returns false if the connection was already dropped */
   complete(): boolean {
     if (!this.#waiting.delete(this)) return false;
     this.deadline?.cancel();
     this.socket.off('close', this.#closed);
-    // An error that is on its way must find somebody: the stream listens by then.
+    // A pending error needs a listener; the stream has added its own by then.
     queueMicrotask(() => this.socket.off('error', this.#failed));
     return true;
   }
 
   /**
-   * It will be none: tells, and closes.
-   * @param top the secured socket, from within whose events its own must not be destroyed
+   * Reports the failed handshake and closes the connection.
+   * @param top the TLS socket, if any; the raw socket must not be destroyed during its events
    */
   fail(error: Error, top: Socket = this.socket): void {
     this.report(error);

@@ -1,4 +1,4 @@
-/** WebSockets for MQTT at an HTTP server that somebody else runs, beside whatever else it does. */
+/** Adds MQTT over WebSocket to an application's existing HTTP server. */
 import type { EventEmitter } from 'node:events';
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
@@ -12,10 +12,10 @@ export interface AttachOptions extends UpgradeOptions, Omit<ArrivalOptions, 'pro
 
 type OnUpgrade = (request: IncomingMessage, socket: Socket, head: Buffer) => void;
 
-/** By their listeners, at whatever server. */
+/** The attachments of all servers, by their `upgrade` listener. */
 const attached = new WeakMap<object, Upgrades>();
 
-/** As `attachWebSocket` of listen-on-demand.ts says. */
+/** Implements `attachWebSocket`, which is documented in listen-on-demand.ts. */
 export function attachWebSocket(
   server: Server,
   options: AttachOptions,
@@ -30,7 +30,7 @@ export function attachWebSocket(
       upgrades.accept({ request, socket, head, arrival: arrivals.add(socket) }, onStream);
       return;
     }
-    // Another listener's, or nobody's: then one of us has to say so, or it would wait for ever.
+    // If no other listener can take the request, one of ours must refuse it, or it would hang.
     const listeners = server.listeners('upgrade');
     const isNobodys = listeners.every(other => attached.get(other)?.isFor(request) === false);
     if (isNobodys && listeners[0] === onUpgrade) refuseUpgrade(socket, 404);

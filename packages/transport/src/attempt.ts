@@ -7,11 +7,11 @@ export interface AttemptOptions {
   readonly timeoutMs?: number;
   /** Gives up the attempt; has no effect once connected. */
   readonly signal?: AbortSignal;
-  /** For `timeoutMs`; the system's by default. */
+  /** The clock for `timeoutMs`; the system's by default. */
   readonly clock?: Clock;
 }
 
-/** How an attempt ends; what comes after the first call has no effect. */
+/** Ends an attempt. Only the first call has an effect. */
 interface Outcome<T> {
   readonly succeed: (result: T) => void;
   readonly fail: (error: Error) => void;

@@ -26,7 +26,7 @@ export interface ListenPortOptions extends AcceptOptions {
   readonly host?: string;
   /** 0 to 65,535; 0 lets the system choose. */
   readonly port: number;
-  /** A socket that listens already, as who started us has left it open, instead of host and port. */
+  /** A listening socket inherited from the parent process, used instead of host and port. */
   readonly fd?: number | undefined;
   /** Lets several processes or threads bind the same port, each getting a share. */
   readonly reusePort?: boolean;
@@ -140,9 +140,9 @@ interface ListeningHandle {
 }
 
 /**
- * Takes over where the server would make a socket. A read buffer of our own saves 15 % of the CPU
- * time of a message that comes alone; what node's server then does not do (counting connections,
- * `maxConnections`) is the owner's business here.
+ * Takes each handle before the server wraps it in a socket. Our own read buffer saves 15 % of the
+ * CPU time of a single message. Node then neither counts connections nor enforces `maxConnections`;
+ * the owner has to.
  */
 function takeHandles(server: Server, onHandle: (handle: Handle) => void): void {
   const listening = (server as unknown as { _handle: ListeningHandle })._handle;

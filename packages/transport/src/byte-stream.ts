@@ -1,6 +1,6 @@
 /**
- * What a transport is to the rest of Godwit: a connected, ordered, lossless stream of bytes, made
- * for batching. It knows nothing of MQTT.
+ * The interface of every transport: a connected, ordered, lossless stream of bytes, made for
+ * batching. It knows nothing of MQTT.
  */
 
 /** Callbacks of one stream; set once, by {@link ByteStream.open}. None comes after `onClose`. */
@@ -13,8 +13,8 @@ export interface StreamHandlers {
   /** Bytes arrived. The chunk is only valid during the call: its memory is used again. */
   onData(chunk: Uint8Array): void;
   /**
-   * Bytes arrived that wait for others before they can be given to `onData`, as those of a WebSocket
-   * message that is not whole: `bytes` is the memory that they take by now, about.
+   * Reports input that cannot go to `onData` yet, such as part of a WebSocket message. `bytes` is
+   * roughly the memory that it takes so far.
    */
   onPart?(bytes: number): void;
   /** The peer broke a rule or size limit of the transport, which now closes the stream. */
@@ -30,15 +30,17 @@ export interface StreamHandlers {
   onClose(error: Error | null): void;
 }
 
-/** Who the peer is by its certificate, which has been verified. */
+/** The peer's identity from its verified certificate. */
 export interface PeerCertificate {
-  /** As RFC 4514 writes it, the most specific part first: `CN=meter 7,O=Example,C=NL`. */
+  /** The subject in the form of RFC 4514, most specific part first: `CN=meter 7,O=Example,C=NL`. */
   readonly subject: string;
   /** CN of the subject; undefined where there is none, or more than one. */
   readonly commonName: string | undefined;
-  /** As `DNS:broker.example`, `IP Address:192.0.2.1`, `URI:urn:device:7`. */
+  /**
+   * Alternative names, such as `DNS:broker.example`, `IP Address:192.0.2.1`, `URI:urn:device:7`.
+   */
   readonly subjectAltNames: readonly string[];
-  /** SHA-256 of the certificate, as `AB:CD:…`; '' where a proxy has seen it and tells the name. */
+  /** SHA-256 of the certificate, such as `AB:CD:…`; empty if a proxy reported only the name. */
   readonly fingerprint256: string;
 }
 
@@ -100,23 +102,23 @@ export interface ByteStream {
   pause(): void;
   resume(): void;
   /**
-   * Sends what was written, then says that no more comes, and closes when the peer has done the
-   * same. Meanwhile what arrives is read and dropped, so that the peer gets the last bytes instead
-   * of a reset: no `onData` or `onEnd` follows. A peer that never reads, or never closes, holds
-   * this open: the owner sets itself a deadline and then calls `destroy`.
+   * Sends the buffered bytes, ends the output, and closes once the peer has ended its own. Input is
+   * read and dropped meanwhile, so that the peer gets the last bytes instead of a reset; no
+   * `onData` or `onEnd` follows. A peer that never reads or closes keeps the stream open, so the
+   * owner needs a deadline after which it calls `destroy`.
    *
-   * @param isPeerDone the peer has said that it sends no more, by what it speaks: where the transport
-   *   allows, nobody waits for it
+   * @param isPeerDone the peer has announced in its protocol that it sends no more, so the
+   * transport may close without waiting
    */
   end(isPeerDone?: boolean): void;
-  /** Closes now; what is buffered is lost. Of the handlers only `onClose` is called afterwards. */
+  /** Closes at once and discards buffered bytes. Only `onClose` is called afterwards. */
   destroy(): void;
 }
 
 /** A bound address that hands over a stream for each connection. */
 export interface Listener {
   /**
-   * As bound: `127.0.0.1:1883`, `[::1]:1883`, with the real port when 0 was asked for; the path of
+   * The bound address with the real port, such as `127.0.0.1:1883` or `[::1]:1883`, or the path of
    * a Unix socket.
    */
   readonly address: string;

@@ -1,6 +1,6 @@
 /**
- * What every transport must do, as tests: a transport's own test file calls
- * {@link byteStreamContract} with a way to make two connected ends.
+ * The tests that every transport must pass. A transport's test file calls {@link
+ * byteStreamContract} with a function that makes two connected ends.
  */
 import { strict as assert } from 'node:assert';
 import { test } from 'node:test';
@@ -10,7 +10,7 @@ import type { ByteStream, StreamHandlers } from './byte-stream.ts';
 export interface StreamPair {
   readonly near: ByteStream;
   readonly far: ByteStream;
-  /** Frees what the pair stands on, once both ends are closed. */
+  /** Frees the pair's resources, once both ends are closed. */
   close(): Promise<void>;
 }
 
@@ -60,8 +60,8 @@ export function byteStreamContract(
 }
 
 /**
- * Handlers that remember, and a way to wait for what they remember. Bytes are compared as they
- * come: to keep them all would cost more than to send them.
+ * Handlers that record events and let a test wait for them. Bytes are compared on arrival, because
+ * keeping them would cost more than sending them.
  */
 class Recorder implements StreamHandlers {
   chunks = 0;
@@ -160,7 +160,7 @@ for (let index = 0, state = 1; index < noise.length; index += 1) {
   noise[index] = state >>> 24;
 }
 
-/** Blocks of these sizes, and what they are one after the other. */
+/** Returns blocks of the given sizes, and their concatenation. */
 function blocksOf(sizes: readonly number[]): { blocks: Uint8Array[]; whole: Uint8Array } {
   let end = 0;
   const blocks = sizes.map(size => {

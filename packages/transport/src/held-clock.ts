@@ -5,7 +5,7 @@
 import type { Clock, Timer } from '@godwit/runtime';
 
 export class HeldClock implements Clock {
-  /** What is set, with its delay, in the order in which it was. */
+  /** Pending timers with their delays, oldest first. */
   readonly timers: Map<() => void, number>;
   #wake: () => void;
 
@@ -35,7 +35,7 @@ export class HeldClock implements Clock {
     }
   }
 
-  /** Runs what is set. */
+  /** Fires all pending timers. */
   expire(): void {
     const due = [...this.timers.keys()];
     this.timers.clear();

@@ -55,7 +55,7 @@ export async function acceptWebSocket(
   onStream: (stream: ByteStream) => void,
 ): Promise<void> {
   const { socket } = upgrade;
-  // Nobody else hears of them from now on.
+  // The HTTP server no longer handles this socket's errors.
   socket.on('error', () => socket.destroy());
   const module = await importWithRequire(() => import('./web-socket-upgrade.ts'));
   module.acceptWebSocket(upgrade, guardOnStream(onStream));

@@ -29,11 +29,11 @@ export function memoryPair(
   return [first, second];
 }
 
-/** As a socket would give at most, so that a large block can be paused within. */
+/** The largest chunk that a socket delivers, so that a reader can pause within a large block. */
 const chunkBytesMax = 64 * 1024;
 
 interface Block {
-  /** What the peer has not taken. */
+  /** The bytes that the peer has not read yet. */
   bytes: Uint8Array;
   readonly done: (() => void) | undefined;
 }
@@ -120,7 +120,7 @@ class MemoryStream implements ByteStream {
     this.#ended = true;
     this.#corks = 0;
     this.#schedulePump();
-    // From now on what arrives is dropped, also when reading was paused.
+    // Further input is dropped, even if reading was paused.
     this.#peer.#schedulePump();
   }
 
@@ -139,7 +139,7 @@ class MemoryStream implements ByteStream {
     });
   }
 
-  /** Delivers what had been written when the turn began; what a handler adds waits for the next. */
+  /** Delivers the blocks written before this turn. Blocks that a handler adds wait for the next. */
   #pump(): void {
     let blocks = this.#blocks.length;
     while (blocks > 0 && this.#mayDeliver()) {

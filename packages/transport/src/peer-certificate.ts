@@ -1,9 +1,9 @@
-/** Reads from a TLS connection who its peer is. */
+/** Reads the peer's identity from its TLS certificate. */
 import type { X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
 import type { PeerCertificate } from './byte-stream.ts';
 
-/** A name, whose value has quotes where it holds what would look like several. */
+/** Matches one alternative name. A value that contains a separator is quoted. */
 const altName = /(?:[^,"]|"(?:[^"\\]|\\.)*")+/g;
 
 /** Undefined where the peer has shown no certificate, or none that is trusted. */

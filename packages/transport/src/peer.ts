@@ -1,4 +1,4 @@
-/** Who is at the other end of a connection. */
+/** The identity of the other end of a connection. */
 import type { Socket } from 'node:net';
 import type { PeerCertificate } from './byte-stream.ts';
 import { plainAddress } from './plain-address.ts';
@@ -11,7 +11,7 @@ export interface Peer {
   readonly peerCertificate?: PeerCertificate | undefined;
 }
 
-/** As the system knows it: it may be a proxy. */
+/** The socket's direct peer, which may be a proxy. */
 export function peerOf(socket: Socket): Peer {
   return { remoteAddress: plainAddress(socket.remoteAddress), remotePort: socket.remotePort ?? 0 };
 }

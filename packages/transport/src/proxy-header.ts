@@ -9,13 +9,13 @@ import { plainAddress } from './plain-address.ts';
 
 /** A whole header. */
 export interface ProxyHeader {
-  /** What follows is the client's. */
+  /** Length of the header; the client's bytes follow it. */
   readonly length: number;
   /** Null where the proxy speaks for itself (a health check), or does not know the client. */
   readonly client: Peer | null;
 }
 
-/** Bytes of a header of version 2, its values included; those of version 1 have at most 107. */
+/** Upper bound on a version 2 header with its values. A version 1 header has at most 107 bytes. */
 export const proxyHeaderBytesMax = 4096;
 
 const lineBytesMax = 107;
@@ -55,7 +55,7 @@ export function readProxyHeader(bytes: Buffer): ProxyHeader | undefined {
   throw malformed('does not begin as one');
 }
 
-/** Whether `bytes` are, as far as they go, those that are expected. */
+/** Whether the bytes received so far match the start of `expected`. */
 function beginsAs(bytes: Buffer, expected: Buffer): boolean {
   const length = Math.min(bytes.length, expected.length);
   return bytes.compare(expected, 0, length, 0, length) === 0;

@@ -1,6 +1,6 @@
 /**
- * Takes the PROXY header off the front of a connection, whatever pieces it comes in, and leaves
- * what follows to whoever reads next. Deadlines are its caller's.
+ * Reads the PROXY header of a connection, however it is split, and leaves the rest for the next
+ * reader. The caller sets the deadline.
  */
 import type { Socket } from 'node:net';
 import { type ProxyHeader, readProxyHeader } from './proxy-header.ts';

@@ -1,4 +1,4 @@
-/** The URLs of MQTT servers: what they say about where one is and how it is spoken to. */
+/** Parses the URL of an MQTT server into its address and transport. */
 
 export interface ServerPlace {
   readonly transport: 'tcp' | 'tls' | 'webSocket' | 'unix';
@@ -8,7 +8,7 @@ export interface ServerPlace {
   readonly host: string;
   /** 0 for a Unix socket. */
   readonly port: number;
-  /** Of the request for a WebSocket, or of a Unix socket's file. */
+  /** The path of the WebSocket request, or of the Unix socket. */
   readonly path: string;
 }
 
@@ -26,7 +26,7 @@ const schemes: Readonly<Record<string, Scheme | undefined>> = {
 
 const expected = 'mqtt, mqtts, ws or wss://host[:port], or unix:/path';
 
-/** @throws TypeError for what is no URL, or one of another form */
+/** @throws TypeError if the URL is invalid or has an unsupported form */
 export function serverPlace(given: URL | string): ServerPlace {
   const url = URL.canParse(`${given}`) ? new URL(given) : null;
   const scheme = url ? schemes[url.protocol] : undefined;

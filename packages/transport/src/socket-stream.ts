@@ -17,7 +17,7 @@ export const probeIntervalMs = 10_000;
 
 const nothing = new Uint8Array(0);
 
-/** Every socket reads into this: a chunk is used up before the next read, whoever it is for. */
+/** The read buffer of all sockets. Each chunk is consumed before the next read. */
 const readBuffer = new Uint8Array(64 * 1024);
 
 const owner = Symbol('owner');
@@ -50,7 +50,7 @@ function socketWith(reader: typeof onread, options: PlainSocketOptions): Socket 
   const socket = new Socket({
     ...options,
     allowHalfOpen: true,
-    // So that 'drain' tells of every time that writableLength falls back to zero.
+    // Makes 'drain' fire whenever writableLength returns to zero.
     writableHighWaterMark: 0,
     onread: reader,
   } as SocketConstructorOpts);
@@ -99,7 +99,7 @@ export function readFront(
     if (taken === undefined) return;
     socket.off('readable', read);
     if (bytes.length > taken) socket.unshift(bytes.subarray(taken));
-    // By then, after all that waits for the next tick, the socket is as if nobody had read from it.
+    // After the pending nextTick callbacks, the socket behaves as if it had never been read.
     queueMicrotask(onTaken);
   };
   socket.on('readable', read);
@@ -107,7 +107,7 @@ export function readFront(
 
 /** A block whose memory still belongs to the socket. */
 interface PendingBlock {
-  /** What the stream had written in all, counting this block. */
+  /** Total bytes written to the stream, including this block. */
   readonly endOffset: number;
   readonly done: () => void;
 }
@@ -156,12 +156,11 @@ export function tlsStream(socket: TLSSocket, peer: Peer = peerOf(socket)): ByteS
 }
 
 /**
- * A connection that somebody else has made: a socket of `net`, `tls` or `http`, or any other stream
- * of Node's that carries bytes both ways.
- * @param duplex nothing read from it yet, and nobody else's from now on
+ * Wraps an existing connection: a socket of `net`, `tls` or `http`, or any other duplex stream.
+ * @param duplex must be unread; the result takes it over
  */
 export function duplexStream(duplex: Duplex): ByteStream {
-  // What the peer has ended may still be written to.
+  // Writing stays possible after the peer has ended its side.
   duplex.allowHalfOpen = true;
   if ('encrypted' in duplex) return tlsStream(duplex as TLSSocket);
   if (!(duplex instanceof Socket)) return new CopyingStream(duplex as Socket);
@@ -175,15 +174,15 @@ class SocketStream implements ByteStream {
   readonly peerCertificate: PeerCertificate | undefined;
   readonly #socket: OwnedSocket;
   /**
-   * It is no socket that we have made, or TLS, which never takes a block at once: its 'drain' does
-   * not tell of every time.
+   * The socket comes from other code, or is TLS, which never takes a block at once. Its 'drain'
+   * does not fire every time.
    */
   readonly #isForeign: boolean;
   #handlers: StreamHandlers | null;
-  /** What was read before there was a stream, until it is delivered. */
+  /** Bytes that were read before the stream existed and are not delivered yet. */
   #early: Uint8Array;
   #writtenBytes: number;
-  /** Of a foreign one: `#writtenBytes` when it last drained. */
+  /** The value of `#writtenBytes` when a foreign socket last drained. */
   #drainedBytes: number;
   /** Blocks that the kernel has not taken, oldest first. */
   #pending: PendingBlock[];
@@ -294,7 +293,7 @@ class SocketStream implements ByteStream {
     if (this.#handlers === null) return;
     this.#unpause();
     if (this.#postponed !== 'close') this.#socket.resume();
-    // Before what the socket reads next, which is never in this turn of the loop.
+    // The early bytes come first, since the socket reads nothing more in this turn.
     if (this.#early.length > 0) queueMicrotask(() => this.#deliverEarly());
   }
 
@@ -305,7 +304,7 @@ class SocketStream implements ByteStream {
       return;
     }
     this.#unpause();
-    // One system call, and the kernel still sends what it has.
+    // Closing takes one system call, and the kernel still sends its buffered bytes.
     if (isPeerDone && !this.#isForeign && this.#socket.writableLength === 0) {
       this.destroy();
       return;
@@ -314,7 +313,7 @@ class SocketStream implements ByteStream {
     this.#corks = 0;
     if (this.#pending.length > 0) this.#socket.end(this.#takenCallback());
     else this.#socket.end();
-    // What still arrives is dropped: closing on unread bytes would reset the connection.
+    // Further input is read and dropped: closing with unread bytes would reset the connection.
     this.#socket.resume();
   }
 
@@ -404,7 +403,7 @@ class SocketStream implements ByteStream {
     return this.#onTaken;
   }
 
-  /** Blocks that went together report one after the other: only the first of them drains. */
+  /** Blocks of one batch are reported one by one; only the first report causes a drain. */
   #takenByForeign(): void {
     if (this.#drainedBytes === this.#writtenBytes) return;
     if (this.#socket.writableLength > 0) this.#releaseTaken();
@@ -415,7 +414,7 @@ class SocketStream implements ByteStream {
   }
 
   #releaseTaken(): void {
-    // While closing, the kernel may still read from what the socket no longer counts.
+    // While closing, the kernel may still read blocks that the socket no longer counts.
     if (this.#destroyed) return;
     const takenBytes = this.#writtenBytes - this.#socket.writableLength;
     const pending = this.#pending;
@@ -443,7 +442,7 @@ function onClose(this: OwnedSocket): void {
   this[owner].closed();
 }
 
-/** Over a stream of Node's that may keep what it was given for longer than it says. */
+/** Copies each block, for a Node stream that may keep it after reporting it as written. */
 class CopyingStream extends SocketStream {
   constructor(duplex: Socket) {
     super(duplex, 'duplex', { remoteAddress: '', remotePort: 0 }, nothing, true);

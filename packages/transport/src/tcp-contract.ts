@@ -1,6 +1,6 @@
 /**
- * What every transport over TCP must do beside {@link byteStreamContract}, as tests: against plain
- * sockets of Node's, which do what a byte stream does not offer.
+ * The tests that every TCP transport must pass besides {@link byteStreamContract}. The peer is a
+ * plain Node socket, which can do more than a byte stream.
  */
 import { strict as assert } from 'node:assert';
 import { once } from 'node:events';
@@ -12,7 +12,7 @@ import { connectTcp } from './tcp-connect.ts';
 
 const host = '127.0.0.1';
 
-/** As `listenTcp`. */
+/** The signature of `listenTcp`. */
 type Listen = (
   options: { readonly host?: string; readonly port: number; readonly reusePort?: boolean },
   onStream: (stream: ByteStream) => void,

@@ -19,17 +19,17 @@ export type Sign = (
   days?: number,
 ) => Promise<TlsCertificate>;
 
-/** What tests of TLS need. */
+/** A test authority and its certificates. */
 export interface TestCertificates {
   /** The authority's certificate, in PEM. */
   readonly ca: string;
-  /** For `localhost` and 127.0.0.1. */
+  /** A server certificate for `localhost` and 127.0.0.1. */
   readonly server: TlsCertificate;
   /** More, as `sign('device-7', ['URI:urn:device:7'])`. */
   readonly sign: Sign;
-  /** The authority's list of those that it has revoked, in PEM. */
+  /** Makes a revocation list, in PEM. */
   readonly revoke: (revoked: readonly TlsCertificate[]) => Promise<string>;
-  /** What the authority says of a certificate when asked (OCSP), in DER. */
+  /** Makes the OCSP response for a certificate, in DER. */
   readonly ocspResponse: (certificate: TlsCertificate) => Promise<Buffer>;
 }
 
@@ -45,13 +45,13 @@ export async function certificatesMissing(): Promise<string | false> {
 
 let shared: Promise<TestCertificates> | undefined;
 
-/** Those of this process, for tests that need any: made once, which takes a while. */
+/** Certificates that all tests of this process share, because making them is slow. */
 export function sharedCertificates(): Promise<TestCertificates> {
   shared ??= testCertificates();
   return shared;
 }
 
-/** A fresh authority, and what it has signed. */
+/** Creates a new authority and a server certificate. */
 export async function testCertificates(name = 'Test authority'): Promise<TestCertificates> {
   const folder = await mkdtemp(join(tmpdir(), 'godwit-certificates-'));
   try {
@@ -112,7 +112,7 @@ async function made(folder: string, args: readonly string[]): Promise<TlsCertifi
   return { cert: await readFile(cert, 'utf8'), key };
 }
 
-/** Makes a key, and with it what `args` ask for. */
+/** Runs `openssl req` with `args` and a new key. Returns the key. */
 async function withKey(folder: string, args: readonly string[]): Promise<string> {
   const key = join(folder, 'own.key');
   const fresh = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', key];
@@ -149,7 +149,7 @@ function responded(authority: TlsCertificate, certificate: TlsCertificate): Prom
   });
 }
 
-/** As `openssl ca` keeps it: state, end, when revoked, serial number, file, subject. */
+/** Writes the index of `openssl ca`: state, expiry, revocation time, serial, file, subject. */
 async function writeDatabase(
   folder: string,
   certificates: readonly TlsCertificate[],

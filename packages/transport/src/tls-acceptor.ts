@@ -18,30 +18,27 @@ import { readFront } from './socket-stream.ts';
 
 /** A certificate and its key, in PEM. */
 export interface TlsCertificate {
-  /** With the certificates between it and the root, its own first. */
+  /** The certificate, followed by its intermediate certificates. */
   readonly cert: string;
   readonly key: string;
-  /** Of the key, where it is encrypted. */
+  /** The passphrase of an encrypted key. */
   readonly passphrase?: string;
-  /**
-   * What the authority says of the certificate (an OCSP response, in DER), for clients that ask
-   * whether it has been revoked. It is passed on unread.
-   */
+  /** An OCSP response in DER, sent unchecked to clients that ask for the revocation status. */
   readonly ocspResponse?: Buffer;
 }
 
-/** What a listener may exchange while it runs. */
+/** The TLS settings that a running listener can replace. */
 export interface TlsCredentials {
   /**
    * At least one. A client gets the first that is valid for the name that it asks for (SNI), the
    * very first where none is, or where it asks for none.
    */
   readonly certificates: readonly TlsCertificate[];
-  /** Who may have signed the clients' certificates, in PEM; the system's roots by default. */
+  /** Authorities trusted for client certificates, in PEM; the system's roots by default. */
   readonly ca?: string;
   /**
-   * Lists of what they have revoked, in PEM, one from every authority in a client's chain: without
-   * a list, or with one whose time is over, certificates of that authority are refused.
+   * Revocation lists in PEM, one for every authority in a client's chain. If an authority's list is
+   * missing or has expired, its certificates are refused.
    */
   readonly crl?: readonly string[];
 }
@@ -55,11 +52,11 @@ export interface TlsServerOptions extends TlsCredentials {
   /** OpenSSL's list of groups for the key exchange, as `X25519:P-256`, instead of its own. */
   readonly curves?: string | undefined;
   /**
-   * Asks clients for a certificate; false by default. `optional` lets in those that have none, and
-   * refuses those whose is not trusted.
+   * Asks clients for a certificate; false by default. `optional` admits clients without one, and
+   * refuses clients with an untrusted one.
    */
   readonly requestClientCert?: boolean | 'optional' | undefined;
-  /** Refuses those that have none, or none that is trusted; true by default. */
+  /** Refuses clients without a trusted certificate; true by default. */
   readonly rejectUnauthorized?: boolean | undefined;
 }
 
@@ -82,7 +79,7 @@ export class TlsAcceptor {
   readonly #server: Server;
   readonly #options: TlsServerOptions;
   readonly #onSecure: (socket: TLSSocket, arrival: Arrival) => void;
-  /** By the addresses of both ends, which are all that Node tells of both sockets. */
+  /** Handshakes by the addresses of both ends, the only link between Node's raw and TLS sockets. */
   readonly #arrivals: Map<string, Arrival>;
   readonly #turns: Portions<() => void>;
   #contexts: readonly NamedContext[];
@@ -124,8 +121,8 @@ export class TlsAcceptor {
   }
 
   /**
-   * Begins the handshake when the client has said all that it says first, and has its turn. OpenSSL
-   * would take 100 KB, and a good part of a millisecond, for whoever only begins.
+   * Queues the handshake once the client's first record is complete. Starting earlier would cost
+   * 100 KB and much of a millisecond for each client that never finishes it.
    */
   accept(arrival: Arrival): void {
     const { socket } = arrival;
@@ -160,8 +157,8 @@ export class TlsAcceptor {
   }
 
   /**
-   * For handshakes from now on. No session is resumed that began before: its client's certificate
-   * would not be looked at again.
+   * Replaces the credentials for new handshakes. Earlier sessions cannot be resumed, because their
+   * client certificates would not be verified again.
    *
    * @throws Error as the constructor, and then nothing has changed
    */
@@ -237,9 +234,9 @@ export function secureContextOptions(
     minVersion,
     ciphers,
     ecdhCurve: curves,
-    // It costs the server much more than the client, and MQTT has no use for it.
+    // Renegotiation costs the server much more than the client, and MQTT does not need it.
     secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
-    // Without it OpenSSL lets nobody with a certificate resume a session.
+    // OpenSSL needs this to resume sessions that have a client certificate.
     sessionIdContext: 'mqtt',
   }));
 }

@@ -8,13 +8,13 @@ import { tlsStream } from './socket-stream.ts';
 
 /** How a client speaks TLS. */
 export interface TlsClientOptions {
-  /** Who may have signed the server's certificate, in PEM; Node's list of roots by default. */
+  /** Authorities trusted for the server's certificate, in PEM; Node's roots by default. */
   readonly ca?: string | Uint8Array;
   /** The client's own certificate, in PEM. */
   readonly cert?: string | Uint8Array;
   /** Its key, in PEM. */
   readonly key?: string | Uint8Array;
-  /** Of the key, where it is encrypted. */
+  /** The passphrase of an encrypted key. */
   readonly passphrase?: string;
   /** Name that the server's certificate must be valid for; the host by default. */
   readonly serverName?: string;
@@ -33,11 +33,11 @@ export interface ConnectTlsOptions extends AttemptOptions {
   /** 1 to 65,535. */
   readonly port: number;
   readonly tls?: TlsClientOptions;
-  /** As with `connectTcp`. */
+  /** The proxy's URL; see `connectTcp`. */
   readonly proxy?: string | URL;
 }
 
-/** As `connectTls` of connect-on-demand.ts says. */
+/** Implements `connectTls`, which is documented in connect-on-demand.ts. */
 export function connectTls(options: ConnectTlsOptions): Promise<ByteStream> {
   const { host, port, tls = {}, proxy } = options;
   return attempt(options, ({ succeed, fail }) => {
@@ -80,7 +80,7 @@ type NodeTlsOptions = Pick<
   | 'servername'
 >;
 
-/** As Node names them. */
+/** Translates our TLS options to Node's. */
 export function clientTlsOptions(
   { serverName, alpnProtocols, ca, cert, key, ...tls }: TlsClientOptions,
   host: string,
@@ -91,7 +91,7 @@ export function clientTlsOptions(
     cert: pem(cert),
     key: pem(key),
     ...(alpnProtocols !== undefined && { ALPNProtocols: [...alpnProtocols] }),
-    // what the certificate has to be valid for, also when the socket leads to a proxy
+    // The certificate must be valid for this host, even if the socket leads to a proxy.
     host,
     // An address is no name that a server could be asked for.
     servername: serverName ?? (isIP(host) === 0 ? host : ''),

@@ -14,15 +14,15 @@ export interface ListenTlsOptions extends ListenPortOptions {
 /** A listener whose certificates can be exchanged. */
 export interface TlsListener extends Listener {
   /**
-   * Shows other certificates, and trusts another `ca`, in handshakes from now on; open connections
-   * stay as they are, and sessions of TLS from before are not resumed.
+   * Replaces certificates and `ca` for new handshakes. Open connections stay, and earlier TLS
+   * sessions cannot be resumed.
    *
-   * @throws Error when they cannot be used; those before stay in use
+   * @throws Error if the credentials are unusable; the previous ones stay in use
    */
   updateSecureContext(credentials: TlsCredentials): void;
 }
 
-/** As `listenTls` of listen-on-demand.ts says. */
+/** Implements `listenTls`, which is documented in listen-on-demand.ts. */
 export async function listenTls(
   options: ListenTlsOptions,
   onStream: (stream: ByteStream) => void,

@@ -14,8 +14,8 @@ export interface ListenUnixOptions extends AcceptOptions {
   /** Where the socket's file is made; the system allows some 100 bytes. */
   readonly path: string;
   /**
-   * Permissions of the file, as 0o660: who may write to it may connect. What the process's umask
-   * leaves by default.
+   * Permissions of the file, such as 0o660. Connecting needs write permission. The default follows
+   * the umask.
    */
   readonly mode?: number;
 }
@@ -57,7 +57,7 @@ export async function listenUnix(
   return listener;
 }
 
-/** Leaves the file alone unless nobody listens there: binding then says that it is taken. */
+/** Removes a socket file that has no listener. Otherwise binding reports the address as in use. */
 async function removeStale(path: string): Promise<void> {
   const file = await lstat(path).catch(() => undefined);
   if (!file?.isSocket()) return;

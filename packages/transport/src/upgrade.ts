@@ -1,8 +1,8 @@
-/** A request for a WebSocket, as an HTTP server hands it over, and the answer to who gets none. */
+/** A WebSocket request from an HTTP server, and how to refuse it. */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 
-/** What an HTTP server tells with its event `upgrade`. */
+/** The arguments of an HTTP server's `upgrade` event. */
 export interface Upgrade {
   readonly request: IncomingMessage;
   readonly socket: Duplex;
@@ -11,7 +11,7 @@ export interface Upgrade {
 
 /** Answers a request for an upgrade with an error of HTTP, and closes. */
 export function refuseUpgrade(socket: Duplex, status: number): void {
-  // who was asked for an upgrade has it loaded; others would wait 40 ms for it
+  // An HTTP server has loaded this module already; an import would cost other programs 40 ms.
   const { STATUS_CODES } = process.getBuiltinModule('node:http');
   socket.on('error', () => socket.destroy());
   socket.once('finish', () => socket.destroy());

@@ -40,14 +40,13 @@ export interface UpgradeOptions {
    */
   readonly messageBytesMax?: number;
   /**
-   * Networks, as `10.0.0.0/8`, of the HTTP proxies that are believed what they say in
-   * `X-Forwarded-For`: the last address there that is none of theirs is the client's, and its port
-   * is not known (0). By default nobody is.
+   * Networks of HTTP proxies whose `X-Forwarded-For` is trusted, such as `10.0.0.0/8`; none by
+   * default. The last address outside these networks is the client's, with port 0.
    */
   readonly forwardedFor?: readonly string[] | undefined;
 }
 
-/** A request, and who it is from. */
+/** A WebSocket request and its sender. */
 export interface UpgradeRequest extends Upgrade {
   readonly socket: Socket;
   /** Knows the peer, and limits how long the handshake may take. */

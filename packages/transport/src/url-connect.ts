@@ -8,11 +8,11 @@ import { connectTcp } from './tcp-connect.ts';
 import type { TlsClientOptions } from './tls-connect.ts';
 import { connectUnix } from './unix-connect.ts';
 
-/** Options of {@link connectUrl}; what a transport has no use for is left aside. */
+/** Options of {@link connectUrl}. A transport ignores the options that it does not use. */
 export interface ConnectUrlOptions extends AttemptOptions {
   /** For `mqtts:` and `wss:`. */
   readonly tls?: TlsClientOptions;
-  /** Of the request, for `ws:` and `wss:`. */
+  /** HTTP request headers for `ws:` and `wss:`. */
   readonly headers?: Readonly<Record<string, string>>;
   /** As with `connectTcp`; not for `unix:`. */
   readonly proxy?: string | URL;
@@ -20,10 +20,7 @@ export interface ConnectUrlOptions extends AttemptOptions {
   readonly localAddress?: string;
 }
 
-/**
- * @throws TypeError for what is no URL that {@link connectUrl} knows, or goes through a proxy and
- *   cannot
- */
+/** @throws TypeError if {@link connectUrl} does not support the URL, or not through a proxy */
 export function checkServerUrl(
   url: URL | string,
   { proxy }: Pick<ConnectUrlOptions, 'proxy'> = {},

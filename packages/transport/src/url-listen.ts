@@ -1,4 +1,4 @@
-/** Listens where the URL of a server says, whatever the transport: what `connectUrl` connects to. */
+/** Listens on a server URL of any transport; the counterpart of `connectUrl`. */
 import type { AcceptOptions } from './bound-server.ts';
 import type { ByteStream, Listener } from './byte-stream.ts';
 import { listenTls, listenWebSocket } from './listen-on-demand.ts';
@@ -8,7 +8,7 @@ import type { TlsServerOptions } from './tls-acceptor.ts';
 import { listenUnix } from './unix-listener.ts';
 import type { UpgradeOptions } from './upgrades.ts';
 
-/** Options of {@link listenUrl}; what a transport has no use for is left aside. */
+/** Options of {@link listenUrl}. A transport ignores the options that it does not use. */
 export interface ListenUrlOptions extends AcceptOptions, Omit<UpgradeOptions, 'path'> {
   /** For `mqtts:` and `wss:`. */
   readonly tls?: TlsServerOptions;
@@ -18,7 +18,7 @@ export interface ListenUrlOptions extends AcceptOptions, Omit<UpgradeOptions, 'p
 
 /** A {@link Listener} that says how it is reached. */
 export interface UrlListener extends Listener {
-  /** With the real port, as `mqtt://127.0.0.1:41883`. */
+  /** The URL with the real port, such as `mqtt://127.0.0.1:41883`. */
   readonly url: string;
 }
 

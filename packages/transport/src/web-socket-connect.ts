@@ -15,15 +15,15 @@ export interface ConnectWebSocketOptions extends AttemptOptions {
   readonly url: string;
   /** For `wss:`. */
   readonly tls?: TlsClientOptions;
-  /** Of the request, besides those of WebSocket itself. */
+  /** Additional HTTP request headers. */
   readonly headers?: Readonly<Record<string, string>>;
   /** Bytes of one message, which is kept until it is whole; 16 MiB by default. */
   readonly messageBytesMax?: number;
-  /** As with `connectTcp`. */
+  /** The proxy's URL; see `connectTcp`. */
   readonly proxy?: string | URL;
 }
 
-/** As `connectWebSocket` of connect-on-demand.ts says. */
+/** Implements `connectWebSocket`, which is documented in connect-on-demand.ts. */
 export function connectWebSocket(options: ConnectWebSocketOptions): Promise<ByteStream> {
   const { url, tls = {}, headers = {}, messageBytesMax, proxy } = options;
   const { protocol, hostname, port } = new URL(url);

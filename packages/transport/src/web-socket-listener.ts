@@ -18,7 +18,7 @@ export interface ListenWebSocketOptions extends ListenPortOptions, UpgradeOption
 
 const headerBytesMax = 16 * 1024;
 
-/** As `listenWebSocket` of listen-on-demand.ts says. */
+/** Implements `listenWebSocket`, which is documented in listen-on-demand.ts. */
 export async function listenWebSocket(
   options: ListenWebSocketOptions,
   onStream: (stream: ByteStream) => void,

@@ -17,15 +17,15 @@ const closeMs = 10_000;
 const partsMin = 4_096;
 const bytesPerPart = 256;
 
-/** @param messageBytesMax what a message may have; it is kept until it is whole */
+/** @param messageBytesMax upper bound on a message, which is buffered until it is complete */
 export function webSocketOptions(messageBytesMax: number = messageBytesDefault): WebSocketOptions {
   const partsMax = Math.max(partsMin, Math.ceil(messageBytesMax / bytesPerPart));
   return {
     maxPayload: messageBytesMax,
     maxFragments: partsMax,
-    // Of what was read of one frame.
+    // Upper bound on the buffered chunks of one frame.
     maxBufferedChunks: partsMax,
-    // Costs 300 KB a connection and much time, and what is secret may leak by its length.
+    // Compression costs 300 KB per connection and much time, and lengths can leak secrets.
     perMessageDeflate: false,
     // Text is refused whatever it says.
     skipUTF8Validation: true,

@@ -23,7 +23,7 @@ const frameBytesMax = 64 * 1024;
 const statusNormal = 1000;
 const statusUnsupportedData = 1003;
 
-/** What `ws` needs for each piece that it keeps, beside its bytes. */
+/** The memory overhead of each piece that `ws` buffers. */
 const pieceBytes = 256;
 
 const binary = { binary: true } as const;
@@ -56,14 +56,14 @@ export class WebSocketStream implements ByteStream {
   #owesDrain: boolean;
   #corks: number;
   #isPaused: boolean;
-  /** What still came of the chunk during which reading was paused, or before `open`. */
+  /** Messages that arrived after a pause within a chunk, or before `open`. */
   #held: Uint8Array[];
   /** Bytes that have come of messages that are not whole, and the pieces that they came in. */
   #partBytes: number;
   #pieces: number;
   #ended: boolean;
   #destroyed: boolean;
-  /** The WebSocket is gone; `onClose` follows when what is held has been read. */
+  /** The WebSocket is closed; `onClose` follows once the held messages are delivered. */
   #closed: boolean;
   #error: Error | null;
   #httpRequest: HttpRequest | undefined;
@@ -211,7 +211,7 @@ export class WebSocketStream implements ByteStream {
     return !this.#ended && !this.#destroyed && this.#webSocket.readyState === WebSocket.OPEN;
   }
 
-  /** From now on what arrives is dropped; it is read, so that the peer's Close is found. */
+  /** Drops further input, but keeps reading to find the peer's Close frame. */
   #stopReading(): void {
     this.#ended = true;
     this.#held = [];
@@ -271,7 +271,7 @@ export class WebSocketStream implements ByteStream {
     else this.#webSocket.resume();
   }
 
-  /** Gives an empty block back when those before it are. */
+  /** Calls `done` of an empty block once all earlier blocks are done. */
   #afterPending(done: (() => void) | undefined): void {
     const last = this.#pending.at(-1);
     if (last === undefined) done?.();
@@ -286,7 +286,7 @@ export class WebSocketStream implements ByteStream {
 
   /** The socket has reported a block, which may have been given back already. */
   #taken(error: Error | null): void {
-    // While closing, the kernel may still read from what was not taken.
+    // While closing, the kernel may still read blocks that it has not taken.
     if (error !== null || this.#destroyed || this.#closed) return;
     this.#reportedBlocks += 1;
     while (this.#releasedBlocks < this.#reportedBlocks) this.#releaseBlock();
@@ -295,7 +295,7 @@ export class WebSocketStream implements ByteStream {
     if (!this.#ended) this.#handlers?.onDrain();
   }
 
-  /** What the kernel has taken at once need not wait to be reported. */
+  /** Releases blocks that the kernel took at once, without waiting for their callbacks. */
   #releaseTaken(): void {
     if (this.#corks === 0 && this.#socket.writableLength === 0) {
       while (this.#pending.length > 0) this.#releaseBlock();
@@ -337,7 +337,7 @@ export class WebSocketStream implements ByteStream {
   }
 }
 
-/** Of a client's frame with a payload of `length` bytes: head, mask and payload. */
+/** The size of a client's frame with `length` bytes of payload, including header and mask. */
 function frameBytes(length: number): number {
   const lengthBytes = length < 126 ? 0 : length < 65_536 ? 2 : 8;
   return 2 + lengthBytes + 4 + length;

@@ -12,14 +12,14 @@ import { refuseUpgrade, type Upgrade } from './upgrade.ts';
 import { webSocketOptions } from './web-socket-options.ts';
 import { WebSocketStream } from './web-socket-stream.ts';
 
-/** What clients offer: the standard's name, and that of clients from before it. */
+/** The subprotocol of the standard, and the one that older clients offer. */
 const subprotocols: readonly string[] = ['mqtt', 'mqttv3.1'];
 const messageBytesDefault = 1024 * 1024;
 
-/** Of all servers that hand over their connections: it keeps nothing of any. */
+/** One stateless upgrader for all servers that hand over connections. */
 let shared: WebSocketServer | undefined;
 
-/** @param messageBytesMax what a message may have; 1 MiB by default */
+/** @param messageBytesMax upper bound on a message; 1 MiB by default */
 export function mqttUpgrader(messageBytesMax: number = messageBytesDefault): WebSocketServer {
   return new WebSocketServer({
     ...webSocketOptions(messageBytesMax),
@@ -38,7 +38,7 @@ export function protocolFault({ headers }: IncomingMessage): string | undefined 
   return `offered no subprotocol of ${subprotocols.join(', ')}`;
 }
 
-/** As `acceptWebSocket` of listen-on-demand.ts says. */
+/** Implements `acceptWebSocket`, which is documented in listen-on-demand.ts. */
 export function acceptWebSocket(
   { request, socket, head }: Upgrade,
   onStream: (stream: ByteStream) => void,
