@@ -1,7 +1,7 @@
 /** Types of `launch.js`. */
 
 export interface Command {
-  /** Takes what follows the command's name, and resolves to the exit code. */
+  /** Takes the command's arguments and resolves to the exit code. */
   main(args: readonly string[]): Promise<number>;
 }
 

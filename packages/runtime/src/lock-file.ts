@@ -1,7 +1,6 @@
 /**
- * One process at a time, on Node. The lock is the operating system's, on a file, and ends with the
- * process however it ends; Node reaches such locks through SQLite only. A second file says who
- * holds it, for people.
+ * A lock between processes, for Node. It is a file lock of the operating system, so it ends with
+ * the process; Node offers such locks only through SQLite. A second file names the holder.
  */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
@@ -9,7 +8,7 @@ import { hostname } from 'node:os';
 /** SQLite's result code for a file that another connection has locked. */
 const sqliteBusy = 5;
 
-/** Somebody else has the lock; the message says who. */
+/** The lock is taken; the message names the holder. */
 export class LockedError extends Error {
   constructor(message: string, options: ErrorOptions) {
     super(message, options);
@@ -18,9 +17,9 @@ export class LockedError extends Error {
 }
 
 /**
- * Takes the lock that the file `path` stands for; the function given lets it go.
- * @param what what it protects, for the message
- * @throws LockedError when another has it, also within this process
+ * Locks the file `path` and returns the function that unlocks it.
+ * @param what the protected resource, for the error message
+ * @throws LockedError if the lock is taken, even by this process
  */
 export async function lockFile(path: string, what: string): Promise<() => void> {
   // loaded when it is needed: some versions of Node warn that it is experimental
@@ -51,7 +50,7 @@ function holder(path: string): string {
     const [, pid, host] = /^(\d+) (\S+)/.exec(readFileSync(`${path}.holder`, 'utf8')) ?? [];
     if (pid !== undefined) return `process ${pid} on ${host} (see: ps -fp ${pid})`;
   } catch {
-    // It has only just taken the lock, or another user has.
+    // The holder has only just taken the lock, or is another user.
   }
   return `another process (see: fuser -v ${path})`;
 }

@@ -8,7 +8,7 @@ export class Portions<Item> {
   readonly #clock: Clock;
   readonly #size: number;
   readonly #work: (item: Item) => void;
-  /** In the order in which they came. */
+  /** Waiting items, oldest first. */
   readonly #waiting: Item[];
   readonly #go: () => void;
 

@@ -1,7 +1,7 @@
 /**
- * Entries found by a key in bytes, with a few numbers and bytes of their own. Made for millions of
- * them that stay: all is in few large typed arrays, so that there is nothing for the garbage
- * collector to look at. Neither growing nor removing takes long at once.
+ * A hash table with byte keys; each entry holds a few numbers and bytes. Millions of long-lived
+ * entries fit in a few large typed arrays, which the garbage collector need not scan. Growing and
+ * removing work in small steps.
  */
 import { Cells } from './cells.ts';
 import { headBytes, offsetOf, Pieces, pieceBytesMax } from './pieces.ts';
@@ -32,7 +32,7 @@ const entriesKept = 1024;
 export class ByteTable {
   /** Where {@link open} has found an entry's content; right until the table changes. */
   bytes: Uint8Array = new Uint8Array(0);
-  /** The same memory in words. */
+  /** A view of `bytes` as 32-bit words. */
   words: Int32Array = new Int32Array(0);
   /** Where the content begins in {@link bytes}: at a multiple of 4. */
   start = 0;
@@ -80,7 +80,7 @@ export class ByteTable {
     this.#cells.set((entry << entryShift) + ownCell + index, value);
   }
 
-  /** What {@link add} was told. */
+  /** The scope that was passed to {@link add}. */
   scope(entry: number): number {
     return this.#cells.get((entry << entryShift) + scopeCell);
   }

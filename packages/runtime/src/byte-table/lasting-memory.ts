@@ -1,8 +1,7 @@
 /**
- * Memory for what stays long. V8 counts the bytes of ordinary buffers, and looks for garbage each
- * time that they have grown by some tens of MB, though there is none: that would be every tenth of a
- * second while a table fills. Shared buffers it does not count; so it has to be told when there is a
- * reason to look for some that were given up.
+ * Memory for long-lived data. V8 collects garbage whenever ordinary buffers have grown by some tens
+ * of MB, which is ten times a second while a table fills. It does not count shared buffers, so it
+ * has to be prompted to collect those that were released.
  */
 
 /** Below this the count does no harm. */

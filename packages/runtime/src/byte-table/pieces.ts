@@ -1,7 +1,7 @@
 /**
- * Memory in pieces of any length, cut from a few large segments. What is given back stays dead until
- * there is much of it; then the pieces that live in the emptiest segment are moved, and their owners
- * are told. So never more than about half of what lives is wasted, whatever is stored and removed.
+ * Allocates pieces of any length from a few large segments. Once much space is freed, the live
+ * pieces of the emptiest segment are moved and their owners are notified. Waste so stays below
+ * about half of the live bytes.
  */
 
 import { giveUpMemory, lastingMemory } from './lasting-memory.ts';
@@ -16,7 +16,7 @@ const unitBytes = 1 << unitShift;
 const segmentShift = 20;
 const segmentBytes = 1 << segmentShift;
 const firstSegmentBytes = 4096;
-/** The most that an address, 32 bits of units, can tell apart. */
+/** The number of segments that a 32-bit address, counted in units, can reach. */
 const segmentsMax = 2 ** (32 + unitShift - segmentShift);
 /** Up to here a loop beats making views for `set`. */
 const loopWords = 48;
@@ -38,7 +38,7 @@ class Segment {
 export class Pieces {
   /** Told that an owner's piece is elsewhere now. */
   readonly #onMove: (owner: number, address: number) => void;
-  /** By number, which an address begins with. */
+  /** Segments by number; the number is the upper part of an address. */
   readonly #segments: (Segment | null)[] = [];
   /** Number of the segment that new pieces go to. */
   #head = 0;
@@ -67,19 +67,18 @@ export class Pieces {
     return this.#length < (segmentsMax - 128) * segmentBytes;
   }
 
-  /** The memory that an address is in, from which {@link offsetOf} tells where. */
+  /** The segment that contains `address`; {@link offsetOf} gives the position in it. */
   bytesAt(address: number): Uint8Array {
     return this.#segments[address >>> (segmentShift - unitShift)]!.bytes;
   }
 
-  /** The same memory as words. */
+  /** The segment that contains `address`, as 32-bit words. */
   wordsAt(address: number): Int32Array {
     return this.#segments[address >>> (segmentShift - unitShift)]!.words;
   }
 
   /**
-   * A piece of at least `bytes`, its head included; what is in it is left from before. Others may
-   * move.
+   * Allocates an uncleared piece of at least `bytes`, including its header. Other pieces may move.
    * @param owner above 0
    */
   allocate(bytes: number, owner: number): number {
