@@ -1,4 +1,4 @@
-/** What a client library needs of the protocol, and nothing for servers: less to load. */
+/** The part of the protocol that clients need. It omits the server's half, to load faster. */
 export {
   type ClientPacket,
   decodeServerPacket,

@@ -2,7 +2,7 @@
 import { ProtocolError } from '../packet/protocol-error.ts';
 import { ReasonCode } from '../packet/reason-code.ts';
 
-/** Alias → what the owner makes of a topic. */
+/** Maps each Topic Alias to the owner's representation of its topic. */
 export class InboundAliases<T extends NonNullable<unknown>> {
   readonly #maximum: number;
   readonly #topics = new Map<number, T>();

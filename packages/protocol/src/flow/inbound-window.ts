@@ -6,13 +6,13 @@ import { ProtocolError } from '../packet/protocol-error.ts';
 import { ReasonCode } from '../packet/reason-code.ts';
 import { PacketIdSet } from './packet-id-set.ts';
 
-/** What was received and not yet acknowledged. */
+/** Tracks received messages that are not acknowledged yet. */
 export class InboundWindow {
   #receiveMaximum: number;
   #unacknowledged = 0;
   /** QoS 2 identifiers between PUBLISH and PUBREL. */
   readonly #known: PacketIdSet = new PacketIdSet();
-  /** Those of them whose PUBLISH has not been seen on this connection: they hold no place. */
+  /** Identifiers whose PUBLISH was not seen on this connection. They take no room in the window. */
   #carried: PacketIdSet | undefined = undefined;
 
   /** @param receiveMaximum ours, 1 to 65,535; more for a peer that cannot be told a limit */

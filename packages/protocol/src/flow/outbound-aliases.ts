@@ -13,9 +13,9 @@ export class OutboundAliases<K> {
   isNew = false;
   readonly #maximum: number;
   readonly #aliases = new Map<K, number>();
-  /** By alias; 0 is none. */
+  /** The key of each alias; alias 0 is unused. */
   readonly #keys: (K | undefined)[] = [undefined];
-  /** By alias: used since the hand came by. */
+  /** For each alias, whether it was used since the eviction hand last passed. */
   readonly #used: boolean[] = [false];
   #hand = 1;
   /** Topics used once lately, oldest first; at most as many as there are aliases. */

@@ -4,7 +4,7 @@
  * message. Sends nothing itself.
  */
 
-/** What a packet identifier stands for, or waits for. */
+/** The state of a packet identifier. */
 export const OutboundState = {
   free: 0,
   /** Taken by a SUBSCRIBE or UNSUBSCRIBE. */
@@ -64,7 +64,7 @@ export class OutboundWindow<M> {
   /** Where the search for an owed PUBREL, and for an owed PUBLISH, goes on. */
   #owedReleases = 0;
   #owedPublishes = 0;
-  /** By slot; empty until the first message is kept. */
+  /** The message of each slot; empty until the first one is kept. */
   #messages: (M | undefined)[] = [];
 
   /** @param receiveMaximum the peer's, 1 to 65,535 */
@@ -107,7 +107,7 @@ export class OutboundWindow<M> {
   }
 
   /**
-   * As {@link send}, `count` times, for messages that nothing is kept of.
+   * Like `count` calls of {@link send} that keep no message.
    * @param ids where their packet identifiers go, from the start on
    * @throws RangeError when there is no {@link room} for all
    */
@@ -137,7 +137,7 @@ export class OutboundWindow<M> {
     this.#append(packetId, message);
   }
 
-  /** What was given with the message that is longest in flight. */
+  /** The owner's value for the oldest message in flight. */
   get oldest(): M | undefined {
     return this.messageOf(this.#head);
   }
@@ -197,7 +197,7 @@ export class OutboundWindow<M> {
     return (this.#slots[at + stateField] & stateMask) as OutboundState;
   }
 
-  /** What {@link send} was given for this identifier, until it is free again. */
+  /** The value passed to {@link send} for this identifier, until the identifier is freed. */
   messageOf(packetId: number): M | undefined {
     const at = this.#find(packetId);
     return at === -1 || this.#messages.length === 0 ? undefined : this.#messages[at >> slotShift];

@@ -38,7 +38,7 @@ export class PacketIdSet {
     let gap = this.#probe(id);
     if (id === 0 || slots[gap] !== id) return false;
     for (let at = (gap + 1) & mask; slots[at] !== 0; at = (at + 1) & mask) {
-      // It may move back into the gap unless its probe starts after the gap.
+      // An entry may move back into the gap unless its probe starts after the gap.
       if (((at - this.#home(slots[at])) & mask) < ((at - gap) & mask)) continue;
       slots[gap] = slots[at];
       gap = at;

@@ -28,7 +28,7 @@ export type AnswerPacket =
   | DisconnectPacket
   | AuthPacket;
 
-/** What any of them may have. */
+/** All fields that an answer packet can have. */
 interface Answer {
   type: PacketType;
   sessionPresent?: boolean;
@@ -46,7 +46,7 @@ export function decodeAnswer(
   type: PacketType,
   version: ProtocolVersion,
 ): AnswerPacket {
-  // all of them have 0x00, and no other packet has one
+  // Exactly the answer packets have the reason code 0x00.
   if (!isReasonCodeOf(type, 0)) throw protocolViolation('not a packet for a client');
   const packet: Answer = { type };
   if (type === connack) {
@@ -66,7 +66,7 @@ export function decodeAnswer(
     return packet as AnswerPacket;
   }
   packet.reasonCode = 0;
-  // what is left out means 0x00, and no properties; CONNACK leaves nothing out, AUTH all or nothing
+  // Omitted fields mean 0x00 and no properties. CONNACK omits nothing; AUTH omits both or neither.
   if (type === connack || (version === 5 && reader.hasMore)) {
     packet.reasonCode = reasonCode(reader, type, version);
     if (version === 5 && (type === connack || type === auth || reader.hasMore)) {
@@ -96,7 +96,9 @@ function reasonCode(reader: FieldReader, type: PacketType, version: ProtocolVers
   throw malformed('reason code');
 }
 
-/** Writes what acknowledgements, DISCONNECT and AUTH end with: as little as says it. */
+/**
+ * Writes reason code and properties of an acknowledgement, DISCONNECT or AUTH in the shortest form.
+ */
 export function writeReason(
   writer: FieldWriter,
   { type, reasonCode, properties }: AcknowledgementPacket | DisconnectPacket | AuthPacket,

@@ -34,16 +34,16 @@ import { malformed } from './protocol-error.ts';
 import { decodePublish, writePublish } from './publish.ts';
 import { writeSubscribe } from './subscribe.ts';
 
-/** What both sides may send. */
+/** Packets that both sides may send. */
 type SharedPacket =
   | PublishPacket
   | AcknowledgementPacket
   | PingPacket
   | DisconnectPacket
   | AuthPacket;
-/** What clients may send. */
+/** Packets that clients may send. */
 export type ClientPacket = SharedPacket | ConnectPacket | SubscribePacket | UnsubscribePacket;
-/** What clients may get. */
+/** Packets that clients may receive. */
 export type ServerPacket = SharedPacket | ConnackPacket | SubackPacket | UnsubackPacket;
 
 /**

@@ -1,6 +1,6 @@
 /**
- * Where the fields of section 1.5 end, checked but not decoded: for what is only passed on.
- * Allocates nothing.
+ * Finds the end of the fields of section 1.5, for packets that are only forwarded. It checks them
+ * without decoding or allocating.
  */
 import { malformed, type ProtocolError } from './protocol-error.ts';
 import { validateUtf8 } from './utf8.ts';

@@ -12,11 +12,11 @@ const initialCarryBytes = 256;
 /** Offset of the protocol level in the body of a CONNECT with the protocol name `MQTT`. */
 const levelOffset = 6;
 
-/** Where readers keep what is left of a chunk. What they take need not be cleared. */
+/** Provides memory for the unread rest of a chunk. The memory need not be cleared. */
 export interface FrameMemory {
   /** @returns at least `size` bytes */
   take(size: number): Uint8Array;
-  /** Gets back what nobody looks at any more. */
+  /** Takes back memory that is no longer in use. */
   give(bytes: Uint8Array): void;
 }
 
@@ -43,7 +43,7 @@ export class FrameReader {
   end: number;
   /** Largest packet accepted, in bytes, counting the fixed header. */
   maximumPacketSize: number;
-  /** Of packets other than PUBLISH, which have no payload to be large for; no bound by default. */
+  /** Upper bound on the size of packets other than PUBLISH; none by default. */
   maximumOtherSize: number;
   /** Once known; 3.1 alone lets PUBREL, SUBSCRIBE and UNSUBSCRIBE carry DUP. */
   version: ProtocolVersion;
@@ -80,12 +80,12 @@ export class FrameReader {
     return this.#carried;
   }
 
-  /** Nothing is left of what was pushed: it is as good as new, but for its bounds. */
+  /** All pushed bytes are consumed. Apart from its limits, the reader is in its initial state. */
   get isEmpty(): boolean {
     return this.#carried === 0 && this.#position >= this.#chunk.length;
   }
 
-  /** What was pushed behind the current packet, as long as nothing else is. */
+  /** The bytes after the current packet; valid until the next push. */
   get rest(): Uint8Array {
     return this.#chunk.subarray(this.#position);
   }
@@ -148,7 +148,7 @@ export class FrameReader {
   /** Copies what is left of the chunk, so that its owner may reuse it before `next` said false. */
   detach(): void {
     if (this.#position < this.#chunk.length) {
-      // Whoever reads little at a time would else copy the rest each time.
+      // Otherwise a caller that reads a little at a time would copy the rest each time.
       if (this.#copy !== null) return;
       this.#replace(this.#chunk.length - this.#position, empty);
     } else {

@@ -1,4 +1,4 @@
-/** Bounds of what is written, one by one: bundlers put the value in the place of such a constant. */
+/** Limits of encoded values. They are separate constants so that bundlers can inline them. */
 
 /** The largest Remaining Length and the largest variable byte integer. */
 export const remainingLengthMax = 268_435_455;

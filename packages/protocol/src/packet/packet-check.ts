@@ -1,6 +1,6 @@
 /**
- * What no packet may say although each of its fields can be written: the mistakes of whoever makes
- * packets by hand. Ranges of single values are checked as they are written.
+ * Rejects packets whose fields are each valid but forbidden together, as can happen in packets
+ * built by hand. The writers check the ranges of single values.
  */
 import type { ClientPacket, ServerPacket } from './client-codec.ts';
 import { checkInteger } from './field-writer.ts';

@@ -1,4 +1,6 @@
-/** Any packet ⇄ bytes: what servers get and send, and for all else the client's half. */
+/**
+ * Encodes and decodes every packet: the server's half here, the rest through the client's codec.
+ */
 import { reasonOfReturnCode } from './answer.ts';
 import {
   type ClientPacket,
@@ -162,7 +164,7 @@ const passing: ReadonlySet<number> = new Set([
   ReasonCode.connectionRateExceeded,
 ]);
 
-/** The return code nearest to a reason code: of what lasts, "not authorized" is the closest. */
+/** The closest 3.x return code. Other permanent refusals map to "not authorized". */
 function returnCodeOf(reasonCode: number): number {
   const exact = reasonOfReturnCode.indexOf(reasonCode);
   if (exact !== -1) return exact;

@@ -139,7 +139,7 @@ export interface AcknowledgementPacket {
   properties?: AcknowledgementProperties;
 }
 
-/** Of `subscriptionIdentifiers` a SUBSCRIBE has one at most. */
+/** A SUBSCRIBE has at most one entry in `subscriptionIdentifiers`. */
 export type SubscribeProperties = Pick<Properties, 'subscriptionIdentifiers' | 'userProperties'>;
 
 /** One filter with its options. 3.x has only the QoS; the rest is then 0 or false. */

@@ -35,7 +35,7 @@ export function readProperties(
   return length === 0 ? undefined : readPropertiesToEnd(reader.part(length), context);
 }
 
-/** As {@link readProperties}, of a reader that has nothing else to come, and begins after the length. */
+/** Like {@link readProperties}, but starts after the length and reads to the reader's end. */
 export function readPropertiesToEnd(reader: FieldReader, context: PropertyContext): Properties {
   const properties: Record<string, unknown> = {};
   while (reader.hasMore) {

@@ -22,7 +22,7 @@ export function malformed(message: string): ProtocolError {
   return new ProtocolError(malformedPacket, message);
 }
 
-/** 0x82: the bytes can be parsed and say what the specification forbids. */
+/** 0x82: the packet is well-formed, but the specification forbids its content. */
 export function protocolViolation(message: string): ProtocolError {
   return new ProtocolError(protocolError, message);
 }

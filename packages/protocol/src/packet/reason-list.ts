@@ -1,7 +1,7 @@
 /** Which packets may carry which reason codes (section 2.4). */
 import type { PacketType } from './packet-type.ts';
 
-/** By packet type, in hexadecimal. */
+/** The allowed reason codes of each packet type, in hexadecimal. */
 const lists: Readonly<Record<number, string>> = {
   2: '00 80 81 82 83 84 85 86 87 88 89 8a 8c 90 95 97 99 9a 9b 9c 9d 9f', // CONNACK
   4: '00 10 80 83 87 90 91 97 99', // PUBACK

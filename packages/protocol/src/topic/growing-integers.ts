@@ -9,20 +9,20 @@ interface Memory {
   grow(pages: number): void;
 }
 
-/** What is used of it; the types that we compile with do not have it. */
+/** The part of WebAssembly that is used here; our type libraries do not declare it. */
 declare const WebAssembly: {
   readonly Memory: new (pages: { initial: number; maximum: number }) => Memory;
 };
 
 const pageBytes = 65_536;
-/** 4 GiB, of which the system gives what is written to. */
+/** 4 GiB of address space. The system allocates only the pages that are written. */
 const pagesMax = 65_536;
 const copiedBytesMax = 1024 * 1024;
 
 export class GrowingIntegers {
   /** Another one after each {@link grow}; the one before must not be used any more. */
   array: Int32Array;
-  /** Null while they are few. */
+  /** Null while the array is small. */
   #memory: Memory | null;
 
   constructor(length: number) {
@@ -40,12 +40,12 @@ export class GrowingIntegers {
     }
     if (this.#memory !== null) this.array = new Int32Array(this.#memory.buffer);
     else this.array = new Int32Array(before.length + (before.length >> 1));
-    // What grew where it is has left nothing behind.
+    // Memory that grew in place leaves the old array empty, with nothing to copy.
     if (before.length > 0) this.array.set(before);
   }
 }
 
-/** Null where the process may not set aside so many addresses. */
+/** Returns null if the process may not reserve that much address space. */
 function memoryOf(initial: number): Memory | null {
   try {
     return new WebAssembly.Memory({ initial, maximum: pagesMax });

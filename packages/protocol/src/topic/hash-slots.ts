@@ -27,7 +27,7 @@ export class HashSlots {
     while (pairs[gap + 1] !== id) gap = (gap + 2) & mask;
     for (let at = (gap + 2) & mask; pairs[at + 1] !== 0; at = (at + 2) & mask) {
       const home = (pairs[at] << 1) & mask;
-      // It may move back into the gap unless its probe starts after the gap.
+      // An entry may move back into the gap unless its probe starts after the gap.
       if (((at - home) & mask) < ((at - gap) & mask)) continue;
       pairs[gap] = pairs[at];
       pairs[gap + 1] = pairs[at + 1];

@@ -25,7 +25,7 @@ const initialNodes = 16;
 
 /** Nodes, their edges and a free list. */
 export class NodeTable {
-  /** To be asked for anew after a node was added. */
+  /** Adding a node may replace this array, so read it again afterwards. */
   fields: Int32Array;
   readonly #memory: GrowingIntegers = new GrowingIntegers(initialNodes << nodeShift);
   readonly #edges: HashSlots = new HashSlots();

@@ -14,7 +14,7 @@ const nodesKept = 1024;
 export abstract class PathMap<T extends NonNullable<unknown>> {
   protected levels: LevelTable;
   protected nodes: NodeTable;
-  /** By node. */
+  /** The value of each node. */
   protected values: (T | undefined)[] = [undefined];
   readonly #seed: number;
   #size = 0;
@@ -31,7 +31,7 @@ export abstract class PathMap<T extends NonNullable<unknown>> {
     return this.#size;
   }
 
-  /** Levels that the paths take up, shared ones counted once: what memory goes by. */
+  /** The number of levels in all paths, counting shared ones once. Memory grows with it. */
   get nodeCount(): number {
     return this.nodes.count;
   }
@@ -40,7 +40,7 @@ export abstract class PathMap<T extends NonNullable<unknown>> {
     return this.values[this.find(path)];
   }
 
-  /** Maps `path` to `value`. @returns what it was mapped to before */
+  /** Maps `path` to `value`. @returns the previous value */
   set(path: string, value: T): T | undefined {
     const { levels, nodes, values } = this;
     let node = root;
@@ -63,7 +63,7 @@ export abstract class PathMap<T extends NonNullable<unknown>> {
     return previous;
   }
 
-  /** Removes `path`. @returns what it was mapped to */
+  /** Removes `path`. @returns its value */
   delete(path: string): T | undefined {
     const node = this.find(path);
     const previous = this.values[node];

@@ -1,4 +1,4 @@
-/** What a topic name may look like, as text and as bytes. */
+/** Validates topic names, as text and as bytes. */
 import { ProtocolError } from '../packet/protocol-error.ts';
 import { ReasonCode } from '../packet/reason-code.ts';
 import { containsWildcard, emptyTopicName, hasWildcard } from '../packet/topic-field.ts';
@@ -13,7 +13,7 @@ export function isValidTopicName(topic: string): boolean {
   return isValidTopicText(topic) && !hasWildcard(topic);
 }
 
-/** What holds for topic names and filters alike. [MQTT-4.7.3-1] [MQTT-4.7.3-2] [MQTT-4.7.3-3] */
+/** Checks the rules common to names and filters. [MQTT-4.7.3-1] [MQTT-4.7.3-2] [MQTT-4.7.3-3] */
 export function isValidTopicText(text: string): boolean {
   return text !== '' && isWellFormed(text) && hasWireLength(text);
 }

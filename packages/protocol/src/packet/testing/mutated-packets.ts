@@ -62,7 +62,7 @@ function mutant(numbers: Numbers, corpus: readonly Uint8Array[]): Uint8Array {
   return bytes;
 }
 
-/** What one decoder says of a packet: 0 for accepted, else the reason code. */
+/** A decoder's verdict on a packet: 0 if accepted, else the reason code. */
 function verdict(decode: () => unknown): number {
   try {
     decode();

@@ -133,7 +133,7 @@ export interface Sample {
   bytes: Uint8Array;
 }
 
-/** The samples as `version` has them: without what it has no place for. */
+/** The samples without the fields that `version` lacks. */
 export function samplesOf(version: ProtocolVersion): Sample[] {
   const samples: Sample[] = [];
   for (const packet of packets) {
