@@ -30,7 +30,7 @@ export class Churn {
     this.#timer = clock.after(0, () => this.#step());
   }
 
-  /** @returns what it came to per second: less than was asked for where the server is slower */
+  /** @returns the achieved rate per second, which is below the target if the server is slower */
   async stop(): Promise<number> {
     this.#timer.cancel();
     const seconds = (this.#clock.monotonicMs() - this.#startMs) / 1000;

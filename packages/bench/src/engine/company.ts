@@ -1,6 +1,6 @@
 /**
- * Clients that are there besides those who are measured, for a server has others to serve: holders
- * of subscriptions, some who subscribe and unsubscribe all the while, and some who read slowly.
+ * Background clients that are not measured: some hold subscriptions, some keep subscribing and
+ * unsubscribing, and some read slowly.
  */
 import type { QoS } from '@godwit/protocol';
 import { processUsage } from '../measure/process-usage.ts';
@@ -16,9 +16,9 @@ export interface CompanySettings {
   readonly filters: FilterKind;
   /** Subscriptions made, and as many given up, each second. */
   readonly churn: number;
-  /** Subscribers to what is published, besides those who are measured. */
+  /** Additional slow subscribers, which are not measured. */
   readonly slowReaders: number;
-  /** What each of them reads in a second; 0: nothing once it has subscribed. */
+  /** The read rate of each slow reader; with 0 it reads nothing after subscribing. */
   readonly slowBytesPerSecond: number;
 }
 

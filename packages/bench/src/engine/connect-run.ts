@@ -26,7 +26,7 @@ export interface ConnectResult {
   readonly latency: LatencySummary | null;
   /** Attempts that failed. */
   readonly failed: number;
-  /** What the first of them said. */
+  /** The error message of the first failed attempt. */
   readonly failure: string | null;
   readonly usage: Usage;
   readonly samples: readonly Sample[];
@@ -79,7 +79,7 @@ class ConnectRun {
   async measure(): Promise<ConnectResult> {
     const { server, warmUpMs, durationMs, pid } = this.#settings;
     const { clock } = this.#context;
-    // the first tells whether there is a server at all
+    // The first connection shows whether the server is reachable.
     await this.#connectOnce(0);
     const workers = Array.from({ length: server.concurrency }, () => this.#work());
     await this.#watch(warmUpMs, false);

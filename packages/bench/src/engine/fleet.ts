@@ -13,7 +13,7 @@ export interface FleetPlan<T> {
   /** Spreads the beginnings evenly over this time; 0: as fast as the server answers. */
   readonly rampMs: number;
   readonly signal: AbortSignal;
-  /** Makes of a connection what is wanted. */
+  /** Sets up a new connection for its role. */
   readonly use: (dialled: Dialled, index: number) => Promise<T> | T;
 }
 

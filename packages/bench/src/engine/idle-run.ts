@@ -1,4 +1,4 @@
-/** Opens many connections, each with a subscription, and holds them: what one costs at rest. */
+/** Measures the cost of idle connections, each with one subscription. */
 import { processUsage } from '../measure/process-usage.ts';
 import type { Sample } from '../measure/sample.ts';
 import { ProcessWatch, type Usage, UsageMeter } from '../measure/usage-meter.ts';
@@ -33,12 +33,14 @@ export interface IdleResult {
   readonly samples: readonly Sample[];
 }
 
-/** Opened before measuring: a server's first connections make it allocate what all will share. */
+/**
+ * Connections opened before measuring, because the first ones make a server allocate shared memory.
+ */
 const firstMax = 500;
 /** Between opening and reading memory. */
 const settleMs = 1_500;
 const sampleMs = 250;
-/** Pings are spread over the time there is for them, as those of strangers are. */
+/** Pings are spread over the keep-alive interval, like those of independent clients. */
 const pingStepMs = 100;
 
 /** @throws Error when a connection or subscription fails, or the process does not exist */

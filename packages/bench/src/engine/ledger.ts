@@ -1,4 +1,4 @@
-/** What the clients of a run count together: plain fields, added to for each message. */
+/** The counters that all clients of a run share. */
 import { LatencyHistogram } from '../measure/latency-histogram.ts';
 
 export class Ledger {
@@ -8,7 +8,7 @@ export class Ledger {
   received: number;
   /** Bytes of their payloads. */
   receivedBytes: number;
-  /** Of them: how many came for the first time. */
+  /** Received messages without duplicates. */
   unique: number;
   /** Came again. */
   duplicates: number;
@@ -18,7 +18,7 @@ export class Ledger {
   foreign: number;
   /** QoS 1 and 2: answered for good. */
   acknowledged: number;
-  /** Of them: with a reason code of failure. */
+  /** Acknowledgements with a failure reason code. */
   refused: number;
   /** Messages whose credit was given back after a second without a delivery. */
   givenUp: number;

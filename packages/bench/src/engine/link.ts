@@ -1,7 +1,7 @@
 /**
- * One MQTT connection, reduced to what a load needs: it reads packets without decoding them,
- * answers those of QoS 1 and 2, and writes once a turn. Whom messages belong to, and when to send,
- * its owner knows.
+ * A minimal MQTT connection for generating load. It reads packets without decoding them,
+ * acknowledges QoS 1 and 2, and writes once per turn. Its owner attributes messages and decides
+ * when to send.
  */
 import {
   type ConnackPacket,
@@ -19,9 +19,9 @@ import type { ByteStream, StreamHandlers } from '@godwit/transport';
 import type { ServerSettings } from './server-settings.ts';
 import type { Flushable, Tick } from './tick.ts';
 
-/** What a link tells its owner. */
+/** Receives the events of a link. */
 export interface LinkOwner {
-  /** It writes in {@link LinkOwner.onFlush}, so that answers are held back to go with it. */
+  /** The owner writes in {@link LinkOwner.onFlush}, so acknowledgements wait for that write. */
   readonly isSender: boolean;
   /** The view is valid during the call. */
   onPublish(view: PublishView, nowUs: number): void;
@@ -45,7 +45,7 @@ export class Link implements Flushable, StreamHandlers {
   isDue: boolean;
   isOpen: boolean;
   owner: LinkOwner | null;
-  /** Is told how many bytes have come, before what is in them. */
+  /** Called with the size of each chunk, before its packets are handled. */
   onRead: ((bytes: number) => void) | null;
   readonly #tick: Tick;
   readonly #stream: ByteStream;
@@ -54,7 +54,7 @@ export class Link implements Flushable, StreamHandlers {
   /** Answers that wait for the end of the turn. */
   #answers: Uint8Array;
   #answersEnd: number;
-  /** What of them the stream has not given back. */
+  /** The buffer that the stream is still writing. */
   #lent: Uint8Array | null;
   /** Resolves the request that waits for an answer. */
   #onAnswer: ((packet: Packet | Error) => void) | null;
@@ -135,7 +135,7 @@ export class Link implements Flushable, StreamHandlers {
     this.#stream.resume();
   }
 
-  /** Has the owner asked for what it would write, at the end of this turn. */
+  /** Schedules the owner's `onFlush` for the end of this turn. */
   touch(): void {
     this.#tick.add(this);
   }
@@ -149,7 +149,7 @@ export class Link implements Flushable, StreamHandlers {
     if (this.isOpen) this.#stream.write(pingreq);
   }
 
-  /** Says DISCONNECT and closes; what the server still sends is dropped. */
+  /** Sends DISCONNECT and closes. Further input is dropped. */
   close(): void {
     if (!this.isOpen) return;
     this.#stream.write(disconnect);

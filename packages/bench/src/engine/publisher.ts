@@ -23,7 +23,7 @@ export interface PublisherPace {
   readonly intervalUs: number;
 }
 
-/** Without receivers, QoS 0: so many pings tell at a time how far the server has read. */
+/** Pings in flight. With QoS 0 and no receivers, they show how far the server has read. */
 const pingsMax = 2;
 const two16 = 0x1_0000;
 
@@ -53,7 +53,7 @@ export class Publisher implements LinkOwner {
   #isWriting: boolean;
   /** `delivered` at which enough credit is there to go on. */
   #wakeAt: number;
-  /** What had come through when {@link giveUp} looked last. */
+  /** The progress at the last call of {@link giveUp}. */
   #seenProgress: number;
   readonly #onWritten: () => void;
 

@@ -1,4 +1,4 @@
-/** What every kind of run is handed from outside, and the moments it tells of. */
+/** The dependencies and progress callbacks of every kind of run. */
 import type { Clock, Random } from '@godwit/runtime';
 import type { Sample } from '../measure/sample.ts';
 

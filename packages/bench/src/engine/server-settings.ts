@@ -3,10 +3,10 @@ import type { ProtocolVersion } from '@godwit/protocol';
 import type { TlsClientOptions } from '@godwit/transport/node';
 
 export interface ServerSettings {
-  /** As `connectUrl` takes it. */
+  /** The server's URL, in a form that `connectUrl` accepts. */
   readonly url: string;
   readonly tls?: TlsClientOptions;
-  /** As `connectTcp` takes it. */
+  /** The proxy's URL, in a form that `connectTcp` accepts. */
   readonly proxy?: string;
   readonly version: ProtocolVersion;
   readonly username?: string;

@@ -2,8 +2,8 @@
 import type { Clock } from '@godwit/runtime';
 
 /**
- * How long to the end of the next sample, in milliseconds: the last one takes in what would be too
- * short for one of its own, and a timer that is early by a fraction leaves none behind.
+ * Milliseconds until the next sample ends. The last sample absorbs a short remainder, including one
+ * left by a timer that fires slightly early.
  */
 export function sampleDelayMs(leftMs: number, sampleMs: number): number {
   return leftMs < 1.5 * sampleMs ? Math.ceil(leftMs) : sampleMs;

@@ -21,9 +21,9 @@ export type SequenceChecks = Map<number, SequenceCheck>;
 
 /** Whose messages to expect. */
 export interface Expected {
-  /** Of this run; null: of any, and also messages that carry no header. */
+  /** The mark of this run's messages; null accepts all messages, even without a header. */
   readonly mark: number | null;
-  /** By number; empty when they are in other processes. */
+  /** Publishers by number; empty if they run in other processes. */
   readonly publishers: readonly Publisher[];
   /** Each gets only a part, so that their order says nothing. */
   readonly isShared: boolean;

@@ -22,9 +22,9 @@ const blocksBytesMax = 512 * 1024 * 1024;
 export interface TrafficClients {
   readonly publishers: Publisher[];
   readonly subscribers: readonly Subscriber[];
-  /** Seconds between pings that the server wants from at least one of them; 0: none. */
+  /** The ping interval that the server demands of at least one client; 0: none. */
   readonly keepAliveSeconds: number;
-  /** Who is not measured. */
+  /** The background clients, which are not measured. */
   readonly company: Company;
 }
 

@@ -1,13 +1,13 @@
-/** What a run with messages came to. */
+/** The result of a run with messages. */
 import type { LatencySummary } from '../measure/latency-histogram.ts';
 import type { Sample } from '../measure/sample.ts';
 import type { Usage } from '../measure/usage-meter.ts';
 import type { CompanyResult } from './company.ts';
 
 export interface TrafficResult {
-  /** Of measurement, without warm-up. */
+  /** Duration of the measurement, without warm-up. */
   readonly seconds: number;
-  /** In that time: messages, also per second. */
+  /** Message counts and rates during the measurement. */
   readonly sent: number;
   readonly sentRate: number;
   readonly received: number;

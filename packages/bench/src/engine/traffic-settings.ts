@@ -22,11 +22,11 @@ export interface TrafficSettings {
   readonly qos: QoS;
   readonly subscriberQos: QoS;
   readonly retain: boolean;
-  /** With header, at least `headerBytes`. */
+  /** Payload size including the header; at least `headerBytes`. */
   readonly payloadBytes: number;
   /** Fills payloads behind their header; may have fields, as topics do. */
   readonly text: string;
-  /** Payloads are the text alone; only where nobody of this run receives. */
+  /** Payloads have no header. Allowed only if the run has no subscribers. */
   readonly isPlain: boolean;
   /** Closed loop: messages under way for each publisher. */
   readonly window: number;

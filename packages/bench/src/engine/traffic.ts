@@ -12,7 +12,7 @@ import { openTrafficClients, type TrafficClients } from './traffic-clients.ts';
 import type { TrafficResult } from './traffic-result.ts';
 import type { TrafficSettings } from './traffic-settings.ts';
 
-/** Without a delivery for so long, what is under way counts as lost. */
+/** After this long without a delivery, messages in flight count as lost. */
 const patienceMs = 1_000;
 const drainMsMax = 30_000;
 const drainPollMs = 20;
@@ -137,7 +137,7 @@ class TrafficRun {
     } else for (const publisher of publishers) publisher.start(this.#tick.nowUs());
   }
 
-  /** Takes samples and does what is to be done at times, for so long. */
+  /** Takes samples and does the periodic work for `forMs`. */
   async #watch(forMs: number, isMeasured: boolean): Promise<void> {
     const { clock, signal } = this.#context;
     const endMs = clock.monotonicMs() + forMs;
@@ -179,7 +179,7 @@ class TrafficRun {
     this.#context.onSample?.(sample);
   }
 
-  /** Gives up what has been under way for too long, and keeps connections alive. */
+  /** Gives up on overdue messages, and keeps connections alive. */
   #look(): void {
     const nowMs = this.#context.clock.monotonicMs();
     const { publishers, keepAliveSeconds } = this.#clients;
@@ -192,7 +192,7 @@ class TrafficRun {
     for (const link of this.#fleet.links) link.ping();
   }
 
-  /** Waits for what is under way, as long as some of it arrives. */
+  /** Waits for messages in flight as long as some keep arriving. */
   async #drain(): Promise<void> {
     const { clock } = this.#context;
     this.#pacer?.stop();
@@ -238,7 +238,7 @@ class TrafficRun {
     };
   }
 
-  /** Publishers are elsewhere: what is missing between the numbers that came. */
+  /** Counts missing sequence numbers, for publishers in other processes. */
   #gaps(): number {
     const checks = new Set(this.#clients.subscribers.flatMap(one => [...one.checks.values()]));
     return [...checks].reduce((sum, { missing }) => sum + missing, 0);

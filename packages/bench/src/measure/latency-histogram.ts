@@ -7,11 +7,11 @@
 /** Values below 2^11 have a bucket each; above, 2^10 buckets serve each doubling. */
 const exactBits = 11;
 const stepBits = exactBits - 1;
-/** 2^31-1 µs: over half an hour; what is longer counts as this. */
+/** Longer durations are clamped to this: 2^31-1 µs, over half an hour. */
 export const durationMaxUs: number = 2 ** 31 - 1;
 const buckets = (31 - stepBits + 1) << stepBits;
 
-/** What a histogram says, in microseconds; all 0 when nothing was recorded. */
+/** The summary of a histogram, in microseconds; all 0 if it is empty. */
 export interface LatencySummary {
   readonly count: number;
   readonly meanUs: number;
@@ -48,7 +48,7 @@ export class LatencyHistogram {
     return this.#count;
   }
 
-  /** Records a duration; what is negative, for clocks of two machines may differ, counts as 0. */
+  /** Records a duration. A negative one, from clocks of two machines, counts as 0. */
   record(durationUs: number): void {
     const us = durationUs < 0 ? 0 : durationUs > durationMaxUs ? durationMaxUs : durationUs | 0;
     const shift = us < 1 << exactBits ? 0 : 32 - exactBits - Math.clz32(us);

@@ -1,4 +1,4 @@
-/** What a process on this machine has used, as Linux tells in /proc. */
+/** Reads the resource usage of a process from Linux's /proc. */
 import { readdirSync, readFileSync } from 'node:fs';
 
 /** Processor time so far and memory now. */

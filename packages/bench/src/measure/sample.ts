@@ -1,4 +1,4 @@
-/** What is seen of a run again and again while it lasts. */
+/** A periodic measurement during a run. */
 
 export interface Sample {
   /** End of the interval, since the run began. */
@@ -10,7 +10,7 @@ export interface Sample {
   readonly receivedRate: number;
   readonly p50Us: number;
   readonly p99Us: number;
-  /** Of the server's process, where its pid was given: memory now, processors kept busy. */
+  /** The server's current memory and processor load, if its pid was given. */
   readonly rssBytes?: number;
   readonly serverCores?: number;
 }

@@ -7,7 +7,7 @@
 /** Numbers that can be missing before the oldest is given up. */
 export const ringSize = 65_536;
 
-/** What a message turned out to be. */
+/** How a message's sequence number relates to the expected one. */
 export const Arrival = { inOrder: 0, early: 1, late: 2, duplicate: 3 } as const;
 export type Arrival = (typeof Arrival)[keyof typeof Arrival];
 

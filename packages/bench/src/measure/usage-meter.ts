@@ -1,7 +1,7 @@
 /** Processor time of the load, and of the server where its process is known, over a run. */
 import { ownCpuUs, type ProcessUsage, processUsage } from './process-usage.ts';
 
-/** What was used, per time and per message. */
+/** Resource usage per second and per message. */
 export interface Usage {
   /** Processors that the load kept busy; near 1, the load itself may be what limits. */
   readonly loadCores: number;
@@ -13,7 +13,7 @@ export interface Usage {
   };
 }
 
-/** What a server's process did from one look at it to the next. */
+/** Measures the server's resource usage between two samples. */
 export class ProcessWatch {
   readonly #pid: number | undefined;
   #cpuUs: number;
@@ -24,7 +24,7 @@ export class ProcessWatch {
     this.#cpuUs = pid === undefined ? 0 : processUsage(pid).cpuUs;
   }
 
-  /** For a {@link Sample}: nothing where no process is known. */
+  /** Returns the server's fields of a {@link Sample}; empty without a pid. */
   look(seconds: number): { rssBytes?: number; serverCores?: number } {
     if (this.#pid === undefined) return {};
     const { cpuUs, rssBytes } = processUsage(this.#pid);

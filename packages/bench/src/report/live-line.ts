@@ -1,4 +1,4 @@
-/** What a run is doing, in one line of a terminal that is written over and over. */
+/** Shows a run's progress in one terminal line that is redrawn. */
 import type { Sample } from '../measure/sample.ts';
 import { formatBytes, formatCount, formatDuration } from './quantities.ts';
 import { sparkline } from './sparkline.ts';
@@ -50,8 +50,8 @@ export class LiveLine {
 }
 
 /**
- * One sample in words, what matters most first, for a terminal may be narrow; with room for longer
- * numbers, so that nothing jumps.
+ * Formats a sample. Important figures come first, for narrow terminals, and are padded so that the
+ * line does not jump.
  */
 function figuresOf(sample: Sample): string {
   const { sentRate, receivedRate, p50Us, p99Us, rssBytes, serverCores, isMeasured } = sample;

@@ -10,7 +10,7 @@ import { formatBytes, formatCount, formatDuration } from './quantities.ts';
 import type { Report } from './report.ts';
 
 const versionNames = { 3: '3.1', 4: '3.1.1', 5: '5.0' } as const;
-/** From here on the load, not the server, may be what limits. */
+/** Above this processor load, the generator may be the bottleneck instead of the server. */
 const busyCores = 0.9;
 
 export type Row = readonly [name: string, text: string];
@@ -23,7 +23,7 @@ export function textReport(report: Report): string {
   return `${titleOf(report)}\n${lines.join('\n')}\n`;
 }
 
-/** What was run, in one line. */
+/** Describes the run in one line. */
 export function titleOf(report: Report): string {
   const { url, version } = report.settings.server;
   const parts: string[] = [report.mode];
@@ -58,7 +58,7 @@ function trafficWords(settings: TrafficSettings): string[] {
   return words;
 }
 
-/** What came of it, a line each. */
+/** The results, one per row. */
 export function rowsOf(report: Report): Row[] {
   switch (report.mode) {
     case 'connect':
@@ -97,7 +97,7 @@ function trafficRows(settings: TrafficSettings, result: TrafficResult): Row[] {
   return [...rows, ...usageRows(usage, 'message')];
 }
 
-/** Who was there besides. */
+/** The rows about background clients. */
 function companyRows(settings: CompanySettings, result: CompanyResult): Row[] {
   const rows: Row[] = [];
   const { subscribeRate, subscriptionBytes, churnRate, slowReceived, slowClosed } = result;

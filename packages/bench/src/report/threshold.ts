@@ -2,7 +2,7 @@
 import type { Metrics } from './report.ts';
 
 export interface Threshold {
-  /** As it was written. */
+  /** The condition as the user wrote it. */
   readonly text: string;
   readonly metric: string;
   readonly operator: '<' | '<=' | '>' | '>=';

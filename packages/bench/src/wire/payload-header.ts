@@ -23,13 +23,13 @@ export function hasHeader(bytes: Uint8Array, start: number, end: number): boolea
   return end - start >= headerBytes && ((bytes[start] << 8) | bytes[start + 1]) === magic;
 }
 
-/** Writes what all messages of a publisher share. */
+/** Writes the header fields that all messages of a publisher share. */
 export function writeHeader(into: Uint8Array, at: number, mark: number, publisher: number): void {
   writeUint32(into, at, mark);
   writeUint32(into, at + 4, publisher);
 }
 
-/** Writes what each message has of its own; time as two halves of 32 bits. */
+/** Writes the header fields of one message; the time is two 32-bit halves. */
 export function patchHeader(
   into: Uint8Array,
   at: number,

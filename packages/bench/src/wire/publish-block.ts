@@ -22,9 +22,9 @@ export interface BlockOptions {
   readonly version: ProtocolVersion;
   readonly mark: number;
   readonly publisher: number;
-  /** With header, at least `headerBytes`. */
+  /** Payload size including the header; at least `headerBytes`. */
   readonly payloadBytes: number;
-  /** Payloads are the text alone: nobody will know them again. */
+  /** Payloads have no header, so receivers cannot identify them. */
   readonly isPlain: boolean;
   /** Fills the payload behind the header again and again; with fields once, then come spaces. */
   readonly text: string;
@@ -42,10 +42,10 @@ export class PublishBlock {
   /** Offset of each packet, and of the end. */
   readonly #starts: Int32Array;
   readonly #payloads: Int32Array;
-  /** Of QoS 1 and 2; else empty. */
+  /** Used for the packet identifiers of QoS 1 and 2; empty for QoS 0. */
   readonly #packetIds: Int32Array;
   readonly #isPlain: boolean;
-  /** For each topic, from the beginning of its packet; null: there are none. */
+  /** The variable fields for each topic, with offsets from its packet's start; null if none. */
   readonly #fields: readonly (readonly TextField[])[] | null;
 
   /** @throws RangeError for topics or payloads that no packet can hold */
@@ -102,7 +102,7 @@ export class PublishBlock {
   }
 }
 
-/** A packet, and what of it differs from message to message. */
+/** A packet and its variable fields. */
 interface PacketTemplate {
   readonly packet: Uint8Array;
   readonly fields: readonly TextField[];
@@ -150,5 +150,5 @@ function payloadTemplate(options: BlockOptions): PacketTemplate {
 }
 
 const two32 = 2 ** 32;
-/** Of the length in front of a topic. */
+/** The size of a topic's length prefix. */
 const lengthBytes = 2;

@@ -3,7 +3,7 @@
  * width, so that a message is made by writing digits into bytes that are there already.
  */
 
-/** What changes from message to message; places are counted from the beginning of the text. */
+/** A field that changes with each message; offsets count from the start of the text. */
 export interface TextField {
   readonly kind: 'number' | 'time' | 'random';
   readonly at: number;
