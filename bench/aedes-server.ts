@@ -12,10 +12,10 @@ createServer(socket => {
   aedes.handle(socket);
 }).listen(Number(port), '127.0.0.1');
 
-/** What it keeps is kept by LevelDB. */
+/** Options that make aedes store its state in LevelDB. */
 async function onLevel(location: string): Promise<AedesOptions> {
   const { ClassicLevel } = await import('classic-level');
-  // It has no types of its own.
+  // The package has no type declarations.
   const onDatabase = createRequire(import.meta.url)('aedes-persistence-level') as (
     database: object,
   ) => object;

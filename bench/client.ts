@@ -29,7 +29,7 @@ interface Measure {
   readonly title: string;
   readonly unit: string;
   readonly messages: number;
-  /** What a second process does meanwhile. */
+  /** The job of a second process during the measurement. */
   readonly peer?: string;
 }
 
@@ -80,7 +80,7 @@ async function take(library: Library, measure: Measure, port: number): Promise<n
   return Number(output);
 }
 
-/** What a browser has to load, compressed. */
+/** The compressed size of the browser bundle. */
 async function bundleBytes(library: Library): Promise<number> {
   const source =
     library === 'godwit'

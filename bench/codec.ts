@@ -40,7 +40,7 @@ interface Case {
   readonly name: string;
   readonly version: ProtocolVersion;
   readonly packet: Packet;
-  /** The same for mqtt-packet. */
+  /** The packet in the form that mqtt-packet takes. */
   readonly theirs: object;
 }
 

@@ -11,11 +11,11 @@ import { shortNumber, table } from './report.ts';
 import type { Scenario } from './scenarios.ts';
 import { withBroker } from './study.ts';
 
-/** What one broker did in one scenario. */
+/** The result of one broker in one scenario. */
 export interface Outcome {
   readonly broker: string;
   readonly rounds: readonly Measured[];
-  /** Null: it could not do this, for the reason given. */
+  /** Null if no round succeeded; `failure` has the reason. */
   readonly medians: Measured | null;
   readonly failure?: string;
 }
@@ -116,7 +116,7 @@ export function print(
   );
 }
 
-/** Processors kept busy: from here on one is what limits, below the other something else does. */
+/** A process above `busy` cores is the bottleneck. If both are below `idle`, something else is. */
 const busy = 0.9;
 const idle = 0.75;
 

@@ -22,7 +22,7 @@ const windows = 15;
 const windowUs = 30_000;
 const warmUpUs = 300_000;
 
-/** Time that stands still; what is deferred runs when it is told to. */
+/** A clock that stands still and runs deferred calls on demand. */
 class TurnClock implements Clock {
   #deferred: (() => void)[] = [];
 
@@ -72,7 +72,7 @@ class Wire implements ByteStream {
     done?.();
   }
 
-  /** Has the broker read this. */
+  /** Delivers `bytes` to the broker. */
   send(bytes: Uint8Array): void {
     this.#handlers?.onData(bytes);
   }
@@ -269,7 +269,7 @@ export async function coreCosts(collect: () => void): Promise<Readonly<Record<st
   return costs;
 }
 
-/** Of this thread. */
+/** The processor time of this thread. */
 function cpuUs(): number {
   const { user, system } = process.threadCpuUsage();
   return user + system;

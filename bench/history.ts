@@ -16,9 +16,9 @@ import { shortNumber, table } from './report.ts';
 
 /** A line of the file. */
 interface Entry {
-  /** What was checked out; '-dirty' with changes that were not committed. */
+  /** The measured commit; ends in '-dirty' if there were uncommitted changes. */
   readonly commit: string;
-  /** As 2026-12-17. */
+  /** A date such as 2026-12-17. */
   readonly date: string;
   readonly machine: string;
   readonly node: string;

@@ -30,7 +30,7 @@ export interface Attack {
   /** The listener that it goes for. */
   readonly port: 'plain' | 'tls' | 'web';
   readonly begin: Begin;
-  /** Longer than the others: what is to be seen takes its time. */
+  /** A longer duration, for an attack whose effect shows slowly. */
   readonly seconds?: number;
 }
 
@@ -38,7 +38,7 @@ const file = fileURLToPath(import.meta.url);
 const host = '127.0.0.1';
 const trickleMs = 1_000;
 const longSeconds = 12;
-/** What the attacker says once the attack is on. */
+/** The attacker prints this once the attack is running. */
 const begunMark = 'begun';
 
 const connectPacket = packet(0x10, [...text('MQTT'), 4, 2, 0, 0, ...text('x')]);

@@ -6,7 +6,7 @@ const host = '127.0.0.1';
 const trickleMs = 1_000;
 const feedMs = 10;
 const bulkBytes = 16_384;
-/** Packets written at once by whoever writes as fast as it can. */
+/** Packets per write of a flooding client. */
 const batch = 500;
 
 /** Connections of an attack, and whether it is over. */
@@ -165,7 +165,7 @@ async function feed(
   const beganMs = performance.now();
   let count = 0;
   attackers.every(feedMs, () => {
-    // By the clock, for a timer may be late.
+    // Count by elapsed time, because a timer may be late.
     for (const due = ((performance.now() - beganMs) / feedMs) * rate; count < due; count += 1) {
       feeder.write(publish(`bulk/${count % topics}`, payload));
     }

@@ -60,7 +60,7 @@ async function started(folder: string, ports: Ports): Promise<RunningBroker> {
   ];
   const file = join(folder, 'godwit.toml');
   await writeFile(file, config.join('\n'));
-  // What `godwit serve` starts Node with.
+  // The options that `godwit serve` passes to Node.
   const options = ['--max-semi-space-size=4', '--initial-old-space-size=64'];
   const args = [
     ...options,
@@ -81,7 +81,7 @@ async function beside(one: Attack, folder: string): Promise<Row> {
     const times = { warmUpSeconds: 1, seconds: one.seconds ?? seconds };
     measured = await measure(healthy, broker, times);
   } finally {
-    // Its counts are to be those of the attack, not of its end.
+    // Stop the broker first, so that its counters exclude the end of the attack.
     await broker.stop();
     end();
   }
@@ -89,7 +89,7 @@ async function beside(one: Attack, folder: string): Promise<Row> {
   return { measured, observed };
 }
 
-/** Counters that say what the bounds did. */
+/** Formats the counters of the limits that were hit. */
 function done({ counts }: Observed): string {
   const names = Object.keys(counts).filter(
     name =>

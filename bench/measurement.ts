@@ -1,4 +1,4 @@
-/** One run of the load against one broker, and what several of them come to. */
+/** Runs the load against one broker, and takes the medians of several runs. */
 import { spawn } from 'node:child_process';
 import { text } from 'node:stream/consumers';
 import { metricsOf, type Report } from '@godwit/bench';
@@ -15,7 +15,7 @@ export interface Times {
   readonly seconds: number;
 }
 
-/** @throws Error with what the load said when it failed */
+/** @throws Error with the load generator's message if it fails */
 export async function measure(
   scenario: Pick<Scenario, 'args' | 'transport'>,
   broker: RunningBroker,
@@ -52,7 +52,7 @@ export async function load(
   return Object.fromEntries(metricsOf(await runLoad(args, broker, times)));
 }
 
-/** As {@link load}, with all that there is to know. */
+/** Like {@link load}, but returns the whole report. */
 export function runLoad(
   args: readonly string[],
   { pid, port }: Pick<RunningBroker, 'pid' | 'port'>,

@@ -14,7 +14,7 @@ export function pinned(core: number, command: readonly string[]): readonly strin
   return canPin ? ['taskset', '-c', String(core), ...command] : command;
 }
 
-/** The command line that runs this one only while nobody else wants the processor. */
+/** Wraps `command` so that it runs only while the processor is otherwise idle. */
 export function spare(command: readonly string[]): readonly string[] {
   return canPin ? ['chrt', '--idle', '0', ...command] : command;
 }

@@ -1,4 +1,4 @@
-/** A client that fills what a broker keeps, queues and retained messages, and takes it out again. */
+/** A client that fills and drains a broker's queues and retained messages. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import {

@@ -103,7 +103,7 @@ async function runScenarios(names: readonly string[], plan: Plan): Promise<void>
   const circumstances = conditions(plan);
   for (const scenario of scenarios.filter(({ name }) => names.includes(name))) {
     compared.push(await compare(scenario, contestants, rounds, times));
-    // each time, so that what was measured is there even if the rest does not come
+    // Save after each scenario, so that an aborted run keeps its results.
     save({ ...circumstances, rounds, scenarios: compared }, saveAs);
   }
   print(

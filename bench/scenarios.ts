@@ -12,7 +12,7 @@ export interface Scenario {
   readonly name: string;
   readonly title: string;
   readonly figure: Figure;
-  /** What is compared: processor time, memory, or half of the latencies. */
+  /** The compared cost: processor time, memory or median latency. */
   readonly cost: 'cpu' | 'bytes' | 'p50';
   /** `mqtt` by default. */
   readonly transport?: Transport;
@@ -27,7 +27,7 @@ function traffic(name: string, title: string, args: string): Scenario {
   return { name, title, figure, cost: 'cpu', args: args.split(' ') };
 }
 
-/** Messages at a rate that all can bear: what counts is how late they are. */
+/** A scenario that compares latency at a rate that every broker sustains. */
 function latency(name: string, title: string, args: string): Scenario {
   return {
     ...{ name, title, args: args.split(' ') },

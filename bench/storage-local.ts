@@ -26,7 +26,7 @@ interface Figures {
   readonly p99Ms: number;
 }
 
-/** Runs `round` until time is up; it tells of each batch that is durable. */
+/** Repeats `round` until time is up; `round` reports each durable batch. */
 async function measure(
   run: (onDone: (count: number, sinceMs: number) => void, isOver: () => boolean) => Promise<void>,
 ): Promise<Figures> {
@@ -109,7 +109,7 @@ function sqliteFigures(database: DatabaseSync, count: number): Promise<Figures> 
   });
 }
 
-/** As above with one table of keys, each put replacing what its key had. */
+/** Measures SQLite with one table of keys, where each put replaces the key's value. */
 function sqliteTableFigures(database: DatabaseSync, count: number): Promise<Figures> {
   const put = database.prepare('INSERT OR REPLACE INTO retained (topic, bytes) VALUES (?, ?)');
   return measure(async (onDone, isOver) => {

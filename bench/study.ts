@@ -10,7 +10,7 @@ import { type Broker, productOf, type RunningBroker, type StartOptions } from '.
 import type { Times } from './measurement.ts';
 import { median } from './report.ts';
 
-/** Numbers, or a curve, by what they are called. */
+/** Numbers or curves, by name. */
 export type Findings = Readonly<Record<string, number | string>>;
 
 export interface StudyOptions {
@@ -32,11 +32,11 @@ export interface Study {
   readonly parts: readonly StudyPart[];
 }
 
-/** What one broker did in all parts, the medians of its rounds. */
+/** One broker's medians for all parts of a study. */
 export interface StudyOutcome {
   readonly broker: string;
   readonly findings: Findings;
-  /** By part. */
+  /** Error messages by the name of the part. */
   readonly failures: Readonly<Record<string, string>>;
 }
 

@@ -10,7 +10,7 @@ import { type Findings, type Study, type StudyOptions, withBroker } from '../stu
 
 const wanted = 100_000;
 const wantedQuick = 1_000;
-/** Left for what else the broker has open, and for those who publish. */
+/** File descriptors reserved for the broker's other files and for the publishers. */
 const filesSpared = 300;
 const perProcess = 10_000;
 const keepAliveSeconds = 60;
@@ -25,7 +25,7 @@ function filesMax(): number {
   return Number(/^Max open files +\S+ +(\d+)/m.exec(limits)?.[1] ?? Number.POSITIVE_INFINITY);
 }
 
-/** Connections made by other processes, which yield to those who are measured. */
+/** Connections from other processes, which run at a lower priority than the measured clients. */
 class Crowd {
   readonly #broker: RunningBroker;
   readonly #count: number;
