@@ -39,7 +39,7 @@ export async function clientOf(
   options: IClientOptions = {},
 ): Promise<MqttClient> {
   const session = options.clientId
-    ? { clean: false, properties: { sessionExpiryInterval: 600 } }
+    ? { clean: false, properties: { sessionExpiryInterval: 86_400 } }
     : {};
   const all = { protocolVersion: 5, reconnectPeriod: 0, ...session, ...options } as const;
   const client = await connectAsync(`${options.protocol ?? 'mqtt'}://${host}`, all, false);
