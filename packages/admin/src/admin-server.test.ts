@@ -22,7 +22,12 @@ suite('the admin listener', () => {
 
   /** As a broker in some state would make it. */
   const systemOf = (broker: object, audit: object[] = []): AdminSystem => ({
-    broker: { latencies: new Latencies(), metrics: new Metrics(), ...broker } as Broker,
+    broker: {
+      latencies: new Latencies(),
+      metrics: new Metrics(),
+      drains: { refusal() {} },
+      ...broker,
+    } as unknown as Broker,
     clock: systemClock,
     version: '0.0.1',
     urls: () => [],

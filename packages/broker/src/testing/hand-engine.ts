@@ -56,7 +56,7 @@ class HandTable implements Table {
 
 class HandLog implements AcceptLog {
   readonly entryBytesMax: number = 1024 * 1024;
-  readonly markBytesMax: number = 262_144;
+  readonly markBytesMax: number = 65_536;
   /** Entries with holders, durable or not. */
   readonly held: Map<number, { bytes: Uint8Array; holders: number }> = new Map();
   /** Reads of these come later, as if from a disk. */
