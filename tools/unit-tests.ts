@@ -29,7 +29,7 @@ function folderForFiles(): string {
   }
 }
 
-/** What the test runner closes with, as `ℹ pass 12`. */
+/** Matches a line of the test runner's summary, such as `ℹ pass 12`. */
 const closingLine = /^ℹ (tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) ([\d.]+)$/;
 
 interface Outcome {
@@ -38,7 +38,7 @@ interface Outcome {
   readonly isPassed: boolean;
 }
 
-/** @param share from 1 on */
+/** @param share the number of this process's share of the files, starting at 1 */
 async function run(share: number): Promise<Outcome> {
   const child = spawn(
     process.execPath,

@@ -19,7 +19,7 @@ export interface CrashOptions {
   readonly clock: Clock;
   readonly seed: number;
   readonly cycles: number;
-  /** Goes on after faults, and only counts them. */
+  /** Counts faults and continues instead of stopping. */
   readonly countOnly?: boolean;
   readonly say?: (line: string) => void;
 }
@@ -31,7 +31,7 @@ export interface CrashResult {
   readonly delivered: number;
   /** QoS 1 messages that came more than once. */
   readonly repeated: number;
-  /** Acknowledged messages that did not come to someone who was to get them. */
+  /** Acknowledged messages that did not reach a subscriber entitled to them. */
   readonly lost: number;
   /** Lost messages that were acknowledged at level `memory`. */
   readonly lostVolatile: number;

@@ -1,6 +1,6 @@
 /**
- * Sessions and messages whose time is up around a crash: what has expired must not be there, what
- * has not must.
+ * Checks expiry across a crash: expired sessions and messages must be gone, and the others must
+ * survive.
  */
 import { endless, Peer } from './peer.ts';
 import { type Strand, type StrandContext, waitFor } from './strand.ts';
@@ -24,7 +24,7 @@ interface Trial {
 const trialsMax = 12;
 const tickMs = 60;
 const slackMs = 1_200;
-/** Marks wait up to 100 ms for something to be written with, and a busy machine takes its time. */
+/** Marks wait up to 100 ms for a batch. The rest is slack for a busy machine. */
 const writtenMs = 500;
 const sessionSeconds = [2, 3] as const;
 const messageSeconds = 2;
@@ -170,7 +170,7 @@ export class ExpiryStrand implements Strand {
       if (isPresent && askedMs - untilMs > expiryMs + slackMs) say('session outlives its expiry');
       if (!isPresent && nowMs - sinceMs < expiryMs - slackMs) say('session expired too soon');
     } else {
-      // A round trip: what waited for the client has come by then.
+      // After a round trip, the client's queued messages have arrived.
       let isAnswered = false;
       peer.subscribe(`own/${peer.options.clientId}`, 1, () => {
         isAnswered = true;

@@ -1,4 +1,4 @@
-/** What the crash test found wrong: counted by kind, the first of each kind with its evidence. */
+/** Counts the crash test's faults by kind, and keeps evidence for the first few of each. */
 
 /** Faults of one kind that are kept in full. */
 const keptMax = 5;

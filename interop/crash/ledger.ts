@@ -25,7 +25,7 @@ interface Interval {
   gone: number;
 }
 
-/** What one client, or one group, is to get. */
+/** Tracks the messages owed to one client or shared subscription group. */
 export class Receiver {
   readonly name: string;
   readonly filter: (topic: string) => boolean;
@@ -80,7 +80,7 @@ export class Receiver {
     for (const { since, until } of this.intervals) {
       if (since > 0 && sentAt > since && (until === 0 || ackedAt < until)) return 1;
     }
-    // What is under way while a subscription begins or ends may come.
+    // A message in flight during a subscribe or unsubscribe may or may not arrive.
     const isTouched = this.intervals.some(
       ({ askedAt, gone }) => ackedAt > askedAt && (gone === 0 || sentAt < gone),
     );
@@ -152,7 +152,7 @@ export class Ledger {
     }
   }
 
-  /** Messages that must come and have not. */
+  /** Counts the messages that are owed but have not arrived. */
   missing(report: boolean): number {
     let missing = 0;
     for (const receiver of this.receivers) {
@@ -175,7 +175,7 @@ export class Ledger {
     return missing;
   }
 
-  /** Forgets all messages: those that come from now on are of topics with other names. */
+  /** Forgets all messages. Later messages use new topic names. */
   clear(): void {
     this.topics.clear();
     for (const receiver of this.receivers) receiver.clear();

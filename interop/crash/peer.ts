@@ -23,7 +23,7 @@ const requestIdMin = 60_000;
 
 export class Peer {
   readonly options: PeerOptions;
-  /** Filters that the broker has granted and not been told to forget. */
+  /** Filters that were granted and not unsubscribed. */
   readonly granted = new Map<string, QoS>();
   readonly #outbound: OutboundFlow;
   readonly #inbound: InboundFlow;
@@ -43,12 +43,12 @@ export class Peer {
     return this.#isOnline;
   }
 
-  /** Nothing that was asked for waits for an answer, and the broker owes no PUBREL. */
+  /** Whether all requests are answered and the broker owes no PUBREL. */
   get isIdle(): boolean {
     return this.#outbound.isIdle && this.#inbound.isIdle && this.#requests.length === 0;
   }
 
-  /** Connects; resolves with Session Present, or null when the connection ends before. */
+  /** Resolves with Session Present, or with null if the connection closes before CONNACK. */
   connect(port: number, options: { cleanStart?: boolean } = {}): Promise<boolean | null> {
     this.cut();
     const { promise, resolve } = Promise.withResolvers<boolean | null>();

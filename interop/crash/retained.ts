@@ -5,7 +5,7 @@
 import { endless, Peer } from './peer.ts';
 import { pause, type Strand, type StrandContext, waitFor } from './strand.ts';
 
-/** What was done to a topic, in order. */
+/** One change to a topic's retained message. */
 interface Step {
   /** The retained payload; '' removes the message. */
   readonly value: string;
@@ -19,7 +19,7 @@ const topicCount = 12;
 const tickMs = 15;
 const patienceMs = 8_000;
 const expirySeconds = 2;
-/** What clocks, rounding and a busy machine may take. */
+/** Tolerance for clocks, rounding and a busy machine. */
 const slackMs = 1_100;
 
 export class RetainedStrand implements Strand {
@@ -91,7 +91,7 @@ export class RetainedStrand implements Strand {
     clock.after(tickMs, () => this.#tick(run));
   }
 
-  /** Compares what a new subscriber gets. @returns false when the broker went before */
+  /** Checks a new subscriber's retained messages. @returns false if the broker died first */
   async #look(run: number): Promise<boolean> {
     const { clock, faults } = this.#context;
     this.#looks += 1;

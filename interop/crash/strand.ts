@@ -10,16 +10,13 @@ export interface StrandContext {
 }
 
 export interface Strand {
-  /** The broker listens: makes load until {@link down}. */
+  /** Called when the broker listens. Generates load until {@link down}. */
   up(port: number): void;
   /** The broker is about to stop in order, and will end all connections. {@link down} follows. */
   stopping?(): void;
   /** The broker is killed, or will be at any moment. */
   down(): void;
-  /**
-   * The broker is up and will stay: makes no new load, waits for all that is owed, and reports
-   * what is wrong.
-   */
+  /** Stops the load, waits for all owed messages and reports faults. The broker stays up. */
   settle(): Promise<void>;
   /** Closes every connection. */
   close(): void;
@@ -34,8 +31,9 @@ export function pause(clock: Clock, ms: number): Promise<void> {
 const pollMs = 50;
 
 /**
- * Waits until `isDone`, at most `patienceMs` after `progress` last gave another number.
- * @returns whether it is done
+ * Waits for `isDone`, giving up when `progress` has not changed for `patienceMs`.
+ *
+ * @returns whether `isDone` became true
  */
 export async function waitFor(
   clock: Clock,

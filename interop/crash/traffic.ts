@@ -1,6 +1,6 @@
 /**
- * Publishers and subscribers of all kinds: persistent and clean, 5.0 and 3.1.1, always there, away
- * and slow, sharing, and changing their mind. The ledger says what is wrong.
+ * A mix of publishers and subscribers: persistent and clean, 5.0 and 3.1.1, online, offline, slow,
+ * shared and resubscribing. The ledger checks their messages.
  */
 import { topicMatchesFilter } from '@godwit/protocol';
 import { Ledger, Receiver } from './ledger.ts';

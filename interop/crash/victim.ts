@@ -14,7 +14,7 @@ const startMsMax = 300_000;
 
 /** One run of the broker process. */
 export interface Life {
-  /** Resolves with the port when it listens; rejects when it ends before. */
+  /** Resolves with the port once the broker listens. Rejects if it exits first. */
   readonly listening: Promise<number>;
   /** Resolves when the process has exited. */
   readonly ended: Promise<Error>;
@@ -80,7 +80,7 @@ export async function godwitVictim(
   };
 }
 
-/** Mosquitto, which saves what it has as often as it does by default. */
+/** Mosquitto with persistence and its default save interval. */
 export async function mosquittoVictim(): Promise<Victim> {
   const folder = await mkdtemp(join(tmpdir(), 'godwit-crash-'));
   const port = await freePort();

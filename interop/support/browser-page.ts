@@ -1,6 +1,6 @@
 /**
- * A page in Debian's chromium that has our client as `mqtt`, bundled by esbuild; and what the pages
- * complained about.
+ * A page in Debian's Chromium with our client, bundled by esbuild, as the global `mqtt`. Collects
+ * page errors.
  */
 import { once } from 'node:events';
 import { createServer, type Server, type ServerResponse } from 'node:http';
@@ -48,7 +48,7 @@ async function bundledClient(): Promise<string> {
 export class BrowserPage implements AsyncDisposable {
   page: Page;
   readonly context: BrowserContext;
-  /** Errors on the console, and those that nobody caught. */
+  /** Console errors and uncaught exceptions. */
   readonly complaints: string[];
   readonly #browser: Browser;
   readonly #server: Server;
@@ -87,7 +87,7 @@ export class BrowserPage implements AsyncDisposable {
     return opened;
   }
 
-  /** Closes the page, without a word to what runs in it, and opens another. */
+  /** Closes the page without notifying its scripts, and opens a new page. */
   async reopen(): Promise<void> {
     await this.page.close();
     this.page = await this.context.newPage();

@@ -44,7 +44,7 @@ export function exchangeSuite(pair: Pair, version: Version): void {
   });
 }
 
-/** Messages from one to the other, who may speak different versions. */
+/** Checks ordered delivery between two clients, which may use different MQTT versions. */
 export async function messagesInOrder(
   pair: Pair,
   [from, to]: readonly [Version, Version],

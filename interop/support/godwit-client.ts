@@ -1,4 +1,4 @@
-/** Our own client, to be put beside the others. */
+/** Adapts Godwit's client to the interoperability tests. */
 import type { Client, ClientOptions } from '@godwit/client';
 import { createClient } from '@godwit/client/node';
 import { deadlineMs, Inbox } from './inbox.ts';
@@ -61,7 +61,7 @@ class GodwitClient implements OpenClient {
   }
 }
 
-/** Subscribes before the connection stands, so that no message of a found session is missed. */
+/** Subscribes before connecting, so that no message of a resumed session is missed. */
 async function receive(
   client: Client,
   { filters, qos = 0 }: OpenOptions,

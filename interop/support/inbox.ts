@@ -1,7 +1,7 @@
 /** A queue from which a test awaits a given number of items. */
 import { inspect } from 'node:util';
 
-/** Milliseconds that anything in these tests may take. */
+/** Timeout of a single wait in these tests. */
 export const deadlineMs = 10_000;
 /** Milliseconds that a whole suite may take. */
 export const suiteMs = 60_000;
@@ -23,8 +23,9 @@ export class Inbox<T> {
   }
 
   /**
-   * Takes the next `count` items out, for which it waits so many milliseconds at most.
-   * @throws Error when they do not arrive in time, naming what did, or when the inbox has ended
+   * Removes and returns the next `count` items, waiting up to `withinMs`.
+   *
+   * @throws Error on timeout, listing the items that arrived, or if the inbox has ended
    */
   async take(count: number, withinMs: number = deadlineMs): Promise<T[]> {
     const deadline = AbortSignal.timeout(withinMs);

@@ -1,6 +1,6 @@
 /**
- * A program that we did not write, run as a child process: its lines as they come, its end, and a
- * deadline after which it is killed. Ends only what it started.
+ * Runs a third-party program as a child process, streams its output lines and kills it at a
+ * deadline. Never kills a process that it did not start.
  */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { createInterface } from 'node:readline';

@@ -1,6 +1,6 @@
 /**
- * What the tests ask of an MQTT client, whoever wrote it: little enough that a pair of command line
- * programs can do it, so that every case is written once and run with all of them.
+ * A minimal MQTT client interface that even command-line tools can implement, so that each test
+ * case is written once and runs with every client.
  */
 
 /** 3 is MQTT 3.1, 4 is 3.1.1, 5 is 5.0. */
@@ -29,7 +29,7 @@ export interface OpenOptions {
   readonly version: Version;
   /** At most 23 bytes, which is what 3.1 allows. Default: a fresh one. */
   readonly clientId?: string;
-  /** False: the session is found again, and outlives the connection. Default: true. */
+  /** False resumes the session and keeps it after the connection. Default: true. */
   readonly clean?: boolean;
   /** Subscribed right after connecting. Default: none. */
   readonly filters?: readonly string[];
@@ -40,11 +40,11 @@ export interface OpenOptions {
 
 /** A client that is connected and whose filters the server has granted. */
 export interface OpenClient extends AsyncDisposable {
-  /** What CONNACK said; undefined where the software does not tell. */
+  /** Session Present from CONNACK; undefined if the client does not expose it. */
   readonly sessionPresent: boolean | undefined;
   /** Resolves when the server has the message, as far as its QoS lets anyone know. */
   publish(message: Outgoing): Promise<void>;
-  /** The next `count` messages; waits for them, but not for ever. */
+  /** Waits for the next `count` messages, with a timeout. */
   take(count: number): Promise<Incoming[]>;
   /** Leaves with DISCONNECT. */
   close(): Promise<void>;

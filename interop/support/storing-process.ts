@@ -1,6 +1,6 @@
 /**
- * A process that publishes with a store, to be killed: each message has the next number, and it says
- * which of them are stored. Told to drain, it sends what is left and ends.
+ * A process for kill tests. Publishes numbered messages through a store and reports which are
+ * stored. When told to drain, it sends the rest and exits.
  */
 import { createClient, fileStore } from '@godwit/client/node';
 

@@ -35,7 +35,7 @@ function reachable(folder: string, entry: string): string {
   return sections.join('\n');
 }
 
-/** Without comments and blank lines, so that words may change. */
+/** Strips comments and blank lines, so that rewording does not count as an API change. */
 function bare(text: string): string {
   return text
     .replace(/\/\*[\s\S]*?\*\//g, '')

@@ -6,7 +6,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { declarationFile, packageOf } from '../api/declaration-file.ts';
 
-/** What stands between the quotes of an import. */
+/** Matches the module specifier of an import. */
 const specifiers = /(?<=\b(?:from |import |import\()(['"]))[^'"]+(?=\1)/g;
 
 /** Standard types that the declarations use. A project's own `target` or `lib` may lack them. */

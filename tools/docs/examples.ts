@@ -7,7 +7,7 @@ export interface Example {
   /** Page and line, as 'docs/start/x.md:12'. */
   readonly place: string;
   readonly code: string;
-  /** What the program prints, if the page says so. */
+  /** The expected output, if the page gives one. */
   readonly output: string | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * What holds for the documentation: links lead somewhere, what is named exists, every page
- * can be reached from the index, and the README stays short.
+ * Documentation rules: links resolve, named files exist, the index reaches every page, and the
+ * README stays short.
  */
 import { dirname, join } from 'node:path/posix';
 import type { Tree } from './tree.ts';

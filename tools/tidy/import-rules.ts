@@ -1,12 +1,12 @@
 /**
- * Who may import whom. Imports run downward only; siblings do not know each other; a package is
- * entered through what it exports; and what must run in a browser reaches for nothing of Node's.
+ * Import rules: imports run downward, siblings do not import each other, packages are used only
+ * through their exports, and browser code uses no Node API.
  */
 import { dirname, join } from 'node:path/posix';
 import type { SourceFile } from './source-file.ts';
 import type { Tree } from './tree.ts';
 
-/** The floors of the house: package → the packages it may import. */
+/** The layers: maps each package to the packages that it may import. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   runtime: [],
   protocol: ['runtime'],
@@ -56,10 +56,10 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** What every test may import. */
+/** Packages that every test may import. */
 const FOR_TESTS: readonly string[] = ['testkit', 'testing'];
 
-/** Entries that, with all they lead to, also run in a browser. */
+/** Entry points that must run in a browser, along with everything they import. */
 const BROWSER_SAFE = [
   'runtime/src/index.ts',
   'protocol/src/index.ts',
@@ -72,7 +72,7 @@ const BROWSER_SAFE = [
 
 const PACKAGE_IMPORT = /^@godwit\/([^/]+)(?:\/(.+))?$/;
 
-/** Imports between packages follow the floors; tests may also use the test kit. */
+/** Imports between packages follow the layers. Tests may also use the test kit. */
 export function importDirection(file: SourceFile): string[] {
   const from = file.packageName;
   if (from === undefined) return [];
@@ -105,7 +105,7 @@ export function noDeepImports(file: SourceFile, tree: Tree): string[] {
   });
 }
 
-/** What a browser-safe entry leads to imports no module of Node's and does without its globals. */
+/** Code reachable from a browser-safe entry uses no Node modules or globals. */
 export function browserSafe(files: ReadonlyMap<string, SourceFile>): string[] {
   const reached = new Set<SourceFile>();
   const follow = (path: string): void => {

@@ -1,6 +1,6 @@
 /**
- * What holds for every package's manifest and for the lockfile: the same metadata, the same three
- * export conditions, a place in the build, and no trace of where npm downloaded from.
+ * Rules for manifests and the lockfile: consistent metadata, the same three export conditions, a
+ * build reference, and no registry URLs.
  */
 import type { Tree } from './tree.ts';
 
@@ -67,7 +67,7 @@ export function packageManifests(tree: Tree): string[] {
   });
 }
 
-/** What only tests need is not published. */
+/** Test-only files are not published. */
 export function publishedFiles(tree: Tree): string[] {
   return packagesOf(tree).flatMap(name => {
     const path = `packages/${name}/package.json`;
@@ -110,8 +110,8 @@ export function lockfileWithoutHosts(tree: Tree): string[] {
 }
 
 /**
- * The lockfile knows the packages of all platforms, not only of the one it was written on. Else
- * `npm ci` refuses it: pick versions of which every platform's package exists.
+ * The lockfile must list the packages of all platforms, or `npm ci` rejects it. Choose versions
+ * that are published for every platform.
  */
 export function lockfileOfAllPlatforms(tree: Tree): string[] {
   const lockfile: Lockfile = readJson(tree, 'package-lock.json');

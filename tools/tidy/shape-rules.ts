@@ -1,6 +1,6 @@
 /**
- * The shape of files: how they are named, how long they are, and that each says at its head what
- * it owns. Line length is the formatter's, the length of functions the linter's.
+ * Rules for file names, file length and header comments. The formatter checks line length, and the
+ * linter checks function length.
  */
 import type { SourceFile } from './source-file.ts';
 import type { Tree } from './tree.ts';

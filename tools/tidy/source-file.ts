@@ -40,7 +40,7 @@ export class SourceFile {
     return /\.test\.ts$|\/(interop|bench|testing)\//.test(this.path);
   }
 
-  /** The folder name of the package whose source this is, if it is one's. */
+  /** The folder name of the package whose source this is, if any. */
   get packageName(): string | undefined {
     return /^packages\/([^/]+)\/src\//.exec(this.path)?.[1];
   }
@@ -60,7 +60,7 @@ export class SourceFile {
   }
 
   #matches(pattern: RegExp): RegExpExecArray[] {
-    // Most patterns are in few files, and only for those need literals be found.
+    // Blank the literals only if the pattern occurs at all, which is rare.
     return this.#uncommented.search(pattern) === -1 ? [] : [...this.code.matchAll(pattern)];
   }
 

@@ -49,7 +49,7 @@ const CONSTRUCTS: readonly Ban[] = [
   { pattern: /\b(test|it|describe|suite)\.only\b|\bonly: true\b/g, instead: 'no .only: run all' },
 ];
 
-/** Constructs we do without; a tool's configuration file may have its default export. */
+/** Reports banned constructs. A tool's configuration file may have a default export. */
 export function noBannedConstructs(file: SourceFile): string[] {
   if (/(^|\/)[^/]+\.config\.[^/]+$/.test(file.path)) return [];
   return CONSTRUCTS.flatMap(({ pattern, instead }) =>
@@ -74,7 +74,7 @@ export function realStatements(file: SourceFile): string[] {
 
 const MACHINE_PATH = /(?<![\w./])\/(root|home|Users|work)\/\w|\bregistry\.\w+\.\w|\.\.\/shared\//;
 
-/** Nothing in the tree knows the machine it was written on, or whose registry it used. */
+/** Reports machine-specific paths and registry hosts. */
 export function noMachinePaths(tree: Tree): string[] {
   return [...tree]
     .filter(([path]) => !path.startsWith('tools/tidy/'))

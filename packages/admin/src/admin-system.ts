@@ -1,4 +1,4 @@
-/** What an admin listener is about, as the program around the broker hands it in. */
+/** The interface through which the admin listener reaches the server around the broker. */
 
 import type { Broker, Hooks } from '@godwit/broker';
 import type { Clock } from '@godwit/runtime';
@@ -8,19 +8,20 @@ import type { Configuration } from './configuration.ts';
 import type { Explanation, Question } from './explanation.ts';
 import type { FlowControl } from './flow-control.ts';
 
-/** What can be heard; see the broker's hooks of the same names. */
+/** The broker hooks that report client activity. */
 export type Observer = Pick<Hooks, 'onConnect' | 'onDisconnect' | 'onSubscribe' | 'onUnsubscribe'>;
 
-/** Who may connect, as far as that can be changed while the server runs. */
+/** The users that can be managed while the server runs. */
 export interface UserDirectory {
   list(): Generator<UserInfo, void, undefined>;
   get(name: string): UserInfo | undefined;
   /**
-   * Adds a user or changes one. Resolves when that is stored, with whether the user is new.
-   * @throws RangeError for what cannot be
+   * Adds or changes a user. Resolves once stored, with true if the user is new.
+   *
+   * @throws RangeError for an invalid name or field
    */
   put(name: string, change: UserChange): Promise<boolean>;
-  /** Resolves with false when there is none of this name. */
+  /** Resolves with false if the user does not exist. */
   remove(name: string): Promise<boolean>;
 }
 
@@ -29,14 +30,14 @@ export interface UserInfo {
   readonly groups: readonly string[];
 }
 
-/** What is absent stays as it is. */
+/** Omitted fields stay unchanged. */
 export interface UserChange {
   readonly password?: string | undefined;
   readonly groups?: readonly string[] | undefined;
 }
 
 export interface AccessRule {
-  /** Where it stands, as `acl.toml:12`. */
+  /** The rule's location, such as `acl.toml:12`. */
   readonly place: string;
   readonly isDeny: boolean;
   readonly actions: readonly string[];
@@ -44,7 +45,7 @@ export interface AccessRule {
   readonly qosMax: number;
   readonly retain: boolean | undefined;
   readonly shared: boolean | undefined;
-  /** Whom it is about, by the keys of a rule; empty: everybody. */
+  /** The rule's conditions on the client, by key. Empty matches every client. */
   readonly subject: Readonly<Record<string, unknown>>;
 }
 
@@ -56,16 +57,16 @@ export interface AdminSystem {
   readonly cluster?: ClusterView;
   /** Where clients connect. */
   urls(): readonly string[];
-  /** Whether TCP is carried by what is compiled for this system. */
+  /** Whether the native TCP driver is in use. */
   isNative(): boolean;
   readonly configuration: Configuration;
-  /** Null where nobody asks it who may connect. */
+  /** Null if no authenticator uses the user store. */
   readonly users: UserDirectory | null;
-  /** The access rules, in the order in which they are asked; null: everything is allowed. */
+  /** The access rules in evaluation order; null if everything is allowed. */
   rules(): readonly AccessRule[] | null;
-  /** What a client would be answered now. */
+  /** Reports the answer that a client would get now. */
   explain(question: Question): Promise<Explanation>;
-  /** What is wrong now that somebody has to mend, as a certificate that cannot be read: for people. */
+  /** Messages about problems that the operator must fix, such as an unreadable certificate. */
   faults(): readonly string[];
   /** The certificates that the listeners use. */
   certificates?(): readonly CertificateInfo[];
@@ -75,12 +76,12 @@ export interface AdminSystem {
   flows?(): FlowControl | null;
   /** Flows are configured, but the server has not loaded them yet. */
   areFlowsLoading?(): boolean;
-  /** What the storage engine counts, by name; null without one. */
+  /** The storage engine's counters, by name; null without storage. */
   engineStats(): Readonly<Record<string, number>> | null;
-  /** What the server counts beside its broker, by name. */
+  /** The counters that the server keeps outside the broker, by name. */
   serverStats(): Readonly<Record<string, number>>;
-  /** @returns a function that has `observer` hear nothing more */
+  /** @returns a function that removes `observer` */
   observe(observer: Observer): () => void;
-  /** Takes a line about what somebody did. */
+  /** Writes an audit record to the log. */
   audit(message: string, fields: Readonly<Record<string, unknown>>): void;
 }

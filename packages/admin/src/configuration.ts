@@ -1,4 +1,4 @@
-/** The configuration of a running server, as its admin listener tells it. Never has secrets. */
+/** The running configuration as the admin API reports it. Never contains secrets. */
 
 export interface ConfigValue {
   /** The key's path, such as `limits.inflightMax` or `listeners.0.port`. */

@@ -1,4 +1,4 @@
-/** What would happen to a client, and who or which rule decides: asked by people. */
+/** Types for asking whether a client would be allowed, and which authenticator or rule decides. */
 import type { ConnectRequest } from '@godwit/broker';
 import type { QoS } from '@godwit/protocol';
 
@@ -21,7 +21,7 @@ export interface Question {
   readonly attributes?: Readonly<Record<string, string>> | undefined;
 }
 
-/** What one authenticator says. */
+/** One authenticator's verdict. */
 export interface ExplainedStep {
   readonly authenticator: string;
   readonly verdict: 'allow' | 'deny' | 'ignore' | 'error';
@@ -30,7 +30,7 @@ export interface ExplainedStep {
 
 export interface Explanation {
   readonly isAllowed: boolean;
-  /** What a client of MQTT 5.0 would be told; 0 where it is allowed. */
+  /** The MQTT 5.0 reason code that the client would get; 0 if allowed. */
   readonly reasonCode: number;
   /** The reason, as one readable line. */
   readonly why: string;

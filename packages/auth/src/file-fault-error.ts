@@ -1,4 +1,4 @@
-/** What is wrong with a file that somebody wrote by hand, line by line. */
+/** Reports the errors in a hand-written file, line by line. */
 
 /** A line of a file cannot be understood. */
 export interface LineFault {

@@ -1,4 +1,4 @@
-/** A subcommand, as `runCommand` takes it: how its arguments are read, and what it does. */
+/** A subcommand for `runCommand`: an argument parser and an action. */
 import type { Command } from 'commander';
 
 export interface CliCommand {

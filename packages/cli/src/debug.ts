@@ -1,4 +1,4 @@
-/** `-d`: says what happens on the connection, for people; or nothing. */
+/** Logs connection events if `-d` is given. */
 import type { Client, PublishResult, Subscription } from '@godwit/client';
 import { reasonCodeName } from '@godwit/protocol';
 

@@ -1,9 +1,9 @@
-/** What the command's exit code says, besides the reason codes of MQTT (128 and above). */
+/** Exit codes other than MQTT reason codes, which start at 128. */
 export const ExitCode = {
   success: 0,
   failure: 1,
   /** `bench --fail-if`: a condition is met. */
   conditionMet: 3,
-  /** `sub -W`: the time is over. Mosquitto's number. */
+  /** `sub -W` timed out. Mosquitto uses the same code. */
   timedOut: 27,
 } as const;

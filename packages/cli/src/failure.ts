@@ -1,4 +1,4 @@
-/** Turns whatever went wrong into one line, and the exit code that says it to scripts. */
+/** Converts an error to a one-line message and an exit code. */
 import { MqttError } from '@godwit/client';
 import { ExitCode } from './exit-code.ts';
 

@@ -1,11 +1,12 @@
-/** Cuts a stream of bytes into lines, without looking at what else the bytes are. */
+/** Splits a byte stream into lines without decoding it. */
 
 const newline = 0x0a;
-/** As long as a packet of MQTT can be. */
+/** The largest Remaining Length of an MQTT packet. */
 const packetBytesMax = 268_435_455;
 
 /**
- * Lines without their ends; the last one need not have one.
+ * Yields lines without their terminators. The last line needs no terminator.
+ *
  * @throws RangeError for a line longer than `lineBytesMax`
  */
 export async function* linesOf(

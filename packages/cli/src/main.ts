@@ -1,7 +1,4 @@
-/**
- * The command `godwit`: finds the subcommand and runs it. Each subcommand is loaded only when it is
- * asked for, so that none waits for what another one needs.
- */
+/** The `godwit` command. Imports only the requested subcommand, to keep startup fast. */
 import type { CliCommand } from './cli-command.ts';
 import { ExitCode } from './exit-code.ts';
 import { version } from './version.ts';

@@ -1,4 +1,4 @@
-/** Gets a password from whoever runs the command: typed twice and not shown, or a line of input. */
+/** Reads a password from a hidden prompt, or from one line of standard input. */
 import { createInterface } from 'node:readline';
 import { linesOf } from './lines.ts';
 import { UsageError } from './usage-error.ts';
@@ -6,8 +6,8 @@ import { UsageError } from './usage-error.ts';
 const lengthMax = 4096;
 
 /**
- * @param isNew on a terminal it is asked for twice
- * @throws UsageError when nothing was given, or not the same twice
+ * @param isNew whether to prompt twice on a terminal
+ * @throws UsageError if no password is given or the two entries differ
  */
 export async function promptedPassword(isNew = true): Promise<string> {
   if (!process.stdin.isTTY) return checked(await firstLine());

@@ -1,4 +1,4 @@
-/** Runs one subcommand: reads its arguments, and says on standard error what went wrong. */
+/** Parses a subcommand's arguments, runs it and prints errors to standard error. */
 import { CommanderError } from 'commander';
 import { joinProperties, wordSeparator } from './arguments/join-properties.ts';
 import type { CliCommand } from './cli-command.ts';

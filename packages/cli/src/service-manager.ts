@@ -6,10 +6,10 @@
 import type { Clock, Timer } from '@godwit/runtime';
 import { systemdNotifier } from './systemd-notifier.ts';
 
-/** Passes on assignments as `READY=1`; rejects when it cannot. */
+/** Sends assignments such as `READY=1` to the service manager. Rejects on failure. */
 export type Notify = (assignments: readonly string[]) => Promise<void>;
 
-/** The part of the environment that counts here. */
+/** The environment variables that the service manager sets. */
 export interface ServiceEnvironment {
   readonly NOTIFY_SOCKET?: string | undefined;
   readonly WATCHDOG_USEC?: string | undefined;

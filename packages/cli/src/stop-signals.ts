@@ -1,7 +1,7 @@
 /**
- * SIGINT and SIGTERM, told apart: the first asks to stop, another one some time later insists. The
- * time is needed because Ctrl-C reaches a program several times at once: from the terminal, and
- * from npm or the launcher, which pass it on.
+ * Handles SIGINT and SIGTERM: the first signal requests a stop, and a later one forces it. Signals
+ * in quick succession count once, because Ctrl-C arrives both from the terminal and through npm or
+ * the launcher.
  */
 import type { EventEmitter } from 'node:events';
 import { type Clock, systemClock } from '@godwit/runtime';
@@ -10,9 +10,9 @@ const signals = ['SIGINT', 'SIGTERM'] as const;
 const repeatedMs = 500;
 
 /**
- * @param onStop at the first signal
- * @param onForce at a later one
- * @returns a function that ends it
+ * @param onStop called on the first signal
+ * @param onForce called on a later signal
+ * @returns a function that removes the handlers
  */
 export function onStopSignals(
   onStop: (signal: string) => void,

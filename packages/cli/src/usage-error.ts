@@ -1,6 +1,6 @@
-/** What the caller of the command got wrong. */
+/** The error for invalid command-line usage. */
 
-/** Shown as one line, without a stack; `message` says what, which value, what was expected. */
+/** Printed as one line without a stack. `message` names the given and the expected value. */
 export class UsageError extends Error {
   constructor(message: string) {
     super(message);

@@ -32,7 +32,7 @@ Example: godwit-conformance mqtt://127.0.0.1:1883 --sut broker.toml --json resul
 Exit code: 0 nothing failed, 1 something failed, 2 it could not run.
 `;
 
-/** Thrown for arguments that make no sense. */
+/** Thrown for invalid arguments. */
 class UsageError extends Error {}
 
 /**

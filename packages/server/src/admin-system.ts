@@ -1,4 +1,4 @@
-/** A server as its admin listener sees it. */
+/** Adapts a server to the interface that the admin listener uses. */
 import type {
   AccessRule,
   AdminSystem,

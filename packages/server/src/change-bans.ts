@@ -1,7 +1,7 @@
 /** Applies the bans of a reloaded configuration, and keeps bans from other sources. */
 import type { BanRequest, Broker } from '@godwit/broker';
 
-/** Rejects with a RangeError when there are too many. */
+/** Rejects with a RangeError if there are too many bans. */
 export async function changeBans(
   broker: Broker,
   before: readonly BanRequest[],

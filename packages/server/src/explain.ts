@@ -1,4 +1,4 @@
-/** Says what a server would answer a client, and who or which rule decides, without doing it. */
+/** Dry-runs a client's request and reports the answer and the deciding authenticator or rule. */
 import type { Explanation, Question } from '@godwit/admin';
 import { type AclDecision, type ClientAcl, Identity, identityOf } from '@godwit/auth';
 import { type ClientInfo, type ConnectRequest, isReserved } from '@godwit/broker';
@@ -31,7 +31,7 @@ export async function explain(
   return byRule(decide[question](acl));
 }
 
-/** What a client is told that is not let in because of a ban. */
+/** The explanation for a banned client. */
 export function banned(reason: string): Explanation {
   return refused(ReasonCode.banned, reason === '' ? 'banned' : `banned: ${reason}`);
 }

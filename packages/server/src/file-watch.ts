@@ -31,8 +31,8 @@ export class FileWatch {
   #movingSinceMs: number | null;
 
   /**
-   * @param onChange is called once when nothing has moved for a second, or after ten in any case
-   * @throws Error with the system's `code` when a folder cannot be watched
+   * @param onChange called once after a second without changes, or after ten seconds at most
+   * @throws Error with the system's `code` if a folder cannot be watched
    */
   constructor(files: readonly string[], clock: Clock, onChange: () => void) {
     this.#files = files;
@@ -80,7 +80,7 @@ export class FileWatch {
 
   #watch(folder: string): void {
     const watcher = watch(folder, { persistent: false }, () => this.#moved());
-    // A folder that goes away takes its events along; SIGHUP still works.
+    // A deleted folder sends no more events. SIGHUP still reloads.
     watcher.on('error', () => watcher.close());
     this.#watchers.push(watcher);
   }

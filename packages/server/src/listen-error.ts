@@ -1,7 +1,7 @@
-/** A listener cannot be opened: where, and why not, for people. */
+/** A readable error that names the address and the reason why a listener failed to open. */
 import type { ListenerConfig } from './config/config.ts';
 
-/** What a listener is opened at. */
+/** The keys that make up a listener's address. */
 type Listening = Pick<Partial<ListenerConfig>, 'type' | 'path' | 'host' | 'port' | 'fd'>;
 
 /** A listener could not be opened. */

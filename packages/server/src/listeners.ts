@@ -24,7 +24,7 @@ interface Parts {
   readonly target: ConnectionTarget;
   readonly log: Log;
   readonly metrics: ServerMetrics;
-  /** What somebody has to mend, by what it is of. */
+  /** Problems that the operator must fix, keyed by the affected component. */
   readonly faults: Map<string, string>;
   readonly rereads: Rereads;
 }
@@ -48,7 +48,7 @@ export class Listeners {
     return this.#open.map(({ url }) => url);
   }
 
-  /** Whether one is carried by what is compiled for this system. */
+  /** Whether any listener uses the native driver. */
   get isNative(): boolean {
     return this.#open.some(({ isNative }) => isNative === true);
   }
@@ -87,7 +87,7 @@ export class Listeners {
     }
   }
 
-  /** Closes those that are not wanted any more, then opens those that are new. Logs how it went. */
+  /** Closes removed listeners, then opens added ones. Logs the outcome. */
   async change(wanted: readonly ListenerConfig[]): Promise<void> {
     const { log, faults } = this.#parts;
     const missing = [...wanted];
@@ -117,7 +117,7 @@ export class Listeners {
     else faults.set('listeners', failed.join('; '));
   }
 
-  /** Reads the certificates of all again. */
+  /** Reloads the certificates of all listeners. */
   async reload(): Promise<void> {
     for (const listener of this.#open) {
       listener.watch?.look();
@@ -125,7 +125,7 @@ export class Listeners {
     }
   }
 
-  /** Accepts nobody new; resolves when the addresses are free. */
+  /** Stops accepting connections. Resolves when the addresses are free. */
   async close(): Promise<void> {
     for (const { watch } of this.#open) watch?.close();
     await Promise.all(this.#open.map(listener => listener.close()));

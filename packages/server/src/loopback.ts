@@ -1,7 +1,7 @@
-/** Tells addresses that only this machine itself can use. */
+/** Recognizes loopback addresses and local clients. */
 import type { ClientInfo } from '@godwit/broker';
 
-/** Whether an IP address, or the name `localhost`, is one that packets never leave the machine for. */
+/** Whether `address` is a loopback IP address or `localhost`. */
 export function isLoopback(address: string): boolean {
   return /^(::ffff:)?127\.\d+\.\d+\.\d+$/i.test(address) || /^(::1|localhost)$/i.test(address);
 }

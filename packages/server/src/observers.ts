@@ -9,7 +9,7 @@ export class Observers {
   readonly #hooks: Hooks;
   readonly #all: Set<Observer>;
 
-  /** @param hooks the broker's, whose own observers, if any, are replaced */
+  /** @param hooks the broker's hooks; existing observer hooks are replaced */
   constructor(hooks: Hooks) {
     this.#hooks = hooks;
     this.#all = new Set();

@@ -1,4 +1,4 @@
-/** Opens the admin listener that a piece of configuration asks for. */
+/** Opens the admin listener from its configuration. */
 import { type AdminAccess, AdminHandler, AdminServer, type ClusterView } from '@godwit/admin';
 import { dashboardFolder } from '@godwit/dashboard';
 import { AdminCredentials } from './admin-credentials.ts';
@@ -8,7 +8,7 @@ import type { FrontEnd } from './front-end.ts';
 
 type Reloading = Pick<FrontEnd, 'log' | 'rereads'>;
 
-/** @throws Error of the system, or about a token's file */
+/** @throws Error from the system, or for an unusable token file */
 export async function openAdmin(
   config: AdminConfig,
   server: Administered,

@@ -1,4 +1,4 @@
-/** Opens the authenticator that a piece of configuration asks for, whatever its type. */
+/** Opens an authenticator of any type from its configuration. */
 import {
   type Authenticator,
   CertificateAuthenticator,

@@ -1,4 +1,4 @@
-/** Opens the listener that a piece of configuration asks for, whatever its type. */
+/** Opens a listener of any type from its configuration. */
 
 import { resolve } from 'node:path';
 import type { CertificateInfo } from '@godwit/admin';
@@ -18,18 +18,21 @@ import { allowsOrigin } from './origins.ts';
 import type { ServerMetrics } from './server-metrics.ts';
 
 export interface OpenListener {
-  /** As `mqtt://127.0.0.1:1883`, `wss://127.0.0.1:8443/mqtt`, `unix:///run/godwit.sock`. */
+  /**
+   * For example `mqtt://127.0.0.1:1883`, `wss://127.0.0.1:8443/mqtt`, `unix:///run/godwit.sock`.
+   */
   readonly url: string;
-  /** TCP is carried by what is compiled for this system; undefined where that cannot be. */
+  /** Whether the listener uses the native driver; undefined if that driver does not apply. */
   readonly isNative?: boolean;
   close(): Promise<void>;
   /** The certificates in use; absent without TLS. */
   readonly certificates?: () => readonly CertificateInfo[];
-  /** Its certificates and lists; empty where it has none. */
+  /** The listener's certificate and revocation list files, if any. */
   readonly files: readonly string[];
   /**
-   * Reads its certificates again; null where it has none.
-   * @throws Error when they cannot be used; those before stay in use
+   * Reloads the certificates; null if the listener has none.
+   *
+   * @throws Error if the new certificates are unusable; the old ones stay in use
    */
   readonly reload: (() => Promise<void>) | null;
 }
@@ -39,7 +42,7 @@ interface Handlers {
   readonly onHandshakeError: (error: Error, remoteAddress: string) => void;
 }
 
-/** @throws Error of the system, of OpenSSL, or about a file */
+/** @throws Error from the system or OpenSSL, or for an unusable file */
 export async function openListener(
   config: ListenerConfig,
   log: Log,
@@ -121,7 +124,7 @@ async function secured(
   };
 }
 
-/** What reads certificates is loaded by those that have some. */
+/** Imports the certificate code lazily, so that only TLS listeners pay for it. */
 async function tlsOptions(config: ListenerConfig): Promise<TlsServerOptions> {
   const { credentialsOf } = await import('./config/tls-files.ts');
   const { minVersion, ciphers, curves, ca = config.caFolder, requireClientCert = false } = config;

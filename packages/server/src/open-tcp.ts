@@ -15,7 +15,7 @@ export function wantsNative(driver: TcpDriver, options: ListenPortOptions): bool
   return driver === 'native' || process.platform === 'linux';
 }
 
-/** @throws Error of the system; without a `code` where `native` is asked for and cannot be had */
+/** @throws Error from the system, or one without `code` if `native` is required but unavailable */
 export async function openTcp(
   driver: TcpDriver = 'auto',
   options: ListenPortOptions,

@@ -3,14 +3,14 @@ import { isIP } from 'node:net';
 import { isLoopback } from './loopback.ts';
 
 /**
- * Pages of this machine, and of the broker's own host and port, always may: the first are trusted
- * as local clients are, the second come from a server that stands where the broker does. A name alone
- * does not prove that: whoever owns it can have it point here, after the page was loaded.
+ * Whether a browser page may connect. Loopback origins are trusted like local clients. The broker's
+ * own host and port are trusted too, but a host name needs proof: its owner could point it here
+ * after the page has loaded (DNS rebinding).
  *
- * @param listed origins that may besides; `*` is every one
- * @param origin as a browser sends it
- * @param host as the page names the broker, with its port
- * @param isProved a certificate or a proxy says that the name is the broker's
+ * @param listed further allowed origins; `*` allows all
+ * @param origin the Origin header
+ * @param host the Host header, including the port
+ * @param isProved whether a certificate or proxy confirms that the name is the broker's
  */
 export function allowsOrigin(
   listed: readonly string[],

@@ -74,7 +74,7 @@ export class Security {
   #policies: ReadonlyMap<string | undefined, Policy> = new Map();
   /** The rules of the listeners that have their own. */
   #listenerRules: ReadonlyMap<ListenerConfig, Authorizer> = new Map();
-  /** The broker has this list, so it changes in place. */
+  /** Mutated in place, because the broker holds a reference to this array. */
   readonly #authMethods: AuthMethod[];
 
   /** @throws Error when something that the configuration names cannot be used */
@@ -130,7 +130,7 @@ export class Security {
     this.#install(opened);
   }
 
-  /** Who `request` comes from, and who said so. */
+  /** Authenticates `request` and reports which authenticator decided. */
   decide(request: ConnectRequest, attempt?: ConnectAttempt): Promise<ChainDecision> {
     return this.#policyOf(request).chain.decide(request, attempt);
   }
@@ -146,7 +146,7 @@ export class Security {
     return lists.length === 1 ? lists[0] : lists.flatMap(rules => rules ?? []);
   }
 
-  /** Whether somebody who has proved a user name may connect with a client identifier. */
+  /** Whether an authenticated user may use a client identifier. */
   mayTake(clientId: string, username: string): boolean {
     if (this.#auth.clientIds === 'any') return true;
     // An identifier that the broker assigned cannot belong to another user.
@@ -303,7 +303,8 @@ export class Security {
       const methods = this.#policyOf(request)
         .authenticators.flatMap(one => one.authMethods ?? [])
         .filter(method => method.name === name);
-      // Tokens may be of several issuers. SCRAM refuses nobody at first, so it is the first file's.
+      // Tokens may come from several issuers. SCRAM never refuses at its first step, so the first
+      // password file handles it.
       if (methods.length > 0) return joinedMethod(methods).begin(request);
       return { next: () => ({ reasonCode: ReasonCode.notAuthorized }) };
     };

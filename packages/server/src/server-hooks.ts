@@ -1,4 +1,4 @@
-/** What the server does at the broker's hooks: has it decided who may connect, and logs what happens. */
+/** The server's broker hooks: they authenticate clients and log events. */
 import type { Observer } from '@godwit/admin';
 import type { ChainDecision } from '@godwit/auth';
 import {
@@ -24,8 +24,8 @@ const refusal: AuthenticateAnswer = { reasonCode: ReasonCode.notAuthorized };
 const anonymous: AuthenticateAnswer = { reasonCode: ReasonCode.success, isAnonymous: true };
 
 /**
- * Wrong names and passwords are refused so many milliseconds after they came, or twice, three times that:
- * how long it took, and so how many authenticators were asked, says who exists.
+ * The refusal of a wrong name or password is delayed to a multiple of this time. Otherwise the
+ * response time would reveal how many authenticators were asked, and so which users exist.
  */
 const refusalStepMs = 250;
 
@@ -129,7 +129,7 @@ function onlyLocal(
   return refusal;
 }
 
-/** Says in the log what clients do, for those who want to know all of it. */
+/** Logs client activity at debug level. */
 export function logObserver(log: Log): Observer {
   return {
     onConnect(client, sessionPresent) {

@@ -1,6 +1,6 @@
 /**
- * A running server: a broker and the listeners that bring it clients. It does what its
- * configuration says; the process, its signals and its exit are the caller's.
+ * A running server: a broker and its listeners, built from a configuration. The caller handles the
+ * process, its signals and its exit.
  */
 
 import { resolve as absolutePath } from 'node:path';
@@ -54,33 +54,33 @@ export class StorageError extends Error {
 export class Server {
   readonly broker: Broker;
   readonly log: Log;
-  /** Resolves with what broke when the data directory failed: the server serves nobody any more. */
+  /** Resolves with the error if storage fails. The server then serves no more clients. */
   readonly failed: Promise<Error>;
-  /** Who hears what clients do. */
+  /** Observers of client activity. */
   readonly observers: Observers;
   readonly metrics: ServerMetrics;
-  /** What could not be read again, by what it is of. */
+  /** Reload errors, keyed by the affected component. */
   readonly #faults: Map<string, string>;
   #config: Config;
-  /** What was read last; null where a program has made the configuration. */
+  /** The configuration loaded last; null if a program supplied it. */
   #loaded: LoadedConfig | null;
-  /** Where the values of the configuration stand that is in use. */
+  /** The source of each configuration value in use, by key. */
   #places: ReadonlyMap<string, string>;
-  /** One {@link apply} after the other. */
+  /** Serializes calls to {@link apply}. */
   #applying: Promise<void>;
   #isClosing: boolean;
   readonly #listeners: Listeners;
   readonly #storage: OpenStorage | null;
   readonly #sys: SysTopics;
   #flows: Flows | null = null;
-  /** Null where none is configured. */
+  /** Null if no admin listener is configured. */
   #admin: AdminServer | null;
   #stopTelemetry: () => Promise<void>;
-  /** Null while what clients do is not logged. */
+  /** Stops logging client activity; null while that logging is off. */
   #stopLogging: (() => void) | null;
   /** Null where there are neither authenticators nor rules. */
   readonly #security: Security | null;
-  /** Of users and rules. */
+  /** Watches the password and rule files. */
   #securityWatch: FileWatch | null;
   readonly #rereads: Rereads;
   /** Null unless a cluster node runs this server. */
@@ -207,7 +207,7 @@ export class Server {
     security?.onUserChange(name => void this.#reauthorize(name));
   }
 
-  /** Who may connect, where an authenticator of type `store` asks; null where none does. */
+  /** The users of the `store` authenticator; null if none is configured. */
   get users(): UserStore | null {
     return this.#security?.users ?? null;
   }
@@ -227,37 +227,37 @@ export class Server {
     return this.#listeners.urls;
   }
 
-  /** Where metrics, health and the API are: `http://127.0.0.1:9090`; undefined for nowhere. */
+  /** URL of metrics, health checks and the API (`http://127.0.0.1:9090`); undefined if disabled. */
   get adminUrl(): string | undefined {
     return this.#admin?.url;
   }
 
-  /** What it runs on. */
+  /** The configuration in use. */
   get config(): Config {
     return this.#config;
   }
 
-  /** Where the values of {@link config} stand that are no defaults, by key. */
+  /** The source of each non-default value of {@link config}, by key. */
   get places(): ReadonlyMap<string, string> {
     return this.#places;
   }
 
-  /** What the configuration was read from last; null where a program has made it. */
+  /** The configuration loaded last, with its sources; null if a program supplied it. */
   get loaded(): LoadedConfig | null {
     return this.#loaded;
   }
 
-  /** What is wrong now that somebody has to mend, as certificates that cannot be read: for people. */
+  /** Messages about problems that the operator must fix, such as an unreadable certificate. */
   get faults(): readonly string[] {
     return [...this.#faults.values()];
   }
 
-  /** Whether a listener is carried by what is compiled for this system. */
+  /** Whether any listener uses the native driver. */
   get isNative(): boolean {
     return this.#listeners.isNative;
   }
 
-  /** What the storage engine counts, by name; null without one. */
+  /** The storage engine's counters, by name; null without storage. */
   get engineStats(): Readonly<Record<string, number>> | null {
     return this.#storage?.stats ?? null;
   }
@@ -272,7 +272,7 @@ export class Server {
     return this.broker.entrance(entranceOptions(listener));
   }
 
-  /** What a client would be answered now, and who or which rule decides. */
+  /** Reports the answer that a client would get now, and the deciding authenticator or rule. */
   async explain(question: Question): Promise<Explanation> {
     const [{ banned, explain }, { Security }] = await Promise.all([
       import('./explain.ts'),
@@ -288,9 +288,10 @@ export class Server {
   }
 
   /**
-   * Changes bounds, by their names below `limits`, until the configuration is read again.
-   * @param by who does so: where the values stand from now on
-   * @throws RangeError for one that there is not, that is fixed, or whose value is out of its range
+   * Overrides keys of `limits` until the next configuration reload.
+   *
+   * @param by who made the change; recorded as the source of the values
+   * @throws RangeError if a limit is unknown, fixed or out of range
    */
   setLimits(changes: Partial<Limits>, by: string): void {
     this.broker.setLimits(changes);
@@ -300,11 +301,11 @@ export class Server {
   }
 
   /**
-   * Reads the configuration again from where it came, and applies it. One with faults changes
-   * nothing, and is logged.
+   * Reloads the configuration from its sources and applies it. An invalid configuration is logged
+   * and changes nothing.
    *
-   * @returns the keys that are different and need a restart
-   * @throws ConfigError with everything that is wrong
+   * @returns the changed keys that need a restart
+   * @throws ConfigError listing every issue
    */
   async reread(): Promise<readonly string[]> {
     if (this.#loaded === null) return [];
@@ -329,12 +330,12 @@ export class Server {
   }
 
   /**
-   * Takes over what of another configuration it can: bounds, the log's level, listeners that are new or
-   * gone (who is connected stays so), bans, authenticators, files of rules, where clients go when it
-   * stops, and certificates. Logs how it went.
+   * Applies the settings that can change at run time: limits, log level, added and removed
+   * listeners (their clients stay connected), bans, authenticators, rule files, the shutdown
+   * redirect and certificates. Logs the outcome.
    *
-   * @throws ConfigError when an authenticator cannot be used; then nothing is taken over
-   * @returns the keys that are different and need a restart, as `storage.dataDir`
+   * @throws ConfigError if an authenticator is unusable; nothing is applied then
+   * @returns the changed keys that need a restart, such as `storage.dataDir`
    */
   apply(config: Config): Promise<readonly string[]> {
     const applied = this.#applying.then(() => this.#apply(config));
@@ -390,9 +391,8 @@ export class Server {
   }
 
   /**
-   * Reads again the certificates of all listeners, for handshakes from now on, and users and rules,
-   * which end what is not allowed any more. A file that cannot be used changes nothing. Logs how it
-   * went.
+   * Reloads certificates, users and rules, and logs the outcome. Certificates apply to new
+   * handshakes; users and rules also revoke existing access. An unusable file changes nothing.
    */
   reload(): Promise<void> {
     return this.#rereads.next(async () => {
@@ -404,12 +404,12 @@ export class Server {
   }
 
   /**
-   * Accepts nobody new, tells the clients, and where else they may go (`shutdown`), and waits until
-   * they have been told, at most `limits.closeGraceMs`.
+   * Stops accepting connections and disconnects the clients, with the redirect in `shutdown`. Waits
+   * up to `limits.closeGraceMs` for them to be notified.
    */
   async close(): Promise<void> {
     this.#isClosing = true;
-    // Else a listener that is being opened would stay open.
+    // Wait, or a listener that is still opening would stay open.
     await this.#applying;
     this.#securityWatch?.close();
     this.#sys.stop();
@@ -423,7 +423,7 @@ export class Server {
     if (this.#host === null) this.log.info('stopped');
   }
 
-  /** Before anything else that takes a while, so that it can be seen how far it is. */
+  /** Opens the admin listener. Runs before the slow startup steps, so their progress is visible. */
   async #administrate(config: AdminConfig): Promise<void> {
     const { openAdmin } = await import('./open-admin.ts');
     const front = { log: this.log, rereads: this.#rereads };
@@ -469,7 +469,7 @@ export class Server {
     });
   }
 
-  /** @throws ConfigError when an authenticator cannot be used; then all stay */
+  /** @throws ConfigError if an authenticator is unusable; the old authenticators stay in use */
   async #secureBy(access: Access, security: Security): Promise<void> {
     const refused = (message: string): ConfigError =>
       new ConfigError([{ place: 'authenticators', message }]);
@@ -493,13 +493,13 @@ export class Server {
     this.log.info('users and rules were read again', { disconnected });
   }
 
-  /** What is known of a user has changed. */
+  /** Rechecks a user's connections after the user's record has changed. */
   async #reauthorize(username: string): Promise<void> {
     const disconnected = await this.broker.reauthorize(client => client.username === username);
     this.log.info('a user was changed', { username, disconnected });
   }
 
-  /** Has the log hear what clients do, if it is to say so. */
+  /** Turns logging of client activity on or off to match the log level. */
   #observe(): void {
     if (this.log.has('debug')) this.#stopLogging ??= this.observers.add(logObserver(this.log));
     else {
@@ -519,7 +519,7 @@ export class Server {
   }
 }
 
-/** What reads files is loaded by those who have some. */
+/** Imports the storage code lazily, so that an in-memory server does not load it. */
 async function storageOf(
   config: StorageConfig,
   host: ServerHost | null,
@@ -534,7 +534,7 @@ async function storageOf(
   }
 }
 
-/** What decides about clients is loaded by those that have it configured. */
+/** Imports the security code only if authenticators or rules are configured. */
 async function securityOf(config: Config): Promise<Security | null> {
   if (!hasSecurity(config)) return null;
   const { Security } = await import('./security.ts');

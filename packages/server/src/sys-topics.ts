@@ -1,6 +1,6 @@
 /**
- * What the broker tells about itself by MQTT: retained messages below `$SYS/broker`, under the names
- * that Mosquitto has for them, as far as the values are known here.
+ * Publishes broker statistics as retained messages under `$SYS/broker`. Uses Mosquitto's topic
+ * names, for the values that Godwit tracks.
  */
 import { type Broker, type MessageCounts, messagesDropped, type Totals } from '@godwit/broker';
 import type { Clock, Timer } from '@godwit/runtime';
@@ -54,14 +54,14 @@ export class SysTopics {
   readonly #broker: Broker;
   readonly #clock: Clock;
   readonly #startedMs: number;
-  /** What was published last, by topic. */
+  /** The last published value of each topic. */
   readonly #said: Map<string, string>;
   /** Moving averages of the rates per minute, by topic. */
   readonly #averages: Map<string, number>;
   /** Each counter's value at the previous tick. */
   readonly #before: Map<Counter, number>;
   readonly #highest: Map<string, number>;
-  /** Null while it is stopped. */
+  /** Null while publishing is stopped. */
   #timer: Timer | null;
 
   constructor(broker: Broker, clock: Clock) {
@@ -75,7 +75,7 @@ export class SysTopics {
     this.#timer = null;
   }
 
-  /** Publishes now and every so many seconds; 0 ends that. */
+  /** Publishes now and then every `intervalSeconds`; 0 stops publishing. */
   start(intervalSeconds: number): void {
     this.stop();
     if (intervalSeconds > 0) void this.#tick(intervalSeconds);
@@ -132,14 +132,14 @@ export class SysTopics {
     for (const [topic, value] of this.#averages) yield [topic, value.toFixed(2)];
   }
 
-  /** The highest that was seen so far, `value` included. */
+  /** Updates and returns the peak value of `name`. */
   #highestOf(name: string, value: number): number {
     const highest = Math.max(value, this.#highest.get(name) ?? 0);
     this.#highest.set(name, highest);
     return highest;
   }
 
-  /** Averages that fade out, as those of the load of a machine do. */
+  /** Updates the decaying averages, which work like Unix load averages. */
   #average(intervalSeconds: number): void {
     for (const counter of counters) {
       const { load, read } = counter;

@@ -16,7 +16,7 @@ const topics = ['a', 'b', 'a/x', 'a/y', 'b/x'];
 const filters = ['a', 'b', 'a/x', '#', 'a/#', '+/x', '+', 'b/#', '$share/g/a', '$share/g/#'];
 const endless = 0xffffffff;
 
-/** A step, and how likely it is beside the others. */
+/** A step with its relative probability. */
 type Step = readonly [weight: number, run: () => void];
 
 export class Script {
@@ -48,7 +48,7 @@ export class Script {
     this.#weights = this.#steps.reduce((sum, [weight]) => sum + weight, 0);
   }
 
-  /** Does something, then lets some time pass. */
+  /** Runs one random action, then advances time. */
   async step(): Promise<void> {
     const { random, clock, model } = this.#world;
     if (!this.#world.isRunning) {
@@ -67,7 +67,7 @@ export class Script {
     model.tick();
   }
 
-  /** Ends all trouble, lets everything arrive, and looks at what is there then. */
+  /** Clears all faults, drains the traffic and checks the final state. */
   async finish(): Promise<void> {
     const world = this.#world;
     const { disk, clock, model, network } = world;

@@ -7,7 +7,7 @@ import { Trace } from './world/trace.ts';
 import { World } from './world/world.ts';
 
 export interface SimulateOptions {
-  /** 0 to 2^32-1: decides everything. */
+  /** Determines the whole run; 0 to 2^32-1. */
   readonly seed: number;
   /** Random steps before the end. */
   readonly steps: number;
@@ -18,7 +18,7 @@ export interface SimulateOptions {
 }
 
 export interface Verdict {
-  /** What was wrong, in the order of finding it; empty when nothing was. */
+  /** The violations in the order found; empty if the run passed. */
   readonly faults: readonly string[];
   /** Hash of the trace; equal for runs with the same seed, steps and code. */
   readonly hash: string;

@@ -34,9 +34,9 @@ export class DataDirectory {
   }
 
   /**
-   * Locks the data on `disk`, or begins it there. Rejects with an `EngineError`: `locked` when it
-   * is in use, here or in another process, `version` when its format is not known, `corrupt` when
-   * it is damaged, `io` and `full` when the disk fails.
+   * Locks the data on `disk`, initializing it if needed. Rejects with `EngineError`: `locked` if
+   * this or another process uses it, `version` for an unknown format, `corrupt` for damage, `io` or
+   * `full` if the disk fails.
    */
   static async open(disk: Disk): Promise<DataDirectory> {
     const unlock = await disk.lock();
@@ -123,7 +123,7 @@ async function readText(disk: Disk, name: string): Promise<string> {
   }
 }
 
-/** Writes the superblock as a whole: a crash leaves it, or nothing. */
+/** Writes the superblock atomically. */
 async function writeSuperblock(disk: Disk, format: number): Promise<void> {
   const temporary = `${SUPERBLOCK}.new`;
   if ((await disk.list()).includes(temporary)) await disk.remove(temporary);

@@ -11,7 +11,7 @@ import type { LocalStats } from './local-stats.ts';
 /** A batch that takes longer is reported as a stall. */
 const STALL_MS = 1000;
 
-/** How soon a write that found no room is tried again. */
+/** Delay before retrying a write on a full disk. */
 const RETRY_MS = 1000;
 
 /** One log's part in each batch. */
@@ -28,7 +28,7 @@ export interface Lane {
   fail(error: EngineError): void;
 }
 
-/** What the journal tells its engine. */
+/** The journal's callbacks to its engine. */
 export interface JournalEvents {
   onStall(stalled: boolean): void;
   onFailure(error: unknown): void;
@@ -51,7 +51,7 @@ export class Journal {
     this.#events = events;
   }
 
-  /** Why nothing is written; null while it is open. */
+  /** The error that prevents writing; null while the journal is open. */
   get error(): EngineError | null {
     return this.#error;
   }
@@ -85,7 +85,7 @@ export class Journal {
     }
   }
 
-  /** Settles everything under way, and all that will come, with `error`. */
+  /** Fails all pending and future writes with `error`. */
   end(error: EngineError): void {
     this.#error = error;
     this.#endPauses(error);
@@ -103,10 +103,7 @@ export class Journal {
     await this.#running;
   }
 
-  /**
-   * Resolves when it makes sense to try a write again that found no room; rejects when the run is
-   * over.
-   */
+  /** Waits before retrying a write on a full disk. Rejects if the journal ends. */
   pause(): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     if (this.#error !== null) return Promise.reject(this.#error);

@@ -32,7 +32,7 @@ import { StateLane } from './state/state-lane.ts';
 import { StateStore } from './state/state-store.ts';
 import { LocalStreams } from './stream/local-streams.ts';
 
-/** What a `LocalEngine` runs on. */
+/** Options of a `LocalEngine`. */
 export interface LocalEngineOptions {
   readonly clock: Clock;
   /** The data directory, used by one engine at a time. The caller closes it after `stop`. */
@@ -86,7 +86,7 @@ export class LocalEngine implements Engine {
   #stopping: PromiseWithResolvers<void> | null = null;
   #stopTimer: Timer | null = null;
 
-  /** @throws RangeError when the limits cannot work. */
+  /** @throws RangeError if the limits are invalid */
   constructor({ clock, data, limits = {}, random = systemRandom }: LocalEngineOptions) {
     const { disk } = data;
     const stats = new LocalStats();

@@ -24,16 +24,16 @@ export interface LocalLimits {
   readonly banBytesMax: number;
   /** All users together. */
   readonly userBytesMax: number;
-  /** Memory for what was written or read last, so that it need not be read from the disk. */
+  /** Size of the cache of recently written and read data. */
   readonly cacheBytesMax: number;
   /** Size of a file of a log, 4 KiB to 1 GiB; a longer record gets a longer file. */
   readonly segmentBytes: number;
 }
 
-/** What an engine uses for each limit not given. */
+/** Defaults for omitted limits. */
 export const defaultLocalLimits: LocalLimits = {
   acceptBytesMax: 8192 * MIB,
-  // Above the largest MQTT packet, 256 MiB, with what the broker adds.
+  // The largest MQTT packet (256 MiB), plus room for the broker's metadata.
   entryBytesMax: 288 * MIB,
   sessionBytesMax: 256 * MIB,
   subscriptionBytesMax: 1024 * MIB,

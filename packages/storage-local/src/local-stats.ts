@@ -1,4 +1,4 @@
-/** What an engine counts while it runs; plain numbers, to be read at any time. */
+/** The engine's counters: plain numbers that can be read at any time. */
 
 export class LocalStats {
   /** Batches written. */
@@ -14,9 +14,9 @@ export class LocalStats {
   entryBytes = 0;
   /** Files of both logs. */
   segments = 0;
-  /** Bytes written again so that old files could go. */
+  /** Bytes rewritten by cleaning, so that old segments could be deleted. */
   cleanedBytes = 0;
-  /** Offers and puts refused for want of room. */
+  /** Offers and puts refused for lack of space. */
   fullRefusals = 0;
   /** Reads of the files after the start. */
   diskReads = 0;

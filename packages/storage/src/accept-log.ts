@@ -4,7 +4,7 @@
  * the last session has released it.
  */
 
-/** What {@link AcceptLog.load} finds. */
+/** Receives the entries and marks that {@link AcceptLog.load} finds. */
 export interface AcceptLogVisitor {
   /**
    * Called once for each entry that still had a holder, in no particular order. Entries released
@@ -13,7 +13,9 @@ export interface AcceptLogVisitor {
    * @returns the entry's new number of holders; 0 releases it
    */
   entry(at: number, bytes: Uint8Array): number;
-  /** The last value of a mark; after all entries. `bytes` is to be read during the call only. */
+  /**
+   * Called after all entries with each mark's last value. `bytes` is valid only during the call.
+   */
   mark(key: number, bytes: Uint8Array): void;
 }
 
@@ -41,21 +43,21 @@ export interface AcceptLog {
   load(visitor: AcceptLogVisitor): Promise<void>;
 
   /**
-   * Takes `bytes[start..end)`, copied before it returns, for `holders` (1 or more) to let go of.
+   * Appends a copy of `bytes[start..end)`, kept until all `holders` (1 or more) release it.
    *
-   * @returns its position: a safe integer that grows with every offer and is never used again, in
-   *   later runs neither; 0 when it is not taken, since the log is full or the engine has ended
-   * @throws RangeError when it is longer than `entryBytesMax`
+   * @returns the entry's position, an increasing safe integer that is never reused, even after a
+   * restart; 0 if the log is full or the engine has stopped
+   * @throws RangeError if the entry exceeds `entryBytesMax`
    */
   offer(bytes: Uint8Array, start: number, end: number, holders: number): number;
 
   /**
-   * `listener` hears that all entries up to position `upTo` are durable: once a batch, never before
-   * `offer` has returned, never after the engine failed. Set before the first offer.
+   * Calls `listener` once per batch, when all entries up to position `upTo` are durable. It is
+   * never called before `offer` returns or after the engine fails. Set it before the first offer.
    */
   onAccepted(listener: (upTo: number) => void): void;
 
-  /** `listener` hears, after one or more refused offers, that there is room again. */
+  /** Calls `listener` when the log has room again after refusing an offer. */
   onDrain(listener: () => void): void;
 
   /**
@@ -84,8 +86,8 @@ export interface AcceptLog {
   readonly markBytesMax: number;
 
   /**
-   * The value of mark `key` (0 to 2^32-1) has changed. It is written along with the next batch,
-   * and soon if there is none; several changes become one.
+   * Flags mark `key` (0 to 2^32-1) as changed. It is written with the next batch, or soon if no
+   * batch follows. Repeated changes are coalesced.
    */
   touch(key: number): void;
 

@@ -1,6 +1,6 @@
 /**
- * A storage engine as the broker sees it: a log, six tables, a beginning and an end. Bytes in,
- * bytes out: an engine knows nothing of MQTT, and nothing in it expires by itself.
+ * The broker's interface to a storage engine: a log, tables, start and stop. An engine stores
+ * opaque bytes, knows nothing of MQTT and expires nothing.
  */
 
 import type { AcceptLog } from './accept-log.ts';
@@ -18,12 +18,12 @@ export type Durability = 'disk' | 'quorum';
  */
 export type EngineHealth = 'ready' | 'full' | 'stalled' | 'failed';
 
-/** Hears each change of health, beginning with `ready` at the start; `error` says why it failed. */
+/** Called on each health change, starting with `ready`. `error` is the cause of a failure. */
 export type HealthListener = (health: EngineHealth, error: EngineError | null) => void;
 
 /**
- * One run over stored data. The ports are there from the beginning, but work only between `start`
- * and `stop`: outside, promises reject with `closed`.
+ * One run of a storage engine. Its log and tables work only between `start` and `stop`; at other
+ * times their promises reject with `closed`.
  */
 export interface Engine {
   readonly durability: Durability;
@@ -46,7 +46,7 @@ export interface Engine {
    */
   useFormat?(format: number): Promise<void>;
 
-  /** Opens the data. Once; rejects with `EngineError` when that is not possible. */
+  /** Opens the data. Call it once. Rejects with `EngineError` on failure. */
   start(): Promise<void>;
 
   /**

@@ -14,9 +14,9 @@ export interface TableEntry {
  */
 export interface Table {
   /**
-   * Sets the value of `key` (`bytes` is copied before the call returns), or removes it with null.
-   * Resolves when that is durable. Rejects with `EngineError`: `full` at a bound, or when the
-   * medium is; a removal is never refused for want of room.
+   * Stores a copy of `bytes` under `key`, or removes the key with null. The copy is made before the
+   * call returns. Resolves when the change is durable. Rejects with `EngineError` `full` at a limit
+   * or on a full disk; a removal is never refused for lack of space.
    */
   put(key: string, bytes: Uint8Array | null): Promise<void>;
 

@@ -21,7 +21,7 @@ export class Conversation {
   version: ProtocolVersion;
   readonly #readers: Readonly<Record<Direction, FrameReader>>;
   readonly #aliases: Readonly<Record<Direction, Map<number, string>>>;
-  /** Aliases of which the receiver has not heard: the packets that set them were lost. */
+  /** Topic aliases unknown to the receiver, because the packets that set them were dropped. */
   readonly #unheard: Readonly<Record<Direction, Set<number>>>;
 
   constructor() {
@@ -36,8 +36,7 @@ export class Conversation {
   }
 
   /**
-   * @param onPacket gets each packet that is whole now, with bytes of its own; what is no MQTT comes
-   *   as it is
+   * @param onPacket receives each complete packet with its own bytes; non-MQTT data is unchanged
    */
   read(
     direction: Direction,

@@ -49,8 +49,7 @@ export class Faults {
   }
 
   /**
-   * Loses a packet, as a process that dies before it has read it. Nothing sends it again while the
-   * connection stands: MQTT does that on the next one.
+   * Drops a packet, as if the receiver died before reading it. MQTT resends only after a reconnect.
    */
   drop(which: Occurrence): Fault {
     return this.#add(which, () => ({ kind: 'drop' }));
@@ -67,8 +66,8 @@ export class Faults {
   }
 
   /**
-   * Has a CONNECT, PUBLISH or SUBSCRIBE refused before the broker sees it; 0x87, not authorized, by
-   * default. Before 5.0 a PUBLISH cannot be refused: it is acknowledged and lost.
+   * Refuses a CONNECT, PUBLISH or SUBSCRIBE before the broker sees it, by default with 0x87 (not
+   * authorized). Before 5.0 a PUBLISH cannot be refused, so it is acknowledged and dropped.
    */
   refuse(which: Occurrence, reasonCode: ReasonCode = ReasonCode.notAuthorized): Fault {
     return this.#add(which, ({ packet }) => ({
@@ -78,10 +77,11 @@ export class Faults {
   }
 
   /**
-   * Stops a client as if its process hung, or its network lost everything: nothing goes either way,
-   * and neither end sees an error.
-   * @returns what lets it go on
-   * @throws RangeError when no such client is connected
+   * Stops a client's traffic in both directions without an error, like a hung process or a dead
+   * network.
+   *
+   * @returns a function that resumes the traffic
+   * @throws RangeError if the client is not connected
    */
   freeze(clientId: string): () => void {
     const wire = this.#wires.keys().find(({ conversation }) => conversation.clientId === clientId);

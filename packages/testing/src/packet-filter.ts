@@ -8,7 +8,7 @@ export type PacketName = keyof typeof PacketType;
 export interface PacketFilter {
   /** Client identifier of the client that sent the packet. */
   readonly from?: string;
-  /** Client identifier of the client that it was sent to. */
+  /** Client identifier of the packet's receiver. */
   readonly to?: string;
   readonly type?: PacketName;
   /** A topic filter that the topic of a PUBLISH matches, or that a SUBSCRIBE or UNSUBSCRIBE has. */

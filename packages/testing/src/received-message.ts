@@ -9,7 +9,7 @@ export class ReceivedMessage {
   readonly retain: boolean;
   /** The MQTT 5.0 properties; empty if there are none. */
   readonly properties: PublishProperties;
-  /** Who published it; undefined for the will of a client that is gone. */
+  /** The publisher; undefined for the will of a disconnected client. */
   readonly clientId: string | undefined;
 
   constructor(message: PublishedMessage, clientId: string | undefined) {

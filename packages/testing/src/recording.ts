@@ -14,9 +14,9 @@ export interface RecordedEvent {
   readonly direction?: Direction;
   /** The packet's bytes in hexadecimal, if the event is a packet. */
   readonly bytes?: string;
-  /** What was done with a packet that did not just pass. */
+  /** The fault applied to the packet, if any. */
   readonly fate?: Exclude<Fate['kind'], 'pass'>;
-  /** The connection was ended, and by whom. */
+  /** Set if the event is the end of the connection: the side that ended it. */
   readonly endedBy?: Ender;
 }
 
@@ -35,7 +35,7 @@ export class Recording {
     this.#forgotten = 0;
   }
 
-  /** @param kept what `JSON.stringify` made of a recording */
+  /** @param kept a recording serialized with `JSON.stringify` */
   static from(kept: string): Recording {
     const recording = new Recording();
     for (const event of JSON.parse(kept) as RecordedEvent[]) recording.add(event);

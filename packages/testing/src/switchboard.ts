@@ -1,4 +1,4 @@
-/** All connections of a test's broker: records what goes over them, and does what the faults say. */
+/** Records the traffic of a test broker's connections and applies the injected faults. */
 import type { Packet } from '@godwit/protocol';
 import type { Clock } from '@godwit/runtime';
 import type { ByteStream } from '@godwit/transport';

@@ -1,6 +1,6 @@
 /**
- * A broker for the tests of programs that speak MQTT: in their process, on time that the test moves,
- * with a recording of all packets, and faults where the test wants them.
+ * An in-process broker for testing MQTT programs, with virtual time, packet recording and fault
+ * injection.
  */
 import type { Duplex } from 'node:stream';
 import type { AcceptOptions, BrokerOptions, CloseOptions } from '@godwit/broker';
@@ -27,11 +27,11 @@ import { Witness } from './witness.ts';
 
 export interface TestBrokerOptions extends Omit<BrokerOptions, 'clock' | 'random'> {
   /**
-   * The context that `node:test` or vitest hands to the test: the broker closes with it, and shows its
-   * recording when it has failed.
+   * The test context from `node:test` or vitest. The broker closes when the test ends, and prints
+   * its recording if the test failed.
    */
   readonly test?: RunningTest;
-  /** Real milliseconds that a wait lasts at most; 4,000 by default, below the bound of test runners. */
+  /** Timeout of each wait in real time; 4,000 ms by default, below the test runners' timeouts. */
   readonly patienceMs?: number;
 }
 
@@ -47,7 +47,7 @@ export function createTestBroker(options: TestBrokerOptions = {}): Promise<TestB
   return startBroker(() => new TestBroker(options), options.engine);
 }
 
-/** Waits throw an `AssertionError` that shows the recording, when nothing comes. */
+/** A wait that times out throws an `AssertionError` containing the recording. */
 export class TestBroker extends EmbeddedBroker {
   /** Virtual time. It stands still until {@link advance} moves it. */
   readonly clock: VirtualClock;
@@ -104,7 +104,7 @@ export class TestBroker extends EmbeddedBroker {
     return super.listen(url, options);
   }
 
-  /** Lets virtual time pass, and everything happen that is due meanwhile. */
+  /** Advances virtual time and runs everything that becomes due. */
   advance(ms: number): Promise<void> {
     return this.clock.advance(ms);
   }
@@ -119,16 +119,16 @@ export class TestBroker extends EmbeddedBroker {
   }
 
   /**
-   * The next message that a client has published, or left as its will, to a topic that matches. Each
-   * is given once, also if it came before it was asked for.
+   * Waits for the next message or will that matches `filter`. Each message is returned once, even
+   * if it arrived before the call.
    */
   received(filter: string): Promise<ReceivedMessage> {
     return this.#waits.until(`a message on ${filter}`, () => this.#witness.take(filter));
   }
 
   /**
-   * Makes sure that no message comes which {@link received} would give, for `withinMs` of virtual time;
-   * 0 by default: what needs no time has happened.
+   * Asserts that {@link received} has no matching message within `withinMs` of virtual time. The
+   * default, 0, runs only work that is already due.
    */
   async expectNoMessage(filter: string, withinMs: number = 0): Promise<void> {
     await this.clock.advance(withinMs);
@@ -140,7 +140,7 @@ export class TestBroker extends EmbeddedBroker {
     );
   }
 
-  /** The next packet that matches; each is given once, also if it came before it was asked for. */
+  /** Waits for the next matching packet. Each is returned once, even if it arrived earlier. */
   packet(filter: PacketFilter): Promise<Packet> {
     return this.#waits.until(describeFilter(filter), () => this.#board.take(filter));
   }

@@ -29,9 +29,10 @@ export class Waits {
   }
 
   /**
-   * Resolves with what `find` returns, as soon as that is not undefined.
-   * @param what is waited for, as 'a message on home/#'
-   * @throws AssertionError when it does not come, or cannot any more
+   * Resolves with the first defined result of `find`.
+   *
+   * @param what describes the awaited event, such as 'a message on home/#'
+   * @throws AssertionError on timeout, or if the event can no longer happen
    */
   until<T>(what: string, find: () => T | undefined): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>();

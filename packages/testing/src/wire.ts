@@ -1,7 +1,4 @@
-/**
- * The connection of one client, as the broker sees it: passes packets on one by one, and has its
- * owner decide about each.
- */
+/** The broker's side of one client connection. The wire's owner decides each packet's fate. */
 import { encodePacket, type Packet } from '@godwit/protocol';
 import type { Clock } from '@godwit/runtime';
 import type { ByteStream, PeerCertificate, StreamHandlers } from '@godwit/transport';
@@ -9,7 +6,7 @@ import { Conversation, type Direction } from './conversation.ts';
 import { Lane } from './lane.ts';
 import type { PassingPacket } from './packet-filter.ts';
 
-/** What becomes of a packet. */
+/** The action to take on a packet. */
 export type Fate =
   | { readonly kind: 'pass' | 'drop' | 'cut' }
   | { readonly kind: 'delay'; readonly delayMs: number }
@@ -123,17 +120,17 @@ export class Wire implements ByteStream {
     this.#break('broker');
   }
 
-  /** Breaks the connection: what is under way is lost, and both ends see it broken. */
+  /** Breaks the connection at both ends and discards data in transit. */
   cut(): void {
     this.#break('test');
   }
 
-  /** Stops both ways: neither end sees an error. */
+  /** Pauses both directions. Neither end sees an error. */
   freeze(): void {
     for (const lane of Object.values(this.#lanes)) lane.hold();
   }
 
-  /** Lets both ways go on; nothing has been lost. */
+  /** Resumes both directions without loss. */
   thaw(): void {
     for (const lane of Object.values(this.#lanes)) lane.release();
   }

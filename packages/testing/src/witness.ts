@@ -1,4 +1,4 @@
-/** Hears from the broker's hooks what has happened, and keeps the messages for tests to ask for. */
+/** Observes the broker's hooks and keeps published messages for tests to query. */
 import { type AsyncHooks, checkHooks } from '@godwit/broker';
 import { topicMatchesFilter } from '@godwit/protocol';
 import { ReceivedMessage } from './received-message.ts';

@@ -6,11 +6,11 @@ import type { Clock } from '@godwit/runtime';
 import type { ByteStream, StreamHandlers } from '@godwit/transport';
 import type { SeededRandom } from './seeded-random.ts';
 
-/** What goes wrong, and how often; all off by default. */
+/** Network faults and their frequency; all off by default. */
 export interface Faults {
   /** Probability that a step forwards only part of the buffered bytes. */
   readonly splitChance?: number;
-  /** Each step takes from 0 to this many milliseconds; what comes meanwhile is joined to it. */
+  /** Upper bound on each step's random delay. Data that arrives meanwhile is coalesced. */
   readonly delayMsMax?: number;
   /** Probability, at each step, that the connection breaks. */
   readonly cutChance?: number;
@@ -35,8 +35,8 @@ export class FaultLink {
   readonly #ends: readonly ByteStream[];
 
   /**
-   * @param caller the link's end towards the one who connected
-   * @param listener the link's end towards the one who listens
+   * @param caller the end facing the connecting peer
+   * @param listener the end facing the listening peer
    * @param onClosed called once, when both ends are closed
    */
   constructor(
@@ -68,12 +68,12 @@ export class FaultLink {
     for (const end of this.#ends) end.destroy();
   }
 
-  /** Stops one way, as a network does that loses every packet: no end sees an error. */
+  /** Pauses one direction, like a network that drops every packet. Neither end sees an error. */
   freeze(direction: Direction): void {
     this.#lanes[direction].freeze();
   }
 
-  /** Lets a frozen way go on; nothing has been lost. */
+  /** Resumes a frozen direction without loss. */
   thaw(direction: Direction): void {
     this.#lanes[direction].thaw();
   }
@@ -92,7 +92,7 @@ function handlersOf(
   };
 }
 
-/** One way: holds bytes, and hands on a random part of them after a random time, repeatedly. */
+/** One direction of a link. Buffers bytes and forwards random amounts after random delays. */
 class Lane {
   readonly #context: LinkContext;
   readonly #from: ByteStream;

@@ -1,4 +1,4 @@
-/** A port for a program that cannot choose one itself and say which. On Node only. */
+/** Finds a free port for a program that cannot choose and report one itself. Node only. */
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 

@@ -1,9 +1,9 @@
-/** Whether objects can be collected: what a test of a memory leak asks. */
+/** Checks whether objects can be garbage-collected, for memory leak tests. */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { systemClock } from '@godwit/runtime';
 
-/** Collects garbage. @returns how many of `objects` are still there; some of the last ones may be */
+/** Collects garbage. @returns how many `objects` survive; the most recent ones may linger */
 export async function heldInMemory(objects: readonly WeakRef<object>[]): Promise<number> {
   setFlagsFromString('--expose-gc');
   const collect: () => void = runInNewContext('gc');

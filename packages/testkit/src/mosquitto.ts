@@ -20,13 +20,13 @@ export const mosquittoMissing: string | false =
   command === undefined ? 'mosquitto is not installed: sudo apt-get install mosquitto' : false;
 
 export interface MosquittoOptions {
-  /** Lines of its configuration, besides the listener, who may connect, and what it logs. */
+  /** Extra configuration lines, added to the listener, access and log settings. */
   readonly settings?: readonly string[];
   /** The folder for `mosquitto.conf`; it is kept. Default: a temporary one, removed at exit. */
   readonly folder?: string;
   /** The port to listen on. Default: a free port. */
   readonly port?: number;
-  /** A command line that runs another one, as `taskset -c 0`. */
+  /** A command prefix, such as `taskset -c 0`. */
   readonly under?: readonly string[];
 }
 

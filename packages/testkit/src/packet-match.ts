@@ -12,7 +12,7 @@ export type PacketOf<Type extends PacketType> = Packet extends infer Each
     : never
   : never;
 
-/** Fields that a packet must have, in its properties too; those that are left out may be any. */
+/** Required fields and properties of a packet. Omitted fields match any value. */
 export type PacketMatch<Type extends PacketType> = { readonly type: Type } & {
   readonly [Field in Exclude<keyof PacketOf<Type>, 'type' | 'properties'>]?: PacketOf<Type>[Field];
 } & {
@@ -50,7 +50,7 @@ function viewed(view: ArrayBufferView): Uint8Array {
   return new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
 }
 
-/** `SUBACK { packetId: 1, … }` and its bytes; how it fails to decode where it does. */
+/** Formats a frame as `SUBACK { packetId: 1, … }` or as its decoding error, with its bytes. */
 export function describeFrame(frame: Frame, version: ProtocolVersion): string {
   let decoded: string;
   try {
@@ -70,7 +70,7 @@ export function describePacket(packet: object & { type: number }): string {
   return `${typeName(type)} ${inspect(Object.fromEntries(present), options)}`;
 }
 
-/** `PUBLISH`, by its number. */
+/** Returns the name of a packet type, such as `PUBLISH`. */
 export function typeName(type: number): string {
   const names = Object.keys(PacketType) as (keyof typeof PacketType)[];
   const name = names.find(key => PacketType[key] === type);

@@ -97,7 +97,7 @@ export class RawClient {
     });
   }
 
-  /** Sends a packet, or any bytes, right or wrong. */
+  /** Sends a packet or raw bytes, which may be malformed. */
   send(packet: Packet | Uint8Array): void {
     if (packet instanceof Uint8Array) {
       this.stream.write(packet);

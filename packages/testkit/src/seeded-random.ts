@@ -10,7 +10,7 @@ export class SeededRandom implements Random {
   readonly seed: number;
   readonly #state: Uint32Array;
 
-  /** @param seed 0 to 2^32-1; say it in failure messages */
+  /** @param seed 0 to 2^32-1; include it in failure messages */
   constructor(seed: number) {
     this.seed = seed >>> 0;
     this.#state = Uint32Array.of(this.seed, 0x9e3779b9, 0x243f6a88, 1);
@@ -52,7 +52,7 @@ export class SeededRandom implements Random {
     return items[this.int(0, items.length - 1)];
   }
 
-  /** The items in another order; `items` itself stays as it is. */
+  /** Returns a shuffled copy of `items`. */
   shuffle<Item>(items: readonly Item[]): Item[] {
     const shuffled = [...items];
     for (let last = shuffled.length - 1; last > 0; last -= 1) {

@@ -4,16 +4,16 @@
  */
 import { type Clock, systemClock, type Timer } from '@godwit/runtime';
 
-/** Turns without rest after which {@link VirtualClock.settle} gives up. */
+/** {@link VirtualClock.settle} gives up after this many consecutive busy turns. */
 const turnsMax = 10_000;
 
-/** Turns in which nothing was deferred after which a live clock has settled. */
+/** A live clock has settled after this many turns without a deferred call. */
 const quietTurnsLive = 3;
 
 export interface VirtualClockOptions {
   /**
-   * Deferred calls also run by themselves, soon, so that only timers wait for `advance`: for programs
-   * that do not know of this clock. False by default.
+   * Runs deferred calls automatically, so that only timers wait for `advance`. Meant for programs
+   * that are unaware of this clock. False by default.
    */
   readonly isLive?: boolean;
 }
@@ -112,7 +112,7 @@ export class VirtualClock implements Clock {
         const timer = this.#timers.shift()!;
         this.#nowMs = timer.dueMs;
         timer.call();
-        // A program may have a timer for every second of a day: no turn of the loop for each.
+        // Avoid an event loop turn per timer: a program may set one for every second of a day.
         if (this.#isLive) await this.#follow(followedUp, 1);
         else await this.settle();
       } else if (hasRun && this.#isLive) await this.settle();

@@ -40,7 +40,7 @@ export class Access {
   readonly #clock: Clock;
   readonly #rate: RateWindow;
 
-  /** @param tokens without any, and without users, everybody on this machine may ask everything */
+  /** @param tokens without tokens and users, every local caller has full access */
   constructor(tokens: readonly AdminToken[], logins: Logins, perSecondMax: number, clock: Clock) {
     this.logins = logins;
     this.#tokens = tokens;
@@ -114,18 +114,18 @@ export function addressOf({ socket }: IncomingMessage): string {
   return socket.remoteAddress ?? '';
 }
 
-/** Cookies do not tell ports apart: servers of one machine would end each other's logins. */
+/** Includes the port: cookies ignore ports, so servers on one host would overwrite their logins. */
 export function cookieName({ socket }: IncomingMessage): string {
   return `godwit-${socket.localPort}`;
 }
 
-/** Whether a page of this very server has sent the request, as browsers tell. */
+/** Whether the browser's headers show that the request came from this server's own page. */
 export function isSameOrigin({ headers }: IncomingMessage): boolean {
   const { origin = '', host } = headers;
   return URL.canParse(origin) && new URL(origin).host === host;
 }
 
-/** @throws Problem for a change that a page of another site may have had the browser send */
+/** @throws Problem for a mutating request that may be a cross-site forgery */
 function requireOwnPage(request: IncomingMessage): void {
   if (request.method === 'GET' || isSameOrigin(request)) return;
   throw new Problem(403, 'cross-origin request: Origin must match Host');

@@ -4,12 +4,12 @@ import type { AdminSystem } from '../admin-system.ts';
 import { Problem } from './problem.ts';
 
 const streamsMax = 16;
-/** Events that wait for a reader. */
+/** Upper bound on events queued for one reader. */
 const waitingMax = 1000;
-/** Silence after which a comment shows that the stream is alive. */
+/** Idle time before a comment line is sent to keep the stream alive. */
 const heartbeatMs = 15_000;
 
-/** Where events come from. @returns a function that stops them */
+/** Starts producing events. @returns a function that stops the source */
 export type EventSource = (send: Send, end: () => void) => () => void;
 type Send = (event: string, data: object) => void;
 
@@ -22,7 +22,7 @@ export class EventStreams {
     this.#open = new Set();
   }
 
-  /** @throws Problem when there are too many */
+  /** @throws Problem if too many streams are open */
   response(source: EventSource): Response {
     if (this.#open.size >= streamsMax)
       throw new Problem(503, `at most ${streamsMax} streams; close one`);

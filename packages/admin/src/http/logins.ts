@@ -1,4 +1,4 @@
-/** People who are signed in: by name and password once, by a cookie from then on. */
+/** Login sessions. A user signs in with a password and is then identified by a cookie. */
 import { createHash } from 'node:crypto';
 import { type Clock, systemRandom } from '@godwit/runtime';
 import { Problem } from './problem.ts';
@@ -8,11 +8,11 @@ import type { Scope } from './scope.ts';
 export interface AdminUser {
   readonly name: string;
   readonly scopes: readonly Scope[];
-  /** Whether this is the password; rejects when too many are being checked. */
+  /** Verifies the password. Rejects if too many checks are in progress. */
   check(password: string): Promise<boolean>;
 }
 
-/** Somebody who is signed in. */
+/** A signed-in user. */
 export interface Login {
   readonly name: string;
   readonly scopes: readonly Scope[];

@@ -1,7 +1,4 @@
-/**
- * MQTT over WebSocket for people who are signed in: they are who their login says, and may do what
- * its scopes allow.
- */
+/** MQTT over WebSocket for signed-in users. The login supplies their identity and scopes. */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { AccessHooks, ConnectRequest } from '@godwit/broker';
@@ -30,7 +27,7 @@ export class MqttDoor {
     this.#open = new Set();
   }
 
-  /** Takes over the connection of a request for an upgrade, or refuses it. */
+  /** Accepts or refuses a WebSocket upgrade request. */
   async accept(request: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> {
     let caller: Caller;
     try {

@@ -3,7 +3,7 @@ import { serveStatic } from '@hono/node-server/serve-static';
 import type { AdminApp } from './app-parts.ts';
 
 const headers = {
-  // Scripts, styles and connections are its own; no other page may have it in a frame.
+  // Allow only same-origin scripts, styles and connections, and forbid framing.
   'content-security-policy':
     "default-src 'self'; img-src 'self' data:; object-src 'none'; base-uri 'none'; " +
     "form-action 'self'; frame-ancestors 'none'",

@@ -1,4 +1,4 @@
-/** Errors as HTTP tells them: `application/problem+json`, RFC 9457. */
+/** HTTP error responses in the format `application/problem+json` (RFC 9457). */
 
 export type ProblemStatus = 400 | 401 | 403 | 404 | 409 | 413 | 415 | 421 | 429 | 500 | 503;
 
@@ -19,10 +19,10 @@ const titles: Readonly<Record<ProblemStatus, string>> = {
 /** Thrown by a route; becomes the answer. */
 export class Problem extends Error {
   readonly status: ProblemStatus;
-  /** When to ask again. */
+  /** The value of the Retry-After header. */
   readonly #retryAfterSeconds: number | undefined;
 
-  /** @param detail what, which value, what was expected */
+  /** @param detail names the problem, the given value and the expected value */
   constructor(status: ProblemStatus, detail: string, retryAfterSeconds?: number) {
     super(detail);
     this.name = 'Problem';

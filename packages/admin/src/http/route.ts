@@ -28,9 +28,9 @@ export interface RouteInput<Q = unknown, B = unknown> {
   readonly query: Q;
   readonly body: B;
   readonly caller: Caller;
-  /** The request itself, and headers of its answer. */
+  /** The raw request and the response headers. */
   readonly call: Call;
-  /** Says in the audit log what this is about; never a secret. */
+  /** Adds details to the request's audit entry. Never pass a secret. */
   note(details: Readonly<Record<string, unknown>>): void;
 }
 

@@ -1,12 +1,12 @@
 /**
- * What the broker counts, under the names of Prometheus: every field of its `Metrics`, but for messages,
- * which are told apart by `message-metrics.ts`.
+ * Maps the fields of the broker's `Metrics` to Prometheus names. Message counters are in
+ * `message-metrics.ts`.
  */
 import type { Metrics } from '@godwit/broker';
 import type { Labels, MetricInfo } from './metric.ts';
 
 interface BrokerMetric extends MetricInfo {
-  /** Fields that are one metric have labels that tell them apart. */
+  /** Distinguishes fields that share a metric name. */
   readonly labels?: Labels;
   /** Whether the metric counts how often a limit was hit. */
   readonly isBound?: boolean;

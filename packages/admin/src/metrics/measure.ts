@@ -1,4 +1,4 @@
-/** Everything there is to measure, gathered when it is asked for. */
+/** Collects all metrics on demand. */
 import type { Broker, Metrics, Totals } from '@godwit/broker';
 import { reasonCodeName } from '@godwit/protocol';
 import type { AdminSystem } from '../admin-system.ts';
@@ -15,7 +15,7 @@ import {
 import type { ProcessWatch } from './process-watch.ts';
 import { measuredStats, statInfos } from './stat-metrics.ts';
 
-/** What is measured. */
+/** The sources of the metrics. */
 interface Measured extends Pick<AdminSystem, 'broker' | 'version'> {
   readonly process: ProcessWatch;
 }
@@ -107,7 +107,7 @@ const processMetrics: readonly (readonly [MetricInfo, (measured: Measured) => Va
   [info('process_uptime_seconds', 'gauge', 'Since the start.'), () => process.uptime()],
 ];
 
-/** All metrics that there can be, in the order in which they are written. */
+/** Describes every possible metric, in output order. */
 export function metricInfos(): readonly MetricInfo[] {
   const all = [
     ...Object.values(brokerMetrics),
@@ -123,7 +123,7 @@ export function metricInfos(): readonly MetricInfo[] {
   return [...new Map(all.map(one => [one.name, one])).values()];
 }
 
-/** All metrics as they are now. */
+/** Collects the current value of every metric. */
 export async function measure(
   { broker, certificates, engineStats, flows, serverStats, version }: AdminSystem,
   process: ProcessWatch,
@@ -180,7 +180,7 @@ function endedBy({ endings }: Broker): LabelledValue[] {
   });
 }
 
-/** Fields under one name are one metric. */
+/** Merges fields that share a name into one metric. */
 function ofBroker(metrics: Metrics): Measurement[] {
   const found = new Map<string, { info: MetricInfo; values: LabelledValue[] }>();
   for (const [key, info] of Object.entries(brokerMetrics)) {

@@ -1,4 +1,4 @@
-/** What clients publish and what they are sent, by version of MQTT and QoS. */
+/** Counters of received and sent messages, by MQTT version and QoS. */
 import type { Broker } from '@godwit/broker';
 import { info, type Measurement, type MetricInfo } from './metric.ts';
 

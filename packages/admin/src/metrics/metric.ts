@@ -1,8 +1,8 @@
-/** A metric: what it is called, what it means, and how it is written for Prometheus. */
+/** Metric descriptions and their Prometheus text format. */
 import { Histogram } from '@godwit/broker';
 
 export interface MetricInfo {
-  /** With its unit at the end; counters end with `_total`. */
+  /** Ends with the unit, or with `_total` for a counter. */
   readonly name: string;
   readonly type: 'counter' | 'gauge' | 'histogram';
   readonly help: string;
@@ -12,7 +12,7 @@ export function info(name: string, type: MetricInfo['type'], help: string): Metr
   return { name, type, help };
 }
 
-/** As `{ reason: 'expired' }`; none for a metric that is one number. */
+/** For example `{ reason: 'expired' }`. Empty for a metric with a single value. */
 export type Labels = Readonly<Record<string, string>>;
 
 export interface LabelledValue {
@@ -22,7 +22,7 @@ export interface LabelledValue {
 
 export type MetricValues = readonly LabelledValue[] | Histogram;
 
-/** A metric as it is now. */
+/** A metric with its current values. */
 export interface Measurement {
   readonly info: MetricInfo;
   readonly values: MetricValues;
@@ -37,7 +37,7 @@ export function metricText({ info: { name, type, help }, values }: Measurement):
   );
 }
 
-/** As `{reason="expired"}`; empty for none. */
+/** Formats labels as `{reason="expired"}`, or as an empty string if there are none. */
 export function labelText(labels: Labels): string {
   const pairs = Object.entries(labels).map(
     ([name, value]) => `${name}="${value.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`,

@@ -1,7 +1,4 @@
-/**
- * Watches the process: how late the event loop is, and how long garbage collection takes. Runs from
- * its making until `close`, and costs one timer.
- */
+/** Measures event loop delay and garbage collection time. Runs one timer until `close`. */
 import { PerformanceObserver } from 'node:perf_hooks';
 import { Histogram } from '@godwit/broker';
 import type { Clock, Timer } from '@godwit/runtime';

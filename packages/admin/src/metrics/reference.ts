@@ -6,7 +6,7 @@ import { labelText } from './metric.ts';
 
 export const metricsPage: URL = new URL('../../../../docs/reference/metrics.md', import.meta.url);
 
-/** The whole page. */
+/** Renders the reference page as Markdown. */
 export function metricsReference(): string {
   const rows = metricInfos().map(({ name, type, help }) => {
     const labels = Object.values(brokerMetrics)

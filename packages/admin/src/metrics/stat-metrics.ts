@@ -1,4 +1,4 @@
-/** What the storage engine and the server count, by the names that they have for it. */
+/** Maps the counters of the storage engine and the server to metrics. */
 import { clusterMetrics } from './cluster-metrics.ts';
 import { info, type Measurement, type MetricInfo } from './metric.ts';
 

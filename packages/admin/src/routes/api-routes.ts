@@ -1,4 +1,4 @@
-/** All that the API can do. */
+/** The list of all API routes. */
 
 import type { Route } from '../http/route.ts';
 import { banRoutes } from './ban-routes.ts';

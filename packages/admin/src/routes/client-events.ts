@@ -1,4 +1,4 @@
-/** What clients do, as events. */
+/** Streams client activity as server-sent events. */
 import type { ClientInfo } from '@godwit/broker';
 import type { AdminSystem, Observer } from '../admin-system.ts';
 import type { EventSource } from '../http/events.ts';

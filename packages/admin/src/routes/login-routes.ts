@@ -1,4 +1,4 @@
-/** People sign in and out, and see who they are here. */
+/** Routes to sign in, sign out and get the current user. */
 import { serialize } from 'hono/utils/cookie';
 import { z } from 'zod';
 import { addressOf, type Caller, cookieName, isSameOrigin } from '../http/access.ts';
@@ -45,7 +45,7 @@ export const loginRoutes: readonly Route[] = [
       note({ user: access.logins.shownName(username) });
       const { login, secret } = await access.logins.begin(username, password, addressOf(request));
       const maxAge = Math.ceil((login.expiresAtMs - system.clock.wallMs()) / 1000);
-      // The page knows whether a proxy in front of us speaks TLS; we do not.
+      // Only the page's origin shows whether a proxy in front of us terminates TLS.
       const secure = origin?.startsWith('https:') ?? false;
       const cookie = serialize(cookieName(request), secret, { ...guarded, maxAge, secure });
       call.header('set-cookie', cookie);

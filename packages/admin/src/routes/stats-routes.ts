@@ -28,7 +28,7 @@ const sample = z.object({
     .describe('Over all sessions, those on disk too; null where nobody watched the stream.'),
 });
 
-/** A sample each second. */
+/** Streams one sample of the statistics per second. */
 export function statsEvents(stats: Stats): EventSource {
   return send => stats.watch(sample => send('stats', sample));
 }

@@ -8,7 +8,7 @@ import { Problem } from '../http/problem.ts';
 
 const text = z.string().min(1).max(65_535).optional();
 
-/** Which packets, and how many of them at most, for how long. */
+/** A packet filter, with upper bounds on the trace's packet count and duration. */
 export interface TraceQuery extends TraceFilter {
   readonly packets: number;
   readonly seconds: number;
@@ -23,7 +23,7 @@ export const traceQuery: z.ZodType<TraceQuery> = z.strictObject({
   seconds: z.coerce.number().int().min(1).max(3_600).default(60),
 });
 
-/** @throws Problem when nothing, or no topic filter, is given */
+/** @throws Problem if the filter is empty or its topic filter is invalid */
 export function traceEvents(
   { broker, clock }: AdminSystem,
   { packets, seconds, ...filter }: TraceQuery,

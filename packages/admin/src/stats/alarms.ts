@@ -1,4 +1,4 @@
-/** What somebody should look at now: bounds that were hit, a full disk, a broken file, overload. */
+/** Current alarms: limits that were hit, a full disk, an unusable file, overload. */
 
 import type { AdminSystem } from '../admin-system.ts';
 import { certificateAlarms } from '../certificates.ts';
@@ -13,7 +13,7 @@ export interface Alarm {
   readonly message: string;
 }
 
-/** Samples, one a second, in which a bound that was hit still counts. */
+/** How many one-second samples an alarm lasts after a limit was hit. */
 const recentSamples = 60;
 
 export function alarmsOf(system: AdminSystem, stats: Stats): readonly Alarm[] {

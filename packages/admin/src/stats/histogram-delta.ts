@@ -20,7 +20,7 @@ export class HistogramDelta {
     this.#count = histogram.count;
   }
 
-  /** @returns null when nothing has come */
+  /** @returns null if nothing was recorded since the last call */
   take(): Percentiles | null {
     const { bounds, counts, count } = this.#histogram;
     const grown = counts.map((value, at) => value - this.#counts[at]);

@@ -3,7 +3,7 @@ import type { Metrics, Totals } from '@godwit/broker';
 import type { AdminSystem } from '../admin-system.ts';
 
 export interface LimitUse {
-  /** Null for bounds of one connection, one session or one packet. */
+  /** Current usage; null for limits per connection, session or packet. */
   readonly used: number | null;
   /** Hits since the start, of all limits that share the counter; null without a counter. */
   readonly hits: number | null;

@@ -1,6 +1,6 @@
 /**
- * Numbers of the server second by second, for charts: rates, percentiles, and which bounds were hit.
- * Always keeps the last minutes; what takes a walk over all sessions is counted only for watchers.
+ * Per-second statistics for charts: rates, percentiles and limit hits. The last minutes are always
+ * kept. Totals that need a scan of all sessions are computed only while a caller watches.
  */
 import { type Metrics, messagesDropped, type Totals } from '@godwit/broker';
 import type { Timer } from '@godwit/runtime';
@@ -42,9 +42,9 @@ export interface Sample {
     readonly connect: Percentiles | null;
   };
   readonly loopDelayMs: Percentiles | null;
-  /** How often each bound was hit in that second, by the name of its metric; without those that were not. */
+  /** Limit hits in this second, by metric name. Zero counts are omitted. */
   readonly bounds: Readonly<Record<string, number>>;
-  /** Over all sessions and connections; null while nobody watches. */
+  /** Totals over all sessions and connections; null while there are no watchers. */
   readonly totals: Pick<Totals, (typeof sums)[number]> | null;
 }
 

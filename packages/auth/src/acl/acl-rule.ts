@@ -31,7 +31,7 @@ export interface AclSubject {
 export interface AclRule extends AclSubject {
   readonly isDeny: boolean;
   readonly actions: readonly AclAction[];
-  /** Topic filters, with `%u`, `%c` and `${attribute}` where they are to be filled in. */
+  /** Topic filters, which may contain the placeholders `%u`, `%c` and `${attribute}`. */
   readonly topics: readonly string[];
   /** The highest QoS that an allow rule grants. */
   readonly qosMax: QoS;
@@ -72,8 +72,8 @@ const allKeys: readonly string[] = [...ruleKeys, ...subjectKeys, 'attributes', '
 type Table = Readonly<Record<string, unknown>>;
 
 /**
- * @param value as a table of TOML or an object of JSON has it
- * @param place where it stands
+ * @param value a TOML table or JSON object
+ * @param place the rule's location
  * @throws AclRuleError
  */
 export function aclRule(value: unknown, place: string): AclRule {
@@ -161,7 +161,7 @@ function subjectOf(value: Table): AclSubject {
   };
 }
 
-/** One text, or a list of some. */
+/** Reads a string or a list of strings. */
 function texts(table: Table, key: string): readonly string[] {
   const value = table[key];
   const list: readonly unknown[] = Array.isArray(value) ? value : [value];

@@ -44,7 +44,7 @@ export class Acl {
     return this.#rules;
   }
 
-  /** What the rules say about one client. Its own rules count as part of the first list. */
+  /** Selects the rules for one client. The client's own rules join the first stage. */
   of(client: ClientInfo): ClientAcl {
     const { isMosquitto } = this;
     // Variables are filled in later, and must not follow changes to the caller's object.
@@ -80,7 +80,7 @@ function listOf(value: string | undefined): string[] {
   return value === undefined ? [] : [value];
 }
 
-/** What a variable of a filter stands for. */
+/** Resolves a placeholder in a topic filter. */
 function variableOf(
   name: string,
   client: ClientInfo,

@@ -66,7 +66,7 @@ export class Authorizer {
     return this.#acl?.isMosquitto ?? false;
   }
 
-  /** What `client` may do; null: everything. */
+  /** Returns the client's permissions; null if it is unrestricted. */
   of(client: ClientInfo): ClientAcl | null {
     let found = this.#clients.get(client);
     if (found === undefined) {

@@ -11,7 +11,7 @@ import type { RuleFilter, Values } from './rule-tree.ts';
 
 export interface AclDecision {
   readonly isAllowed: boolean;
-  /** The rule that decided; null where none did, which denies. */
+  /** The deciding rule; null if no rule matched, which denies access. */
   readonly rule: AclRule | null;
   /** The highest QoS that is allowed. */
   readonly qosMax: QoS;
@@ -37,7 +37,7 @@ export class ClientAcl {
   readonly #published: Map<string, AclDecision>;
   readonly #received: Map<string, boolean>;
 
-  /** @param stages lists of rules, all of them about this client */
+  /** @param stages lists of the rules that apply to this client */
   constructor(stages: readonly Stage[], values: Values, isMosquitto = false) {
     this.#stages = stages;
     this.#values = values;

@@ -1,6 +1,6 @@
 /**
- * Reads Mosquitto's acl_file. As there, everybody may subscribe to everything and is sent only
- * what may be read; what `user` and `topic` lines decide, `pattern` lines cannot change.
+ * Parses Mosquitto's acl_file. As in Mosquitto, any subscription is allowed and read access is
+ * checked on delivery. `user` and `topic` lines take precedence over `pattern` lines.
  */
 import { FileFaultError, type LineFault } from '../file-fault-error.ts';
 import { Acl } from './acl.ts';

@@ -37,7 +37,7 @@ export interface AuthenticatorChainOptions {
   readonly clock?: Clock;
 }
 
-/** What one authenticator said. */
+/** One authenticator's verdict. */
 export interface ChainStep {
   readonly authenticator: string;
   readonly verdict: Verdict['verdict'] | 'error';
@@ -112,7 +112,7 @@ export class AuthenticatorChain {
     return refused(isAsked ? ReasonCode.notAuthorized : ReasonCode.badUserNameOrPassword, steps);
   }
 
-  /** @throws Error when it fails, or does not answer in time */
+  /** @throws Error if the authenticator fails or times out */
   async #inTime(
     authenticator: Authenticator,
     request: ConnectRequest,

@@ -12,7 +12,7 @@ export interface Allowed extends Omit<IdentityOptions, 'source' | 'isAnonymous'>
   readonly expiresAtMs?: number | undefined;
 }
 
-/** The client is not let in, and nobody else is asked. */
+/** Refuses the client without asking further authenticators. */
 export interface Denied {
   readonly verdict: 'deny';
   /** 0x86, bad user name or password, by default. */

@@ -17,7 +17,7 @@ export function joinedMethod(methods: readonly AuthMethod[]): AuthMethod {
       return {
         async next(data) {
           if (chosen !== null) return chosen.next(data);
-          // The client wants to be asked, and has said nothing yet.
+          // The client sent no initial data and expects a challenge.
           if (data === undefined) return exchanges[0].next(data);
           const refusals: AuthStep[] = [];
           for (const exchange of exchanges) {

@@ -15,9 +15,9 @@ export interface FetchRequest {
 }
 
 export interface FetchBounds {
-  /** Milliseconds until the whole answer is there. */
+  /** Timeout for the complete response. */
   readonly timeoutMs: number;
-  /** Bytes of the answer's body. */
+  /** Upper bound on the response body. */
   readonly bytesMax: number;
   readonly clock: Clock;
 }

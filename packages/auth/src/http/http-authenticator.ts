@@ -24,7 +24,7 @@ export interface HttpOptions {
   readonly cacheDeniedSeconds?: number | undefined;
   /** Upper bound on cached answers; the oldest is evicted first. Default: 10,000. */
   readonly cacheEntriesMax?: number | undefined;
-  /** Requests at the same time; 16 by default. */
+  /** Upper bound on concurrent requests; 16 by default. */
   readonly requestsMax?: number | undefined;
   /** Upper bound on clients that wait for a request slot. Default: 1,000. */
   readonly waitingMax?: number | undefined;

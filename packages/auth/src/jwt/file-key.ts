@@ -1,4 +1,4 @@
-/** Keys that are kept in files: what they are, and which algorithms go with them. */
+/** Identifies the type of a key file and the algorithms that it supports. */
 
 import { createPublicKey, type KeyObject } from 'node:crypto';
 import { trimPem } from '@godwit/runtime/text-file';

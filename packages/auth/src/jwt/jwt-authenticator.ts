@@ -30,7 +30,7 @@ export interface JwtOptions {
   readonly audience?: string | undefined;
   /** Seconds by which clocks may differ; 30 by default. */
   readonly leewaySeconds?: number | undefined;
-  /** Where CONNECT has the token; 'password' by default. */
+  /** The CONNECT field that carries the token; 'password' by default. */
   readonly tokenIn?: 'password' | 'username' | undefined;
   /** The claim that holds the user name. Default: 'sub'. */
   readonly usernameClaim?: string | undefined;
@@ -132,7 +132,7 @@ export class JwtAuthenticator implements Authenticator {
     };
   }
 
-  /** @throws Error when the key cannot be got */
+  /** @throws Error if the verification key is unavailable */
   async #verified(token: string): Promise<(Allowed & { username: string }) | Denied> {
     const { issuer, audience, aclClaim = 'acl' } = this.#options;
     const { key, algorithms } = this.#key!;
@@ -206,7 +206,7 @@ function claimOf(claims: unknown, path: string): unknown {
   return undefined;
 }
 
-/** The claims that are texts, numbers or booleans, as texts. */
+/** Converts string, number and boolean claims to string attributes. */
 function attributesOf(payload: JWTPayload): Readonly<Record<string, string>> {
   const scalars = Object.entries(payload)
     .filter(([, value]) => ['string', 'number', 'boolean'].includes(typeof value))

@@ -1,4 +1,4 @@
-/** What tokens are checked with: a shared secret, a public key, or the keys that an issuer serves. */
+/** Token verification keys: a shared secret, a public key or an issuer's JWKS. */
 import type { KeyObject } from 'node:crypto';
 import { readTextFile } from '@godwit/runtime/text-file';
 import type { JWTVerifyGetKey } from 'jose';
@@ -16,7 +16,7 @@ export interface JwtKey {
   readonly algorithms: string[];
 }
 
-/** @throws Error for a file that cannot be read, or is no key of a kind that is known */
+/** @throws Error if the file is unreadable or its key type is unsupported */
 export async function fileKey(
   source: Exclude<JwtKeySource, { readonly jwksUrl: string }>,
 ): Promise<JwtKey> {

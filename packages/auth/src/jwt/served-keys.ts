@@ -28,7 +28,7 @@ export class ServedKeys {
   readonly #ca: string | undefined;
   readonly #timeoutMs: number;
   readonly #clock: Clock;
-  /** The last good answer; null before there was one. */
+  /** The last valid response; null until one arrives. */
   #last: { readonly text: string; readonly atMs: number } | null;
   /** The error of the last fetch; null if it succeeded. */
   #fault: Error | null;

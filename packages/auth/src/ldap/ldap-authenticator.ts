@@ -12,7 +12,7 @@ import { nameAttribute } from './name-attribute.ts';
 import { type DirectoryOptions, withDirectory } from './with-directory.ts';
 
 export interface LdapSearch {
-  /** Entry below which users are. */
+  /** Base DN of the user search. */
   readonly base: string;
   /** Search filter, such as `(uid=%u)`. It must match exactly one entry. */
   readonly filter: string;
@@ -22,7 +22,7 @@ export interface LdapSearch {
 }
 
 export interface LdapOptions extends DirectoryOptions {
-  /** How the user's entry is named, `uid=%u,ou=people,dc=example`, or how it is found. */
+  /** A DN template such as `uid=%u,ou=people,dc=example`, or a search for the user's entry. */
   readonly user: string | LdapSearch;
   /**
    * The attribute that holds the canonical user name, needed because directories treat `ada` and
@@ -31,7 +31,7 @@ export interface LdapOptions extends DirectoryOptions {
   readonly usernameAttribute?: string | undefined;
   /** Attribute of the user's entry that names its groups, as `memberOf`; none by default. */
   readonly groupAttribute?: string | undefined;
-  /** Checks at the same time; 8 by default. */
+  /** Upper bound on concurrent checks; 8 by default. */
   readonly checksMax?: number | undefined;
   /** Upper bound on clients that wait for a check. Default: 1,000. */
   readonly waitingMax?: number | undefined;
@@ -47,7 +47,7 @@ export class LdapAuthenticator implements Authenticator {
   readonly #nameFrom: string;
   readonly #gate: Gate;
 
-  /** @throws RangeError when nothing says which attribute has the user's name */
+  /** @throws RangeError if the options do not identify the user name attribute */
   constructor(options: LdapOptions) {
     const { user, usernameAttribute } = options;
     const pattern = typeof user === 'string' ? user : user.filter;
@@ -76,7 +76,7 @@ export class LdapAuthenticator implements Authenticator {
     return this.#gate.run(() => this.#check(username, text), customerOf(remoteAddress), attempt);
   }
 
-  /** @throws Error when the directory cannot be asked */
+  /** @throws Error if the directory query fails */
   async #check(username: string, password: string): Promise<Verdict> {
     const { user } = this.#options;
     if (typeof user === 'string') {
@@ -132,7 +132,7 @@ export class LdapAuthenticator implements Authenticator {
   }
 }
 
-/** Binds as a user. @throws Error when the directory cannot tell */
+/** Checks a password by binding as the user. @throws Error if the directory gives no verdict */
 async function isPassword(client: Client, dn: string, password: string): Promise<boolean> {
   try {
     await client.bind(dn, password);
@@ -144,7 +144,7 @@ async function isPassword(client: Client, dn: string, password: string): Promise
   }
 }
 
-/** A directory may write an attribute's name in another case than it was asked for. */
+/** Matches the attribute name case-insensitively, because a directory may change its case. */
 function valuesOf(entry: Entry | undefined, attribute: string): readonly string[] {
   const name = attribute.toLowerCase();
   return Object.entries(entry ?? {})

@@ -1,4 +1,4 @@
-/** Which attribute of a directory's entries a user name is compared with. Needs no directory. */
+/** Finds the LDAP attribute that holds the user name, without contacting the directory. */
 
 /**
  * @param pattern how a user is named, `uid=%u,ou=people`, or found, `(uid=%u)`

@@ -6,7 +6,7 @@ import { type Random, systemRandom } from '@godwit/runtime';
 export interface Argon2Parameters {
   /** KiB of memory that one check takes; 8 to 1,048,576. */
   readonly memoryKiB: number;
-  /** Passes over that memory; 1 to 100. */
+  /** Passes over the memory of one check; 1 to 100. */
   readonly passes: number;
   /** Number of lanes, 1 to 16. */
   readonly parallelism: number;
@@ -21,7 +21,7 @@ const version = 19;
 const derive = promisify(argon2);
 const form = /^\$argon2id\$v=19\$m=(\d{1,7}),t=(\d{1,3}),p=(\d{1,2})\$([\w+/-]+)\$([\w+/-]+)$/;
 
-/** A password's hash, as it is stored, with a salt of its own. */
+/** Hashes a password with a fresh salt, in the stored format. */
 export async function argon2Hash(
   password: string | Uint8Array,
   parameters: Partial<Argon2Parameters> = {},

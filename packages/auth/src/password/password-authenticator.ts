@@ -38,7 +38,7 @@ export class PasswordAuthenticator implements Authenticator {
     return authenticator;
   }
 
-  /** @param gate bounds the checks */
+  /** @param gate limits concurrent password checks */
   constructor(users: UserList, gate: Gate, random: Random = systemRandom) {
     this.name = users.name;
     this.#gate = gate;

@@ -1,6 +1,6 @@
 /**
- * SCRAM credentials as password files have them, in the notation of PostgreSQL:
- * `SCRAM-SHA-256$600000:salt$StoredKey:ServerKey`. They check a password that is sent, too.
+ * SCRAM credentials in password files, in PostgreSQL's notation:
+ * `SCRAM-SHA-256$600000:salt$StoredKey:ServerKey`. They can also verify a plain password.
  */
 
 import { timingSafeEqual } from 'node:crypto';

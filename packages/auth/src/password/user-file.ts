@@ -51,7 +51,7 @@ export function parseUsers(file: string, text: string): ReadonlyMap<string, User
   return users;
 }
 
-/** The text with a user added at its end, or given another hash where it stands. */
+/** Returns the file's text with the user appended, or with the user's hash replaced in place. */
 export function withUser(text: string, name: string, hash: string): string {
   const lines = linesOf(text);
   const at = lines.findIndex(line => partsOf(line)[0] === name);
@@ -59,7 +59,7 @@ export function withUser(text: string, name: string, hash: string): string {
   return `${lines.join('\n')}\n`;
 }
 
-/** The text without a user; null where there is none of this name. */
+/** Returns the file's text without the user; null if the user does not exist. */
 export function withoutUser(text: string, name: string): string | null {
   const lines = linesOf(text);
   const others = lines.filter(line => partsOf(line)[0] !== name);
@@ -67,7 +67,7 @@ export function withoutUser(text: string, name: string): string | null {
   return others.map(line => `${line}\n`).join('');
 }
 
-/** What is wrong with a name for a password file; null where nothing is. */
+/** Explains why a name is invalid in a password file; null if it is valid. */
 export function userNameFault(name: string): string | null {
   if (name === '') return 'is empty';
   if (Buffer.byteLength(name) > nameBytesMax) return `has more than ${nameBytesMax} bytes`;

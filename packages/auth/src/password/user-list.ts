@@ -1,4 +1,4 @@
-/** Where users are looked up by name, whoever keeps them: a password file, a store. */
+/** Looks up users by name, in a password file or a store. */
 
 import { readFile } from 'node:fs/promises';
 import { decodeText } from '@godwit/runtime/text-file';
@@ -30,7 +30,7 @@ export function decoyOf(decoys: readonly User[], username: string): User | undef
   return decoys[sum % decoys.length];
 }
 
-/** The users of a password file, as it was when it could last be read. */
+/** The users from the last successful read of a password file. */
 export class PasswordFile implements UserList {
   readonly name: string;
   readonly #file: string;

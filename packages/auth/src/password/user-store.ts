@@ -23,14 +23,14 @@ export interface UserChange {
   readonly groups?: readonly string[] | undefined;
 }
 
-/** Keeps a value for each name; a storage engine's table is one. */
+/** A key-value table, such as a storage engine's. */
 export interface UserTable {
-  /** Resolves when that is durable; null removes. */
+  /** Stores a value, or removes it with null. Resolves when the change is durable. */
   put(key: string, bytes: Uint8Array | null): Promise<void>;
   load(): AsyncIterable<{ readonly key: string; readonly bytes: Uint8Array }>;
 }
 
-/** A user as the table has it, in JSON. */
+/** A user's stored JSON record. */
 interface UserRecord {
   readonly hash: string;
   readonly groups: readonly string[];
@@ -91,10 +91,11 @@ export class UserStore implements UserList {
   }
 
   /**
-   * Adds a user, or changes one: in force once it is stored.
+   * Adds or changes a user. The change takes effect once it is stored.
+   *
    * @returns whether the user is new
-   * @throws RangeError for a name or a field that cannot be; GateFullError while too many passwords
-   *   are checked; what the table rejects with
+   * @throws RangeError for an invalid name or field; GateFullError during too many password checks;
+   * any error of the table
    */
   async put(name: string, change: UserChange): Promise<boolean> {
     checkName(name);
@@ -124,7 +125,7 @@ export class UserStore implements UserList {
     });
   }
 
-  /** Resolves when the user is gone for good; with false when there is none of this name. */
+  /** Resolves when the removal is durable, or with false if the user does not exist. */
   remove(name: string): Promise<boolean> {
     return this.#inTurn(async table => {
       if (!this.#users.has(name)) return false;

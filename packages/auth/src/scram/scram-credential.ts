@@ -1,6 +1,6 @@
 /**
- * What a server keeps of a password for SCRAM (RFC 5802, section 3): enough to check that a client
- * knows the password, and to prove to it that the server does, but not the password.
+ * A stored SCRAM credential (RFC 5802, section 3). It lets client and server authenticate each
+ * other without the server storing the password.
  */
 import { createHash, createHmac, pbkdf2 } from 'node:crypto';
 import { promisify } from 'node:util';
@@ -9,7 +9,7 @@ import { type Random, systemRandom } from '@godwit/runtime';
 
 export type ScramHash = 'SHA-256' | 'SHA-512';
 
-/** Verifies one user's password; a secret, though a smaller one than the password. */
+/** Verifies one user's password. Less sensitive than the password, but still a secret. */
 export interface ScramCredential {
   /** 1 to 1024 bytes. */
   readonly salt: Uint8Array;

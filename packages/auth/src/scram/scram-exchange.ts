@@ -32,7 +32,7 @@ const malformed: ConnectRefusal = {
 };
 const wrong: ConnectRefusal = { reasonCode: ReasonCode.badUserNameOrPassword };
 
-/** What the client's final message has to fit. */
+/** The state against which the client's final message is verified. */
 interface Challenge {
   readonly first: ClientFirst;
   readonly user: ScramUser;
@@ -100,7 +100,7 @@ export class ScramExchange implements AuthExchange {
     };
   }
 
-  /** Whether the proof holds the key of which we store the hash. */
+  /** Whether the proof yields the client key whose hash is stored. */
   #isProved({ storedKey }: ScramCredential, { proof }: ClientFinal, authMessage: string): boolean {
     const signature = hmac(this.#hash, storedKey, authMessage);
     const clientKey = proof.map((byte, i) => byte ^ signature[i]);

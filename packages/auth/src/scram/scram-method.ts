@@ -1,7 +1,7 @@
 /**
- * SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC 7677) as a method of enhanced authentication:
- * the password never travels, and the client learns that the server knows it. Without channel
- * binding: it is TLS that has to keep others from the exchange.
+ * SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC 7677) for enhanced authentication. The password is
+ * never sent, and the client also authenticates the server. There is no channel binding, so TLS
+ * must protect the exchange.
  */
 import type { AuthMethod, Awaitable } from '@godwit/broker';
 import { isThenable, type Random, systemRandom } from '@godwit/runtime';
@@ -21,20 +21,19 @@ export interface ScramOptions {
   /** Source of nonces, and of the secret. */
   readonly random?: Random;
   /**
-   * Makes up the salts of users that do not exist; 32 random bytes by default. Servers that share
-   * their users, and one that restarts, had better keep the same secret: a salt that changes, or
-   * differs from one server to the other, gives away that it is made up.
+   * Derives fake salts for unknown users; 32 random bytes by default. Keep it the same across
+   * restarts and across servers that share users: a salt that varies reveals that it is fake.
    */
   readonly secret?: Uint8Array;
   /**
-   * Iterations to state for users that do not exist; by default those of {@link ScramCredential}s
-   * made without stating any. Give those that your credentials have.
+   * The iteration count reported for unknown users. Set it to match your credentials. The default
+   * is that of {@link ScramCredential}.
    */
   readonly iterations?: number;
 }
 
 const secretBytes = 32;
-/** Makes 24 characters of base64, which are a nonce. */
+/** Gives a nonce of 24 base64 characters. */
 const nonceBytes = 18;
 
 /**

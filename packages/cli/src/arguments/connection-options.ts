@@ -1,4 +1,4 @@
-/** The options that `pub` and `sub` share: which server, who we are, session and will. */
+/** The options shared by `pub` and `sub`: server, credentials, session and will. */
 import type { CloseOptions, WillOptions } from '@godwit/client';
 import type { NodeClientOptions } from '@godwit/client/node';
 import type { QoS } from '@godwit/protocol';
@@ -24,7 +24,7 @@ export interface ConnectionValues extends ServerValues {
   readonly debug?: boolean;
 }
 
-/** How to connect, and how to say goodbye. */
+/** Options for connecting and disconnecting. */
 export interface Connecting {
   readonly url: string;
   readonly options: NodeClientOptions;
@@ -75,7 +75,7 @@ export function addConnectionOptions(command: Command): Command {
     .option('--quiet', 'print no errors, except usage errors');
 }
 
-/** @throws UsageError for options that do not go together */
+/** @throws UsageError for conflicting options */
 export function connecting(values: ConnectionValues): Connecting {
   const { protocolVersion, disableCleanSession = false, idPrefix } = values;
   const property = values.property ?? noProperties();
@@ -119,7 +119,7 @@ function will(values: ConnectionValues, property: PropertySets): WillOptions | u
   throw new UsageError('a will needs a topic: give one with --will-topic');
 }
 
-/** A version by one of its names. */
+/** Parses a protocol version name such as `311` or `mqttv5`. */
 export function protocolVersion(text: string): 3 | 4 | 5 {
   if (!Object.hasOwn(versions, text)) throw new InvalidArgumentError('Expected 5, 311 or 31.');
   return versions[text];

@@ -1,6 +1,6 @@
 /**
- * `-D` takes three or four arguments, which no parser of options can tell: this makes them one, so
- * that the parser sees an ordinary option.
+ * `-D` takes three or four arguments, which the option parser cannot express. This module joins
+ * them into one argument before parsing.
  */
 import type { Option } from 'commander';
 import type { PropertyWords } from './properties.ts';

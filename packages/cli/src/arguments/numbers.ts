@@ -3,7 +3,7 @@
 import type { QoS } from '@godwit/protocol';
 import { InvalidArgumentError } from 'commander';
 
-/** A reader of integers from `min` to `max`, both at most 2^53-1. */
+/** Returns a parser for integers from `min` to `max`, both at most 2^53-1. */
 export function integer(min: number, max: number): (text: string) => number {
   return text => {
     const value = /^[+-]?\d{1,16}$/.test(text) ? Number(text) : Number.NaN;
@@ -27,7 +27,7 @@ export function secondsToMs(text: string): number {
 /** Longest time a timer can be set to. */
 const timerMsMax = 2 ** 31 - 1;
 
-/** Seconds a session lives on; `-1`, `∞` and 4294967295 are for ever. */
+/** Parses a session expiry in seconds. `-1`, `∞` and 4294967295 mean never. */
 export function sessionExpiryMs(text: string): number | 'never' {
   const seconds = text === '∞' ? -1 : integer(-1, foreverSeconds)(text);
   return seconds === -1 || seconds === foreverSeconds ? 'never' : seconds * 1000;

@@ -10,14 +10,14 @@ import type { UserProperty } from '@godwit/protocol';
 import { InvalidArgumentError } from 'commander';
 import { integer, sessionExpiryMs } from './numbers.ts';
 
-/** One `-D`, word by word. */
+/** The arguments of one `-D` option. */
 export interface PropertyWords {
   readonly command: string;
   readonly identifier: string;
   readonly values: readonly string[];
 }
 
-/** What all `-D` of a command line amount to. */
+/** The properties collected from all `-D` options. */
 export interface PropertySets {
   connect: Pick<
     ClientOptions,

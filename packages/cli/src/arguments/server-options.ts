@@ -1,4 +1,4 @@
-/** The options that say which server, and how to reach it: the same for `pub`, `sub` and `bench`. */
+/** The server address and transport options shared by `pub`, `sub` and `bench`. */
 
 import { resolve } from 'node:path';
 import type { TlsClientOptions } from '@godwit/client/node';
@@ -57,7 +57,7 @@ export function addServerOptions(command: Command, host: string): Command {
     .option('--proxy <url>', 'go through socks5:// or http://[user:password@]host[:port]');
 }
 
-/** @throws UsageError for options that do not go together, or files that cannot be read */
+/** @throws UsageError for conflicting options or unreadable files */
 export function serverAddress(values: ServerValues): ServerAddress {
   const { url: given, proxy } = values;
   const tls = tlsOptions(values);

@@ -2,7 +2,7 @@
 import { InvalidArgumentError } from 'commander';
 
 export interface ServerUrl {
-  /** Without credentials and topic. */
+  /** The URL without credentials and topic. */
   readonly server: string;
   readonly username: string | undefined;
   readonly password: string | undefined;
@@ -14,8 +14,9 @@ const expected =
   'ws://host[:port]/path or wss://.';
 
 /**
- * Cuts the topic off before anything is read as a URL: `#`, `?` and `%` are plain characters there.
- * Where the path belongs to the WebSocket there is none.
+ * Splits off the topic before parsing the URL, because `#`, `?` and `%` are ordinary characters in
+ * a topic. A WebSocket URL has no topic.
+ *
  * @throws InvalidArgumentError
  */
 export function readUrl(text: string): ServerUrl {

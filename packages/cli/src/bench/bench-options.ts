@@ -1,4 +1,4 @@
-/** The options of `godwit bench`, and what they come to in each mode. */
+/** Defines the options of `godwit bench` and converts them to each mode's settings. */
 import {
   type ConnectSettings,
   expandPattern,
@@ -173,7 +173,7 @@ milliseconds since 1970 and %r for a random number.
 
 Conditions of --fail-if are about ${metricNames.join(', ')}.`;
 
-/** @throws UsageError for options that do not go together */
+/** @throws UsageError for conflicting options */
 export function serverSettings(values: BenchValues): ServerSettings {
   const { keepalive, concurrency } = values;
   return {
@@ -186,7 +186,7 @@ export function serverSettings(values: BenchValues): ServerSettings {
   };
 }
 
-/** @throws UsageError for options that do not go together */
+/** @throws UsageError for conflicting options */
 export function trafficSettings(mode: TrafficMode, values: BenchValues): TrafficSettings {
   const { window, rate, message, group, plain: isPlain = false } = values;
   if (window !== undefined && rate !== undefined) {

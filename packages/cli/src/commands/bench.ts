@@ -1,4 +1,4 @@
-/** `godwit bench`: loads a server, says how it did, and fails if that is worse than asked for. */
+/** `godwit bench`: load-tests a server, prints the results and checks `--fail-if` conditions. */
 import { writeFile } from 'node:fs/promises';
 import {
   htmlReport,

@@ -1,4 +1,4 @@
-/** `godwit config`: what a server would run on, without running one. */
+/** `godwit config`: checks, prints and compares configurations without starting a server. */
 import { systemClock } from '@godwit/runtime';
 import {
   type Config,
@@ -107,7 +107,7 @@ async function diff([file, other]: readonly (string | undefined)[], values: Valu
     process.stdout.write(line(change, isPair ? before : null));
 }
 
-/** @param inUse what a running server would have before the change; null: it is not about one */
+/** @param inUse the running configuration before the change; null if no server is involved */
 function line({ path, before, after }: ConfigChange, inUse: Config | null): string {
   const note = inUse !== null && !isLiveKey(path, inUse) ? '  (needs a restart)' : '';
   return `${path}: ${shown(before)} → ${shown(after)}${note}\n`;

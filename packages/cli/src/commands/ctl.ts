@@ -1,4 +1,4 @@
-/** `godwit ctl`: looks into a running server and acts on it, by its HTTP API. */
+/** `godwit ctl`: inspects and controls a running server through its HTTP API. */
 
 import { Command } from 'commander';
 import type { CliCommand } from '../cli-command.ts';

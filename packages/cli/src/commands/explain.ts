@@ -1,4 +1,4 @@
-/** `godwit explain`: what a server would say to a client, by its configuration, and why. */
+/** `godwit explain`: shows whether a configuration allows a client's request, and why. */
 import { type QuestionKind, questionKinds } from '@godwit/admin';
 import type { ConnectRequest } from '@godwit/broker';
 import type { QoS } from '@godwit/protocol';

@@ -1,4 +1,4 @@
-/** `godwit migrate`: takes over what another broker has left. */
+/** `godwit migrate`: imports another broker's data and configuration. */
 import { existsSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';

@@ -1,6 +1,6 @@
 /**
- * `godwit probe`: whether a server lets clients in, for health checks of containers and proxies.
- * They know the exit codes 0 and 1 only, so it has no others.
+ * `godwit probe`: checks that a server accepts connections. Exits only with 0 or 1, as the health
+ * checks of containers and proxies expect.
  */
 import { ErrorCode, MqttError } from '@godwit/client';
 import { connect } from '@godwit/client/node';

@@ -80,7 +80,7 @@ async function publish(values: Values, clock: Clock): Promise<number> {
   return ExitCode.success;
 }
 
-/** The payload; undefined when each line of standard input is one. */
+/** Reads the payload. Returns undefined if each line of standard input is a message. */
 async function payloadOf(values: Values): Promise<Uint8Array | undefined> {
   const { message, file, stdinLine = false, stdinFile = false, nullMessage = false } = values;
   const given = [message !== undefined, file !== undefined, stdinLine, stdinFile, nullMessage];

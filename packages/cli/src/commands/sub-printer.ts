@@ -1,4 +1,4 @@
-/** What `sub` does with each message: leave it out or print it, and know when it was the last. */
+/** Filters and prints the messages of `sub`, and decides when to stop. */
 import { once } from 'node:events';
 import type { Writable } from 'node:stream';
 import type { Message } from '@godwit/client';

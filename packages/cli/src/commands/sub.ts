@@ -95,7 +95,7 @@ async function subscribe(values: Values, clock: Clock): Promise<number> {
   return exitCode ?? ExitCode.success;
 }
 
-/** Resolves when enough has come, or the client was closed. */
+/** Resolves when enough messages have arrived or the client is closed. */
 async function receive(
   client: Client,
   filters: readonly string[],

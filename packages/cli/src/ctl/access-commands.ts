@@ -1,4 +1,4 @@
-/** Who may connect, and what clients may do. */
+/** The `ctl` commands for users, bans and access rules. */
 import { promptedPassword } from '../password-prompt.ts';
 import { type CtlCommand, listing, option, paging, print, repeated, say } from './ctl-command.ts';
 

@@ -1,4 +1,4 @@
-/** Talks to the admin listener of a server: the HTTP API as a command needs it. */
+/** The command line's client for the admin HTTP API. */
 
 import { readFile } from 'node:fs/promises';
 import { decodeText } from '@godwit/runtime/text-file';
@@ -15,7 +15,7 @@ interface Request {
 
 export type Query = Readonly<Record<string, string | undefined>>;
 
-/** Which server, and who asks: with a token, by signing in, or neither. */
+/** The server's URL and optional credentials: a token or a user. */
 export interface AdminAccess {
   readonly url: string;
   readonly tokenFile?: string | undefined;
@@ -27,8 +27,9 @@ export class AdminClient {
   #credentials: Readonly<Record<string, string>>;
 
   /**
-   * Signs in where a user is named; then the password is asked for.
-   * @throws UsageError for what is no URL, and for a file that cannot be read
+   * If a user is given, prompts for the password and signs in.
+   *
+   * @throws UsageError for an invalid URL or an unreadable token file
    */
   static async open({ url, tokenFile, user }: AdminAccess): Promise<AdminClient> {
     if (!/^https?:\/\//.test(url) || !URL.canParse(url)) {
@@ -65,7 +66,7 @@ export class AdminClient {
     return response.status === 204 ? undefined : await response.json();
   }
 
-  /** The data of a stream's events, until it ends or `signal` says so. */
+  /** Yields each event's data until the stream ends or `signal` aborts. */
   async *events(path: string, query: Query = {}, signal?: AbortSignal): AsyncGenerator<object> {
     const { body } = await this.#fetch('GET', prefix + path, { query, signal });
     let rest = '';

@@ -1,4 +1,4 @@
-/** Clients, their sessions and what is in them. */
+/** The `ctl` commands for clients and sessions. */
 import { UsageError } from '../usage-error.ts';
 import type { Query } from './admin-client.ts';
 import {

@@ -1,9 +1,9 @@
-/** What a command of `godwit ctl` is, and how its answers are written. */
+/** The interface of a `godwit ctl` command, and functions that print responses. */
 import { append } from '../arguments/append.ts';
 import type { AdminClient, Query } from './admin-client.ts';
 import { type Row, table } from './table.ts';
 
-/** Texts, or lists of them where an option may be repeated; flags are `true`. */
+/** Option values: a string, a list for a repeatable option, or `true` for a flag. */
 export type CtlValues = Readonly<Record<string, string | readonly string[] | true | undefined>>;
 
 export interface CtlOption {
@@ -17,7 +17,7 @@ export interface CtlCommand {
   readonly usage: string;
   readonly summary: string;
   readonly options?: readonly CtlOption[];
-  /** @returns the exit code; 0 if nothing */
+  /** @returns the exit code; no value means 0 */
   run(
     api: AdminClient,
     given: readonly string[],
@@ -57,9 +57,9 @@ export interface Page {
 interface Listing {
   readonly usage: string;
   readonly summary: string;
-  /** A path, or one that the arguments complete. */
+  /** The API path, or a function that builds it from the arguments. */
   readonly path: string | ((given: readonly string[]) => string);
-  /** Name of the field of the query that the first argument is. */
+  /** The query parameter that receives the first argument. */
   readonly argument?: string;
   readonly columns: readonly string[];
   readonly options?: readonly CtlOption[];
@@ -68,7 +68,7 @@ interface Listing {
   readonly query?: (values: CtlValues) => Query;
 }
 
-/** A command that shows a list, as a table or as the server answers it. */
+/** Creates a command that prints a list as a table or as JSON. */
 export function listing(init: Listing): CtlCommand {
   const { usage, summary, path, argument, columns, options = [] } = init;
   const { row = item => item, query = queryOf } = init;
@@ -92,7 +92,7 @@ export function listing(init: Listing): CtlCommand {
   };
 }
 
-/** A command that shows what the server answers. */
+/** Creates a command that prints the server's response. */
 export function showing(usage: string, summary: string, path: string): CtlCommand {
   return { usage, summary, run: async api => print(await api.call('GET', path)) };
 }
@@ -105,7 +105,7 @@ export function say(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-/** `name=value` texts as a table. */
+/** Parses `name=value` arguments into an object. */
 export function assignments(
   texts: readonly string[],
   fault: (text: string) => Error,

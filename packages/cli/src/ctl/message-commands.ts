@@ -1,4 +1,4 @@
-/** Messages: those that are retained, one to publish, and packets as they pass. */
+/** The `ctl` commands for retained messages, publishing, events and traces. */
 import { type CtlCommand, listing, option, paging, print, queryOf, say } from './ctl-command.ts';
 import type { Row } from './table.ts';
 

@@ -1,4 +1,4 @@
-/** The server itself: how it is, what it runs on, and who changed what. */
+/** The `ctl` commands for the server's status, configuration and audit log. */
 import { ExitCode } from '../exit-code.ts';
 import { UsageError } from '../usage-error.ts';
 import {

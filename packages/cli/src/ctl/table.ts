@@ -1,4 +1,4 @@
-/** Lists for people: columns as wide as what is in them. */
+/** Formats rows as a text table with columns sized to their content. */
 
 export type Row = Readonly<Record<string, unknown>>;
 

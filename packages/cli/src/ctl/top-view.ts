@@ -1,4 +1,4 @@
-/** What `godwit top` shows: numbers of a server with how they were lately, and its busiest clients. */
+/** Renders `godwit top`: a server's recent statistics and its busiest clients. */
 import { styleText } from 'node:util';
 import type { Sample } from '@godwit/admin';
 import { type Row, table } from './table.ts';
@@ -55,7 +55,7 @@ export function topLine(sample: Sample): string {
   return `${measures.map(([label, of]) => `${label} ${of(sample)}`).join('  ')}\n`;
 }
 
-/** A row for each number, then what is wrong, then as many clients as there is room for. */
+/** Renders one row per statistic, then the alarms, then as many clients as fit. */
 export function topScreen(title: string, { samples, alarms, clients }: Look, size: Size): string {
   const width = Math.max(10, size.columns - labelWidth - valueWidth - 2);
   const lately = samples.slice(-width);
@@ -73,7 +73,7 @@ export function topScreen(title: string, { samples, alarms, clients }: Look, siz
   return `${[...head, ...rows.map(row => cut(row, size.columns))].join('\n')}\n`;
 }
 
-/** One bar for each value, the highest of them full. */
+/** Draws one bar per value, scaled to the highest value. */
 export function sparkline(values: readonly number[]): string {
   const highest = Math.max(1, ...values);
   return values

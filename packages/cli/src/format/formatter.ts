@@ -16,7 +16,7 @@ export interface OutputValues {
 /** The bytes to print for a message that has just come. */
 export type Formatter = (message: Message) => Uint8Array;
 
-/** @throws UsageError for a format that cannot be read, or options that do not go together */
+/** @throws UsageError for an invalid format or conflicting options */
 export function formatterOf(values: OutputValues, clock: Clock): Formatter {
   const { format, output, pretty = false, verbose = false, omitNewline = false } = values;
   if (format !== undefined && output !== undefined) {
@@ -35,7 +35,7 @@ export function formatterOf(values: OutputValues, clock: Clock): Formatter {
     };
   }
   if (verbose) {
-    // as Mosquitto does it
+    // Mosquitto also prints "(null)" for an empty payload.
     return ({ topic, payload }) => joined([topic, ' ', payload.length ? payload : '(null)', end]);
   }
   return ({ payload }) => joined([payload, end]);

@@ -4,10 +4,7 @@ import { localTime } from './strftime.ts';
 
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/**
- * For `-o json`: everything there is. Bytes that are no UTF-8 text are in base64, under a name that
- * says so.
- */
+/** All fields of a message, for `-o json`. Non-UTF-8 bytes go into fields that end in `Base64`. */
 export function messageObject(message: Message, wallMs: number): object {
   const { topic, qos, retain, dup, userProperties, correlationData } = message;
   return {
@@ -29,10 +26,10 @@ export function messageObject(message: Message, wallMs: number): object {
 }
 
 /**
- * For `%j` and `%J`: what Mosquitto prints. A user property whose name recurs has its last value.
+ * Mosquitto's JSON for `%j` and `%J`. A repeated user property keeps its last value.
  *
- * @param isPayloadJson the payload is not a text, but the JSON that it holds
- * @throws SyntaxError when it holds none
+ * @param isPayloadJson whether to parse the payload as JSON
+ * @throws SyntaxError if that parsing fails
  */
 export function mosquittoObject(message: Message, wallMs: number, isPayloadJson: boolean): object {
   const { topic, qos, retain, payload } = message;
@@ -61,7 +58,7 @@ function mosquittoProperties(message: Message): object | undefined {
   return Object.values(properties).some(value => value !== undefined) ? properties : undefined;
 }
 
-/** What is left of the message's lifetime, in the unit of the wire. */
+/** The message's remaining lifetime in seconds. */
 export function expirySeconds({ expiryMs }: Message): number | undefined {
   return expiryMs === undefined ? undefined : expiryMs / 1000;
 }

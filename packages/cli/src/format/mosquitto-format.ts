@@ -1,7 +1,6 @@
 /**
- * The format strings of `mosquitto_sub -F`, compiled once and applied to each message: `%` stands
- * for parts of the message, `@` for parts of the time it came, `\` for characters that are hard to
- * type. What is wrong with a format is told before anything is received.
+ * Compiles the format strings of `mosquitto_sub -F`: `%` for message fields, `@` for the arrival
+ * time, `\` for escapes. An invalid format is reported before any message arrives.
  */
 import type { Message } from '@godwit/client';
 import { UsageError } from '../usage-error.ts';

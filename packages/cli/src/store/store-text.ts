@@ -1,10 +1,10 @@
-/** What `godwit store` says to people. */
+/** Formats the text output of `godwit store`. */
 import type { DamageError, StoreReport } from '@godwit/server/data';
 
 const headings = ['client identifier', 'waiting', 'in flight', 'payload bytes'] as const;
 const clientIdShown = 60;
 
-/** What a directory holds. */
+/** Formats the summary of a data directory. */
 export function storeText({ format, counts, queues, files }: StoreReport): string {
   const rows = [
     ['format', `${format}`],
@@ -38,7 +38,7 @@ export function storeText({ format, counts, queues, files }: StoreReport): strin
   return `${text}\n${lines.join('')}`;
 }
 
-/** What is damaged, a line each. */
+/** Formats one line per damaged location. */
 export function damageText(problems: DamageError['problems']): string {
   return problems.map(({ file, offset, what }) => `${file}, byte ${offset}: ${what}\n`).join('');
 }

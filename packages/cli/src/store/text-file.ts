@@ -14,7 +14,7 @@ export class TextFile {
     this.#length = 0;
   }
 
-  /** Makes `path`, in place of the file that had the name, from what `fill` adds. */
+  /** Creates or replaces `path` with the text that `fill` writes. */
   static async write(path: string, fill: (file: TextFile) => Promise<void>): Promise<void> {
     const unfinished = `${path}.part`;
     const handle = await open(unfinished, 'w', 0o600);

@@ -27,14 +27,14 @@ import {
 import type { ByteStream } from '@godwit/transport';
 import { NotApplicable } from './not-applicable.ts';
 
-/** What a client says in CONNECT unless its case says otherwise. */
+/** CONNECT fields that apply unless a case overrides them. */
 export interface ConnectDefaults {
   readonly clientId: string;
   readonly username?: string;
   readonly password?: Uint8Array;
 }
 
-/** What a client knows of its server. */
+/** Client options, including the server's known limits. */
 export interface CaseClientOptions extends RawClientOptions {
   /** Highest QoS that the server takes, and grants; 2 by default. */
   readonly maximumQoS?: QoS;
@@ -117,7 +117,7 @@ export class CaseClient extends RawClient {
     });
   }
 
-  /** What a subscription that asks for this QoS is granted. */
+  /** The QoS that the server grants when a subscription requests `qos`. */
   granted(qos: QoS): QoS {
     return qos > this.maximumQoS ? this.maximumQoS : qos;
   }
@@ -130,8 +130,8 @@ export class CaseClient extends RawClient {
   }
 
   /**
-   * Sends PUBLISH, QoS 0 unless told otherwise, and waits for nothing. Ends the case as not
-   * applicable where the server takes no such QoS, for then no client may send it.
+   * Sends PUBLISH (QoS 0 by default) without waiting. Ends the case as not applicable if the server
+   * does not support the QoS, because no client may send it then.
    */
   sendPublish(
     topic: string,
@@ -154,7 +154,7 @@ export class CaseClient extends RawClient {
     return packet;
   }
 
-  /** Publishes, and sees the exchange of its QoS through to the end. */
+  /** Publishes and completes the QoS handshake. */
   async publish(
     topic: string,
     payload: string | Uint8Array,
@@ -168,7 +168,7 @@ export class CaseClient extends RawClient {
     await this.expect({ type: PacketType.pubcomp, packetId, reasonCode: ReasonCode.success });
   }
 
-  /** Waits for a PUBLISH with these fields, and sees the exchange of its QoS through. */
+  /** Waits for a PUBLISH with these fields and completes the QoS handshake. */
   async receive(
     fields: Omit<PacketMatch<typeof PacketType.publish>, 'type'> = {},
     options: ExpectOptions = {},
@@ -213,9 +213,8 @@ export class CaseClient extends RawClient {
   }
 
   /**
-   * The server refuses CONNECT: it closes, with or without a CONNACK before that has one of these
-   * reason codes; any of 0x80 and above when none is given. (3.x: as the reason code of 5.0 that
-   * the return code stands for.)
+   * Expects the server to refuse CONNECT and close. If a CONNACK comes first, it must have one of
+   * `reasonCodes`, by default any from 0x80. Return codes of 3.x are mapped to 5.0 reason codes.
    */
   async expectRefused(...reasonCodes: readonly number[]): Promise<void> {
     const packet = await this.next();
@@ -229,8 +228,8 @@ export class CaseClient extends RawClient {
   }
 
   /**
-   * The server ends an accepted connection: it closes, in 5.0 with or without a DISCONNECT before
-   * that has one of these reason codes; any of 0x80 and above when none is given.
+   * Expects the server to close an accepted connection. If a 5.0 DISCONNECT comes first, it must
+   * have one of `reasonCodes`, by default any from 0x80.
    */
   async expectDisconnected(...reasonCodes: readonly number[]): Promise<void> {
     const packet = await this.next();
@@ -260,7 +259,7 @@ export class CaseClient extends RawClient {
     await this.expectClosed();
   }
 
-  /** 0x10 says that nobody wants the message, which is no refusal. */
+  /** 0x10 (no matching subscribers) counts as accepted. */
   async #expectAccepted(
     type: typeof PacketType.puback | typeof PacketType.pubrec,
     packetId: number,

@@ -1,6 +1,6 @@
 /**
- * What a case is handed: clients of the system under test, names that nobody else uses, and time.
- * Keeps the transcript, and removes at the end what the case left in the server.
+ * Gives a case its clients, unique names and clock. Records the transcript, and finally removes the
+ * state that the case left in the server.
  */
 import type { ConnectPacket, ProtocolVersion, QoS } from '@godwit/protocol';
 import type { ByteStream } from '@godwit/transport';
@@ -21,7 +21,7 @@ export interface CaseEnvironment {
   readonly sut: Sut;
   readonly capabilities: Capabilities;
   readonly version: ProtocolVersion;
-  /** Letters and digits, at most 16; no other case on this server has the same. */
+  /** Up to 16 letters and digits, unique among the cases on this server. */
   readonly uniqueName: string;
 }
 
@@ -31,7 +31,7 @@ export class CaseContext {
   readonly capabilities: Capabilities;
   /** Each QoS that the server takes, the lowest first. */
   readonly everyQoS: readonly QoS[];
-  /** What went over the wire so far. */
+  /** The packets exchanged so far. */
   readonly transcript: Transcript;
   readonly #environment: CaseEnvironment;
   readonly #residue: Residue;
@@ -172,7 +172,7 @@ export class CaseContext {
     return new CaseClient(recorded, options, defaults);
   }
 
-  /** What the next client says in CONNECT: an identifier of its own, and the credentials. */
+  /** The next client's CONNECT defaults: a unique identifier and the credentials. */
   connectDefaults(): ConnectDefaults {
     const clientId = this.clientId();
     const { credentials } = this.#environment.sut;

@@ -1,4 +1,4 @@
-/** What a case is: the statements it tests, what it needs, and a script of packets. */
+/** A conformance case: the statements it tests, its requirements and a script of packets. */
 import type { ProtocolVersion } from '@godwit/protocol';
 import type { Standard } from '../statements/index.ts';
 import type { Capability } from '../sut/capability.ts';
@@ -19,9 +19,9 @@ import type { CaseContext } from './case-context.ts';
  * ```
  */
 export interface ConformanceCase {
-  /** Statements of 5.0 that it tests: it runs with version 5. */
+  /** The 5.0 statements that the case tests. If set, it runs with version 5. */
   readonly v5?: readonly string[];
-  /** Statements of 3.1.1 that it tests: it runs with versions 4 and 3. */
+  /** The 3.1.1 statements that the case tests. If set, it runs with versions 4 and 3. */
   readonly v3?: readonly string[];
   /** Restricts the protocol versions that the case runs with. */
   readonly versions?: readonly ProtocolVersion[];
@@ -29,7 +29,7 @@ export interface ConformanceCase {
   readonly title: string;
   /** Capabilities without which the case does not apply. */
   readonly needs?: readonly Capability[];
-  /** 'slow': the statement is about time, so that some has to pass: 1 to 3 s. */
+  /** 'slow' marks a case that must let 1 to 3 s pass. */
   readonly timing?: 'slow';
   /** Passes by returning, fails by throwing. */
   run(t: CaseContext): Promise<void>;

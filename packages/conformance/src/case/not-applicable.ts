@@ -1,4 +1,4 @@
-/** How a case says that there is nothing to test. */
+/** Thrown by a case that does not apply to the server. */
 
 export class NotApplicable extends Error {
   constructor(reason: string) {

@@ -1,6 +1,5 @@
 /**
- * What a case leaves behind in the server: retained messages and sessions. Watches what is sent,
- * and says what has to be removed.
+ * Watches sent packets to find the retained messages and sessions that need cleanup after a case.
  */
 import { PacketType } from '@godwit/protocol';
 import type { TappedPacket } from '../wire/packet-tap.ts';

@@ -1,4 +1,4 @@
-/** What went over the connections of one case, for the report of its failure. */
+/** Records one case's traffic for its failure report. */
 import { type Packet, PacketType, type PublishPacket } from '@godwit/protocol';
 import { describePacket, hexDump } from '@godwit/testkit';
 import type { TappedPacket } from '../wire/packet-tap.ts';

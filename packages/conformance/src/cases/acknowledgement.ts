@@ -8,7 +8,7 @@ import type { ConformanceCase } from '../case/conformance-case.ts';
 
 const { publish, puback, pubrec, pubrel, pubcomp } = PacketType;
 
-/** A client that takes no packet larger than what it needs to be connected, and that size. */
+/** Connects with a Maximum Packet Size just large enough to connect, and returns that size too. */
 async function smallClient(t: CaseContext): Promise<[client: CaseClient, bytesMax: number]> {
   const probe = await t.client();
   probe.sendConnect();

@@ -6,8 +6,8 @@ import type { CaseClient } from '../case/case-client.ts';
 import type { CaseContext } from '../case/case-context.ts';
 
 /**
- * Everything that comes to `subscriber` until a message that `publisher` sends now; acknowledged,
- * and every exchange seen through, unless told otherwise.
+ * Publishes a marker and collects the subscriber's messages until it arrives. Completes each QoS
+ * handshake unless told otherwise.
  */
 export async function collectMessages(
   t: CaseContext,

@@ -1,4 +1,4 @@
-/** Cases of chapters 3.1.2 to 3.1.4: which session a CONNECT begins or goes on with. */
+/** Cases of chapters 3.1.2 to 3.1.4: whether CONNECT starts or resumes a session. */
 import { equal } from 'node:assert/strict';
 import { type ConnectPacket, PacketType } from '@godwit/protocol';
 import type { CaseClient } from '../case/case-client.ts';

@@ -61,7 +61,7 @@ export const connectCases: readonly ConformanceCase[] = [
     async run(t) {
       const client = await t.client();
       client.send(connectBytes(t.version, { name: 'MQTX', payload: prefixed(t.clientId()) }));
-      // Which version's CONNACK answers a client of no version is the server's choice.
+      // For an unknown protocol version, the server may choose the CONNACK format.
       const answer = await client.nextBytes();
       if (answer === null) return;
       ok(answer[0] === 0x20 && answer[3] !== 0, `${hex(answer)} is no refusal`);

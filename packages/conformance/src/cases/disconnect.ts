@@ -22,7 +22,7 @@ async function withWill(t: CaseContext): Promise<{ client: CaseClient; watcher: 
   return { client, watcher };
 }
 
-/** What a client does so that a server ends its connection; the reasons that it may give. */
+/** Client actions that make a server disconnect, with the allowed reason codes. */
 const provocations: readonly ((t: CaseContext, client: CaseClient) => Promise<void>)[] = [
   async (_, client) => client.sendConnect(),
   async (_, client) => client.send(bytes`00 00`),

@@ -18,7 +18,7 @@ import { packetBytes, prefixed, propertyBlock, propertyId } from './packet-bytes
 
 const { continueAuthentication, reAuthenticate, success } = ReasonCode;
 
-/** CONNECT with a method; its answer is to be looked at. */
+/** Sends CONNECT with an authentication method. The caller checks the response. */
 async function begin(
   t: CaseContext,
   scram: ScramClient,
@@ -77,7 +77,7 @@ async function connect(
   return { client, auth, connack };
 }
 
-/** A connected client proves itself once more. */
+/** Reauthenticates a connected client. */
 async function reauthenticate(client: CaseClient, scram: ScramClient): Promise<AuthPacket> {
   sendAuth(client, scram, reAuthenticate, scram.first());
   const auth = await respond(client, scram);

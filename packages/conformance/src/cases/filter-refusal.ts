@@ -2,7 +2,7 @@
 import type { CaseContext } from '../case/case-context.ts';
 import { packetBytes, prefixed, propertyBlock } from './packet-bytes.ts';
 
-/** A client of its own asks for each filter, and is refused. */
+/** Expects each filter to be refused, using a new client for each. */
 export async function expectFiltersRefused(
   t: CaseContext,
   filters: readonly string[],

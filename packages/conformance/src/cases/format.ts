@@ -10,7 +10,7 @@ import { packetBytes, prefixed, propertyBlock, propertyId } from './packet-bytes
 
 const { malformedPacket } = ReasonCode;
 
-/** Sends bytes that no server may put up with, each on a connection of its own. */
+/** Sends each invalid packet on a new connection and expects a refusal. */
 async function expectEachRefused(
   t: CaseContext,
   packets: readonly Uint8Array[],

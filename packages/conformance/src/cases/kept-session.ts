@@ -8,7 +8,7 @@ export function kept(properties: ConnectProperties = {}): Partial<ConnectPacket>
   return { cleanStart: false, properties: { sessionExpiryInterval: 60, ...properties } };
 }
 
-/** Another connection for a session. */
+/** Resumes a session on a new connection. */
 export async function resume(
   t: CaseContext,
   clientId: string,

@@ -15,7 +15,7 @@ export const propertyId = {
   userProperty: 0x26,
 } as const;
 
-/** A whole packet: Remaining Length is counted. */
+/** Builds a packet, computing its Remaining Length. */
 export function packetBytes(
   firstByte: number,
   ...parts: readonly (string | Iterable<number>)[]
@@ -34,7 +34,7 @@ export function propertyBlock(
   return bytes`${variableByteInteger(content.length)} ${content}`;
 }
 
-/** A string or binary data: its length in two bytes, and itself. */
+/** Prefixes a string or binary data with its two-byte length. */
 export function prefixed(content: string | Uint8Array): Uint8Array {
   const own = joined([content]);
   return bytes`${own.length >> 8} ${own.length & 0xff} ${own}`;

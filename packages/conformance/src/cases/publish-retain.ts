@@ -58,7 +58,7 @@ export const publishRetainCases: readonly ConformanceCase[] = [
       await publisher.ping();
       const subscriber = await t.connect();
       await subscriber.subscribe(t.topic('lamp'));
-      // 3.1.1: it may itself be forgotten at any time.
+      // In 3.1.1 the server may discard this retained message at any time.
       const texts = (await collectMessages(t, subscriber, publisher)).map(textOf);
       ok(texts.length <= 1 && texts.every(text => text === 'off'), `came ${texts}`);
     },

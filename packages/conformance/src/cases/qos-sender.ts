@@ -19,7 +19,7 @@ const refusals = [
   ReasonCode.payloadFormatInvalid,
 ] as const;
 
-/** A client that has published to a subscriber as often as there are QoS; nothing is acknowledged. */
+/** Publishes one message per given QoS to a subscriber that acknowledges none. */
 async function sendEach(
   t: CaseContext,
   subscriber: CaseClient,

@@ -9,13 +9,13 @@ import { packetBytes, prefixed, propertyBlock, propertyId } from './packet-bytes
 export interface StringField {
   /** The field's name, as it follows 'in' in a case title. */
   readonly name: string;
-  /** It is a property: 5.0 only. */
+  /** Whether the field is a property (5.0 only). */
   readonly isProperty: boolean;
-  /** It is half of a string pair. */
+  /** Whether the field is half of a string pair. */
   readonly isPair?: boolean;
-  /** It is in CONNECT; otherwise the client is connected. */
+  /** Whether the field is in CONNECT. Otherwise the client connects first. */
   readonly isConnect: boolean;
-  /** Sends a packet that has the text in this field, and is right but for that. */
+  /** Sends an otherwise valid packet with `text` in this field. */
   send(t: CaseContext, client: CaseClient, text: Uint8Array): Promise<void> | void;
 }
 

@@ -5,7 +5,7 @@ import { bytes } from '@godwit/testkit';
 import type { ConformanceCase } from '../case/conformance-case.ts';
 import { type StringField, stringFields } from './string-fields.ts';
 
-/** Bytes that are no UTF-8, each with what they would be. */
+/** Byte sequences that are invalid UTF-8. */
 const illFormed: readonly Uint8Array[] = [
   bytes`80`, // goes on with nothing
   bytes`ff`,

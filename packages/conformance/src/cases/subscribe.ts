@@ -10,7 +10,7 @@ import { packetBytes, prefixed, propertyBlock } from './packet-bytes.ts';
 const { malformedPacket, protocolError } = ReasonCode;
 const { suback, subscribe } = PacketType;
 
-/** A SUBSCRIBE with one filter that is right; any options. */
+/** Builds a SUBSCRIBE with one valid filter and arbitrary options. */
 function subscribeBytes(
   t: CaseContext,
   options: number,

@@ -20,7 +20,7 @@ async function aliasMaximum(t: CaseContext): Promise<number> {
   return properties?.topicAliasMaximum ?? 0;
 }
 
-/** The topic of a message, by what its connection has said of aliases so far. */
+/** Resolves a message's topic through the connection's aliases. */
 function topicOf({ topic, properties }: PublishPacket, aliases: Map<number, string>): string {
   const alias = properties?.topicAlias;
   if (alias === undefined) return topic;

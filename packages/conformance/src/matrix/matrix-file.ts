@@ -1,4 +1,4 @@
-/** Where the page of the statements is kept; run as a program, it writes the page. */
+/** The path of the conformance page. When run as a program, this module writes the page. */
 import { writeFileSync } from 'node:fs';
 import { matrixPage } from './matrix.ts';
 

@@ -58,7 +58,7 @@ function casesOf(standard: Standard, id: string): ConformanceCase[] {
   return cases.filter(one => one[standard]?.includes(id));
 }
 
-/** What stands in the last column. */
+/** The text of a statement's status column. */
 function statusOf(standard: Standard, statement: Statement): string {
   const { id, clientTests } = statement;
   const titles = casesOf(standard, id).map(({ title }) => title);

@@ -4,12 +4,12 @@ import { clientPackets, type Mutant, type Mutation, serverPackets } from './muta
 
 const { connect, connack, puback, pubrec, pubcomp, publish, suback, unsuback } = PacketType;
 
-/** What the broker gets to see of CONNECT. */
+/** Rewrites CONNECT before the broker sees it. */
 function seenConnect(change: (packet: ConnectPacket) => Partial<ConnectPacket>): () => Mutation {
   return clientPackets([connect], packet => ({ ...packet, ...change(packet) }));
 }
 
-/** What the broker gets to see of a will. */
+/** Rewrites the will before the broker sees it. */
 function seenWill(change: (will: Will) => Partial<Will>): () => Mutation {
   return seenConnect(({ will }) =>
     will === undefined ? {} : { will: { ...will, ...change(will) } },

@@ -45,7 +45,7 @@ function resent(change: (packet: Packet) => ReturnType<NonNullable<Mutation['ser
   };
 }
 
-/** Takes a PUBLISH with an identifier that it has seen for a repeat, and passes it on to nobody. */
+/** Treats any PUBLISH with a previously seen identifier as a duplicate and drops it. */
 function remembersIdentifiers(qos: 1 | 2): () => Mutation {
   return () => {
     const seen = new Set<number>();

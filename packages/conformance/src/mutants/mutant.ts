@@ -11,14 +11,14 @@ import type { Target } from '../target/target.ts';
 import { ForwardingStream } from '../wire/forwarding-stream.ts';
 import { PacketTap, type TappedPacket } from '../wire/packet-tap.ts';
 
-/** What becomes of a packet: undefined leaves it as it is, null makes it vanish. */
+/** The replacement for a packet: undefined keeps the packet, and null drops it. */
 export type Change = undefined | null | Packet | Uint8Array | readonly (Packet | Uint8Array)[];
 
 /** What a mutant does to one connection; may keep state for it. */
 export interface Mutation {
-  /** Changes what the client gets to see. */
+  /** Rewrites packets from the server to the client. */
   server?(tapped: TappedPacket): Change;
-  /** Changes what the broker gets to see. */
+  /** Rewrites packets from the client to the server. */
   client?(tapped: TappedPacket): Change;
   /** The client does not see the broker's close. */
   readonly staysOpen?: boolean;

@@ -10,12 +10,12 @@ import { clientPackets, type Mutant, type Mutation, serverPackets } from './muta
 
 const { connect, publish, puback, pubrec, suback, subscribe } = PacketType;
 
-/** What the broker gets to see of PUBLISH. */
+/** Rewrites PUBLISH before the broker sees it. */
 function seenPublish(change: (packet: PublishPacket) => Partial<PublishPacket>): () => Mutation {
   return clientPackets([publish], packet => ({ ...packet, ...change(packet) }));
 }
 
-/** What the broker gets to see of the filters of SUBSCRIBE. */
+/** Rewrites the filters of SUBSCRIBE before the broker sees them. */
 function seenFilters(
   change: (request: SubscriptionRequest) => Partial<SubscriptionRequest>,
 ): () => Mutation {
@@ -25,12 +25,12 @@ function seenFilters(
   }));
 }
 
-/** What the client gets to see of PUBLISH. */
+/** Rewrites PUBLISH before the client sees it. */
 function sentPublish(change: (packet: PublishPacket) => Partial<PublishPacket>): () => Mutation {
   return serverPackets([publish], packet => ({ ...packet, ...change(packet) }));
 }
 
-/** The bytes of `wanted` in the place of those of `found`, which have the same length. */
+/** Replaces `found` with `wanted`, which must have the same length. */
 function replaced(sent: Uint8Array, found: Uint8Array, wanted: Uint8Array): Uint8Array {
   const changed = sent.slice();
   const at = sent.findIndex((_, start) => found.every((byte, i) => sent[start + i] === byte));

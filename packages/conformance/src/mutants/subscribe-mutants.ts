@@ -11,7 +11,7 @@ import { clientPackets, type Mutant, type Mutation, serverPackets } from './muta
 
 const { publish, pubrec, suback, subscribe, unsuback, unsubscribe } = PacketType;
 
-/** What the broker gets to see of each request in SUBSCRIBE. */
+/** Rewrites each request in SUBSCRIBE before the broker sees it. */
 function seenRequest(
   change: (request: SubscriptionRequest) => Partial<SubscriptionRequest>,
 ): () => Mutation {
@@ -21,7 +21,7 @@ function seenRequest(
   }));
 }
 
-/** The broker sees another SUBSCRIBE, and the client what it has asked for. */
+/** Rewrites SUBSCRIBE for the broker and hides the change from the client. */
 function secretly(change: (packet: SubscribePacket) => SubscriptionRequest[]): Mutation {
   const asked = new Map<number, readonly SubscriptionRequest[]>();
   return {

@@ -4,7 +4,7 @@ import { clientPackets, type Mutant, type Mutation, serverPackets } from './muta
 
 const { puback, publish, pubrec, suback, subscribe, unsubscribe } = PacketType;
 
-/** What the broker gets to see of the filters in SUBSCRIBE and UNSUBSCRIBE. */
+/** Rewrites the filters of SUBSCRIBE and UNSUBSCRIBE before the broker sees them. */
 function seenFilters(change: (filter: string) => string): () => Mutation {
   return () => ({
     client({ packet }) {
@@ -19,7 +19,7 @@ function seenFilters(change: (filter: string) => string): () => Mutation {
   });
 }
 
-/** What the broker gets to see of the topic in PUBLISH. */
+/** Rewrites the topic of PUBLISH before the broker sees it. */
 function seenTopic(change: (topic: string) => string): () => Mutation {
   return clientPackets([publish], packet => ({ ...packet, topic: change(packet.topic) }));
 }

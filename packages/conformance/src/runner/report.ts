@@ -7,7 +7,7 @@ import { type ChapterSummary, summaryOf, type Verdict, verdictsOf } from './summ
 
 const columns: readonly Verdict[] = ['passed', 'failed', 'known', 'not applicable', 'without case'];
 
-/** A line about a case that is over. */
+/** Formats a finished case as one line. */
 export function resultLine({ title, version, ids, outcome, reason }: CaseResult): string {
   const colours = { passed: 'green', failed: 'red', known: 'yellow', 'not applicable': 'gray' };
   const colour = colours[outcome] as 'green';
@@ -15,7 +15,7 @@ export function resultLine({ title, version, ids, outcome, reason }: CaseResult)
   return `${styleText(colour, outcome)}  [v${version}] ${title}  ${ids.join(' ')}${why}`;
 }
 
-/** What was expected, what came, and what went over the wire before. */
+/** Formats a failure: the expected and actual results, and the transcript. */
 export function failureText(result: CaseResult): string {
   const { title, version, ids, reason, transcript } = result;
   return [

@@ -21,7 +21,7 @@ export interface CaseResult {
   readonly outcome: Outcome;
   /** What was expected and what came, or why the case does not apply; '' when it passed. */
   readonly reason: string;
-  /** What went over the wire, when it failed. */
+  /** The packets exchanged, if the case failed. */
   readonly transcript: string;
 }
 
@@ -60,7 +60,7 @@ function obstacleOf(one: ConformanceCase, environment: CaseEnvironment): string 
   return missing.length === 0 ? '' : `the server lacks: ${missing.join(', ')}`;
 }
 
-/** On virtual time nothing takes for ever: a wait ends when nothing is left to happen. */
+/** Virtual time needs no deadline: a wait ends when no events remain. */
 async function withDeadline(target: Target, work: Promise<void>): Promise<void> {
   if (target.advance !== undefined) return await work;
   const { promise, reject } = Promise.withResolvers<never>();

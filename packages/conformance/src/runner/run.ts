@@ -11,7 +11,7 @@ import { type CaseResult, runCase } from './run-case.ts';
 export interface RunOptions {
   readonly cases: readonly ConformanceCase[];
   readonly sut: Sut;
-  /** Called for each case: a server of its own, or one for all. */
+  /** Called for each case. May return a new server or a shared one. */
   readonly openTarget: () => Target;
   /** Generates names that no earlier run has used. */
   readonly random: Random;
@@ -74,7 +74,7 @@ function startsWithId(id: string, prefix: string): boolean {
   return prefix === '' || !/\d/.test(prefix.at(-1)!) || !/^\d/.test(id.slice(prefix.length));
 }
 
-/** Asks a server that speaks 5.0 what it can. */
+/** Discovers the capabilities of a 5.0 server. */
 async function probe(options: RunOptions, uniqueName: string): Promise<Capabilities> {
   const { sut } = options;
   const stated = { 'enhanced-authentication': sut.auth !== undefined, ...sut.capabilities };

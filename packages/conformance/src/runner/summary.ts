@@ -1,4 +1,4 @@
-/** What the results say of each statement, and how many statements of each chapter are kept. */
+/** Derives each statement's verdict from the results, and counts verdicts by chapter. */
 import {
   chapterOf,
   concernsServers,

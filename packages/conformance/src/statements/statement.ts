@@ -1,12 +1,12 @@
-/** What a normative statement is: a fact of the specification, with where it can be tested. */
+/** A normative statement of the specification, and how it can be tested. */
 
 /** The two standards whose statements are numbered; 3.1 is tested by those of 3.1.1. */
 export type Standard = 'v5' | 'v3';
 
-/** The standards' names, for people. */
+/** Display names of the standards. */
 export const standardNames: Readonly<Record<Standard, string>> = { v5: '5.0', v3: '3.1.1' };
 
-/** Who has to obey. */
+/** The side that a statement applies to. */
 export type Side = 'server' | 'client' | 'both';
 
 interface Described {
@@ -14,7 +14,7 @@ interface Described {
   readonly id: string;
   readonly level: 'MUST' | 'MUST NOT';
   readonly side: Side;
-  /** What it says, in our words. */
+  /** A paraphrase of the statement. */
   readonly gist: string;
   /** Titles of tests in the client package. Required for each statement that binds clients. */
   readonly clientTests?: readonly string[];
@@ -26,7 +26,7 @@ interface Testable extends Described {
 }
 
 interface Untestable extends Described {
-  /** No exchange of packets shows it. */
+  /** The statement cannot be tested by exchanging packets. */
   readonly testable: 'untestable';
   readonly because: string;
 }

@@ -4,7 +4,7 @@
  */
 import type { ConnackPacket, QoS } from '@godwit/protocol';
 
-/** Every capability, and whether a server has it as long as nothing says otherwise. */
+/** Every capability with its default. */
 export const capabilityDefaults = {
   /** Takes messages with QoS 1. */
   'qos-1': true,

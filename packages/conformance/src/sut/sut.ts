@@ -1,4 +1,4 @@
-/** What has to be known about a system under test beforehand, and the TOML file that says it. */
+/** The description of a system under test, and the parser for its TOML file. */
 import type { ProtocolVersion } from '@godwit/protocol';
 import { parse, TomlError } from 'smol-toml';
 import { z } from 'zod';
@@ -19,7 +19,7 @@ export interface Sut {
   readonly auth?: ScramCredentials;
   /** Capabilities that CONNACK omits or reports wrongly. */
   readonly capabilities: Readonly<Partial<Record<Capability, boolean>>>;
-  /** Statements that it is known not to keep: id and reason, by standard. */
+  /** Known violations, by standard: statement id and reason. */
   readonly deviations: Readonly<Record<Standard, Readonly<Record<string, string>>>>;
 }
 

@@ -1,4 +1,4 @@
-/** A WebSocket to a server, frame by frame: for what a byte stream hides. */
+/** Frame-level access to a WebSocket, for cases that a byte stream cannot express. */
 import { WebSocket } from 'ws';
 import type { TargetTls } from './target-tls.ts';
 
@@ -36,12 +36,12 @@ export class RawWebSocket {
     });
   }
 
-  /** Sends one frame: of text when it is one, otherwise binary. */
+  /** Sends a text frame for a string, otherwise a binary frame. */
   send(data: string | Uint8Array): void {
     this.#webSocket.send(data);
   }
 
-  /** All that came since the last call; waits for something. Null when the server has closed. */
+  /** Waits for data and returns all bytes since the last call; null if the server has closed. */
   async next(): Promise<Uint8Array | null> {
     while (this.#received.length === 0 && !this.#isClosed) {
       await new Promise<void>(resolve => {

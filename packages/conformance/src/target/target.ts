@@ -1,4 +1,4 @@
-/** What the cases are run against: something that can be connected to, and its time. */
+/** The target of the cases: a way to connect, and a clock. */
 import type { Clock } from '@godwit/runtime';
 import type { ByteStream } from '@godwit/transport';
 import type { RawWebSocket } from './raw-web-socket.ts';

@@ -1,9 +1,9 @@
-/** A stream that tells of every packet that goes over it, and of its end. */
+/** A stream that reports every packet and its own end to a listener. */
 import type { ByteStream, StreamHandlers } from '@godwit/transport';
 import { ForwardingStream } from './forwarding-stream.ts';
 import { PacketTap, type TappedConnection, type TappedPacket } from './packet-tap.ts';
 
-/** Who listens; `sent` and `received` are seen from the stream's owner. */
+/** Receives a stream's events. `sent` and `received` are from the stream owner's viewpoint. */
 export interface StreamListener {
   sent(tapped: TappedPacket): void;
   received(tapped: TappedPacket): void;

@@ -1,4 +1,4 @@
-/** Begins the dashboard: asks who is there, and shows the sign-in page or the pages. */
+/** The dashboard's entry point. Fetches the current user, then shows the sign-in or the pages. */
 import { render } from 'preact';
 import './design/tokens.css';
 import './design/base.css';

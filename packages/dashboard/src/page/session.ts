@@ -1,10 +1,10 @@
-/** Who is signed in here, and what they may. */
+/** The signed-in user and their permissions. */
 import { computed, type ReadonlySignal, type Signal, signal } from '@preact/signals';
 import type { Me } from './api/answers.ts';
 import { api } from './api/api.ts';
 import { ApiError, onUnauthorized } from './api/request.ts';
 
-/** Undefined until it is known; null when somebody has to sign in. */
+/** The current user; undefined while loading, null if a sign-in is needed. */
 export const me: Signal<Me | null | undefined> = signal(undefined);
 
 /** The error, if the current user could not be fetched. */
@@ -30,7 +30,7 @@ export async function recall(): Promise<void> {
   }
 }
 
-/** @throws ApiError, which says why not */
+/** @throws ApiError with the reason for the refusal */
 export async function signIn(username: string, password: string): Promise<void> {
   await api.signIn(username, password);
   await recall();

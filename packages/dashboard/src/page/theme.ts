@@ -1,4 +1,4 @@
-/** Light or dark: as the system is, unless somebody has chosen; remembered in this browser. */
+/** The light or dark theme. Follows the system unless the user saved a choice in this browser. */
 import { effect, type Signal, signal } from '@preact/signals';
 
 export type Theme = 'system' | 'light' | 'dark';

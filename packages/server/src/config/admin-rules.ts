@@ -74,10 +74,7 @@ function userFaults(user: AdminUserConfig): AdminFault[] {
   return [{ key, message: 'is not a password hash; create one with godwit passwd' }];
 }
 
-/**
- * What a password is checked against.
- * @throws Error when its file cannot be used
- */
+/** Returns an admin user's password hash. @throws Error if its file is unusable */
 export function userHash({ name, passwordHash, file = '' }: AdminUserConfig): string {
   if (passwordHash !== undefined) return passwordHash;
   const text = textOf(file).trim();

@@ -1,4 +1,4 @@
-/** The schema of an authenticator: all keys of all types. Which go together: `security-rules.ts`. */
+/** The keys of all authenticator types. `security-rules.ts` checks their combinations. */
 import { certificateNames, subjectFormats } from '@godwit/auth';
 import { z } from 'zod';
 import { type AuthenticatorConfig, authenticatorTypes, pathLengthMax } from './config.ts';

@@ -16,10 +16,10 @@ import { securityIssues } from './security-rules.ts';
 import { hidden, shownValue } from './shown-config.ts';
 
 const shownLengthMax = 60;
-/** More names than this are not listed. */
+/** Upper bound on the names listed in an error message. */
 const listedMax = 24;
 
-/** @throws ConfigError with everything that is wrong */
+/** @throws ConfigError listing every issue */
 export async function checkConfig(layers: Layers): Promise<Config> {
   const { success, data, error } = configSchema.safeParse(layers.value);
   const faults = error?.issues.flatMap(issue => faultsOf(issue, layers)) ?? [];

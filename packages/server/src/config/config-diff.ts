@@ -1,4 +1,4 @@
-/** What is different between two configurations, key by key, in an order people can read. */
+/** Compares two configurations key by key, in a readable order. */
 
 /** A changed leaf value. A list of strings counts as one value. */
 export interface ConfigChange {

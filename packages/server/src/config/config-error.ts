@@ -1,9 +1,9 @@
-/** Everything that is wrong with a configuration, told at once. */
+/** An error that reports all issues of a configuration together. */
 
 export interface ConfigIssue {
   /** The error's location: `godwit.toml:12`, an environment variable, or an option. */
   readonly place: string;
-  /** What, which value, what was expected. */
+  /** Names the problem, the given value and the expected value. */
   readonly message: string;
 }
 

@@ -1,4 +1,4 @@
-/** Configurations written as TOML: one in use, and one of all keys with what they mean. */
+/** Renders the configuration in use, or an annotated reference, as TOML. */
 
 import { stringify } from 'smol-toml';
 import type { Config } from './config.ts';
@@ -9,12 +9,12 @@ import { shownConfig } from './shown-config.ts';
 
 const columns = 96;
 
-/** A configuration, defaults included, secrets not. */
+/** Renders a configuration with its defaults and without its secrets. */
 export function configToml(config: Config): string {
   return `${stringify(shownConfig(config)).trimEnd()}\n`;
 }
 
-/** Every key in a comment, with its default and what it means: a file to begin with. */
+/** A starter file: every key commented out, with its default and description. */
 export function referenceToml(): string {
   const texts = brokerFieldTexts();
   const tables = Object.entries(rootNode.properties ?? {}).map(([name, node]) => {

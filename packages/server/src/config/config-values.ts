@@ -1,4 +1,4 @@
-/** What people are told of a configuration: each value with its source, and what would change. */
+/** Reports each configuration value with its source, and previews a reload. */
 import type { ConfigReport, ConfigValue } from '@godwit/admin';
 import type { Config } from './config.ts';
 import { type ConfigChange, configDiff, configLeaves } from './config-diff.ts';
@@ -12,7 +12,7 @@ import { shownConfig, shownValue } from './shown-config.ts';
 /** The configuration in use, and the origins of its non-default values. */
 type InUse = Pick<LoadedConfig, 'config' | 'places'>;
 
-/** All that is in use, key by key. */
+/** Lists every configuration value in use. */
 export function configValues({ config, places }: InUse): readonly ConfigValue[] {
   const texts = brokerFieldTexts();
   return Array.from(configLeaves(shownConfig(config)), ([key, value]) => {
@@ -37,7 +37,7 @@ export function shownChanges(before: Config, after: Config): readonly ConfigChan
   }));
 }
 
-/** What reading the configuration again would do. */
+/** Previews a reload without applying it. */
 export async function checkAgain(inUse: Config, { again }: LoadedConfig): Promise<ConfigReport> {
   try {
     const { config } = await again();

@@ -1,7 +1,7 @@
 /**
- * Names of the environment: `GODWIT__LIMITS__QUEUE_MESSAGES_MAX` is `limits.queueMessagesMax`. Two
- * underscores part the steps of a path, because an orchestrator may invent variables that begin
- * with `GODWIT_` for a service of that name.
+ * Maps environment variables to keys: `GODWIT__LIMITS__QUEUE_MESSAGES_MAX` is
+ * `limits.queueMessagesMax`. The separator is two underscores, because an orchestrator may generate
+ * `GODWIT_` variables for a service of that name.
  */
 
 import { nearest } from '@godwit/runtime';
@@ -27,7 +27,7 @@ export function environmentPath(variable: string): Path | undefined {
   return path;
 }
 
-/** The variable that somebody may have meant; lists are suggested by their first item. */
+/** Suggests a correction for a misspelled variable. For a list, suggests its first item. */
 export function nearestVariable(variable: string): string | undefined {
   const name = variable.split('__')[2] ?? 'NAME';
   const known = variablesOf(rootNode, environmentPrefix.slice(0, -2));

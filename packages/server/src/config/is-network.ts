@@ -1,4 +1,4 @@
-/** Whether a text of the configuration is a network, as `10.0.0.0/8`, or an address. */
+/** Checks that a string is an IP address or a network such as `10.0.0.0/8`. */
 import { Networks } from '@godwit/transport/node';
 
 export function isNetwork(text: string): boolean {

@@ -41,7 +41,7 @@ export class Layers {
     for (const [key, line] of tomlLines(text)) this.#places.set(key, `${name}:${line}`);
   }
 
-  /** Sets one value; tables and list items on the way to it are made where there are none. */
+  /** Sets one value, creating missing parent tables and list items. */
   set(path: Path, value: unknown, place: string): void {
     let parent: unknown = this.value;
     for (const [index, step] of path.entries()) {

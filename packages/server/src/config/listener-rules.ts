@@ -7,7 +7,7 @@ import { type ListenerConfig, type ListenerType, listenerTypes } from './config.
 import { isNetwork } from './is-network.ts';
 import { credentialsOf, FileError } from './tls-files.ts';
 
-/** A fault, at a key of the listener; '' is the listener itself. */
+/** An error in one key of a listener. An empty key means the whole listener. */
 export interface ListenerFault {
   readonly key: string;
   /** The rest of a sentence that begins with the key's path. */
@@ -64,8 +64,8 @@ function isTls({ type }: ListenerConfig): boolean {
 }
 
 /**
- * @param listener as the schema let it through
- * @param given the keys that somebody has set
+ * @param listener already validated by the schema
+ * @param given the keys that were set explicitly
  */
 export function listenerFaults(
   listener: ListenerConfig,

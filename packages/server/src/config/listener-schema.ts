@@ -1,4 +1,4 @@
-/** The schema of a listener: all keys of all types. Which go together, `listener-rules.ts` knows. */
+/** The keys of all listener types. `listener-rules.ts` checks their combinations. */
 import { ackLevels } from '@godwit/broker';
 import { z } from 'zod';
 import {

@@ -1,4 +1,4 @@
-/** Which keys of the configuration a running server takes over; the others need a restart. */
+/** The configuration keys that a reload applies. All others need a restart. */
 import { fixedLimits } from '@godwit/broker';
 import type { Config, ListenerConfig } from './config.ts';
 
@@ -12,7 +12,7 @@ const liveTables = new Set([
   'clientLimits',
 ]);
 
-/** What says whether somebody decides about clients. */
+/** The parts of the configuration that enable authentication or authorization. */
 export type Access = Pick<Config, 'acl' | 'authenticators'> & Partial<Pick<Config, 'listeners'>>;
 
 /** Whether a listener overrides who may connect or what they may do. */
@@ -27,8 +27,11 @@ export function hasSecurity({ acl, authenticators, listeners = [] }: Access): bo
 }
 
 /**
- * @param path as `limits.inflightMax`, `listeners.0.port`
- * @param inUse what the server runs on: other rules and authenticators are for those who have some of either
+ * Whether a key can change without a restart.
+ *
+ * @param path such as `limits.inflightMax` or `listeners.0.port`
+ * @param inUse the running configuration; rules and authenticators can change only if it already
+ * has a rule or an authenticator
  */
 export function isLiveKey(path: string, inUse: Access): boolean {
   const [table, key] = path.split('.');

@@ -1,7 +1,7 @@
 /**
- * From what the owner gave to what the server runs on. Later sources override earlier ones:
- * defaults, file, environment, `--set`, flags. Without file, environment and `--set` the schema is
- * not even loaded, because that takes longer than starting the server.
+ * Loads the configuration. Later sources override earlier ones: defaults, file, environment,
+ * `--set`, flags. With only defaults and flags the schema is not loaded, because loading it takes
+ * longer than starting the server.
  */
 import { readFile } from 'node:fs/promises';
 import { decodeText, whyUnreadable } from '@godwit/runtime/text-file';
@@ -10,7 +10,7 @@ import { ConfigError } from './config-error.ts';
 import type { ConfigSources, LoadedConfig } from './config-sources.ts';
 import { applyStartClosed } from './start-closed.ts';
 
-/** @throws ConfigError with everything that is wrong */
+/** @throws ConfigError listing every issue */
 export async function loadConfig(sources: ConfigSources): Promise<Config> {
   return (await readConfig(sources)).config;
 }

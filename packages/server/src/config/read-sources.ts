@@ -1,4 +1,4 @@
-/** Lays the sources of a configuration over each other, in their order, and checks the result. */
+/** Merges the configuration sources in order and validates the result. */
 import { checkConfig, unknownKey } from './check.ts';
 import { environmentPrefix } from './config.ts';
 import type { ConfigSources, LoadedConfig } from './config-sources.ts';
@@ -8,8 +8,8 @@ import { nodeAt, type Path, valueOfText } from './schema-node.ts';
 import { shownValue } from './shown-config.ts';
 
 /**
- * @param text what is in `sources.file`
- * @throws ConfigError with everything that is wrong
+ * @param text the contents of `sources.file`
+ * @throws ConfigError listing every issue
  */
 export async function readSources(
   sources: Required<Omit<ConfigSources, 'file' | 'dataDir'>> & {

@@ -1,7 +1,7 @@
 /**
- * Writes the reference of the configuration from what the server itself goes by: keys, types,
- * defaults and bounds from the schema, the texts of features and limits from the comments in the
- * broker that state them. Run as a program it replaces `docs/reference/configuration.md`.
+ * Generates the configuration reference. Keys, types, defaults and ranges come from the schema;
+ * descriptions of features and limits come from the broker's comments. When run as a program, it
+ * overwrites `docs/reference/configuration.md`.
  */
 import { writeFileSync } from 'node:fs';
 import { brokerFieldTexts } from './field-texts.ts';
@@ -54,7 +54,7 @@ Limits have the names that a program which embeds the broker gives them; their l
 unit. A program also finds the counter that a text names in the broker's \`metrics\`.
 `;
 
-/** The whole page. */
+/** Renders the reference page as Markdown. */
 export function configurationReference(): string {
   const texts = brokerFieldTexts();
   const sections = Object.entries(rootNode.properties ?? {}).map(([name, node]) => {
@@ -79,7 +79,7 @@ function row(key: string, node: SchemaNode, limitText: string | undefined): stri
   return `| \`${key}\` | ${value} | ${text}${bounds} |\n`;
 }
 
-/** A value as it is written in the file. */
+/** Formats a value as a TOML literal. */
 function literal(value: unknown): string {
   if (typeof value !== 'number' || value < 10_000) return JSON.stringify(value);
   return value.toLocaleString('en').replaceAll(',', '_');

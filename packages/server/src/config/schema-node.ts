@@ -23,14 +23,14 @@ export interface SchemaNode {
   readonly minItems?: number;
   readonly maxItems?: number;
   readonly maxLength?: number;
-  /** Its value is not to be shown. */
+  /** Whether the value must be hidden in output. */
   readonly secret?: boolean;
 }
 
-/** The whole configuration. */
+/** The schema of the whole configuration. */
 export const rootNode: SchemaNode = z.toJSONSchema(configSchema, { io: 'input' }) as SchemaNode;
 
-/** What the schema says about `path`; undefined where it knows no such key. */
+/** Returns the schema node at `path`; undefined for an unknown key. */
 export function nodeAt(path: Path): SchemaNode | undefined {
   let node: SchemaNode | undefined = rootNode;
   for (const step of path) {

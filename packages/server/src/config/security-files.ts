@@ -19,7 +19,7 @@ import { Layers } from './layers.ts';
 const rulesMax = 100_000;
 const membersMax = 1_000_000;
 
-/** @throws ConfigError with each line that is wrong, Error where the file cannot be read */
+/** @throws ConfigError listing the invalid lines; Error if the file is unreadable */
 export function readUsers(file: string): void {
   explained(() => parseUsers(file, textOf(file)));
 }
@@ -51,10 +51,7 @@ export function authoritiesOf(file: string): string {
   }
 }
 
-/**
- * The text of a file without the end of its last line: a password, a token.
- * @throws as {@link textOf}
- */
+/** Reads a password or token, without trailing newlines. @throws as {@link textOf} */
 export function secretOf(file: string): string {
   return textOf(file).replace(/[\r\n]+$/, '');
 }

@@ -66,7 +66,7 @@ const oneOf: Readonly<Record<AuthenticatorType, readonly (readonly Key[])[]>> = 
   ldap: [['url'], ['userDn', 'searchBase']],
 };
 
-/** Keys that mean nothing without another one. */
+/** Pairs of a key and the key that it requires. */
 const goesWith: readonly (readonly [Key, Key])[] = [
   ['searchFilter', 'searchBase'],
   ['bindDn', 'searchBase'],
@@ -79,7 +79,7 @@ const protocols = {
   url: { http: ['http:', 'https:'], ldap: ['ldap:', 'ldaps:'] },
 } as const;
 
-/** @param config as the schema let it through */
+/** @param config already validated by the schema */
 export function securityIssues(config: Config, layers: Layers): ConfigIssue[] {
   const issues = config.authenticators.flatMap((one, at) =>
     authenticatorIssues(one, ['authenticators', `${at}`], layers),
@@ -225,7 +225,7 @@ function quoted(types: readonly string[]): string {
   return types.map(one => `"${one}"`).join(' or ');
 }
 
-/** What `read` finds wrong with a file that is named at `path`, or in it. */
+/** Calls `read` and reports its errors as issues of the file configured at `path`. */
 function fileIssues(path: readonly string[], layers: Layers, read: () => unknown): ConfigIssue[] {
   try {
     read();

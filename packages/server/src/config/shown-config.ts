@@ -1,8 +1,8 @@
-/** A configuration as others may see it: without what is secret. */
+/** Redacts the secrets in a configuration. */
 import type { Config } from './config.ts';
 import { nodeAt, rootNode, type SchemaNode } from './schema-node.ts';
 
-/** Stands for a secret. */
+/** The placeholder for a secret. */
 export const hidden = '(hidden)';
 
 /** The query of an HTTP URL, where services take keys, or of any URL if it names a secret. */
@@ -12,12 +12,12 @@ const password = /^(\s*[a-z][a-z\d+]*:\/\/[^:/]*):.*@/is;
 /** NATS URLs carry a token in place of user and password. */
 const token = /^(\s*(?:natss?|tls):\/\/)[^:@]+@/i;
 
-/** A copy of `config` with a placeholder for each value that the schema calls secret, and each query. */
+/** Copies `config`, redacting URL queries and the values that the schema marks as secret. */
 export function shownConfig(config: Config): Config {
   return withoutSecrets(config, rootNode) as Config;
 }
 
-/** One value of a configuration, as others may see it. @param key as `admin.tokens.0.sha256` */
+/** Redacts one configuration value. @param key such as `admin.tokens.0.sha256` */
 export function shownValue(value: unknown, key: string): unknown {
   return value === undefined ? undefined : withoutSecrets(value, nodeAt(key.split('.')));
 }

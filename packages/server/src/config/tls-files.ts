@@ -1,4 +1,4 @@
-/** Reads the files of a listener that speaks TLS, at its start and whenever they are read again. */
+/** Reads a TLS listener's files, at startup and on reload. */
 import { X509Certificate } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -26,9 +26,9 @@ export class FileError extends Error {
 }
 
 /**
- * @param listener that has `cert` and `key`
- * @throws FileError for the first file that cannot be read, is not what it should be, or does not
- *   fit, and for ciphers and curves that OpenSSL does not know
+ * @param listener must have `cert` and `key`
+ * @throws FileError for the first unreadable, invalid or mismatched file, and for ciphers and
+ * curves that OpenSSL does not know
  */
 export function credentialsOf(listener: ListenerConfig): TlsCredentials {
   const { cert = '', key = '', ocspResponse, moreCertificates = [], ca, caFolder, crl } = listener;

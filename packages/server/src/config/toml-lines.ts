@@ -16,7 +16,7 @@ export function tomlLines(text: string): ReadonlyMap<string, number> {
 class Scanner {
   readonly #text: string;
   readonly #lines: Map<string, number>;
-  /** Items that each array of tables has so far. */
+  /** The number of items seen so far in each array of tables. */
   readonly #counts: Map<string, number>;
   #at: number;
   #line: number;
@@ -71,7 +71,7 @@ class Scanner {
     this.#value([...parent, ...names]);
   }
 
-  /** Reads a dotted key up to, and without, `end`. */
+  /** Reads a dotted key, stopping before `end`. */
   #key(end: string): string[] {
     const names: string[] = [];
     for (;;) {
@@ -111,7 +111,7 @@ class Scanner {
     this.#at += 1;
   }
 
-  /** The text of a string, of whichever kind. */
+  /** Reads a TOML string in any quoting style. */
   #string(): string {
     const quote = this.#text[this.#at];
     const isLong = this.#text.startsWith(quote.repeat(3), this.#at);
@@ -134,7 +134,7 @@ class Scanner {
     return found;
   }
 
-  /** Notes the line of a key, and of the tables that its dots make; the first mention counts. */
+  /** Records the line of a dotted key and its implied tables. The first occurrence wins. */
   #mark(parent: readonly string[], names: readonly string[]): void {
     for (let length = 1; length <= names.length; length++) {
       const key = pathKey([...parent, ...names.slice(0, length)]);
@@ -143,7 +143,7 @@ class Scanner {
   }
 }
 
-/** A quoted key without its escapes, as far as JSON has the same ones. */
+/** Unescapes a quoted key. Handles only the escapes that TOML shares with JSON. */
 function unescaped(raw: string): string {
   try {
     return JSON.parse(raw) as string;

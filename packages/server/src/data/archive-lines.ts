@@ -1,7 +1,7 @@
 /**
- * The archive of a broker's data as text: one JSON object a line, the first one naming the format.
- * Bytes are base64; what is not there is left out. Reads strictly: a line is what this program
- * could have written, or an error that says why not.
+ * The export format: one JSON object per line, starting with a header that names the format. Bytes
+ * are base64, and absent fields are omitted. Parsing is strict: any line that this program could
+ * not have written is an error.
  */
 import type { ArchivedChunk, ArchiveRecord } from '@godwit/broker';
 import { z } from 'zod';
@@ -10,7 +10,7 @@ type LineRecord = ArchiveRecord | ArchivedChunk;
 
 const formatVersion = 1;
 
-/** The first line. */
+/** The first line of an archive. */
 const header = { archive: 'godwit', version: formatVersion };
 
 const bytes = z.string().transform((encoded, context) => {
@@ -105,7 +105,7 @@ const recordSchema: z.ZodType<LineRecord> = z.discriminatedUnion('kind', [
   }),
 ]);
 
-/** What is wrong with a line; counted from 1. */
+/** An invalid archive line. Line numbers start at 1. */
 export class ArchiveError extends Error {
   override readonly name: string = 'ArchiveError';
 
@@ -114,7 +114,7 @@ export class ArchiveError extends Error {
   }
 }
 
-/** The lines of an archive, each with its end. */
+/** Yields the lines of an archive, including their newlines. */
 export async function* archiveLines(
   ...parts: AsyncIterable<LineRecord>[]
 ): AsyncGenerator<string, void, undefined> {

@@ -28,7 +28,7 @@ const lockFile = /^lock(\.holder|-journal)?$/;
 /** The staging folder. It is inside the data directory, which may be its own file system. */
 const stagingName = 'import.new';
 
-/** The files in `path`. Rejects when there are none of a server. */
+/** Opens the data directory at `path`. Rejects if it holds no server data. */
 export async function openDisk(path: string): Promise<NodeDisk> {
   if (!(await namesIn(path)).some(name => dataFile.test(name))) {
     throw new Error(`${path} is not a Godwit data directory`);
@@ -36,7 +36,7 @@ export async function openDisk(path: string): Promise<NodeDisk> {
   return NodeDisk.open(path);
 }
 
-/** Has `use` work with an engine on `path`. Rejects with `EngineError`: `locked` if a server runs. */
+/** Calls `use` with an engine on `path`. Rejects with `EngineError` `locked` if a server runs. */
 export async function withEngine<T>(
   path: string,
   use: (engine: Engine, format: number) => Promise<T>,
@@ -101,7 +101,7 @@ async function moveData(staging: string, disk: NodeDisk): Promise<void> {
   await disk.syncDirectory();
 }
 
-/** Names in a folder, locks left out; none when it is not there. */
+/** Lists a folder without its lock files. A missing folder counts as empty. */
 async function namesIn(path: string): Promise<string[]> {
   try {
     return (await readdir(path)).filter(name => !lockFile.test(name));

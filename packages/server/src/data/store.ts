@@ -1,4 +1,4 @@
-/** What can be done with the data of a server that is stopped: count, check, compact, copy. */
+/** Inspects, verifies, compacts, exports and imports the data of a stopped server. */
 import { type ArchivedTarget, ArchiveWriter, readArchive, readStreamArchive } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
 import {
@@ -23,13 +23,13 @@ export interface QueueReport {
   payloadBytes: number;
 }
 
-/** What a directory holds. */
+/** A summary of a data directory. */
 export interface StoreReport {
   readonly format: number;
   readonly counts: {
     session: number;
     subscription: number;
-    /** However many sessions are to get it, a message counts once. */
+    /** Each message counts once, even if it is queued for several sessions. */
     message: number;
     retained: number;
     will: number;
@@ -55,9 +55,10 @@ export class DamageError extends Error {
 }
 
 /**
- * Counts what is in `path`.
- * @param queuesMax of the sessions with the longest queues
- * @throws DamageError when not all of it can be read
+ * Summarizes the data in `path`.
+ *
+ * @param queuesMax how many of the longest queues to report
+ * @throws DamageError if any data is unreadable
  */
 export async function inspectStore(path: string, queuesMax: number): Promise<StoreReport> {
   const { accepts, state, problems } = await inspectData(await openDisk(path));
@@ -103,18 +104,18 @@ function countIn(
   queue.payloadBytes += payloadBytes;
 }
 
-/** Reads all files in `path`. @throws DamageError when something is not as it was written */
+/** Reads all files in `path`. @throws DamageError if any data is corrupt */
 export async function verifyStore(path: string): Promise<void> {
   const problems = await verifyData(await openDisk(path));
   if (problems.length > 0) throw new DamageError(path, problems);
 }
 
-/** Makes the files in `path` as small as what they hold. */
+/** Rewrites the files in `path` to free unused space. */
 export async function compactStore(path: string): Promise<Compacted> {
   return compactData(await openDisk(path), systemClock, noLimits);
 }
 
-/** Hands the lines of an archive of all that is in `path` to `write`, one by one. */
+/** Exports the data in `path`, calling `write` for each archive line. */
 export async function exportStore(
   path: string,
   write: (line: string) => void | Promise<void>,
@@ -128,10 +129,11 @@ export async function exportStore(
 }
 
 /**
- * Makes the data in `path` from the lines of an archive.
- * @param replace whether `path` may have data, which is removed then
- * @returns records that were taken
- * @throws ArchiveError for the first line that is wrong; then `path` is as it was
+ * Creates a data directory at `path` from archive lines.
+ *
+ * @param replace whether to replace existing data
+ * @returns the number of imported records
+ * @throws ArchiveError for the first invalid line; `path` is then unchanged
  */
 export async function importStore(
   path: string,

@@ -7,13 +7,13 @@ import type { Log, LogFields } from './log.ts';
 
 /** Upper bound on lines per second with the same message. */
 const linesPerSecondMax = 50;
-/** Characters of a text, such as a name that a client gives. */
+/** Upper bound on a logged string, such as a client-supplied name, in characters. */
 const textLengthMax = 256;
 const windowMs = 1_000;
 
 type Level = 'info' | 'warn' | 'error';
 
-/** Lines of one message since the first of them, in the same second. */
+/** Counts the lines with the same message in a one-second window. */
 interface Lines {
   sinceMs: number;
   count: number;
@@ -30,7 +30,7 @@ export class FrequentLog {
     this.#lines = new Map();
   }
 
-  /** @param message one of a few; what differs goes into `fields` */
+  /** @param message a fixed string; variable parts belong in `fields` */
   write(level: Level, message: string, fields: LogFields): void {
     if (!this.#log.has(level)) return;
     const nowMs = this.#clock.monotonicMs();

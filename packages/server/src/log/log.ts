@@ -1,6 +1,5 @@
 /**
- * The server's log. It starts at once and costs nothing before `open`: what is logged meanwhile is
- * kept, and written when the logger, which takes a while to load, is there.
+ * The server's log. The logger is slow to load, so records are buffered until `open` has loaded it.
  */
 import type { Logger } from 'pino';
 import type { LogConfig } from '../config/config.ts';
@@ -20,7 +19,7 @@ interface LogRecord {
   readonly fields: LogFields;
 }
 
-/** Records kept before `open` has ended; more are dropped. */
+/** Upper bound on records buffered until `open` completes. Further records are dropped. */
 const pendingMax = 1_000;
 
 const ranks: Readonly<Record<LogConfig['level'], number>> = {
@@ -46,12 +45,12 @@ export class Log {
     this.#logger = undefined;
   }
 
-  /** Whether records of this level are written; saves making those that are not. */
+  /** Whether a level is enabled. Lets callers skip building records. */
   has(level: Level): boolean {
     return ranks[level] >= ranks[this.#level];
   }
 
-  /** Loads the logger and writes what was kept. */
+  /** Loads the logger and flushes the buffered records. */
   async open(): Promise<void> {
     const level = this.#level;
     if (level === 'silent' || this.#logger !== undefined) return;
@@ -63,7 +62,7 @@ export class Log {
     for (const record of pending) this.#write(record);
   }
 
-  /** Writes from now on what is of this level or above; opens the log where it was silent. */
+  /** Sets the minimum level, and opens the log if it was silent. */
   async setLevel(level: LogConfig['level']): Promise<void> {
     this.#level = level;
     if (this.#logger === undefined) await this.open();

@@ -1,4 +1,4 @@
-/** Turns a line of the JSON log into one for people: time, level, message, fields. */
+/** Formats a JSON log line as readable text: time, level, message, fields. */
 
 const levelNames: Readonly<Record<number, string>> = {
   20: 'DEBUG',

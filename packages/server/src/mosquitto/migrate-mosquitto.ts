@@ -12,10 +12,10 @@ import {
 } from './mosquitto-records.ts';
 
 export interface MigrateOptions {
-  /** File that Mosquitto has saved; it is held in memory as a whole, at most 2 GiB. */
+  /** Path of `mosquitto.db`. The whole file is read into memory, up to 2 GiB. */
   readonly db: string;
   readonly dataDir: string;
-  /** Whether `dataDir` may have data, which is removed then. */
+  /** Whether to replace existing data in `dataDir`. */
   readonly replace: boolean;
 }
 
@@ -25,19 +25,20 @@ export interface MigrationReport {
   readonly counts: {
     session: number;
     subscription: number;
-    /** However many sessions are to get it, a message counts once. */
+    /** Each message counts once, even if it is queued for several sessions. */
     message: number;
     retained: number;
     will: number;
-    /** QoS 2 messages that Mosquitto had from clients and passed on to nobody yet. */
+    /** QoS 2 messages that Mosquitto had received but not yet forwarded. */
     unpublished: number;
   };
   readonly left: readonly LeftBehind[];
 }
 
 /**
- * Takes over sessions, subscriptions, messages waiting and in flight, and retained messages.
- * @throws Error that says where the file is wrong; then `dataDir` is as it was
+ * Migrates sessions, subscriptions, and queued, in-flight and retained messages.
+ *
+ * @throws Error with the position of invalid data; `dataDir` is then unchanged
  */
 export async function migrateMosquitto(options: MigrateOptions): Promise<MigrationReport> {
   const { db: file, dataDir, replace } = options;
@@ -84,7 +85,7 @@ async function write(
   });
 }
 
-/** Has a broker pass on messages to the sessions that are there, as Mosquitto would have done. */
+/** Publishes messages to the migrated sessions, as Mosquitto would have done. */
 async function publishAll(
   staging: string,
   messages: readonly ArchivedContentWithRetain[],

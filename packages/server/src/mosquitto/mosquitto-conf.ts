@@ -24,7 +24,7 @@ export interface MappedConf {
   readonly secrets?: readonly SecretFile[];
 }
 
-/** Files that are read here as they are. */
+/** Mosquitto files that Godwit reads without conversion. */
 export interface SecurityFiles {
   readonly passwordFile?: string | undefined;
   readonly aclFile?: string | undefined;

@@ -45,7 +45,7 @@ export interface MosquittoMessage {
 
 export interface MosquittoClient {
   readonly clientId: string;
-  /** Seconds since 1970; 0: never, or it was connected. */
+  /** Unix time in seconds; 0 if the session never expires or its client was connected. */
   readonly expiresAt: number;
   readonly expirySeconds: number;
 }
@@ -80,7 +80,7 @@ export interface MosquittoDb {
   readonly subscriptions: MosquittoSubscription[];
 }
 
-/** The file is not what Mosquitto writes. */
+/** The file is not a valid Mosquitto database. */
 export class MosquittoDbError extends Error {
   override readonly name: string = 'MosquittoDbError';
 
@@ -333,7 +333,7 @@ class Fields {
     this.#take(length);
   }
 
-  /** The next bytes, as fields of their own. */
+  /** Returns a separate reader for the next `length` bytes. */
   part(length: number): Fields {
     const { offset } = this;
     return new Fields(this.bytes(length), offset);

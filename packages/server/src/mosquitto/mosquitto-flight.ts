@@ -16,12 +16,12 @@ const flightMax = 4096;
 
 interface Sent {
   readonly packetId: number;
-  /** Null when the client has it, and waits for PUBREL. */
+  /** Null if the client has received the message and awaits PUBREL. */
   readonly queued: MosquittoQueued | null;
 }
 
 export class Flight {
-  /** In the order of their numbers, once these are given. */
+  /** Sorted by delivery number once the numbers are assigned. */
   deliveries: readonly Delivery[];
   /** The ids of {@link deliveries} grow with their numbers. */
   isInOrder: boolean;
@@ -35,7 +35,7 @@ export class Flight {
     this.#waiting = [];
   }
 
-  /** Whether one more can be in flight with this packet identifier. Anything may wait. */
+  /** Whether a message with this packet identifier can be added. Unsent messages always can. */
   admits(packetId: number, isSent: boolean): boolean {
     if (!isSent) return true;
     return packetId !== 0 && this.#sent.size < flightMax && !this.#sent.has(packetId);
@@ -53,7 +53,7 @@ export class Flight {
     this.#waiting.push(queued);
   }
 
-  /** Gives everything its number. */
+  /** Assigns the delivery numbers. */
   number(): { readonly sentUpTo: number; readonly received: readonly number[] } {
     let sent = numbered([...this.#sent.values()]);
     const [first] = sent;
@@ -74,7 +74,7 @@ export class Flight {
   }
 }
 
-/** Growing numbers that stand for the packet identifiers. */
+/** Maps packet identifiers to increasing delivery numbers. */
 function numbered(sent: readonly Sent[]): { number: number; queued: MosquittoQueued | null }[] {
   let last = 0;
   return sent.map(({ packetId, queued }) => {

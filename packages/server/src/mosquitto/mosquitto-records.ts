@@ -17,12 +17,12 @@ export interface LeftBehind {
   readonly what: string;
 }
 
-/** What becomes of a `mosquitto.db`. */
+/** The result of converting a `mosquitto.db`. */
 export interface MosquittoRecords {
   readonly records: Iterable<ArchiveRecord>;
   /**
-   * QoS 2 messages that clients were told Mosquitto has, and that nobody got yet, since that was to
-   * wait for PUBREL. They are to be published; their packet identifiers are in the sessions.
+   * QoS 2 messages that Mosquitto acknowledged but held back until PUBREL. The caller must publish
+   * them; the sessions already hold their packet identifiers.
    */
   readonly unpublished: readonly ArchivedContentWithRetain[];
   readonly left: readonly LeftBehind[];
@@ -30,7 +30,7 @@ export interface MosquittoRecords {
 
 export type ArchivedContentWithRetain = ArchivedContent & { readonly retain: boolean };
 
-/** The session of a client, as it is put together. */
+/** A client's session under construction. */
 interface Client {
   readonly session: Omit<ArchivedSession, 'sentUpTo' | 'received'>;
   readonly inbound: number[];
@@ -160,7 +160,7 @@ class Mapping {
     this.#unpublished.push({ ...this.#content(message), retain: message.retain });
   }
 
-  /** Each message once for all clients that get theirs in the order of the file's ids. */
+  /** Yields each message once for all clients whose queues follow the file's id order. */
   *#messages(): Generator<ArchivedMessage> {
     const inOrder = new Map<bigint, ArchivedTarget[]>();
     for (const [clientId, { flight }] of this.#clients) {
@@ -186,7 +186,7 @@ class Mapping {
     return { kind: 'message', ...this.#content(message), retain: message.retain, targets };
   }
 
-  /** The message with an id; null, which is noted, when it cannot be had. */
+  /** Looks up a message. If it is unavailable, records that and returns null. */
   #message(id: bigint, what: string): MosquittoMessage | null {
     const message = this.#db.messages.get(id);
     if (message === undefined) this.#leave('messages that are not in the file', what);

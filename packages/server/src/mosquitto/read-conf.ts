@@ -1,4 +1,4 @@
-/** The lines of a `mosquitto.conf`, with those of the files that it includes where it does so. */
+/** Reads the lines of a `mosquitto.conf`, expanding includes in place. */
 import { readdir, readFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { decodeText, whyUnreadable } from '@godwit/runtime/text-file';
@@ -17,7 +17,7 @@ export function confLines(file: string, text: string): ConfLine[] {
   return text.split(/\r\n?|\n/).map((line, at) => ({ file, line: at + 1, text: line.trim() }));
 }
 
-/** As Mosquitto reads it: included files include no others. Rejects where one cannot be read. */
+/** Includes do not nest, as in Mosquitto. Rejects if a file is unreadable. */
 export async function readMosquittoConf(path: string): Promise<ConfLine[]> {
   const lines: ConfLine[] = [];
   for (const line of confLines(basename(path), await textOf(path))) {

@@ -29,8 +29,9 @@ export interface ConnectionEvents {
   /** CONNACK goes out. @returns the session that is the client's from now on */
   accepted(connection: ConnectionModel, connack: ConnackPacket): SessionModel;
   /**
-   * The broker has answered for a message.
-   * @param isAgain it may have been accepted on an earlier connection
+   * The broker acknowledged a message.
+   *
+   * @param isAgain whether an earlier connection may already have delivered it to the broker
    */
   acknowledged(message: Published, isAgain: boolean): void;
   /** The connection has closed. */
@@ -40,7 +41,7 @@ export interface ConnectionEvents {
 interface Inbound {
   readonly message: Published | null;
   readonly write: RetainedWrite | null;
-  /** A QoS 2 message that may have been taken before: then this copy does nothing. */
+  /** A QoS 2 message that may already have been accepted, in which case this copy has no effect. */
   readonly isAgain: boolean;
   readonly topic: string;
 }
@@ -178,8 +179,9 @@ export class ConnectionModel implements EdgeObserver {
   }
 
   /**
-   * What goes out when another connection has the session was sent before that, and has waited for
-   * the network. @returns whether the session has gone on without it
+   * A packet seen after a session takeover was sent earlier and delayed by the network.
+   *
+   * @returns whether the session has moved on without this connection
    */
   #isLate(packet: Packet, heldMs: number): boolean {
     if (packet.type === PacketType.disconnect) return false;

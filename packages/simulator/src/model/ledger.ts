@@ -1,7 +1,4 @@
-/**
- * What the checks of all connections share: the order of events, the time, all that was published,
- * and the list of what was found wrong.
- */
+/** State shared by all connection checks: event order, time, published messages and violations. */
 import type { PublishPacket, QoS } from '@godwit/protocol';
 import { never, type Published, RetainedBook } from './published.ts';
 
@@ -42,7 +39,7 @@ export class Ledger {
     return this.published.get(nameOf(packet.payload)) ?? null;
   }
 
-  /** The broker is given a message, for the first time or again. */
+  /** Records that the broker received a message or a retransmission. */
   enter(
     packet: { topic: string; payload: Uint8Array; qos: QoS; retain: boolean },
     publisher: string,

@@ -43,7 +43,7 @@ export class Model implements ConnectionEvents {
   readonly #clients: Map<string, ClientModel>;
   #connections: number;
   #isUp: boolean;
-  /** The disk takes nothing for now. */
+  /** Whether the disk currently refuses writes. */
   #isTroubled: boolean;
   #troubleEndedMs: number;
 
@@ -68,7 +68,7 @@ export class Model implements ConnectionEvents {
     return new ConnectionModel(this.#connections, this.ledger, this);
   }
 
-  /** The disk has no room, or has room again. */
+  /** Records that the disk became full or has space again. */
   troubled(isTroubled: boolean): void {
     this.#isTroubled = isTroubled;
     if (!isTroubled) this.#troubleEndedMs = this.ledger.wallMs();
@@ -167,7 +167,7 @@ export class Model implements ConnectionEvents {
     }
   }
 
-  /** The broker takes clients again. */
+  /** Records that the broker accepts clients again. */
   ready(): void {
     this.#isUp = true;
     const nowMs = this.ledger.wallMs();
@@ -183,7 +183,7 @@ export class Model implements ConnectionEvents {
     }
   }
 
-  /** Time has passed. */
+  /** Runs the time-based checks. */
   tick(): void {
     if (!this.#isUp || this.#isTroubled || this.#mayDrop) return;
     const nowMs = this.ledger.wallMs();
@@ -331,8 +331,9 @@ export class Model implements ConnectionEvents {
   }
 
   /**
-   * The client's session has to get the message, if it is sure that it is to have it.
-   * @param isAgain it may have been for an earlier connection of the client
+   * Records that the message must reach the session, if the session is certainly entitled to it.
+   *
+   * @param isAgain whether it may have been routed during an earlier connection of the client
    */
   #owe(client: ClientModel, message: Published, isAgain: boolean): void {
     const { session, connection } = client;

@@ -60,8 +60,9 @@ export class OutboundCheck {
   }
 
   /**
-   * PUBACK, PUBREC or PUBCOMP has come.
-   * @param isHeld the broker may not look at it before it has done something else
+   * Records a PUBACK, PUBREC or PUBCOMP from the client.
+   *
+   * @param isHeld whether the broker may delay processing it behind other work
    */
   answered(
     kind: 'puback' | 'pubrec' | 'pubcomp',
@@ -116,7 +117,7 @@ export class OutboundCheck {
     return !isAgain;
   }
 
-  /** Whether the packet is what went out before with the same identifier. */
+  /** Whether the packet retransmits the earlier one with the same identifier. */
   #isAgain(packet: PublishPacket, message: Published | null, before: Flight): boolean {
     const isSame = before.message === message && before.qos === packet.qos;
     const hasCrashed = before.crashes !== this.#ledger.crashes;

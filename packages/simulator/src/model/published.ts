@@ -1,6 +1,6 @@
 /**
- * What clients have published, told apart by the name that each payload begins with, and what each
- * topic's retained message may be because of it.
+ * Tracks published messages, identified by the first word of their payload, and each topic's
+ * possible retained messages.
  */
 import type { QoS } from '@godwit/protocol';
 
@@ -65,7 +65,7 @@ export class RetainedBook {
     return write;
   }
 
-  /** One of the copies that the broker was given is in force, or was. */
+  /** Records that a copy of the message was retained at some point. */
   confirm(message: Published, now: number): void {
     const write = this.#writes.get(message.topic)?.find(one => one.message === message);
     if (write !== undefined) write.sureAt = Math.min(write.sureAt, now);
@@ -80,7 +80,7 @@ export class RetainedBook {
     );
   }
 
-  /** What `topic` may have had at some moment since event `since`; null: nothing. */
+  /** The messages that `topic` may have retained since event `since`; null means none. */
   candidates(topic: string, since: number): (Published | null)[] {
     const writes = this.#writes.get(topic) ?? [];
     const isPast = (write: RetainedWrite): boolean =>

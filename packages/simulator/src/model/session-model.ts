@@ -1,6 +1,6 @@
 /**
- * What the broker owes one session, and what it has sent it already. Knows nothing of connections
- * but their number, and nothing of how the broker keeps all that.
+ * Tracks the messages owed and sent to one session. Knows connections only by number, and is
+ * independent of the broker's data structures.
  */
 import { never, type Published } from './published.ts';
 import { type Entitlement, entitlement, type SubscriptionModel } from './subscription-model.ts';
@@ -9,7 +9,7 @@ import { type Entitlement, entitlement, type SubscriptionModel } from './subscri
 export interface Flight {
   readonly message: Published | null;
   readonly qos: 1 | 2;
-  /** Number of the connection that it went out on last. */
+  /** Number of the connection that last carried the PUBLISH. */
   connection: number;
   /** The client's answer has come; with QoS 2, PUBREC. */
   isReceived: boolean;
@@ -17,7 +17,7 @@ export interface Flight {
   isHeld: boolean;
   /** With QoS 2, PUBREL has gone out. */
   isReleased: boolean;
-  /** It is over: PUBACK or PUBCOMP has come. */
+  /** Whether PUBACK or PUBCOMP has arrived. */
   isOver: boolean;
   /** How often the broker had crashed by then. */
   crashes: number;
@@ -82,8 +82,9 @@ export class SessionModel {
 
   /**
    * Packet identifiers for which PUBREL is owed.
-   * @param crashes how often the broker has crashed
-   * @param mayDrop it gives up what waits where a queue is full
+   *
+   * @param crashes the broker's crash count
+   * @param mayDrop whether full queues may drop messages
    */
   unreleased(crashes: number, mayDrop: boolean): number[] {
     const owed = [...this.flights].filter(([, flight]) => {

@@ -1,4 +1,4 @@
-/** What a session has subscribed to, as far as its client and the broker have said so. */
+/** A session's subscriptions, as inferred from the packets exchanged. */
 import { parseTopicFilter, type QoS, topicMatchesFilter } from '@godwit/protocol';
 import { never, type Published } from './published.ts';
 
@@ -74,7 +74,7 @@ export interface Copy {
 export interface Entitlement {
   /** Copies that may come, not counting those of shared subscriptions. */
   readonly copies: number;
-  /** Shared subscriptions that may bring it. */
+  /** The number of shared subscriptions that may deliver the message. */
   readonly shares: number;
   /** At least one copy must have this QoS. */
   readonly qosMin: number;
@@ -104,7 +104,7 @@ export function entitlement(
   for (const subscription of subscriptions) {
     if (!subscription.matches(topic)) continue;
     const requests = subscription
-      // What another member cannot take may come to this one at any time.
+      // A message that another member cannot take may be reassigned here at any time.
       .during(firstIn, subscription.isShared ? never : doneAt)
       .filter(({ noLocal }) => !noLocal || publisher !== clientId);
     if (requests.length === 0) continue;

@@ -1,4 +1,4 @@
-/** One will from CONNECT to its end: whether it may be seen, and from when on it has to be. */
+/** Tracks one will: when it may be published, and when it must be. */
 import type { Published } from './published.ts';
 import type { SessionModel } from './session-model.ts';
 
@@ -41,7 +41,7 @@ export class WillModel {
   }
 
   /**
-   * The broker has crashed. @param isSettled what happened to it has been on the disk for a while
+   * Records a broker crash. @param isSettled whether the will's state had time to reach the disk
    */
   crash(isSettled: boolean): void {
     if (this.isOver && isSettled) return;

@@ -115,7 +115,7 @@ export const mutants: Readonly<Record<string, Fault>> = {
   },
 };
 
-/** A function that says true each `count`th time. */
+/** Returns a function that returns true on every `count`th call. */
 function every(count: number): () => boolean {
   let calls = 0;
   return () => {

@@ -1,4 +1,4 @@
-/** Parts of the broker's world with something changed, and the rest passed on as it is. */
+/** Wrappers that override part of an engine, disk or stream and delegate the rest. */
 import {
   decodePacket,
   encodePacket,
@@ -86,7 +86,7 @@ export function withDatasync(disk: Disk, datasync: (file: DiskFile) => Promise<v
   };
 }
 
-/** The stream, whose packets towards the client are what `change` makes of each block. */
+/** Wraps a stream so that `change` rewrites each block of packets sent to the client. */
 export function withPackets(
   stream: ByteStream,
   change: (packets: readonly Packet[]) => readonly Packet[],

@@ -1,6 +1,6 @@
 /**
- * A client that keeps the protocol but has bad habits: acknowledges late, in another order or not at
- * all, reads slowly, leaves without a word. Keeps its own side of the session over connections.
+ * A conforming but awkward client: it acknowledges late, out of order or never, reads slowly and
+ * drops connections. It keeps its session state across connections.
  */
 import {
   type AcknowledgementPacket,
@@ -21,11 +21,11 @@ import { PacketLane } from './packet-lane.ts';
 export interface Habits {
   /** Milliseconds that an answer takes at most. */
   ackDelayMsMax: number;
-  /** How often it does not answer PUBLISH on this connection at all. */
+  /** Probability of leaving a PUBLISH unanswered on this connection. */
   neverChance: number;
 }
 
-/** A message of the client's own that is under way. */
+/** An in-flight message published by this client. */
 interface Outgoing {
   readonly packet: PublishPacket;
   isReceived: boolean;
@@ -35,7 +35,7 @@ export interface ClientOptions {
   readonly clientId: string;
   readonly clock: Clock;
   readonly random: SeededRandom;
-  /** Messages that it may have under way; the broker allows as many. */
+  /** Upper bound on in-flight messages, matching the broker's limit. */
   readonly outgoingMax: number;
   readonly trace: (what: string) => void;
 }
@@ -46,7 +46,7 @@ export class Client {
   /** CONNACK has come, and the connection is open. */
   isOpen: boolean;
   version: ProtocolVersion;
-  /** Filters that it has asked for, in no certain state. */
+  /** Filters that the client requested, whether or not they were granted. */
   readonly filters: Set<string>;
   readonly #clock: Clock;
   readonly #random: SeededRandom;

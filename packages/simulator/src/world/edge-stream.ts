@@ -1,6 +1,6 @@
 /**
- * The broker's end of a connection, where the model looks: every packet as the broker gets it and
- * as it lets go of it, whatever the network then does. When the process dies, all stops at once.
+ * The broker's end of a connection. Shows the model each packet as the broker receives or sends it,
+ * regardless of network faults. Stops at once when the process dies.
  */
 import { type Packet, ProtocolError } from '@godwit/protocol';
 import type { ByteStream, StreamHandlers } from '@godwit/transport';
@@ -11,7 +11,7 @@ export class EdgeStream implements ByteStream {
   readonly kind: string = 'memory';
   readonly remoteAddress: string = 'simulated';
   readonly remotePort: number = 0;
-  /** Either side has closed it. */
+  /** Whether either side has closed the stream. */
   isClosed = false;
   readonly #stream: ByteStream;
   readonly #observer: EdgeObserver;
@@ -116,7 +116,7 @@ export class EdgeStream implements ByteStream {
     this.#stream.destroy();
   }
 
-  /** The broker's process is gone: the peer sees a reset, nobody else hears anything. */
+  /** Simulates the broker's death: the peer sees a reset, and no other callback runs. */
   kill(): void {
     this.#isDead = true;
     this.#stream.destroy();

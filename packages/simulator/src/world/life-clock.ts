@@ -29,7 +29,7 @@ export class LifeClock implements Clock {
 
   readonly defer = (call: () => void): void => this.#clock.defer(() => this.#call(call));
 
-  /** The process is gone. */
+  /** Stops the clock's callbacks when the simulated process ends. */
   end(): void {
     this.#isOver = true;
   }

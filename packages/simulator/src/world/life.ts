@@ -1,7 +1,4 @@
-/**
- * One run of the broker over the simulated disk, from the start of its process to its end. Nothing
- * of it goes on once it has ended.
- */
+/** One simulated broker process, from start to exit. None of its work runs after the exit. */
 import { Broker, type BrokerOptions } from '@godwit/broker';
 import type { Clock } from '@godwit/runtime';
 import type { Engine } from '@godwit/storage';
@@ -28,7 +25,7 @@ export interface LifeOptions {
   readonly engineLimits: Partial<LocalLimits>;
   readonly fault: Fault;
   readonly onReady: () => void;
-  /** The medium has failed: the broker has to have stopped. */
+  /** Called when the disk has failed. The broker must have stopped by then. */
   readonly onFailure: () => void;
   /** Called when the broker fails to start. */
   readonly onRefused: (error: unknown) => void;
@@ -72,7 +69,7 @@ export class Life {
     return this.#broker!.close();
   }
 
-  /** The process is gone. */
+  /** Ends the simulated process. */
   end(): void {
     this.#isOver = true;
     this.isReady = false;

@@ -22,8 +22,9 @@ export class PacketLane {
   }
 
   /**
-   * Shows `visit` each packet that `chunk` completes, with its raw bytes; both stay as they are.
-   * @throws ProtocolError when it is no MQTT
+   * Calls `visit` with each packet that `chunk` completes and its raw bytes. Both remain valid.
+   *
+   * @throws ProtocolError for invalid MQTT
    */
   push(chunk: Uint8Array, visit: (packet: Packet, frame: Uint8Array) => void): void {
     const reader = this.#reader;

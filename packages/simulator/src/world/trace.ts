@@ -4,7 +4,7 @@ export class Trace {
   #hash: number;
   readonly #print: ((line: string) => void) | null;
 
-  /** @param print gets each line; null: nobody wants to read it */
+  /** @param print receives each line; null disables printing */
   constructor(print: ((line: string) => void) | null) {
     this.#hash = 0x811c9dc5;
     this.#print = print;

@@ -1,6 +1,6 @@
 /**
- * All that a simulation consists of: clients, a network, the broker's process and its disk, on one
- * clock; and the model, which watches. What happens to them is for the script.
+ * The parts of a simulation, on one clock: clients, network, broker process, disk, and the model
+ * that checks them. The script drives them.
  */
 import type { BrokerOptions } from '@godwit/broker';
 import { SimulatedDisk } from '@godwit/storage-local/simulated-disk';
@@ -89,7 +89,7 @@ export class World {
     }
   }
 
-  /** The broker takes clients. */
+  /** Whether the broker accepts clients. */
   get isReady(): boolean {
     return this.#life?.isReady ?? false;
   }
@@ -148,7 +148,7 @@ export class World {
     this.#life = life;
   }
 
-  /** Ends the broker's process, and with `isPowerCut` what its disk had not synced. */
+  /** Kills the broker's process. With `isPowerCut`, the disk also loses unsynced writes. */
   crash(isPowerCut: boolean): void {
     if (isPowerCut) this.disk.powerCut();
     else this.disk.crash();

@@ -1,4 +1,4 @@
-/** Entries on their way into the accept log: already encoded, with dense positions. */
+/** A batch of encoded entries for the accept log, with consecutive positions. */
 
 import { BATCH_BYTES_MAX, LogWriter } from '../log/log-writer.ts';
 import { writeEntry } from './accept-items.ts';
@@ -16,7 +16,7 @@ export class AcceptBatch {
     this.writer = new LogWriter(before);
   }
 
-  /** Entries in it. */
+  /** The number of entries in the batch. */
   get count(): number {
     return this.writer.count;
   }
@@ -29,7 +29,7 @@ export class AcceptBatch {
     return this.writer.bodyBytes >= BATCH_BYTES_MAX;
   }
 
-  /** Adds an entry; gives where its bytes are in the body. */
+  /** Adds an entry and returns its offset in the record body. */
   add(bytes: Uint8Array, start: number, end: number): number {
     return writeEntry(this.writer, bytes, start, end);
   }
@@ -39,7 +39,7 @@ export class AcceptBatch {
     this.#entryBytes = this.writer.bodyBytes;
   }
 
-  /** Takes back everything but the entries. */
+  /** Discards everything in the batch except the entries. */
   reduce(): void {
     this.writer.cut(this.#entryBytes);
   }

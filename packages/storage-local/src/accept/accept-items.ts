@@ -20,20 +20,20 @@ export interface RecordVisitor {
   forgotten(key: number): void;
 }
 
-/** Writes `bytes[start..end)` as an entry; gives where they are in the body. */
+/** Writes `bytes[start..end)` as an entry and returns its offset in the record body. */
 export function writeEntry(to: LogWriter, bytes: Uint8Array, start: number, end: number): number {
   to.count += 1;
   return to.item(Kind.entry, bytes, start, end);
 }
 
-/** Writes an entry that was accepted in an earlier record; gives where its bytes are. */
+/** Writes an entry moved from an earlier record and returns the offset of its bytes. */
 export function writeMoved(to: LogWriter, position: number, bytes: Uint8Array): number {
   to.u8(Kind.moved);
   to.f64(position);
   return to.bytes(bytes);
 }
 
-/** Writes the value of a mark; gives where it is in the body. */
+/** Writes a mark's value and returns its offset in the record body. */
 export function writeMark(to: LogWriter, key: number, bytes: Uint8Array, length: number): number {
   to.u8(Kind.mark);
   to.u32(key);

@@ -83,7 +83,7 @@ export class AcceptLane implements Lane {
     this.#isOpen = true;
   }
 
-  /** Encodes the entry of a position; gives where its bytes are in its batch. */
+  /** Encodes an entry and returns its offset in its batch. */
   add(position: number, bytes: Uint8Array, start: number, end: number): number {
     let batch = this.#last;
     if (batch === null || batch.full) batch = this.#newBatch(position);
@@ -92,7 +92,7 @@ export class AcceptLane implements Lane {
     return at;
   }
 
-  /** Bytes of an entry that is not stored yet, from where `add` has put them. */
+  /** Returns the bytes of an entry that is still in its batch, at the offset from `add`. */
   view(position: number, at: number, length: number): Uint8Array {
     const under = this.#batch;
     const batch =
@@ -208,7 +208,7 @@ export class AcceptLane implements Lane {
     this.#store.mover.finish(error);
   }
 
-  /** Bytes that the batch under way needs. */
+  /** Bytes needed by the current batch. */
   get #bytes(): number {
     const moved = this.#store.mover.writer.bodyBytes;
     const own = (this.#batch?.writer ?? this.#markWriter).bodyBytes;

@@ -28,7 +28,7 @@ export class AcceptLoader implements RecordVisitor {
     this.#options = options;
   }
 
-  /** Takes over a record. */
+  /** Replays one record. */
   record(record: FoundRecord, bodyAddress: number): void {
     this.#body = record.body;
     this.#bodyAddress = bodyAddress;

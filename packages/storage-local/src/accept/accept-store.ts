@@ -104,7 +104,7 @@ export class AcceptStore {
     this.#stats = stats;
   }
 
-  /** Says which files earlier runs have left; they are to be read by `load`. */
+  /** Registers the segments of earlier runs for `load` to read. */
   open(begun: readonly BegunSegment[]): void {
     this.#begun = begun;
   }
@@ -116,7 +116,7 @@ export class AcceptStore {
     return loading;
   }
 
-  /** A batch is stored, its body at `bodyAddress`. */
+  /** Records that a batch was stored with its body at `bodyAddress`. */
   entriesStored({ first, last, writer }: AcceptBatch, bodyAddress: number): void {
     let stored = 0;
     for (let position = first; position <= last; position += 1) {

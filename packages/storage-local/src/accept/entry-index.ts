@@ -3,7 +3,7 @@
  * bytes in flat chunks. The entries of a nearly empty chunk are kept individually.
  */
 
-/** Positions of a chunk. */
+/** Positions per chunk. */
 const CHUNK = 1024;
 
 /** A chunk with at most this many entries is dissolved into single entries. */
@@ -51,7 +51,7 @@ export class EntryIndex {
     chunk.count += 1;
   }
 
-  /** Where an entry is stored, negative while it is not; NaN when it is not there. */
+  /** Returns an entry's address: negative if not yet stored, NaN if the entry does not exist. */
   addressOf(position: number): number {
     const chunk = this.#find(position);
     if (chunk === null) return this.#singlesAt(position).get(position)?.address ?? Number.NaN;
@@ -59,14 +59,14 @@ export class EntryIndex {
     return chunk.holders[slot] === 0 ? Number.NaN : chunk.addresses[slot];
   }
 
-  /** Bytes of an entry that is there. */
+  /** Returns the byte length of an existing entry. */
   lengthOf(position: number): number {
     const chunk = this.#find(position);
     if (chunk === null) return this.#singlesAt(position).get(position)!.length;
     return chunk.lengths[position - chunk.number * CHUNK];
   }
 
-  /** An entry that is there is stored elsewhere from now on. */
+  /** Updates the address of an existing entry. */
   move(position: number, address: number): void {
     const chunk = this.#find(position);
     if (chunk === null) this.#singlesAt(position).get(position)!.address = address;

@@ -1,6 +1,6 @@
 /**
- * The accept log of a `LocalEngine` as the broker sees it: gives positions to what is offered,
- * counts its holders and its bytes, and reads it back. `AcceptLane` writes it.
+ * The accept log of a `LocalEngine`. Assigns positions to entries, counts their holders and bytes,
+ * and reads them back. `AcceptLane` does the writing.
  */
 
 import type { Clock } from '@godwit/runtime';
@@ -66,7 +66,7 @@ export class LocalAcceptLog implements AcceptLog {
     this.#onError = options.onError;
   }
 
-  /** Whether offers are refused for want of room. */
+  /** Whether offers are refused for lack of space. */
   get refusing(): boolean {
     return (
       this.#store.log.isReadOnly || this.lane.parked || this.#refusedCost < Number.POSITIVE_INFINITY
@@ -170,7 +170,7 @@ export class LocalAcceptLog implements AcceptLog {
     if (this.#journal.error === null) this.lane.settle(this.#next - 1, done);
   }
 
-  /** Takes no more offers, and has everything written soon. */
+  /** Stops accepting offers and schedules a flush. */
   close(): void {
     this.#open = false;
     this.lane.close();

@@ -1,7 +1,4 @@
-/**
- * The marks of the accept log: which have changed since they were written last, and where the last
- * value of each is stored.
- */
+/** Tracks which marks of the accept log are dirty, and where each mark's last value is stored. */
 
 import type { LogWriter } from '../log/log-writer.ts';
 import type { SegmentSet } from '../log/segment-set.ts';
@@ -101,7 +98,7 @@ export class MarkBook {
     written.length = 0;
   }
 
-  /** A mark's last value is at `address` from now on. */
+  /** Records the address of a mark's latest value. */
   put(key: number, address: number, length: number): void {
     const stored = this.#stored.get(key);
     this.#bytes += length;

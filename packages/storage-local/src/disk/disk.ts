@@ -1,7 +1,6 @@
 /**
- * The file layer: all that the engine asks of an operating system, in a dozen calls. Everything
- * above it runs on real files and on the simulated disk alike. A call fails with an error whose
- * `code` is the system's (`EIO`, `ENOSPC`, …).
+ * The engine's file system interface, implemented by real files and by the simulated disk. Errors
+ * carry the system's `code` (`EIO`, `ENOSPC`, …).
  */
 
 import type { Durability } from '@godwit/storage';
@@ -12,7 +11,7 @@ export interface DiskFile {
   write(bytes: Uint8Array, at: number): Promise<void>;
   /** Fills `into` from offset `at` on; gives the bytes read, fewer only at the file's end. */
   read(into: Uint8Array, at: number): Promise<number>;
-  /** Makes what was written before the call survive a power cut. After a failure, nothing is sure. */
+  /** Makes earlier writes survive a power cut. After a failure, their state is unknown. */
   datasync(): Promise<void>;
   /** Cuts the file, or extends it by zeros, to `size` bytes. */
   truncate(size: number): Promise<void>;
@@ -39,7 +38,7 @@ export interface Disk {
   rename(from: string, to: string): Promise<void>;
   /** An open file can still be read when it is removed. */
   remove(name: string): Promise<void>;
-  /** Makes what was created, renamed and removed before the call survive a power cut. */
+  /** Makes earlier file creations, renames and removals survive a power cut. */
   syncDirectory(): Promise<void>;
   /**
    * Locks the directory until the returned function is called or the process ends. Rejects with
@@ -59,7 +58,7 @@ export interface Disk {
   onFailure?(listener: (error: Error) => void): void;
 }
 
-/** Whether an error says that there is no room left, not that the medium is broken. */
+/** Whether an error means that the disk is full, rather than broken. */
 export function saysFull(error: unknown): boolean {
   const code = (error as { code?: unknown } | null)?.code;
   return code === 'ENOSPC' || code === 'EDQUOT';

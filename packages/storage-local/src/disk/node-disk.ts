@@ -24,7 +24,7 @@ export class NodeDisk implements Disk {
     this.name = path;
   }
 
-  /** Rejects with the system's error when there can be no such directory. */
+  /** Rejects with the system's error if the directory cannot be created. */
   static async open(path: string): Promise<NodeDisk> {
     await mkdir(path, { recursive: true, mode: 0o700 });
     // Also for an empty folder that an installer, or a start that crashed, has just made.

@@ -1,7 +1,7 @@
 /**
- * A disk in memory that behaves as badly as real ones may, all of it decided by a seed: what was
- * not synced is lost, torn at sectors and out of order on a power cut, files whose directory entry
- * was not synced vanish, a failed sync drops what it should have kept, room runs out. For tests.
+ * An in-memory disk with seeded faults, for tests. A power cut loses, tears or reorders unsynced
+ * writes and drops files with unsynced directory entries. A failed sync loses data, and space can
+ * run out.
  */
 
 import type { Clock, Random } from '@godwit/runtime';
@@ -16,9 +16,9 @@ interface DirectoryChange {
   readonly file: SimulatedFile;
 }
 
-/** What a `SimulatedDisk` is made from. */
+/** Options of a `SimulatedDisk`. */
 export interface SimulatedDiskOptions {
-  /** Decides what is lost; the same numbers give the same disk. */
+  /** Decides which writes are lost. The same seed gives the same result. */
   readonly random: Random;
   readonly clock: Clock;
   /** Capacity for all files, in bytes. Default: unlimited. */
@@ -42,7 +42,7 @@ export class SimulatedDisk implements Disk {
   latencyMaxMs = 0;
   /** Calls since the beginning. */
   calls = 0;
-  /** The call of this number, counted by `calls`, fails with `EIO` if it writes or syncs. */
+  /** The call with this number (see `calls`) fails with `EIO` if it writes or syncs. */
   failingCall: number = Number.POSITIVE_INFINITY;
   /** The process crashes at the call with this number, leaving it half done or not done. */
   crashingCall: number = Number.POSITIVE_INFINITY;
@@ -69,12 +69,12 @@ export class SimulatedDisk implements Disk {
     return used;
   }
 
-  /** The content of a file as a process sees it; may be changed, as by a failing medium. */
+  /** Returns a file's visible content. Tests may mutate it to simulate corruption. */
   content(name: string): Uint8Array {
     return this.#file(name).content;
   }
 
-  /** The process dies, as by `kill -9`: its calls never return, what it wrote stays. */
+  /** Simulates `kill -9`: pending calls never return, and written data stays. */
   crash(): void {
     this.#process += 1;
     this.#locked = false;
@@ -82,7 +82,7 @@ export class SimulatedDisk implements Disk {
     this.failingCall = Number.POSITIVE_INFINITY;
   }
 
-  /** The machine loses power: as `crash`, and what was not synced is lost in part or whole. */
+  /** Simulates a power cut: crashes the process and loses some or all unsynced writes. */
   powerCut(): void {
     this.crash();
     for (const change of this.#changes) if (this.#coin()) apply(change, this.#syncedFiles);
@@ -164,7 +164,7 @@ export class SimulatedDisk implements Disk {
     };
   }
 
-  /** Runs one call of a living process; `half` is what is done of it when the process dies. */
+  /** Runs one disk call. `half` applies its partial effect if the process dies during the call. */
   async #call<T>(run: () => T, half: () => void = () => {}): Promise<T> {
     const process = this.#process;
     await this.#wait();

@@ -1,6 +1,6 @@
 /**
- * A file of the simulated disk: what processes see of it, what the platter has, and the writes in
- * between, which a power cut tears at sectors and takes in any order.
+ * A file of the simulated disk: its visible content, its durable content and its unsynced writes. A
+ * power cut tears those writes at sector boundaries and reorders them.
  */
 
 import type { Random } from '@godwit/runtime';

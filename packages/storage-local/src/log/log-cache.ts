@@ -4,13 +4,13 @@
  */
 
 interface Extent {
-  /** Addresses of its first byte, and of the one behind its last. */
+  /** The extent covers the log addresses `[from, to)`. */
   readonly from: number;
   to: number;
   readonly bytes: Buffer;
   /** Where `from` is in `bytes`. */
   readonly at: number;
-  /** Bytes of memory that it keeps. */
+  /** Bytes of memory that the extent retains. */
   readonly cost: number;
   usedAt: number;
 }
@@ -51,7 +51,7 @@ export class LogCache {
     return extent === undefined || extent.to !== address ? 0 : extent.to - extent.from;
   }
 
-  /** Keeps what was read from `from` on. */
+  /** Caches bytes that were read at address `from`. */
   addRead(from: number, bytes: Buffer): void {
     this.#add({
       from,

@@ -24,7 +24,7 @@ export interface LogCleanerOptions<Item> {
   readonly liveBytes: () => number;
   /** Adds the record's live items to `items` and returns their size in bytes. */
   readonly collect: (record: FoundRecord, bodyAddress: number, items: Item[]) => number;
-  /** Stores the items anew; resolves when that is durable. */
+  /** Rewrites the items. Resolves when the copies are durable. */
   readonly move: (items: readonly Item[]) => Promise<void>;
   readonly onError: (error: unknown) => void;
 }

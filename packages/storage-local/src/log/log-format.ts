@@ -17,7 +17,7 @@ export const SEGMENT_HEADER_BYTES = 32;
 export const RECORD_HEADER_BYTES = 32;
 
 export interface SegmentHeader {
-  /** Where the segment before ended when this one was begun; 0 for the first of a log. */
+  /** End offset of the previous segment when this one started; 0 for a log's first segment. */
   readonly previousEnd: number;
   /** Address of the segment's first byte in its log. */
   readonly base: number;
@@ -28,12 +28,12 @@ export interface SegmentHeader {
 
 export interface RecordHeader {
   readonly bodyBytes: number;
-  /** The first number that the record uses. */
+  /** The record's first sequence number. */
   readonly sequence: number;
   readonly count: number;
   /**
-   * How much of the segment was synced when this was written. A bad record before it is not the
-   * torn end of a log, but damage.
+   * The segment's synced length when this record was written. A bad record before that offset is
+   * damage, not a torn write.
    */
   readonly durableEnd: number;
   readonly bodyChecksum: number;
@@ -94,7 +94,7 @@ export function recordHeaderAt(bytes: Buffer, at: number, salt: number): RecordH
   };
 }
 
-/** The record's body at `at`; null when it is not what was written. */
+/** Returns the body of the record at `at`; null if it is corrupt. */
 export function recordBodyAt(bytes: Buffer, at: number, header: RecordHeader): Buffer | null {
   const from = at + RECORD_HEADER_BYTES;
   const to = from + header.bodyBytes;
@@ -103,7 +103,7 @@ export function recordBodyAt(bytes: Buffer, at: number, header: RecordHeader): B
   return crc32(body) === header.bodyChecksum ? body : null;
 }
 
-/** The first place from `from` on that looks like the beginning of a record; -1: none. */
+/** Finds the next possible record start at or after `from`; -1 if there is none. */
 export function nextRecordMark(bytes: Buffer, from: number): number {
   const mark = Buffer.alloc(4);
   mark.writeUInt32LE(RECORD_MAGIC);

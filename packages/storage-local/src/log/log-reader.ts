@@ -26,7 +26,7 @@ export interface ReadRecords {
   readonly bytes: Buffer;
   /** Offset of the first record in its segment. */
   readonly offset: number;
-  /** Number of the record that follows them in the segment. */
+  /** Index of the segment's next record. */
   readonly next: number;
 }
 
@@ -50,7 +50,7 @@ export class LogReader {
     return this.#cache.find(address, length) ?? this.#fetch(address, length);
   }
 
-  /** Reads and checks whole records from number `index` on, about `bytesMax` or a single one. */
+  /** Reads and verifies about `bytesMax` of whole records, at least one, starting at `index`. */
   async records(segment: Segment, index: number, bytesMax: number): Promise<ReadRecords> {
     const offset = segment.recordOffset(index);
     let next = index + 1;

@@ -8,10 +8,10 @@ import { RECORD_HEADER_BYTES } from './log-format.ts';
 /** Size of the buffers that records are written into, one after the other. */
 const BLOCK_BYTES = 1024 * 1024;
 
-/** A new record is not begun where fewer bytes are left. */
+/** Minimum free space in a block for starting a new record. */
 const LEFT_BYTES_MIN = 64 * 1024;
 
-/** A batch of items takes no more once it has this many bytes: so most fit into a single buffer. */
+/** A batch closes at this size, so that most batches fit in one buffer. */
 export const BATCH_BYTES_MAX: number = BLOCK_BYTES - LEFT_BYTES_MIN;
 
 export class LogWriter {
@@ -64,12 +64,12 @@ export class LogWriter {
     this.#limit = this.#end;
   }
 
-  /** Takes back everything after the first `bodyBytes`. */
+  /** Truncates the body to `bodyBytes`. */
   cut(bodyBytes: number): void {
     this.#end = this.#start + RECORD_HEADER_BYTES + bodyBytes;
   }
 
-  /** Makes it an empty record again, in the same place: for a writer that shares no block. */
+  /** Empties the record in place. Only for a writer that shares no block. */
   clear(): void {
     this.count = 0;
     if (this.#bytes.length > BLOCK_BYTES) {
@@ -95,7 +95,7 @@ export class LogWriter {
     this.#bytes.writeDoubleLE(value, at);
   }
 
-  /** A kind, a length and `bytes[start..end)`; gives the offset of the bytes in the body. */
+  /** Writes a kind, a length and `bytes[start..end)`. Returns the bytes' offset in the body. */
   item(kind: number, bytes: Uint8Array, start: number, end: number): number {
     const length = end - start;
     const head = this.#take(5 + length);
@@ -110,7 +110,7 @@ export class LogWriter {
     return head + 5 - this.#start - RECORD_HEADER_BYTES;
   }
 
-  /** A length and bytes; gives the offset of the bytes in the body. */
+  /** Writes length-prefixed bytes and returns their offset in the body. */
   bytes(value: Uint8Array): number {
     this.u32(value.length);
     const at = this.#take(value.length);

@@ -40,7 +40,7 @@ export class Mover<Item> {
     return this.#taken;
   }
 
-  /** Has the items moved; resolves when they are durable, rejects when they stay where they are. */
+  /** Moves the items. Resolves when the copies are durable; rejects if they were not moved. */
   move(items: readonly Item[]): Promise<void> {
     this.#items = items;
     this.#done = Promise.withResolvers();

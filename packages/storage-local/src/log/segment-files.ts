@@ -37,15 +37,15 @@ export async function listLogs(disk: Disk): Promise<Map<string, number[]>> {
   return logs;
 }
 
-/** A segment that an earlier run began, open. */
+/** An open segment from an earlier run. */
 export interface BegunSegment extends SegmentPlace {
-  /** Where the segment before it ended. */
+  /** End offset of the previous segment. */
   readonly previousEnd: number;
 }
 
 /**
- * Opens the segments of log `prefix`, oldest first, and removes those that were only made ready.
- * Rejects with `EngineError`, `corrupt`, or the system's error; then no file is left open.
+ * Opens the segments of log `prefix`, oldest first, and deletes unused spares. On failure, closes
+ * all files and rejects with `EngineError` `corrupt` or the system's error.
  */
 export async function openSegments(
   disk: Disk,
@@ -77,10 +77,10 @@ export async function closeSegments(begun: readonly BegunSegment[]): Promise<voi
 }
 
 /**
- * Reads the segments of a log into `set` and calls `onRecord` with each record, oldest first, and
- * the address of its body, which is valid during the call. A torn end is cut, and what is kept is
- * made durable. Gives a number above all that were used. Rejects with `EngineError`, `corrupt`, or
- * what `onRecord` throws; then no file is left open.
+ * Reads a log's segments into `set`. Calls `onRecord` with each record, oldest first, and its
+ * body's address; the body is valid only during the call. Truncates a torn tail and syncs the rest.
+ * Returns a sequence number above all used ones. On failure, closes all files and rejects with
+ * `EngineError` `corrupt` or the error from `onRecord`.
  */
 export async function readSegments(
   disk: Disk,
@@ -162,7 +162,7 @@ async function openSegment(disk: Disk, name: string, number: number): Promise<Be
   return null;
 }
 
-/** Whether nothing but zeros is behind the header. */
+/** Whether only zeros follow the header. */
 async function isUnused(file: DiskFile, size: number): Promise<boolean> {
   const bytes = Buffer.alloc(Math.max(0, size - SEGMENT_HEADER_BYTES));
   const zeros = Buffer.alloc(bytes.length);

@@ -12,7 +12,7 @@ import {
   SEGMENT_HEADER_BYTES,
 } from './log-format.ts';
 
-/** A record as it was found. */
+/** A record found by scanning a segment. */
 export interface FoundRecord {
   /** Offset of its body in the segment. */
   readonly bodyAt: number;
@@ -21,11 +21,11 @@ export interface FoundRecord {
   readonly count: number;
 }
 
-/** How far a segment reaches. */
+/** The valid and synced lengths of a segment. */
 export interface Extent {
   /** End of its last good record. */
   readonly end: number;
-  /** How much of it is known to have been synced. */
+  /** Offset up to which the segment is known to be synced. */
   readonly durableEnd: number;
 }
 
@@ -66,8 +66,8 @@ function provenBeyond(bytes: Buffer, salt: number, end: number): boolean {
 }
 
 /**
- * The records from `at` to `end`, all of them checked before; `bytes` are those of the segment
- * from `offset` on.
+ * Yields the already verified records from `at` to `end`. `bytes` starts at segment offset
+ * `offset`.
  */
 export function* recordsIn(
   bytes: Buffer,

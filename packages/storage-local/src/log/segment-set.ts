@@ -33,7 +33,7 @@ export class SegmentSet {
     return bytes;
   }
 
-  /** The segment that an address lies in, which must be there. */
+  /** Returns the segment that contains `address`. The segment must exist. */
   at(address: number): Segment {
     const hot = this.#hot;
     if (hot !== null && address >= hot.base && address < hot.base + hot.end) return hot;
@@ -48,7 +48,7 @@ export class SegmentSet {
     return this.segments[low];
   }
 
-  /** Counts one more stored item, or one less, at an address. */
+  /** Adjusts the live item count of the segment that contains `address`. */
   count(address: number, change: 1 | -1): void {
     this.at(address).live += change;
   }

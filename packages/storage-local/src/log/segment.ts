@@ -1,7 +1,4 @@
-/**
- * One file of a log: where it lies, where its records begin, how far it is written and synced, and
- * how much of it is still needed.
- */
+/** One file of a log, with its record offsets, written and synced lengths, and live item count. */
 
 import type { DiskFile } from '../disk/disk.ts';
 import { diskFailure } from '../disk/disk-failure.ts';
@@ -13,7 +10,7 @@ export interface SegmentPlace {
   readonly file: DiskFile;
   /** Address of its first byte in the log. */
   readonly base: number;
-  /** Greater than every number used in the log before. */
+  /** Greater than every sequence number in earlier segments. */
   readonly sequence: number;
   readonly salt: number;
   /** File size in bytes. */
@@ -32,9 +29,9 @@ export class Segment implements SegmentPlace {
   end: number;
   /** End offset of the synced bytes. */
   durableEnd: number;
-  /** Stored items in it that are not removed or moved. */
+  /** The number of items that have not been removed or moved. */
   live = 0;
-  /** Records in it. */
+  /** The number of records in the segment. */
   records = 0;
   #offsets = new Uint32Array(64);
   #pins = 0;
@@ -63,7 +60,7 @@ export class Segment implements SegmentPlace {
     this.records += 1;
   }
 
-  /** Where a record begins; for the one after the last, where that ends. */
+  /** Returns a record's offset, or the segment's end for an index past the last record. */
   recordOffset(index: number): number {
     return index < this.records ? this.#offsets[index] : this.end;
   }

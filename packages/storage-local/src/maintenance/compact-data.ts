@@ -1,4 +1,4 @@
-/** Makes a stopped broker's directory as small as what it holds. */
+/** Frees unused space in a stopped broker's data directory. */
 
 import type { Clock } from '@godwit/runtime';
 import { DataDirectory } from '../data-directory.ts';

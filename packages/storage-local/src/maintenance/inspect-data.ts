@@ -10,7 +10,7 @@ import { type DataProblem, type ScannedSegment, scanData } from './scan-data.ts'
 /** Items of one kind. */
 export interface ItemCount {
   readonly count: number;
-  /** Their bytes, without keys. */
+  /** Total size of the items, excluding keys. */
   readonly bytes: number;
 }
 

@@ -15,7 +15,7 @@ export interface HeldValue {
   readonly length: number;
 }
 
-/** The numbers of an entry: its value's address in two parts, and its length. */
+/** The fields of an entry: the two halves of its value's address, and its length. */
 const LOW = 0;
 const HIGH = 1;
 const LENGTH = 2;
@@ -46,7 +46,7 @@ export class HeldValues {
     this.#table = new ByteTable(hashSeed);
   }
 
-  /** Bytes that the stored values take, about. */
+  /** Approximate size of the stored values. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -69,17 +69,17 @@ export class HeldValues {
     return entry !== 0 && this.#addressOf(entry) === address;
   }
 
-  /** Takes room for a value that is to be put; false when there is none. */
+  /** Reserves space for a value; returns false if it does not fit. */
   reserve(key: string, length: number): boolean {
     return this.#table.hasRoom && this.quota.take(itemCost({ length }, key));
   }
 
-  /** Gives back the room of a value that is not put after all. */
+  /** Cancels the reservation for a value that was not stored. */
   giveUp(key: string, length: number): void {
     this.quota.give(itemCost({ length }, key));
   }
 
-  /** A value, whose room was reserved, is at `address` from now on. */
+  /** Records the address of a stored value whose space was reserved. */
   stored(key: string, address: number, length: number): void {
     const table = this.#table;
     this.#set.count(address, 1);
@@ -102,7 +102,7 @@ export class HeldValues {
     this.#table.remove(entry);
   }
 
-  /** The log of an earlier run says that the key has the value at `address`. */
+  /** Records the address of a value found during recovery. */
   restored(key: string, address: number, length: number): void {
     this.quota.charge(itemCost({ length }, key));
     this.stored(key, address, length);

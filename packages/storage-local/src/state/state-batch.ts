@@ -1,6 +1,6 @@
 /**
- * Puts and removals on their way into the state log: already encoded, in the order of the calls,
- * with one promise for all that add and one for all that remove.
+ * A batch of encoded puts and removals for the state log, in call order. All puts share one
+ * promise, and all removals share another.
  */
 
 import type { EngineError } from '@godwit/storage';
@@ -65,7 +65,7 @@ export class StateBatch {
     }
   }
 
-  /** Makes it an empty batch again. */
+  /** Empties the batch. */
   clear(): void {
     this.writer.clear();
     this.#changes.length = 0;

@@ -7,7 +7,7 @@ import type { LogWriter } from '../log/log-writer.ts';
 
 const Kind = { put: 1, remove: 2 } as const;
 
-/** The tables, in the order of their numbers, which begin with 1 and stay for ever. */
+/** The tables in order of their stored numbers, which start at 1 and must never change. */
 export const tableNames = [
   'sessions',
   'subscriptions',
@@ -26,7 +26,7 @@ export interface StateVisitor {
   remove(table: number, key: string): void;
 }
 
-/** Writes a put; gives where the value is in the body. */
+/** Writes a put and returns the value's offset in the record body. */
 export function writePut(to: LogWriter, table: number, key: string, value: Uint8Array): number {
   to.count += 1;
   to.u8(Kind.put);

@@ -42,7 +42,7 @@ export class StateLane implements Lane {
     journal.add(this);
   }
 
-  /** Whether the medium had no room for what was put last. */
+  /** Whether the last put found the disk full, or the log is read-only. */
   get refusing(): boolean {
     return this.#refusing || this.#store.log.isReadOnly;
   }
@@ -135,7 +135,7 @@ export class StateLane implements Lane {
     return batch;
   }
 
-  /** Bytes that the batch under way needs. */
+  /** Bytes needed by the current batch. */
   get #bytes(): number {
     const moved = this.#store.mover.writer.bodyBytes;
     const own = this.#batch?.writer.bodyBytes ?? 0;

@@ -21,7 +21,7 @@ const CACHE_BYTES_MAX = 4 * 1024 * 1024;
 /** The tables' numbers in the log. They are stored and must never change. */
 const Code = { sessions: 1, subscriptions: 2, retained: 3, wills: 4, bans: 5, users: 6 } as const;
 
-/** A value that is to be stored anew. */
+/** A value that cleaning will rewrite. */
 interface MovingValue {
   readonly held: HeldValues;
   readonly key: string;

@@ -2,10 +2,10 @@
 
 import { EngineError } from '../engine-error.ts';
 
-/** What an item costs besides its bytes, so that a bound in bytes also bounds the count. */
+/** Fixed overhead per item, so that a byte limit also limits the item count. */
 export const ITEM_BYTES = 128;
 
-/** Bytes that storing `bytes` under `key` counts for. */
+/** The quota cost of storing `bytes` under `key`. */
 export function itemCost(bytes: { readonly length: number }, key: string): number {
   return ITEM_BYTES + bytes.length + 2 * key.length;
 }
@@ -32,24 +32,24 @@ export class Quota {
     return this.bytesMax - this.#used;
   }
 
-  /** Takes `bytes` if they fit. */
+  /** Reserves `bytes`; returns false if they do not fit. */
   take(bytes: number): boolean {
     if (bytes > this.free) return false;
     this.#used += bytes;
     return true;
   }
 
-  /** Counts `bytes` that are stored already, whatever the bound is now. */
+  /** Counts `bytes` that are already stored, even if they exceed the limit. */
   charge(bytes: number): void {
     this.#used += bytes;
   }
 
-  /** Gives back what was taken. */
+  /** Releases reserved bytes. */
   give(bytes: number): void {
     this.#used -= bytes;
   }
 
-  /** The error that says that something does not fit. */
+  /** Creates the `full` error for this quota. */
   refusal(): EngineError {
     return new EngineError('full', `${this.name}: ${this.#used} of ${this.bytesMax} bytes in use`);
   }

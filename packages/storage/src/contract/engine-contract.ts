@@ -18,10 +18,9 @@ const PARTS: Readonly<Record<string, Checks>> = {
 };
 
 /**
- * Defines the tests of the contract, for `node:test`: engines that `open` makes are called `name`.
+ * Registers the contract tests with `node:test`, under `name`, for the engines from `open`.
  *
- * @example
- * engineContract('my engine', async () => openSubject());
+ * @example engineContract('my engine', async () => openSubject());
  */
 export function engineContract(name: string, open: OpenEngine): void {
   for (const [part, checks] of Object.entries(PARTS)) {

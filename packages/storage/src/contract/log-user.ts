@@ -10,7 +10,7 @@ interface Offered {
 
 export class LogUser {
   readonly engine: Engine;
-  /** What `load` has found: texts by position, and by mark. */
+  /** The entry texts that `load` found, by position. */
   readonly found: Map<number, string> = new Map();
   readonly foundMarks: Map<number, string> = new Map();
   /** The present values of marks. */
@@ -34,7 +34,7 @@ export class LogUser {
     });
   }
 
-  /** Starts the engine and loads its log; of each entry, `holders` hold it. */
+  /** Starts the engine and loads its log. `holders` sets each entry's holder count. */
   static async begin(
     engine: Engine,
     holders: (at: number, text: string) => number = () => 1,

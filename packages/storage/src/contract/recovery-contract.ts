@@ -1,4 +1,4 @@
-/** Contract: what the next run finds. */
+/** Contract: recovery after a restart. */
 
 import assert from 'node:assert/strict';
 import { type Checks, pattern } from './engine-under-test.ts';

@@ -1,17 +1,17 @@
-/** What the HTTP API answers; docs/reference/api.md describes it. */
+/** Response types of the HTTP API; see docs/reference/api.md. */
 
 export interface Page<T> {
   readonly items: readonly T[];
   /** Offset of the next page; null after the last. */
   readonly next: number | null;
-  /** In all pages, where the broker has counted them. */
+  /** The item count across all pages, if the broker counted it. */
   readonly total?: number;
 }
 
 export interface Me {
   readonly name: string;
   readonly scopes: readonly ('metrics' | 'read' | 'write')[];
-  /** Null: never. */
+  /** Null if there is no expiry. */
   readonly expiresAt: string | null;
   readonly clientIdPrefix: string;
 }
@@ -22,7 +22,7 @@ export interface Status {
   readonly storage: 'ready' | 'full' | 'stalled' | 'failed' | null;
   readonly uptimeSeconds: number;
   readonly listeners: readonly string[];
-  /** Whether the broker looks after users itself. */
+  /** Whether the broker has a user store. */
   readonly hasUsers: boolean;
 }
 
@@ -30,7 +30,7 @@ export interface Session {
   readonly clientId: string;
   readonly isConnected: boolean;
   readonly isDurable: boolean;
-  /** Null: for ever. */
+  /** Null if the session never expires. */
   readonly expirySeconds: number | null;
   readonly subscriptions: number;
   readonly queuedMessages: number;
@@ -40,7 +40,7 @@ export interface Session {
   readonly connection: Connection | null;
 }
 
-/** What is known of a client besides its name. */
+/** A named value attached to a client. */
 export interface Attribute {
   /** As `site` or `preferred.language`. */
   readonly path: string;
@@ -55,7 +55,7 @@ export interface Connection {
   readonly remotePort: number;
   readonly connectedSeconds: number;
   readonly silentSeconds: number;
-  /** Null: for ever. */
+  /** Null if the client may stay silent indefinitely. */
   readonly silentSecondsMax: number | null;
   readonly outboundBytes: number;
   readonly isSlow: boolean;
@@ -74,14 +74,14 @@ export interface QueuedMessage {
   readonly topic: string;
   readonly qos: 0 | 1 | 2;
   readonly payloadBytes: number;
-  /** 0: never. */
+  /** 0 if the message never expires. */
   readonly expiresAtMs: number;
 }
 
 export interface InflightMessage {
   readonly packetId: number;
   readonly state: string;
-  /** Null where the client has it already. */
+  /** Null if the client has already received the message. */
   readonly message: QueuedMessage | null;
 }
 
@@ -101,7 +101,7 @@ export interface Percentiles {
   readonly p99: number;
 }
 
-/** One second of the broker. */
+/** The broker's statistics for one second. */
 export interface Sample {
   readonly atMs: number;
   readonly now: Readonly<Record<'connectionsOpen' | 'sessions' | 'subscriptions', number>>;
@@ -127,18 +127,18 @@ export interface RetainedSummary {
   readonly topic: string;
   readonly qos: 0 | 1 | 2;
   readonly payloadBytes: number;
-  /** Empty where it is not known. */
+  /** Empty if the publisher is unknown. */
   readonly publisher: string;
-  /** 0: never. */
+  /** 0 if the message never expires. */
   readonly expiresAtMs: number;
-  /** 0: before the last start of the server. */
+  /** 0 if the message was retained before the server last started. */
   readonly setAtSeconds: number;
 }
 
-/** A name below a topic. */
+/** A child level in the topic tree. */
 export interface TopicLevel {
   readonly name: string;
-  /** Of this very topic. */
+  /** The retained message of this exact topic. */
   readonly message: (RetainedSummary & { readonly previewBase64: string }) | null;
   /** Topics further down that have a retained message, counted to 1,000. */
   readonly below: number;
@@ -157,13 +157,13 @@ export interface Group {
 export interface Member {
   readonly clientId: string;
   readonly isConnected: boolean;
-  /** It can take a message now. */
+  /** Whether the member can take a message now. */
   readonly isReady: boolean;
   readonly queuedMessages: number;
   readonly inflightMessages: number;
 }
 
-/** Of the authenticator `store`. */
+/** A user of the `store` authenticator. */
 export interface User {
   readonly name: string;
   readonly groups: readonly string[];
@@ -186,7 +186,7 @@ export interface Ban {
 export interface Explanation {
   readonly isAllowed: boolean;
   readonly reasonCode: number;
-  /** With the rule that decides, if one does. */
+  /** The reason, including the deciding rule if there is one. */
   readonly why: string;
   readonly qosMax: 0 | 1 | 2 | null;
   readonly steps: readonly {
@@ -200,34 +200,34 @@ export interface ConfigValue {
   /** As `limits.inflightMax`. */
   readonly key: string;
   readonly value: unknown;
-  /** Where it stands, as `godwit.toml:12`; null for a default. */
+  /** The value's location, such as `godwit.toml:12`; null for a default. */
   readonly source: string | null;
-  /** Whether a running server takes over another value. */
+  /** Whether the value can change without a restart. */
   readonly isLive: boolean;
-  /** May have `code` in it. */
+  /** May contain code in backticks. */
   readonly description: string;
 }
 
-/** What reading the configuration again changes. */
+/** The effect of a configuration reload. */
 export interface ConfigReport {
-  /** Where there are some, nothing changes. */
+  /** Any issue prevents the whole reload. */
   readonly issues: readonly { readonly place: string; readonly message: string }[];
   readonly changes: readonly {
     readonly key: string;
     readonly before: unknown;
     readonly after: unknown;
-    /** False: it takes a restart. */
+    /** False if the change needs a restart. */
     readonly isLive: boolean;
   }[];
 }
 
 export interface Limit extends ConfigValue {
-  /** False where the value is 0 and means that there is none. */
+  /** False if the value is 0 and means unlimited. */
   readonly isBound: boolean;
-  /** Null for a bound of one client or packet. */
+  /** Current usage; null for a limit per client or packet. */
   readonly used: number | null;
-  /** Since the start; null where nothing counts them. */
+  /** Hits since startup; null if the limit has no counter. */
   readonly hits: number | null;
-  /** What counts them: some bounds share one. */
+  /** Name of the hit counter. Some limits share a counter. */
   readonly counter: string | null;
 }

@@ -1,4 +1,4 @@
-/** What the dashboard asks of the broker: a function for each call of the HTTP API that it makes. */
+/** One function for each HTTP API call that the dashboard makes. */
 
 import type { Query } from '../format/query.ts';
 import type {

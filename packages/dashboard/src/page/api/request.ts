@@ -1,7 +1,7 @@
-/** One call of the HTTP API, and what may come of it. */
+/** Sends a request to the HTTP API and handles its errors. */
 import { type Query, queryText } from '../format/query.ts';
 
-/** The API said no, or could not be reached (status 0). */
+/** The API refused the request or was unreachable (status 0). */
 export class ApiError extends Error {
   readonly status: number;
 
@@ -20,7 +20,7 @@ interface Init {
 
 const unauthorized = new EventTarget();
 
-/** Calls back when somebody has to sign in, again or for the first time. */
+/** Calls `listener` whenever the user needs to sign in. */
 export function onUnauthorized(listener: () => void): void {
   unauthorized.addEventListener('sign-in', listener);
 }
@@ -30,7 +30,7 @@ export function apiUrl(path: string, query: Query = {}): string {
   return `api/v1${path}${queryText(query)}`;
 }
 
-/** @throws ApiError; what it says can be shown */
+/** @throws ApiError with a message suitable for display */
 export async function request<T>(method: string, path: string, init: Init = {}): Promise<T> {
   const { query, body, signal } = init;
   const response = await fetch(apiUrl(path, query), {

@@ -1,8 +1,8 @@
-/** The numbers in a payload: those that can be drawn over time. */
+/** Extracts the numbers to chart from a payload. */
 
 const numbersMax = 3;
 
-/** By name: of a bare number `value`, of a JSON object its first three fields that are numbers. */
+/** Returns a bare number as `value`, or the first three numeric fields of a JSON object. */
 export function numbersOf(text: string): Readonly<Record<string, number>> {
   const found: unknown = parsed(text);
   if (typeof found === 'number') return { value: found };

@@ -1,4 +1,4 @@
-/** Payloads as people read them: text, indented JSON, or the bytes themselves. */
+/** Formats payloads as text, indented JSON or a hex dump. */
 
 const bytesShownMax = 64 * 1024;
 const bytesOfLine = 16;

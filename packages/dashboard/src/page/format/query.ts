@@ -1,4 +1,4 @@
-/** The query of an address. */
+/** Builds URL query strings. */
 
 /** Query parameters. Undefined, false and '' are omitted; null gives an empty parameter. */
 export type Query = Readonly<Record<string, string | number | boolean | null | undefined>>;

@@ -1,4 +1,4 @@
-/** Moments as people read them, in the time zone of the browser. */
+/** Formats times in the browser's time zone. */
 import { duration } from './units.ts';
 
 const clock = new Intl.DateTimeFormat('en-GB', {
@@ -19,7 +19,7 @@ export function fullTime(atMs: number): string {
   return full.format(atMs);
 }
 
-/** The time of day, or for another day than today its date as well. */
+/** Formats the time of day, adding the date unless it is today. */
 export function shortTime(atMs: number, nowMs: number): string {
   const text = fullTime(atMs);
   const [day, time] = text.split(', ');

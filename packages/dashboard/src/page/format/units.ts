@@ -1,4 +1,4 @@
-/** Numbers as people read them: short, with their unit, and always as wide as the last one. */
+/** Formats numbers compactly, with their unit and a stable width. */
 
 /** A non-breaking space. */
 const space = '\u00a0';
@@ -54,7 +54,7 @@ export function duration(seconds: number): string {
   return rest === 0 ? first : `${first} ${rest}${space}${next[0]}`;
 }
 
-/** With the right number of the noun: `1 client`, `2 clients`. */
+/** Formats a count with its singular or plural noun: `1 client`, `2 clients`. */
 export function counted(value: number, noun: string, plural = `${noun}s`): string {
   return `${count(value)} ${value === 1 ? noun : plural}`;
 }

@@ -1,4 +1,4 @@
-/** Numbers of the broker, second by second, for as long as is kept. */
+/** A sliding window of the broker's per-second statistics. */
 
 export class History<Name extends string> {
   readonly #secondsMax: number;
@@ -6,7 +6,7 @@ export class History<Name extends string> {
   readonly times: number[] = [];
   readonly #series = new Map<Name, (number | null)[]>();
 
-  /** @param secondsMax what is older is forgotten */
+  /** @param secondsMax older samples are discarded */
   constructor(names: readonly Name[], secondsMax: number) {
     this.#secondsMax = secondsMax;
     for (const name of names) this.#series.set(name, []);

@@ -1,6 +1,6 @@
 /**
- * The dashboard's own MQTT connection, over WebSocket, as whoever is signed in. It is there once
- * something is followed or published; the client library is fetched then.
+ * The dashboard's MQTT connection over WebSocket, as the signed-in user. The first subscription or
+ * publish loads the client library and connects.
  */
 import type { Client, Message, PublishInit, SubscribeInit } from '@godwit/client';
 import { systemClock, systemRandom } from '@godwit/runtime';
@@ -23,7 +23,7 @@ function connected(): Promise<Client> {
 async function open(): Promise<Client> {
   const [{ connect }] = await Promise.all([
     import('@godwit/client'),
-    // What goes wrong is shown to people.
+    // Load the full error messages, because the user sees them.
     import('@godwit/client/explain'),
   ]);
   const url = new URL('api/v1/mqtt', location.href);
@@ -39,17 +39,17 @@ async function open(): Promise<Client> {
   return client;
 }
 
-// Whoever signs out takes the connection along.
+// Signing out closes the connection.
 effect(() => {
   if (me.value !== null) return;
   void opening?.then(client => client.close()).catch(() => {});
 });
 
 /**
- * Hands over what is published to `filter` from now on, after what is retained.
+ * Subscribes to `filter`, delivering retained messages first.
  *
- * @returns a function that ends it
- * @throws MqttError when the broker refuses the filter, or cannot be reached
+ * @returns a function that unsubscribes
+ * @throws MqttError if the broker refuses the filter or is unreachable
  */
 export async function follow(
   filter: string,

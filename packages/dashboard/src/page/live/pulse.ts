@@ -1,7 +1,4 @@
-/**
- * What goes on over topics right now: for each topic, and each level above it, how many messages
- * come; and its last value.
- */
+/** Tracks the live message rate of each topic and its parent levels, and each last payload. */
 import { systemClock, type Timer } from '@godwit/runtime';
 import { type ReadonlySignal, signal } from '@preact/signals';
 import { follow } from './mqtt.ts';
@@ -9,9 +6,9 @@ import { follow } from './mqtt.ts';
 export interface Beat {
   /** Wall time in seconds of the last message of this very topic; 0 for none. */
   readonly atSeconds: number;
-  /** Messages in a second, over the last few. */
+  /** Messages per second, averaged over the last few seconds. */
   readonly rate: number;
-  /** Of the last message of this very topic; undefined while only topics below had some. */
+  /** The last payload on this exact topic; undefined if only subtopics had messages. */
   readonly payload: Uint8Array | undefined;
 }
 
@@ -22,7 +19,7 @@ interface Counted {
   payload: Uint8Array | undefined;
 }
 
-/** Topics and levels that are counted; more are passed over. */
+/** Upper bound on tracked topics and levels. Further ones are ignored. */
 const pathsMax = 20_000;
 /** Weight of the last second in a rate. */
 const freshness = 0.3;
@@ -43,7 +40,7 @@ export class Pulse {
     return this.#version;
   }
 
-  /** @param path a topic, or the first levels of some */
+  /** @param path a topic or a topic prefix */
   of(path: string): Beat | undefined {
     return this.#beats.get(path);
   }

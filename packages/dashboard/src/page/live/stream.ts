@@ -1,14 +1,14 @@
-/** Events that the broker sends for as long as somebody listens. */
+/** Subscribes to the broker's server-sent events. */
 import { useEffect } from 'preact/hooks';
 
 type Listener = (data: Readonly<Record<string, unknown>>, event: string) => void;
 
 /**
- * Hears events of a stream of the API while the caller is shown; each as often as it comes, and
- * `missed` too, with a `count`.
+ * Listens to an API event stream while the component is mounted. Delivers every event, including
+ * `missed` with its `count`.
  *
- * @param url undefined: none
- * @param onEnd the broker has ended it, or cannot be reached; it is not tried again
+ * @param url undefined disables the stream
+ * @param onEnd called if the broker ends the stream or is unreachable; there is no retry
  */
 export function useStream(
   url: string | undefined,

@@ -1,4 +1,4 @@
-/** The last messages of a filter, shown as fast as a screen can, however many come. */
+/** Keeps a filter's latest messages and throttles screen updates. */
 import type { Message } from '@godwit/client';
 import { systemClock } from '@godwit/runtime';
 import { type ReadonlySignal, signal } from '@preact/signals';

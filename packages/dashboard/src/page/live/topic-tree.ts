@@ -1,13 +1,13 @@
 /**
- * The tree of topics as far as somebody has opened it: those with a retained message, and those over
- * which something went since. A branch is known by its prefix, as `site/north/`; the top has none.
+ * The expanded part of the topic tree: topics with retained messages or live traffic. A branch is
+ * identified by its prefix, such as `site/north/`; the root's prefix is empty.
  */
 import { type ReadonlySignal, signal } from '@preact/signals';
 import type { TopicLevel } from '../api/answers.ts';
 import { api } from '../api/api.ts';
 import type { Pulse } from './pulse.ts';
 
-/** Names that are fetched of a level at a time. */
+/** Page size for fetching a level's names. */
 const namesOfPage = 200;
 
 /** Sorts `room2` before `room10`. */
@@ -15,14 +15,14 @@ const naturalOrder = new Intl.Collator('en', { numeric: true });
 
 interface Branch {
   readonly levels: readonly TopicLevel[];
-  /** Offset of what is not fetched yet; null for nothing. */
+  /** Offset of the next page; null if all pages are loaded. */
   readonly next: number | null;
 }
 
 export type TreeRow =
   | {
       readonly kind: 'level';
-      /** A topic, or the first levels of some. */
+      /** A topic or a topic prefix. */
       readonly path: string;
       readonly depth: number;
       readonly level: TopicLevel;
@@ -48,12 +48,12 @@ export class TopicTree {
     return this.#open.value.has(prefix);
   }
 
-  /** What is to be seen, from the top down; undefined until the top is there. */
+  /** The visible rows from top to bottom; undefined until the root is loaded. */
   rows(): readonly TreeRow[] | undefined {
     return this.#branches.value.has('') ? this.#after('', 0) : undefined;
   }
 
-  /** Opens a branch, and what is alone in it; or closes it. */
+  /** Collapses a branch, or expands it along with any only child. */
   async toggle(prefix: string): Promise<void> {
     const open = new Set(this.#open.value);
     if (open.delete(prefix)) {
@@ -64,7 +64,7 @@ export class TopicTree {
     await this.load(prefix);
   }
 
-  /** Fetches the names after a prefix, from the first on, or those that follow. */
+  /** Fetches the first or the next page of names under `prefix`. */
   async load(prefix: string): Promise<void> {
     const known = this.#branches.peek().get(prefix);
     const offset = known?.next ?? 0;
@@ -100,7 +100,7 @@ export class TopicTree {
     return branch.next === null ? rows : [...rows, { kind: 'more', prefix, depth }];
   }
 
-  /** With those that have nothing retained, in order. */
+  /** Merges the retained levels with those that have only live traffic, sorted. */
   #levels(prefix: string, retained: readonly TopicLevel[]): readonly TopicLevel[] {
     const known = new Set(retained.map(({ name }) => name));
     const others = this.#pulse.after(prefix).filter(name => !known.has(name));

@@ -12,7 +12,7 @@ const retryMs = 3_000;
 /** A longer pause between samples is drawn as a gap. */
 const gapSeconds = 5;
 
-/** What is kept of each second, by name. */
+/** The values recorded from each one-second sample, by series name. */
 const measures = {
   received: ({ perSecond }) => perSecond.messagesReceived,
   sent: ({ perSecond }) => perSecond.messagesSent,
@@ -40,7 +40,7 @@ interface Updates {
   readonly isLive: ReadonlySignal<boolean>;
   /** The latest sample; undefined until one arrives. */
   readonly latest: ReadonlySignal<Sample | undefined>;
-  /** Of the last hour, as far as the broker remembers or this page was open. */
+  /** Up to an hour of samples, from the broker's history and this page's stream. */
   readonly history: History<SeriesName>;
   /** Changes with the history. */
   readonly version: ReadonlySignal<number>;
@@ -69,7 +69,7 @@ addEventListener('visibilitychange', () => {
   isShown.value = !document.hidden;
 });
 
-/** A page in the background costs the broker nothing, nor the browser one of its few connections. */
+/** Stream only while the page is visible, to spare the broker and the browser's few connections. */
 const isWanted = computed(() => Boolean(me.value) && isShown.value);
 
 /** Streams that were refused. */

@@ -1,4 +1,4 @@
-/** Who came and went just now, and who changed what through the admin listener. */
+/** The activity page: recent connects and disconnects, and the audit log. */
 import { systemClock } from '@godwit/runtime';
 import { useSignal } from '@preact/signals';
 import type { AuditEntry } from '../api/answers.ts';

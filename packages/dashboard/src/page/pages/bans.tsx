@@ -1,4 +1,4 @@
-/** Who is not let in, for a time or for good. */
+/** The page for temporary and permanent bans. */
 import { systemClock } from '@godwit/runtime';
 import { useSignal } from '@preact/signals';
 import { type Ban, banKinds } from '../api/answers.ts';

@@ -1,4 +1,4 @@
-/** What is known of a client besides its name, and who says so. */
+/** Shows a client's attributes and their sources. */
 import type { Attribute } from '../api/answers.ts';
 import { api } from '../api/api.ts';
 import { Listed } from '../parts/listed.tsx';

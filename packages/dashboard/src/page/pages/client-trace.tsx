@@ -1,4 +1,4 @@
-/** The packets of one client as they come and go, once somebody wants to see them. */
+/** Shows a live trace of one client's packets on request. */
 import { useSignal } from '@preact/signals';
 import { apiUrl } from '../api/request.ts';
 import { clockTime } from '../format/times.ts';

@@ -1,4 +1,4 @@
-/** Everything about one client: how it is connected, what it wants, and what waits for it. */
+/** The page of one client: its connection, subscriptions and queue. */
 
 import type { Session } from '../api/answers.ts';
 import { api } from '../api/api.ts';

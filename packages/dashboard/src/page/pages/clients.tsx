@@ -1,4 +1,4 @@
-/** All sessions, those of clients that are away included. */
+/** Lists all sessions, including those of offline clients. */
 
 import type { Session } from '../api/answers.ts';
 import { api } from '../api/api.ts';

@@ -1,4 +1,4 @@
-/** What the broker runs on, secrets hidden; and reading it again. */
+/** Shows the running configuration with secrets hidden, and reloads it. */
 import { useSignal } from '@preact/signals';
 import type { ConfigReport, ConfigValue } from '../api/answers.ts';
 import { api } from '../api/api.ts';

@@ -1,4 +1,4 @@
-/** What a client may do, and who or which rule decides. */
+/** Shows whether a client is allowed, and which authenticator or rule decides. */
 import { useSignal } from '@preact/signals';
 import type { Explanation } from '../api/answers.ts';
 import { api } from '../api/api.ts';

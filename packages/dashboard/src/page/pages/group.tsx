@@ -1,4 +1,4 @@
-/** The members of a shared subscription, and what each of them has before it. */
+/** Lists the members of a shared subscription and their backlogs. */
 import type { Member } from '../api/answers.ts';
 import { api } from '../api/api.ts';
 import { count } from '../format/units.ts';

@@ -1,4 +1,4 @@
-/** The bounds of the broker: those that were hit, and how much of each is used. */
+/** Shows the broker's limits with their usage and hit counts. */
 import type { Limit } from '../api/answers.ts';
 import { api } from '../api/api.ts';
 import { bytes, count, duration, latency } from '../format/units.ts';
@@ -68,7 +68,7 @@ export function Limits() {
   );
 }
 
-/** Some bounds share a counter: then it is not known which of them it was. */
+/** Lists limit hits. Hits on a shared counter cannot be attributed to one limit. */
 function Hits({ limits }: { readonly limits: readonly Limit[] }) {
   const hit = limits.filter(({ hits }) => hits !== null && hits > 0);
   const counters = [...Map.groupBy(hit, ({ counter }) => counter)];

@@ -1,4 +1,4 @@
-/** What goes over topics right now, and a form to add to it. */
+/** Shows live messages and a form for publishing. */
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { counted } from '../format/units.ts';

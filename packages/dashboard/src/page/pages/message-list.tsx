@@ -1,4 +1,4 @@
-/** Messages as they came, each to be opened. */
+/** A list of received messages with expandable rows. */
 import { useSignal } from '@preact/signals';
 import { longPayload, shortPayload } from '../format/payload.ts';
 import { clockTime } from '../format/times.ts';
@@ -9,7 +9,7 @@ import './message-list.css';
 interface Props {
   /** The newest first. */
   readonly messages: readonly Received[];
-  /** All have the same topic, which then is not repeated. */
+  /** Hides the topic, because all messages share it. */
   readonly isOfOneTopic?: boolean;
 }
 

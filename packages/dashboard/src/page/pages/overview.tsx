@@ -1,4 +1,4 @@
-/** How the broker is, on one page: what needs a look, and the record of the last minutes. */
+/** The overview page: alarms and charts of the last minutes. */
 
 import { useSignal } from '@preact/signals';
 import { api } from '../api/api.ts';
@@ -72,7 +72,7 @@ const spans = [
   [3_600, '1 h'],
 ] as const;
 
-/** The broker itself, in a line. */
+/** A one-line summary of the broker's status. */
 function About() {
   const { data } = useResource('status', api.status, aboutMs);
   if (data === undefined) return <p class="about quiet">…</p>;

@@ -28,7 +28,7 @@ export interface PageEntry {
   readonly title: string;
   readonly icon: IconName;
   readonly Component: ComponentType;
-  /** The entry of the navigation that leads here, where there is none of its own. */
+  /** The parent navigation entry of a page that has no entry of its own. */
   readonly within?: string;
   /** The first of a group in the navigation. */
   readonly isApart?: boolean;

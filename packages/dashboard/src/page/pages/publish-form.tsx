@@ -1,4 +1,4 @@
-/** Publishes a message in the name of whoever is signed in. */
+/** A form that publishes a message as the signed-in user. */
 import type { PublishInit } from '@godwit/client';
 import { useSignal } from '@preact/signals';
 import { publish } from '../live/mqtt.ts';
@@ -7,7 +7,7 @@ import { SideForm, textOf } from '../parts/side-form.tsx';
 import { TextField } from '../parts/text-field.tsx';
 import { place } from '../router.ts';
 
-/** What stands in the form, besides topic and payload. */
+/** Reads the publish options from the form, except topic and payload. */
 function initOf(fields: FormData): PublishInit {
   const contentType = textOf(fields, 'contentType');
   const responseTopic = textOf(fields, 'responseTopic');
@@ -68,7 +68,7 @@ export function PublishForm() {
     }
     isBusy.value = false;
   };
-  // What the form begins with: the topic that somebody came from, if it is one.
+  // Prefill the topic from the URL's filter, if that is a valid topic.
   const { query } = place.peek();
   const topic = query.get('filter') ?? '';
   return (

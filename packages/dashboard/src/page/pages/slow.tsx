@@ -1,4 +1,4 @@
-/** Clients that do not keep up: those that take less than they are sent, and the longest queues. */
+/** Lists slow consumers and the longest queues. */
 import type { Session } from '../api/answers.ts';
 import { api } from '../api/api.ts';
 import { ago } from '../format/times.ts';

@@ -1,4 +1,4 @@
-/** Who wants what: groups of clients that share a subscription, and all subscriptions. */
+/** Lists shared subscription groups and all subscriptions. */
 import type { Subscription } from '../api/answers.ts';
 import { api } from '../api/api.ts';
 import { count } from '../format/units.ts';

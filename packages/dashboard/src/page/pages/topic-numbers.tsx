@@ -1,4 +1,4 @@
-/** The numbers of a topic, drawn while it is looked at. */
+/** Charts a topic's numeric values while its page is open. */
 import { useSignal, useSignalEffect } from '@preact/signals';
 import { useRef } from 'preact/hooks';
 import { numbersOf } from '../format/numbers-of.ts';

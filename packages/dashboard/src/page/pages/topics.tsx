@@ -1,4 +1,4 @@
-/** Topics as a tree: what is retained, and what goes on there right now. */
+/** Shows the topic tree with retained messages and live traffic. */
 import { systemClock } from '@godwit/runtime';
 import { useEffect, useMemo } from 'preact/hooks';
 import type { TopicLevel } from '../api/answers.ts';
@@ -12,7 +12,7 @@ import { Empty, Failed, Loading } from '../parts/states.tsx';
 import { linkTo } from '../router.ts';
 import './topics.css';
 
-/** Messages a second up to which a browser keeps up with everything. */
+/** The highest message rate per second that a browser keeps up with. */
 const busyRate = 5_000;
 
 export function Topics() {

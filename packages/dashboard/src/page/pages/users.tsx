@@ -1,4 +1,4 @@
-/** Who may connect with a password, where the broker looks after them itself. */
+/** Manages the users in the broker's user store. */
 import { useSignal } from '@preact/signals';
 import type { User } from '../api/answers.ts';
 import { api } from '../api/api.ts';

@@ -1,4 +1,4 @@
-/** What somebody should look at now; nothing while all is well. */
+/** Shows the current alarms, if any. */
 import { alarms } from '../live/alarms.ts';
 import './alarms.css';
 import { Icon } from './icon.tsx';

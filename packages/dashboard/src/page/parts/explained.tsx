@@ -1,11 +1,11 @@
-/** A name that says what it means once it is opened. */
+/** A name that expands to show its description. */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import './explained.css';
 
 interface Props {
   readonly name: string;
-  /** What stands between backticks is code. */
+  /** Text between backticks is rendered as code. */
   readonly meaning: string;
   /** Shown below the explanation while it is open. */
   readonly children?: ComponentChildren;

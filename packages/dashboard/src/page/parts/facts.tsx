@@ -1,4 +1,4 @@
-/** What there is to know about one thing: names and values. */
+/** A list of names and values. */
 
 export type Fact = readonly [name: string, value: string];
 

@@ -1,4 +1,4 @@
-/** Small pictures, drawn with one line each. */
+/** Icons, each drawn with one path. */
 
 const shapes = {
   overview: 'M2 11h3.5l2.5-6.5 4 11 2.5-7 1 2.5H18',
@@ -30,7 +30,7 @@ const shapes = {
 
 export type IconName = keyof typeof shapes;
 
-/** Says nothing to a screen reader: a word stands beside it, or in `aria-label`. */
+/** Hidden from screen readers, so it needs adjacent text or an `aria-label`. */
 export function Icon({ name, size = 20 }: { readonly name: IconName; readonly size?: number }) {
   return (
     <svg
@@ -49,7 +49,7 @@ export function Icon({ name, size = 20 }: { readonly name: IconName; readonly si
   );
 }
 
-/** The bird itself. */
+/** The Godwit logo. */
 export function Godwit({ size }: { readonly size: number }) {
   return (
     <svg aria-hidden="true" width={size} height={size} viewBox="0 0 32 32" fill="currentColor">

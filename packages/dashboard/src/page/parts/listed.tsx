@@ -1,4 +1,4 @@
-/** A list that is asked for: its rows, or why there are none. */
+/** Renders a fetched list, or the reason why it has no rows. */
 import type { ComponentChildren } from 'preact';
 import type { Resource } from './resource.ts';
 import { Failed, Loading } from './states.tsx';

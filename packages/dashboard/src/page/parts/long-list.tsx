@@ -16,7 +16,7 @@ export interface Column<T> {
   readonly title: string;
   /** The grid column width, such as `minmax(10rem, 2fr)`. */
   readonly width: string;
-  /** What the broker sorts by. */
+  /** The API's sort key for this column. */
   readonly sort?: string;
   readonly isNumber?: boolean;
   /** Left out on a phone. */
@@ -31,7 +31,7 @@ export interface Order {
 
 interface Props<T> {
   readonly label: string;
-  /** What a row is: `client`. */
+  /** The noun for one row, such as `client`. */
   readonly noun: string;
   readonly columns: readonly Column<T>[];
   /** Identifies the list and its order. A new value resets the table. */
@@ -87,13 +87,13 @@ function summary(length: number | undefined, total: number | undefined, noun: st
 }
 
 interface Sight {
-  /** What holds the rows. */
+  /** The element that contains the rows. */
   readonly body: RefObject<HTMLDivElement | null>;
   readonly from: number;
   readonly to: number;
 }
 
-/** Which rows are in sight, or close to it; has them fetched, again and again. */
+/** Tracks the rows in or near the viewport and refreshes them periodically. */
 function useSight<T>(rows: PagedRows<T>): Sight {
   const body = useRef<HTMLDivElement>(null);
   const view = useSignal({ from: 0, to: 40 });

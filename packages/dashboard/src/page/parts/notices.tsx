@@ -1,4 +1,4 @@
-/** Short words about what was done, or could not be: seen for a while, and read aloud. */
+/** Temporary success and error notices, also announced to screen readers. */
 import { systemClock } from '@godwit/runtime';
 import { signal } from '@preact/signals';
 import './notices.css';

@@ -1,4 +1,4 @@
-/** The rows of a long list that are at hand: pages of it, fetched when they come into sight. */
+/** Caches the pages of a long list, fetching each when it scrolls into view. */
 import { signal } from '@preact/signals';
 import type { Page } from '../api/answers.ts';
 
@@ -31,21 +31,21 @@ export class PagedRows<T> {
   }
 
   /**
-   * Rows that can be fetched: all of them, or one page more than there are where the broker does not
-   * count. Undefined until there is some answer.
+   * The number of fetchable rows: the total or, if the broker gives none, one page more than is
+   * loaded. Undefined until the first response.
    */
   get length(): number | undefined {
     this.#version.value;
     return this.#length;
   }
 
-  /** Rows of the whole list; undefined while nobody knows. */
+  /** The total row count; undefined while unknown. */
   get total(): number | undefined {
     this.#version.value;
     return this.#total;
   }
 
-  /** Why the last page did not come. */
+  /** The error of the last page request. */
   get error(): string | undefined {
     this.#version.value;
     return this.#error;
@@ -62,7 +62,7 @@ export class PagedRows<T> {
     return rows;
   }
 
-  /** Fetches what is missing between two places. */
+  /** Fetches the missing rows between two indexes. */
   async show(from: number, to: number): Promise<void> {
     const first = Math.floor(from / rowsOfPage);
     const last = Math.floor(Math.min(to, (this.#length ?? 1) - 1) / rowsOfPage);
@@ -70,12 +70,12 @@ export class PagedRows<T> {
     await Promise.all(this.#inSight.filter(at => !this.#pages.has(at)).map(at => this.#fetch(at)));
   }
 
-  /** Fetches again what is in sight. */
+  /** Refetches the visible pages. */
   readonly refresh = async (): Promise<void> => {
     await Promise.all(this.#inSight.map(at => this.#fetch(at)));
   };
 
-  /** Nothing more is fetched. */
+  /** Aborts fetching. */
   stop(): void {
     this.#request.abort();
   }

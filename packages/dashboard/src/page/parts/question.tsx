@@ -1,11 +1,11 @@
-/** Asks before something is done that cannot be undone. */
+/** A confirmation dialog for irreversible actions. */
 import { signal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import './question.css';
 
 interface Question {
   readonly title: string;
-  /** What will happen. */
+  /** Describes the action's consequences. */
   readonly text: string;
   /** The label of the confirm button. */
   readonly action: string;

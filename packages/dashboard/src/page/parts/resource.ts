@@ -17,7 +17,7 @@ export class Resource<T> {
     this.#everyMs = everyMs;
   }
 
-  /** Undefined until there is some. */
+  /** Undefined until the first successful response. */
   get data(): T | undefined {
     return this.#data.value;
   }
@@ -27,7 +27,7 @@ export class Resource<T> {
     return this.#error.value;
   }
 
-  /** Asks now, and from then on every so often, but not while nobody sees the page. */
+  /** Fetches now, then polls while the page is visible. */
   readonly reload = async (): Promise<void> => {
     this.stop();
     this.#request = new AbortController();

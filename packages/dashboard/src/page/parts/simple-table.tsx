@@ -1,4 +1,4 @@
-/** A table of a few rows, all of them there. */
+/** A small table without paging. */
 import type { ComponentChildren } from 'preact';
 import { classOf } from './long-list.tsx';
 import './simple-table.css';

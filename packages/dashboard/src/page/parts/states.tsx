@@ -8,7 +8,7 @@ interface Props {
   readonly children?: ComponentChildren;
 }
 
-/** Nothing there; says why, and what one can do. */
+/** An empty state with an explanation and a next step. */
 export function Empty({ title, children }: Props) {
   return (
     <div class="state">

@@ -11,15 +11,15 @@ import './strip.css';
 
 export interface Line {
   readonly name: string;
-  /** A token of the design, as `--inbound`. */
+  /** A design token, such as `--inbound`. */
   readonly colour: string;
-  /** Its name in the record. */
+  /** The name of the series in the record. */
   readonly series: string;
-  /** Measured now and then: its line goes on where there is no number. */
+  /** Whether the line continues across missing samples. */
   readonly isSparse?: boolean;
 }
 
-/** Numbers over time, second by second or not; grows in place. */
+/** Time series with regular or irregular samples. Grows in place. */
 export interface Record {
   /** Wall time in seconds. */
   readonly times: readonly number[];
@@ -46,7 +46,7 @@ interface Props {
 /** The shortest time span shown. */
 const secondsMin = 30;
 
-/** Which of the times is pointed at, with the mouse. */
+/** The sample under the mouse pointer. */
 const pointed: Signal<number | null> = signal(null);
 
 export function Strip(props: Props) {
@@ -75,7 +75,7 @@ export function Strip(props: Props) {
   );
 }
 
-/** The last number there is, not much before a moment. */
+/** The latest value at or shortly before index `at`. */
 function lastOf(series: readonly (number | null)[], at: number): number | undefined {
   const recent = series.slice(Math.max(0, at - secondsMin), at + 1);
   return recent.findLast(value => value !== null) ?? undefined;
@@ -142,7 +142,7 @@ function draw(element: HTMLDivElement, props: Props): uPlot {
     scales: {
       y: {
         range: (_, __, max) => [0, max > 0 ? max * 1.1 : 1],
-        // Below a tenth, zero included, it is linear.
+        // The scale is linear from 0 to 0.1.
         ...(hasSteps && { distr: 4, asinh: 0.1 }),
       },
     },
@@ -167,7 +167,7 @@ function draw(element: HTMLDivElement, props: Props): uPlot {
       {},
       ...lines.map(({ colour, isSparse }, at) => {
         const stroke = colours.getPropertyValue(colour);
-        // One area beneath the others' lines: several would mix into a colour that means nothing.
+        // Fill only the first series: overlapping fills would blend into a meaningless colour.
         const fill = at === 0 ? `color-mix(in srgb, ${stroke} 9%, transparent)` : undefined;
         return { stroke, fill, width: 1.5, points: { show: false }, spanGaps: isSparse };
       }),

@@ -7,7 +7,7 @@ interface Props {
   readonly value?: string | null | undefined;
   readonly placeholder?: string;
   readonly isRequired?: boolean;
-  /** It is written as it goes over the wire, as topics are. */
+  /** Whether the text is sent exactly as typed, as a topic is. */
   readonly isVerbatim?: boolean;
   /** A regular expression, and what it expects. */
   readonly pattern?: readonly [expression: string, expected: string];
