@@ -11,7 +11,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const folder = join(root, 'packages/transport-linux/native');
 
-/** Node brings its headers. What we use of them is the same in all versions. */
+/** Node ships its headers. The parts that we use are the same in all versions. */
 const headers = [
   join(root, 'node_modules', `node-linux-${process.arch}`, 'include/node'),
   join(dirname(process.execPath), '../include/node'),

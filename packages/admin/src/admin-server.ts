@@ -1,4 +1,4 @@
-/** The admin listener: opens it, and ends it with all that it runs. */
+/** Opens and closes the admin listener and its background tasks. */
 
 import type { Server } from 'node:http';
 import type { Listener } from '@godwit/transport';
@@ -27,10 +27,7 @@ export interface AdminOptions {
   readonly host: string;
   /** 0 lets the system choose. */
   readonly port: number;
-  /**
-   * Without any, and without users, everybody who gets here may do everything: only for a loopback
-   * address.
-   */
+  /** Without tokens and users, every caller has full access. Use that only on loopback. */
   readonly tokens: readonly AdminToken[];
   /** People who may sign in; nobody by default. */
   readonly users?: readonly AdminUser[];
@@ -41,11 +38,11 @@ export interface AdminOptions {
   readonly watchCredentials?: (
     replace: (tokens: readonly AdminToken[], users: readonly AdminUser[]) => void,
   ) => Running;
-  /** How long a login holds; 12 hours by default. */
+  /** Lifetime of a login; 12 hours by default. */
   readonly loginSeconds?: number;
   /** Folder of a dashboard's built files, to be served at `/`. */
   readonly pages?: string | undefined;
-  /** Of one token, or of one address. */
+  /** Rate limit per token or address. */
   readonly requestsPerSecondMax: number;
 }
 
@@ -54,13 +51,13 @@ type HandlerOptions = Omit<AdminOptions, 'host' | 'port'>;
 /** Who may use an admin listener, and how often. */
 export type AdminAccess = Omit<HandlerOptions, 'system' | 'pages'>;
 
-/** What goes on until the listener is closed. */
+/** A task that runs until the listener closes. */
 interface Running {
   close(): void;
 }
 
 export class AdminServer {
-  /** As `http://127.0.0.1:9090`. */
+  /** For example `http://127.0.0.1:9090`. */
   readonly url: string;
   readonly #server: Server;
   readonly #listener: Listener;

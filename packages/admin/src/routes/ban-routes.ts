@@ -1,4 +1,4 @@
-/** Who is not let in, for a time or for good. */
+/** Routes for temporary and permanent bans. */
 import { type BanRequest, banKinds } from '@godwit/broker';
 import { z } from 'zod';
 import { Problem } from '../http/problem.ts';

@@ -1,4 +1,4 @@
-/** Clients and their sessions: to look at, to disconnect, to end. */
+/** Routes that inspect clients, disconnect them and end their sessions. */
 import { type Attributes, sessionOrders } from '@godwit/broker';
 import { z } from 'zod';
 import { Problem } from '../http/problem.ts';
@@ -77,7 +77,7 @@ const listQuery = z.strictObject({
   descending: flag,
 });
 
-/** Sorting keeps as many as are asked for, and those before them. */
+/** Upper bound on a sorted listing: sorting holds the requested page and all earlier ones. */
 const sortedMax = 10_000;
 
 const countQuery = z.strictObject({ limit: pageQuery.limit });

@@ -1,4 +1,4 @@
-/** The access rules, and what a client would be answered by them. */
+/** Routes that list the access rules and explain a decision. */
 import type { ConnectRequest } from '@godwit/broker';
 import type { QoS } from '@godwit/protocol';
 import { z } from 'zod';
@@ -105,7 +105,10 @@ export const explainRoutes: readonly Route[] = [
   }),
 ];
 
-/** As it is connected, unless more is said of it; else as its session has it, as far as it is theirs. */
+/**
+ * Builds the request to explain. Uses the connected client, unless the caller supplies identity
+ * details. The session's attributes apply only if the user owns the session.
+ */
 function clientOf(asked: Asked, { broker: { inspector } }: AdminSystem): ConnectRequest {
   const { clientId, username, password, address, groups, attributes } = asked;
   const said = [username, password, address, groups, attributes];

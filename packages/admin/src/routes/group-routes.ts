@@ -1,4 +1,4 @@
-/** Shared subscriptions, and how their members do. */
+/** Routes that show shared subscriptions and their members. */
 import { z } from 'zod';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';

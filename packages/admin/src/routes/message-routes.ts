@@ -1,4 +1,4 @@
-/** Messages: those that are retained, and one to publish. */
+/** Routes for retained messages and for publishing. */
 import type { Inspector, RetainedInfo, RetainedLevel } from '@godwit/broker';
 import { isValidTopicName, parseTopicFilter } from '@godwit/protocol';
 import { z } from 'zod';
@@ -26,7 +26,7 @@ function summaryOf({ payload, ...rest }: RetainedInfo): object {
   return { ...rest, payloadBytes: payload.length };
 }
 
-/** What a tree shows of a payload. */
+/** Payload bytes shown in the topic tree. */
 const previewBytesMax = 256;
 
 function levelOf({ name, message, below }: RetainedLevel): Record<string, unknown> {

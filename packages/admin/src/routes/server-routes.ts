@@ -1,4 +1,4 @@
-/** The server itself: how it is, what it counts, and who changed what. */
+/** Routes for the server's status, metrics and audit log. */
 import { Histogram } from '@godwit/broker';
 import { z } from 'zod';
 import { type Route, route } from '../http/route.ts';

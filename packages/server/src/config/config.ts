@@ -1,6 +1,6 @@
 /**
- * What a server is configured with, and the defaults. Free of imports that cost time, because a
- * server on its defaults starts without the schema.
+ * The server's configuration types and defaults. Avoids slow imports, because a server on its
+ * defaults starts without loading the schema.
  */
 
 import type { CertificateName, SubjectFormat } from '@godwit/auth';
@@ -26,18 +26,18 @@ import type { ClusterConfig } from './cluster-config.ts';
 export const listenerTypes = ['mqtt', 'mqtts', 'ws', 'wss', 'unix'] as const;
 export type ListenerType = (typeof listenerTypes)[number];
 
-/** What carries TCP; `auto`: the native one where it is there. */
+/** TCP implementations. `auto` uses the native driver if it is available. */
 export const tcpDrivers = ['auto', 'node', 'native'] as const;
 export type TcpDriver = (typeof tcpDrivers)[number];
 
-/** Files of a certificate and its key, in PEM, and of what its authority says of it, in DER. */
+/** Paths of a certificate and its key (PEM), and of its OCSP response (DER). */
 export interface CertificateConfig {
   readonly cert: string;
   readonly key: string;
   readonly ocspResponse?: string | undefined;
 }
 
-/** Which key goes with which type: see `listener-rules.ts`. */
+/** `listener-rules.ts` defines which keys each listener type accepts. */
 export interface ListenerConfig extends Partial<CertificateConfig>, ConnectRules {
   readonly name?: string;
   readonly allowAnonymous?: AuthConfig['allowAnonymous'];
@@ -79,7 +79,7 @@ export interface LogConfig {
 export interface AuthConfig {
   readonly allowAnonymous?: 'loopback' | 'always' | 'never' | undefined;
   readonly sessionTakeover: SessionTakeover;
-  /** Which client identifiers somebody with a user name may take. */
+  /** Which client identifiers a named user may use. */
   readonly clientIds: 'any' | 'own';
   readonly timeoutMs: number;
   readonly checksMax: number;
@@ -96,7 +96,7 @@ export const authenticatorTypes = [
 ] as const;
 export type AuthenticatorType = (typeof authenticatorTypes)[number];
 
-/** Which key goes with which type: see `authenticator-rules.ts`. */
+/** `security-rules.ts` defines which keys each authenticator type accepts. */
 export interface AuthenticatorConfig {
   readonly type: AuthenticatorType;
   readonly onError: 'refuse' | 'next';
@@ -136,7 +136,7 @@ export type AttributeOrigin = (typeof attributeOrigins)[number];
 
 export interface AttributeConfig {
   readonly name: string;
-  /** Without it only the HTTP API sets the attribute. */
+  /** The attribute's source. If unset, only the HTTP API sets the attribute. */
   readonly from?: AttributeOrigin | undefined;
   readonly key?: string | undefined;
   readonly indexed: boolean;
@@ -155,7 +155,7 @@ export interface DeliveryConfig {
 }
 
 export interface StorageConfig {
-  /** Without it everything is kept in memory. */
+  /** If unset, all data is kept in memory. */
   readonly dataDir?: string;
   readonly ack: AckLevel;
   readonly ackRules: readonly AckRule[];
@@ -175,7 +175,7 @@ export interface AdminTokenConfig {
   readonly expires?: string | undefined;
 }
 
-/** Somebody who may sign in; either `passwordHash` or `file` is given. */
+/** A user who may sign in. Needs either `passwordHash` or `file`. */
 export interface AdminUserConfig {
   readonly name: string;
   readonly passwordHash?: string | undefined;
@@ -185,7 +185,7 @@ export interface AdminUserConfig {
 
 export interface AdminConfig {
   readonly host: string;
-  /** Without it there is no admin listener. */
+  /** If unset, the admin listener is disabled. */
   readonly port?: number | undefined;
   readonly tokens: readonly AdminTokenConfig[];
   readonly users: readonly AdminUserConfig[];
@@ -199,7 +199,7 @@ export interface SysConfig {
 }
 
 export interface TelemetryConfig {
-  /** Without it there are no traces. */
+  /** If unset, tracing is disabled. */
   readonly endpoint?: string | undefined;
   readonly serviceName: string;
 }
@@ -209,7 +209,7 @@ export interface ShutdownConfig {
   readonly serverReference?: string | undefined;
 }
 
-/** Every key and its meaning: see the configuration reference. */
+/** The configuration reference describes every key. */
 export interface Config extends FlowsSettings {
   readonly listeners: readonly ListenerConfig[];
   readonly bans: readonly BanRequest[];
@@ -238,7 +238,7 @@ export const defaultListener: ListenerConfig = {
   backlog: 1024,
 };
 
-/** Where a listener listens whose configuration says no port. */
+/** Default port of each listener type. */
 export const defaultPorts: Readonly<Record<ListenerType, number>> = {
   mqtt: defaultListener.port,
   mqtts: 8883,
@@ -247,7 +247,7 @@ export const defaultPorts: Readonly<Record<ListenerType, number>> = {
   unix: 0,
 };
 
-/** Of the URL, for `ws` and `wss`. */
+/** Default URL path of `ws` and `wss` listeners. */
 export const defaultWebSocketPath = '/mqtt';
 
 export const defaultConfig: Config = {
@@ -285,10 +285,10 @@ export const defaultConfig: Config = {
   limits: defaultLimits,
 };
 
-/** A TCP port; 0 lets the system choose. */
+/** The highest TCP port. Port 0 lets the system choose. */
 export const portMax = 65_535;
-/** Characters of a file's path. */
+/** Upper bound on a file path, in characters. */
 export const pathLengthMax = 4096;
 
-/** What variables of the environment begin with that are meant for the configuration. */
+/** Prefix of the environment variables that set configuration keys. */
 export const environmentPrefix = 'GODWIT__';

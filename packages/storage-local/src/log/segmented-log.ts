@@ -1,8 +1,7 @@
 /**
- * A log in files: appended to at one end, removed at the other. It makes each segment ready before
- * it is needed, full of zeros so that a sync has no metadata to write, and knows when room is
- * short. What is stored in it, and what of that must move before the oldest segment goes, is for
- * its owner to say.
+ * A log of segment files, appended to at one end and trimmed at the other. Segments are
+ * preallocated with zeros, so a sync writes no metadata and a full disk is noticed early. The log's
+ * owner decides what is stored, and which items to move before the oldest segment is deleted.
  */
 
 import assert from 'node:assert/strict';
@@ -22,29 +21,29 @@ import type { SegmentSet } from './segment-set.ts';
 
 const ZEROS = Buffer.alloc(1024 * 1024);
 
-/** Of each segment, one part in so many is kept for removals when no room is left. */
+/** 1/RESERVE of each segment is reserved for removals on a full disk. */
 const RESERVE = 8;
 
 /** Size of the first segment of a run if the disk has no room for a whole one. */
 const SMALL_SEGMENT_BYTES = 256 * 1024;
 
-/** What a `SegmentedLog` is made from. */
+/** Options of a `SegmentedLog`. */
 export interface SegmentedLogOptions {
   readonly disk: Disk;
   readonly random: Random;
   readonly clock: Clock;
   readonly stats: LocalStats;
-  /** Names its files. */
+  /** Prefix of the segment file names. */
   readonly prefix: string;
   /** Size of a segment; a larger record gets a larger one. */
   readonly segmentBytes: number;
-  /** Its segments: by the time it is opened, those of earlier runs. */
+  /** The log's segments. Holds those of earlier runs by the time the log opens. */
   readonly set: SegmentSet;
-  /** Waits until a write that found no room is worth trying again. */
+  /** Waits before retrying a write that failed on a full disk. */
   readonly pause: () => Promise<void>;
-  /** There is room again after there was none. */
+  /** Called when a full disk has free space again. */
   readonly onRoom: () => void;
-  /** Work in the background has failed. */
+  /** Called when background work fails. */
   readonly onError: (error: unknown) => void;
 }
 
@@ -76,17 +75,17 @@ export class SegmentedLog {
     return this.#set.current;
   }
 
-  /** Whether all that was appended is synced. */
+  /** Whether every appended record is synced. */
   get synced(): boolean {
     return !this.#hasBegun || this.current.end === this.current.durableEnd;
   }
 
-  /** Whether the medium had no room when it was last asked for some. */
+  /** Whether the last attempt to allocate disk space failed. */
   get lacksRoom(): boolean {
     return this.#lacksRoom;
   }
 
-  /** Whether the medium has no room for more than removals. */
+  /** Whether only the space reserved for removals is left. */
   get full(): boolean {
     return this.#lacksRoom && this.#spare === null && this.#left(true) < RECORD_HEADER_BYTES;
   }
@@ -114,8 +113,9 @@ export class SegmentedLog {
   }
 
   /**
-   * Sees to it that a record with a body of so many bytes fits: `adding` some data, or only
-   * removing. False when the medium has no room for it.
+   * Makes room for a record body of `bodyBytes`. Returns false if the disk is full.
+   *
+   * @param adding true if the record adds data, false if it only removes data
    */
   async reserve(bodyBytes: number, adding: boolean, sequence: number): Promise<boolean> {
     const bytes = RECORD_HEADER_BYTES + bodyBytes;
@@ -129,7 +129,7 @@ export class SegmentedLog {
     return true;
   }
 
-  /** Writes a record, for which there is room; it is not synced. Gives the address of its body. */
+  /** Writes a record into reserved space, without syncing. Returns the address of its body. */
   async append(writer: LogWriter, sequence: number): Promise<number> {
     const segment = this.current;
     const { record, count } = writer;
@@ -140,8 +140,8 @@ export class SegmentedLog {
         await segment.file.write(record, segment.end);
         break;
       } catch (error) {
-        // Some file systems need room even to write over zeros. It may be tried again: nothing
-        // that counts was there.
+        // Some file systems need free space even to overwrite zeros. A retry is safe, because the
+        // range held no live data.
         if (!saysFull(error)) throw error;
         await this.#options.pause();
       }
@@ -166,8 +166,8 @@ export class SegmentedLog {
   }
 
   /**
-   * Lets go of the oldest segments that hold nothing any more, `countMax` at most, if what is in
-   * memory is durable: what was moved away from them may not be, yet.
+   * Deletes up to `countMax` of the oldest empty segments. Does nothing until the log is synced,
+   * because items moved out of them may not be durable yet.
    */
   retire(countMax: number = Number.POSITIVE_INFINITY): void {
     if (!this.synced) return;
@@ -180,8 +180,8 @@ export class SegmentedLog {
   }
 
   /**
-   * Ends the log of a run that ends in order: a last record says that all before it was synced, so
-   * that any damage to it will be seen. What was only made ready goes.
+   * Ends the log at a clean shutdown. A final record marks all earlier ones as synced, so that
+   * damage to them is detected. The spare segment is deleted.
    */
   async seal(sequence: number): Promise<void> {
     if (this.isReadOnly) return;
@@ -197,7 +197,7 @@ export class SegmentedLog {
     if (spare !== null) await this.#discard(spare);
   }
 
-  /** Resolves when nothing goes on in the background; then closes the files. */
+  /** Waits for background work, then closes the files. */
   async close(): Promise<void> {
     await Promise.allSettled([this.#preparing, this.#removing]);
     const files = this.#set.segments.map(segment => segment.retire());
@@ -217,7 +217,7 @@ export class SegmentedLog {
     }
   }
 
-  /** Makes the spare segment ready, with at least so many bytes. */
+  /** Preallocates the spare segment with at least `bytes`. */
   async #prepare(bytes: number): Promise<boolean> {
     while (this.#preparing !== null) await this.#preparing;
     if (this.#spare !== null && this.#spare.size >= bytes) return true;
@@ -261,7 +261,7 @@ export class SegmentedLog {
       return true;
     } catch (error) {
       if (!saysFull(error)) throw error;
-      // What was filled is no use until there is more; others may need the room.
+      // A partly allocated segment is useless, and other files may need the space.
       if (spare !== null) await this.#discard(spare);
       return false;
     }
@@ -277,7 +277,7 @@ export class SegmentedLog {
   async #rotate(sequence: number): Promise<void> {
     const spare = this.#spare!;
     const previous = this.#set.segments.at(-1);
-    // A record of the next segment must not outlive one of this.
+    // Sync first: a crash must not keep a record of the new segment and lose an earlier one.
     if (previous !== undefined) await this.sync();
     const header = {
       previousEnd: previous?.end ?? 0,
@@ -297,13 +297,14 @@ export class SegmentedLog {
 
   async #remove(segment: Segment): Promise<void> {
     await this.#options.disk.remove(segment.name);
-    // One by one, oldest first: a removal in an older one must not come back without the newer.
+    // Delete one at a time, oldest first: a crash must not bring back an older segment without the
+    // newer ones.
     await this.#options.disk.syncDirectory();
     await segment.retire();
     if (this.#lacksRoom) await this.#prepare(0);
   }
 
-  /** Looks for room again and again, as long as there is none. */
+  /** Retries the allocation until the disk has free space. */
   async #retry(): Promise<void> {
     if (this.#retrying) return;
     this.#retrying = true;

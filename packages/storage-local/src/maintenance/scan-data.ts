@@ -1,6 +1,6 @@
 /**
- * Reads the data of a stopped broker from end to end and changes nothing. What is damaged is noted,
- * and reading goes on behind it as far as it can.
+ * Scans a stopped broker's data without changing it. Records damage and continues past it where
+ * possible.
  */
 
 import { EngineError } from '@godwit/storage';
