@@ -65,9 +65,9 @@ const clients = [
 
 interface Answers {
   readonly name: string | undefined;
-  /** Topics that it may publish to. */
+  /** Topics that the client may publish to. */
   readonly writes: readonly string[];
-  /** Topics whose messages it gets. */
+  /** Topics whose messages the client receives. */
   readonly reads: readonly string[];
 }
 
@@ -78,7 +78,7 @@ suite('acl_file', { skip: skipWhereMissing(mosquittoMissing), timeout: suiteMs }
   before(async () => {
     folder = await mkdtemp(join(tmpdir(), 'godwit-acl-'));
     const [users, acl] = [join(folder, 'users'), join(folder, 'acl')];
-    // One that may do everything, to ask and to watch with.
+    // Add an unrestricted user that publishes and observes for the test.
     await writeFile(acl, `${rules}\nuser root\ntopic readwrite #\n`);
     await writeFile(users, '');
     for (const name of ['ada', 'bob', 'root']) {
@@ -113,16 +113,16 @@ suite('acl_file', { skip: skipWhereMissing(mosquittoMissing), timeout: suiteMs }
     });
   }
 
-  /** What arrives at `reader` of what `writer` publishes on each topic. */
+  /** Publishes on each topic with `writer` and reports which messages reach `reader`. */
   async function arrived(reader: MqttClient, writer: MqttClient): Promise<string[]> {
     const found: string[] = [];
     const onMessage = (topic: string): void => void found.push(topic);
     reader.on('message', onMessage);
     for (const topic of topics) {
-      // A refusal is what we are after.
+      // Refusals are expected here.
       await writer.publishAsync(topic, 'x', { qos: 1 }).catch(() => {});
     }
-    // What was sent to the reader is there before the answer to its own question.
+    // Messages already sent to the reader arrive before this SUBACK.
     await reader.subscribeAsync('end', { qos: 0 });
     reader.off('message', onMessage);
     return found;

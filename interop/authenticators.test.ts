@@ -28,7 +28,7 @@ import { run, skipWhereMissing } from './support/program.ts';
 const [listener] = defaultConfig.listeners;
 const { publicKey, privateKey } = generateKeyPairSync('ed25519');
 
-/** A token that is over so many seconds from now. */
+/** Creates a token that expires in `seconds`. */
 function token(seconds: number, claims: object = {}): string {
   const exp = Math.floor(systemClock.wallMs() / 1000) + seconds;
   const parts = [{ alg: 'EdDSA' }, { sub: 'ada', exp, ...claims }];

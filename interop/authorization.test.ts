@@ -102,7 +102,7 @@ suite('access rules', { timeout: suiteMs }, () => {
       if (packet.cmd === 'suback') codes.push(...(packet.granted as number[]));
     };
     one.on('packetreceive', onPacket);
-    // What it rejects with does not say which code came.
+    // The rejection does not include the reason code.
     await one.subscribeAsync(filter, { qos }).catch(() => {});
     one.off('packetreceive', onPacket);
     return codes[0];

@@ -9,7 +9,7 @@ import { connectAsync, type IClientOptions, MqttClient } from 'mqtt';
 import { suiteMs } from './support/inbox.ts';
 
 const listener = { ...defaultConfig.listeners[0], port: 0 };
-/** What asks for a WebSocket. */
+/** Headers of a WebSocket upgrade request. */
 const upgrade = {
   connection: 'Upgrade',
   upgrade: 'websocket',
@@ -38,7 +38,7 @@ async function refusal(connecting: Promise<MqttClient>): Promise<number> {
   return error?.code ?? 0;
 }
 
-/** Resolves when a socket is closed, in order or not. */
+/** Resolves when a socket closes, cleanly or not. */
 function closed(socket: Socket): Promise<void> {
   return new Promise(resolve => void socket.once('close', () => resolve()));
 }
@@ -135,7 +135,7 @@ suite('bounds, over real sockets', { timeout: suiteMs }, () => {
     const server = await started({ limits, listeners: [{ ...listener, type: 'ws' }] });
     const { metrics } = server.broker;
     const url = new URL(server.urls[0]);
-    /** Has announced a message of 1 MiB, and sends some of it. */
+    /** Announces a 1 MiB message and sends only part of it. */
     const attack = async (bytes: number): Promise<Socket> => {
       const asking = request({
         host: url.hostname,
@@ -158,7 +158,7 @@ suite('bounds, over real sockets', { timeout: suiteMs }, () => {
     const others = [await attack(40_000), await attack(40_000)];
     await gone;
     equal(metrics.connectsCut, 2);
-    // Who is in has other bounds.
+    // Different limits apply once a client is connected.
     const client = await dial(server);
     await client.publishAsync('a', Buffer.alloc(500_000), { qos: 1 });
     equal(metrics.connectsCut, 2);

@@ -24,7 +24,7 @@ suite('the client and SCRAM', { timeout: suiteMs }, () => {
   let broker: Broker;
   let listener: Listener;
   let url = '';
-  /** Names as the broker knows them, one for each proof. */
+  /** The user name of each successful authentication. */
   const proved: string[] = [];
 
   before(async () => {

@@ -19,7 +19,7 @@ import { packArchives } from '../tools/distribution/archives.ts';
 import { exportedFiles } from './support/exported-files.ts';
 import { suiteMs } from './support/inbox.ts';
 
-/** Of core and WebSocket, in bytes, minified and compressed. */
+/** Upper bound on the minified, compressed bundle of the client core and WebSocket, in bytes. */
 const bundleBytesMax = 19_106;
 
 const root = join(import.meta.dirname, '..');
@@ -30,7 +30,7 @@ interface Manifest {
   readonly dependencies?: object;
 }
 
-/** What needs packages that a program gets only when it asks for them, or is a suite of tests. */
+/** Entries that need optional dependencies or are test suites. */
 const entriesWithNeeds = ['./cbor', './msgpack', './protobuf', './otel', './store-contract'];
 
 suite('the client’s package', { timeout: suiteMs }, () => {

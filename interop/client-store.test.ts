@@ -23,11 +23,11 @@ import { freshClientId } from './support/software.ts';
 const cycles = 15;
 /** Numbers of one cycle are below those of the next. */
 const numbersPerCycle = 1_000_000;
-/** A process lives on for up to so long after it has started. */
+/** Upper bound on a process's lifetime before it is killed. */
 const lifeMsMax = 300;
 const program = fileURLToPath(new URL('support/storing-process.ts', import.meta.url));
 
-/** Runs the process; `onLine`, if there is one, is to kill it. @returns what it said was stored */
+/** Runs the process, which `onLine` may kill. @returns the messages reported as stored */
 async function run(
   args: string[],
   onLine?: (line: string, kill: () => void) => void,
@@ -52,7 +52,7 @@ async function killAgainAndAgain(server: Server): Promise<void> {
   const clientId = freshClientId('storing');
   const directory = await mkdtemp(join(tmpdir(), 'godwit-interop-'));
   const received: string[] = [];
-  // mosquitto 2.0.11 sends more than a smaller one allows when this process is busy for a second
+  // Mosquitto 2.0.11 exceeds a smaller Receive Maximum if this process is busy for a second.
   await using watcher = await connect(url, { receiveMaximum: 65_535 });
   const broken: unknown[] = [];
   watcher.on('down', error => broken.push(error));
@@ -106,7 +106,7 @@ suite('a client that is killed goes on with its store', { timeout: suiteMs * 2 }
   });
 
   test('on mosquitto', { skip: skipWhereMissing(mosquittoMissing) }, async () => {
-    // by default it drops what a subscriber is a thousand messages behind with
+    // By default, Mosquitto drops messages once a subscriber is 1,000 behind.
     await using server = await startMosquitto({ settings: ['max_queued_messages 0'] });
     await killAgainAndAgain(server);
   });

@@ -102,7 +102,7 @@ suite('the client’s transports', { skip: await certificatesMissing(), timeout:
     const own = [`certfile ${file('server.crt')}`, `keyfile ${file('server.key')}`];
     mosquitto = await startMosquitto({
       settings: [
-        // any other could not read our files
+        // No other user could read the test's files.
         'user root',
         `listener ${tls} ${host}`,
         ...own,
@@ -154,7 +154,7 @@ suite('the client’s transports', { skip: await certificatesMissing(), timeout:
     deepEqual(received, payloads);
   }
 
-  /** What the system said. */
+  /** Returns the underlying cause of a failed connection. */
   async function causeOf(url: string, options: NodeClientOptions): Promise<string> {
     let code = '';
     await rejects(connect(url, { ...options, timeoutMs, reconnect }), (error: MqttError) => {

@@ -15,7 +15,7 @@ suite('our client with aedes', { timeout: suiteMs }, () => {
   const pair = {
     publisher: godwitClient,
     subscriber: godwitClient,
-    // It empties a session's queue step by step and meanwhile sends what is published.
+    // Aedes drains a session's queue gradually and sends new messages meanwhile.
     newMessagesOvertake: true,
     port: () => server.port,
   };

@@ -38,7 +38,7 @@ async function serve(t: TestContext, port: number): Promise<void> {
 suite('examples of the documentation', () => {
   let folder = '';
   const ports: number[] = [];
-  /** A second one, for examples with an HTTP server. */
+  /** A second port, for examples with an HTTP server. */
   let httpPort = 0;
   const onFreePorts = (text: string, index: number): string =>
     text.replaceAll('1883', String(ports[index])).replaceAll('8080', String(httpPort));

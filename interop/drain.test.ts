@@ -1,4 +1,4 @@
-/** A server that is told to stop: who hears what, who goes where, and that nothing is lost by it. */
+/** Graceful shutdown: clients are notified and redirected, and no message is lost. */
 import { match } from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -24,12 +24,12 @@ async function serve(t: TestContext, port: number, ...options: string[]): Promis
   return server;
 }
 
-/** The numbers that have come to any of those who subscribe. */
+/** The message numbers received by any subscriber. */
 class Arrivals {
   readonly #numbers = new Set<number>();
   readonly #all = Promise.withResolvers<void>();
 
-  /** Resolves when each has come. */
+  /** Resolves when every number has arrived. */
   get all(): Promise<void> {
     return this.#all.promise;
   }

@@ -52,7 +52,7 @@ class Terminals {
     }
   }
 
-  /** Waits until as much is shown, which may come in pieces, and compares. */
+  /** Waits for output as long as `text`, then compares the two. */
   async expect(text: string): Promise<void> {
     const child = this.#running.at(-1);
     while (this.#shown.length < text.length && child !== undefined) await once(child, 'shown');

@@ -25,7 +25,7 @@ const runs = Number(process.env.FUZZ_RUNS ?? 100);
 const topics = ['a', 'a/b', '$SYS/x', 'é/😀'];
 const filters = ['a', 'a/+', '$share/g/a/#', '+/b', '#', '$SYS/#'];
 
-/** What a client might say, right or nearly so. */
+/** Generates a valid or nearly valid sequence of client packets. */
 function conversation(random: SeededRandom): Uint8Array {
   const version = random.pick<ProtocolVersion>([3, 4, 5]);
   const qos = (): QoS => random.int(0, 2) as QoS;
@@ -96,7 +96,7 @@ function spoilt(bytes: Uint8Array, random: SeededRandom): Uint8Array {
   return spoilt;
 }
 
-/** Says all of it in pieces, then ends; resolves when the broker has closed, too. */
+/** Sends the bytes in pieces and ends the stream. Resolves when the broker has closed too. */
 async function say(stream: ByteStream, bytes: Uint8Array, random: SeededRandom): Promise<void> {
   const closed = new Promise<void>(resolve => {
     stream.open({
@@ -133,7 +133,7 @@ suite('whole connections', { skip: await certificatesMissing() }, async () => {
       });
       const tls = { certificates: [server] };
       const url = new URL(`${scheme}://127.0.0.1:0/mqtt`);
-      // A machine that has other things to do for a while is no reason to end a handshake.
+      // A busy machine must not cause a handshake timeout.
       const options = { tls, handshakeTimeoutMs: 3_600_000 };
       const listener = await listenUrl(url, options, stream => void broker.accept(stream));
       const connected = (): Promise<ByteStream> =>

@@ -56,7 +56,7 @@ cn: reader
 userPassword: reads
 `;
 
-/** It says that it starts a moment before it listens. */
+/** Polls the port, because slapd reports its start shortly before it listens. */
 async function answering(port: number): Promise<void> {
   for (let tries = 0; tries < 200; tries += 1) {
     const socket = connect(port, '127.0.0.1');
@@ -78,7 +78,7 @@ suite('slapd', {
   let directory: Program;
   let certificates: TestCertificates;
   let [plain, secure] = ['', ''];
-  /** Of all who were let in. */
+  /** The names of all accepted users. */
   const names = new Set<string>();
 
   before(async () => {

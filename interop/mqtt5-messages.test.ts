@@ -244,7 +244,7 @@ function userPropertiesFor(library: Library): readonly (readonly [string, string
   return library === paho ? [...repeated, ['z', '3']] : repeated;
 }
 
-/** As plain values of one form for all libraries. */
+/** Normalizes properties so that all libraries can be compared. */
 function normal(properties: object): object {
   const { payloadFormatIndicator, userProperties, ...rest } = properties as Record<string, unknown>;
   return {

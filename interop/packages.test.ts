@@ -1,4 +1,4 @@
-/** What is published, as others get it: packed, installed in an empty folder, and used there. */
+/** Packs the published packages, installs them in an empty folder and uses them there. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
@@ -15,7 +15,7 @@ interface Manifest {
 }
 
 const run = promisify(execFile);
-/** Of the packages that programs get by themselves only when they ask for them. */
+/** Optional dependencies, which programs must install themselves. */
 const optional = [
   '@opentelemetry/api@1.9.0',
   'cborg@6.1.5',

@@ -23,7 +23,7 @@ import { mosquittoClients } from './support/mosquitto-clients.ts';
 import { isInstalled, Program, run, skipWhereMissing } from './support/program.ts';
 
 const host = '127.0.0.1';
-/** Where clients connect from, which is not where the proxy does. */
+/** The clients' source address, which differs from the proxy's. */
 const clientHost = '127.0.0.9';
 const page = new URL('../docs/operate/proxies.md', import.meta.url);
 
@@ -137,7 +137,7 @@ suite('behind a proxy', { skip: skipWhereMissing(missing), timeout: 2 * suiteMs 
     await subscriber.finish();
   }
 
-  /** Publishes until `backend` gets one: the proxy notices a broker's end when it does. */
+  /** Publishes until `backend` gets a message. The proxy needs time to notice a stopped broker. */
   async function reaches(backend: Backend, args: readonly string[]): Promise<void> {
     let isThere = false;
     const come = backend.clients.take(1).then(() => {

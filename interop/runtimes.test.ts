@@ -20,7 +20,7 @@ const root = join(import.meta.dirname, '..');
 const folder = join(root, '.cache/runtimes');
 const packages = ['@deno/linux-x64-glibc@2.9.6', '@oven/bun-linux-x64@1.4.5'];
 
-/** Whether they are there now, or why not. */
+/** Returns the reason why Deno and Bun are unavailable, or false if they are installed. */
 async function missing(): Promise<string | false> {
   const place = `${process.platform}-${process.arch}`;
   if (place !== 'linux-x64') return `there is no Deno and Bun for ${place} here`;

@@ -1,7 +1,7 @@
 /**
- * `godwit serve` killed twenty times under load: nothing that it answered for is lost. And once
- * under strace, since a process that is killed cannot show what a power cut would take: no
- * acknowledgement without a sync.
+ * Kills `godwit serve` twenty times under load and checks that nothing acknowledged is lost. A kill
+ * cannot reveal a missing sync, so one run under strace checks that a sync precedes each
+ * acknowledgement.
  */
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';

@@ -3,10 +3,10 @@
 import { launch } from '@godwit/runtime/launcher';
 
 /**
- * What has survived one collection of young objects is moved in the next, while everybody waits. When
- * thousands of clients come that is nearly everything, so there is not to be much of it. The old ones
- * are few: without a least size of their own, V8 would look through them each time that 12 MiB of
- * buffers were made, which with a data directory was five times a second. Both in MiB.
+ * Heap sizes in MiB. A young-generation collection pauses the process to copy survivors, and when
+ * thousands of clients connect nearly everything survives, so keep that space small. Without a
+ * minimum old space, V8 would run a full collection after every 12 MiB of buffers: five times a
+ * second with a data directory.
  */
 const serverOptions = ['--max-semi-space-size=4', '--initial-old-space-size=64'];
 

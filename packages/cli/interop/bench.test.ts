@@ -59,7 +59,7 @@ suite('godwit bench', { timeout: 60_000 }, () => {
       report('sub', '-n', '2', '-t', 'apart/%d', '-d', '2', '--fail-if', 'lost>0', 'duplicates>0'),
     ]);
     const { sentRate, latency } = sent.result;
-    // How near it comes is the machine's affair; it never sends more than it was told to.
+    // The achieved rate depends on the machine, but must not exceed the requested rate.
     ok(sentRate > 0 && sentRate < 2_100, `sent ${sentRate}/s`);
     equal(latency, null);
     ok(received.result.received > 100, `received ${received.result.received}`);

@@ -188,7 +188,7 @@ suite('godwit serve', { timeout }, () => {
     const receiving = godwit('sub', '-L', `${url}/a`, '-d', '--no-reconnect');
     await receiving.says(/subscribed/);
     serving.kill('SIGTERM');
-    // a repetition by whoever passes signals on does not count as insisting
+    // A signal repeated by a parent process must not force the exit.
     serving.kill('SIGINT');
     const { code, stderr } = await serving.outcome;
     equal(code, 0);

@@ -1,4 +1,4 @@
-/** A house that comes from Mosquitto: the configuration that people have, and what goes over it. */
+/** Migrates a typical Home Assistant setup from Mosquitto and checks its traffic. */
 import { deepEqual, match } from 'node:assert/strict';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -142,7 +142,7 @@ suite('godwit migrate mosquitto', { skip: lacks('mosquitto'), timeout }, () => {
     const args = ['--db', join(folder, 'mosquitto.db'), '--conf', join(folder, 'mosquitto.conf')];
     const more = ['--data-dir', join(folder, 'data'), '--config', config, '--verbose'];
     const security = ['--passwd', passwd, '--acl', acl];
-    // The messages and the session of one second.
+    // Let the messages and the session with a one-second expiry expire.
     await new Promise<void>(resolve => void systemClock.after(1_500, resolve));
     const migrated = await godwit('migrate', 'mosquitto', ...args, ...more, ...security).outcome;
     deepEqual([migrated.code, migrated.stderr], [0, '']);

@@ -35,7 +35,7 @@ async function urlOf(serving: Running): Promise<string> {
   return / on (\S+)\n/.exec(String(chunk))?.[1] ?? '';
 }
 
-/** Stands where systemd would: a socket, and what has come there. */
+/** Stands in for systemd: opens a notification socket and checks its messages. */
 async function manager(t: TestContext, path: string): Promise<(expected: string) => Promise<void>> {
   const python = spawn('/usr/bin/python3', ['-c', printDatagrams, path]);
   t.after(() => python.kill('SIGKILL'));
@@ -47,7 +47,7 @@ async function manager(t: TestContext, path: string): Promise<(expected: string)
       ok(done !== true, `${expected} never came`);
       const word: string = JSON.parse(value);
       if (word.startsWith(expected)) return;
-      // systemd-notify waits so until each word has been taken.
+      // systemd-notify sends BARRIER to wait until its message has been read.
       match(word, /^(BARRIER=1|WATCHDOG=1)/, `instead of ${expected}`);
     }
   };
@@ -105,7 +105,7 @@ suite('under systemd', { timeout }, () => {
     const serving = new Running('systemd-socket-activate', ['-l', `127.0.0.1:${port}`, ...args]);
     t.after(() => serving.kill('SIGKILL'));
     await serving.says(/Listening on/);
-    // It is what starts the server, and waits in the socket meanwhile.
+    // This connection activates the server and waits in the socket's backlog.
     const probing = godwit('probe', url, '--timeout', '20');
     equal(await urlOf(serving), url);
     equal((await probing.outcome).code, 0);
@@ -117,7 +117,7 @@ suite('under systemd', { timeout }, () => {
   });
 
   test('the unit leaves little open', { skip: lacks('systemd-analyze') }, async () => {
-    // Of 100; what is left are the network, and memory that JavaScript's compiler writes and executes.
+    // The score is out of 100. The remaining exposure is the network and the JIT's memory.
     const args = ['security', '--offline=true', '--threshold=20', unit];
     equal((await new Running('systemd-analyze', args).outcome).code, 0);
   });
@@ -259,7 +259,7 @@ suite('the end of godwit serve', { timeout }, () => {
     await once(staying, 'data');
     serving.kill('SIGTERM');
     await once(staying.resume(), 'end');
-    // A repetition within half a second is none.
+    // A signal repeated within half a second is ignored.
     await new Promise<void>(done => systemClock.after(600, done));
     serving.kill('SIGTERM');
     equal((await serving.outcome).code, 1);

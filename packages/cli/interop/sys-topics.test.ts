@@ -1,4 +1,4 @@
-/** What the broker tells of itself, as Mosquitto's client reads it, under the names of Mosquitto. */
+/** Reads the broker's `$SYS` topics with Mosquitto's client, under Mosquitto's topic names. */
 import { deepEqual, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';

@@ -24,7 +24,7 @@ interface Outcome {
   readonly output: string;
 }
 
-/** As most of the time goes by waiting. */
+/** High concurrency, because the cases spend most of their time waiting. */
 const concurrency = ['--concurrency', '48'];
 
 /** Runs the command as a shell would. */

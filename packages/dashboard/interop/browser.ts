@@ -33,7 +33,7 @@ export interface Look {
 
 export class Visitor implements AsyncDisposable {
   readonly page: Page;
-  /** Errors on the console, and those that nobody caught. */
+  /** Console errors and uncaught exceptions. */
   readonly complaints: string[] = [];
   readonly #context: BrowserContext;
   readonly #url: string;

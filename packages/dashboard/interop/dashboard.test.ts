@@ -23,7 +23,7 @@ const looks: readonly Look[] = [desktop, phone].flatMap(size => [
   { ...size, colorScheme: 'dark' as const },
 ]);
 
-/** Each page, and what is on it once it is there. */
+/** Each page, with text that appears once it has loaded. */
 const pages = [
   ['/', 'Messages'],
   ['/clients', 'north-press-1'],
@@ -240,7 +240,7 @@ suite('dashboard', { skip: chromiumMissing }, () => {
     await visitor.goTo('/topics');
     await page.getByRole('button', { name: '(empty)' }).click();
     await page.getByRole('row', { name: /^style kept/ }).waitFor();
-    // What is not retained is seen once somebody has subscribed, which takes as long as it takes.
+    // A non-retained topic appears only after the page has subscribed, so retry.
     const passing = page.getByRole('button', { name: 'passing' });
     await until(async () => {
       await client.publish('passing/by', 'gone', { qos: 1 });

@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 
 export const root: string = fileURLToPath(new URL('../../..', import.meta.url));
 
-/** Who may sign in: to do everything, and only to look. */
+/** The dashboard's test users: one with full access and one read-only. */
 export const user = { name: 'anna', password: 'low tide' } as const;
 export const reader = { name: 'ben', password: user.password } as const;
 
@@ -63,7 +63,7 @@ export class Godwit implements AsyncDisposable {
   readonly mqttUrl: string;
   /** As `http://127.0.0.1:9090`. */
   readonly adminUrl: string;
-  /** Its configuration, to be added to. */
+  /** The configuration file, which tests may append to. */
   readonly configFile: string;
   readonly #process: ChildProcess;
   readonly #folder: string;

@@ -1,6 +1,6 @@
 /**
- * Clients as a plant has them, so that the dashboard has something to show: machines that measure,
- * gateways, workers that share their work, somebody who is away and somebody who is slow.
+ * Simulates a factory to fill the dashboard: measuring machines, gateways, workers in a shared
+ * subscription, an offline client and a slow one.
  */
 import type { Client } from '@godwit/client';
 import { connect } from '@godwit/client/node';
@@ -10,7 +10,7 @@ const halls = ['north', 'south', 'east'];
 const machines = ['press', 'mill', 'lathe', 'oven', 'robot', 'pump'];
 const measures = { temperature: 60, vibration: 2, power: 1_400 } as const;
 
-/** Who its clients are, with the groups they are in. */
+/** The plant's users and their groups. */
 export const staff: Readonly<Record<string, readonly string[]>> = {
   'hall-north': ['machines'],
   'hall-south': ['machines'],
@@ -50,7 +50,7 @@ export class Plant implements AsyncDisposable {
     return plant;
   }
 
-  /** Has every machine say how it is, again and again. */
+  /** Publishes every machine's readings periodically. */
   run(everyMs: number): void {
     const next = (): void => {
       void this.measure();
@@ -59,7 +59,7 @@ export class Plant implements AsyncDisposable {
     next();
   }
 
-  /** Has every machine say how it is. */
+  /** Publishes every machine's readings once. */
   async measure(): Promise<void> {
     this.#round += 1;
     const sent = Array.from(this.#machines).flatMap(([place, client], at) => {

@@ -34,7 +34,7 @@ async function connack(stream: ByteStream): Promise<number[]> {
   return answer;
 }
 
-/** Lets promises that are settled be taken note of. */
+/** Lets pending promise callbacks run. */
 async function turn(): Promise<void> {
   for (let count = 0; count < 200; count += 1) await Promise.resolve();
 }

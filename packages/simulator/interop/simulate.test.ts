@@ -1,4 +1,6 @@
-/** Long simulations, those that failed once, and the proof that the model sees what is wrong when something is. */
+/**
+ * Runs long simulations and regression seeds, and checks that the model detects injected faults.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mutants, simulate } from '@godwit/simulator';

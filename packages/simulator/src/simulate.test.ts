@@ -1,4 +1,4 @@
-/** A few seeds in each run of the tests, and that a seed decides it all. */
+/** Runs a few seeds and checks that each is deterministic. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulate } from './simulate.ts';

@@ -1,4 +1,4 @@
-/** Many more lives than the unit tests live; a failure names its seed. */
+/** Runs many more power-cut trials than the unit tests. A failure reports its seed. */
 
 import { suite, test } from 'node:test';
 import { powerCutTrial } from '../src/testing/power-cut-trial.ts';

@@ -4,7 +4,7 @@ import type { AuthMethod, AuthStep } from '@godwit/broker';
 import { request } from '../testing/requests.ts';
 import { joinedMethod } from './joined-method.ts';
 
-/** Lets in, after a challenge, who says its word. */
+/** A method that sends a challenge and accepts a client that says `word`. */
 function methodOf(word: string, refusal: 0x87 | 0x88 = 0x87): AuthMethod {
   return {
     name: 'M',

@@ -10,7 +10,7 @@ import { HttpAuthenticator } from './http-authenticator.ts';
 
 const clock = new VirtualClock();
 
-/** What comes of one answer. */
+/** Returns the authenticator's verdict for one HTTP response. */
 async function verdictOf(text: string, status = 200): Promise<Verdict> {
   await using service = await httpService(() => ({ status, text }));
   return await new HttpAuthenticator({ url: service.url, clock }).authenticate(login('ada', 'x'));

@@ -12,7 +12,7 @@ import { argon2Hash } from './argon2-hash.ts';
 import { PasswordAuthenticator } from './password-authenticator.ts';
 import { scramHash } from './scram-hash.ts';
 
-/** Counts what passes it. */
+/** Counts the calls that pass the gate. */
 class CountingGate extends Gate {
   passed = 0;
 

@@ -6,7 +6,7 @@ import { argon2Hash } from './argon2-hash.ts';
 import { PasswordAuthenticator } from './password-authenticator.ts';
 import { UserStore, type UserTable } from './user-store.ts';
 
-/** What survives a store. */
+/** An in-memory table that outlives a user store. */
 class MemoryTable implements UserTable {
   readonly values = new Map<string, Uint8Array>();
   isFull = false;

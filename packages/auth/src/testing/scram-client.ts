@@ -1,4 +1,4 @@
-/** The client's side of SCRAM, for tests; by RFC 5802, from nothing that the server's side uses. */
+/** A SCRAM client (RFC 5802) for tests. Shares no code with the server side. */
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto';
 
 type Algorithm = 'sha256' | 'sha512';

@@ -7,7 +7,7 @@ import type { Mutant } from './mutant.ts';
 
 const standards: readonly Standard[] = ['v5', 'v3'];
 
-/** Of each chapter of 5.0 the mutant that the fewest cases are about; interop runs them all. */
+/** Picks the mutant with the fewest cases from each chapter of 5.0. Interop runs all mutants. */
 function onePerChapter(): Mutant[] {
   const chapters = new Map<string, Mutant>();
   for (const mutant of mutants) {

@@ -10,7 +10,7 @@ import type { Target } from '../target/target.ts';
 const auth = { method: 'SCRAM-SHA-256', username: 'ada', password: 'lovelace' } as const;
 const credential = await scramCredential(auth.password, { hash: 'SHA-256', iterations: 4096 });
 
-/** What {@link brokerTarget} is, beyond what its CONNACK says. */
+/** Describes the capabilities of {@link brokerTarget} that CONNACK does not announce. */
 export const brokerSut: Sut = {
   ...unknownSut,
   name: 'Godwit in this process',
@@ -23,7 +23,7 @@ const refusal = {
   reasonString: 'nobody is known by name',
 } as const;
 
-/** What a broker may be told to do without. */
+/** Options that restrict the broker's limits and features. */
 export type BrokerTargetOptions = Pick<BrokerOptions, 'limits' | 'features'>;
 
 /** Creates a broker with no password users and one SCRAM user. */

@@ -33,7 +33,7 @@ function db(fields: Partial<MosquittoDb>): MosquittoDb {
   };
 }
 
-/** Of each message its payload, and who gets it as which number. */
+/** Lists each message's payload, recipients and delivery numbers. */
 function deliveries(records: Iterable<ArchiveRecord>): string[] {
   return [...records].flatMap(record => {
     if (record.kind !== 'message') return [];

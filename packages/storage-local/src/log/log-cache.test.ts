@@ -3,7 +3,7 @@ import { suite, test } from 'node:test';
 import { LogCache } from './log-cache.ts';
 
 function numbers(from: number, length: number): Buffer {
-  // With memory of its own: that is what counts.
+  // Use an unpooled buffer, because the cache counts the underlying memory.
   return Buffer.from(Uint8Array.from({ length }, (_, i) => from + i).buffer);
 }
 

@@ -1,7 +1,7 @@
 /**
- * What an accept log must have in it after a crash: every entry that was accepted and has a holder,
- * no entry that was not offered, and of those that were not accepted a first part in the order of
- * the offers; of each mark a value at least as new as the one that was settled last.
+ * Models an accept log after a crash. It must hold every accepted entry that has a holder, a prefix
+ * of the unaccepted offers, and nothing that was never offered. Each mark must be at least as new
+ * as its last settled value.
  */
 
 interface Offered {
@@ -11,14 +11,14 @@ interface Offered {
   released: boolean;
 }
 
-/** What was said of a mark, in order: a value, or null when it was forgotten. */
+/** A mark's values in order; null where it was forgotten. */
 interface Mark {
   readonly values: (string | null)[];
   /** Index of the oldest value that recovery may find. */
   oldest: number;
 }
 
-/** What a run has found. */
+/** The entries and marks found by recovery. */
 export interface FoundLog {
   readonly entries: ReadonlyMap<number, string>;
   readonly marks: ReadonlyMap<number, string>;
@@ -73,7 +73,7 @@ export class AcceptModel {
     };
   }
 
-  /** Null when this is what a crash may leave; else what is wrong. */
+  /** Returns null if a crash may leave this state, otherwise describes the violation. */
   judge({ entries, marks }: FoundLog): string | null {
     for (const [at, text] of entries) {
       const offered = this.#offered.find(entry => entry.at === at);

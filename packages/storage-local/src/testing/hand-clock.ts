@@ -2,7 +2,7 @@
 
 import { type Clock, systemClock, type Timer } from '@godwit/runtime';
 
-/** Turns of the event loop in which nothing happened, after which all is taken to be quiet. */
+/** The clock has settled after this many idle turns of the event loop. */
 const QUIET_TURNS = 4;
 
 interface PendingTimer {
@@ -11,7 +11,7 @@ interface PendingTimer {
 }
 
 export class HandClock implements Clock {
-  /** Whether something outside is under way, a call of the system say. */
+  /** Whether external work, such as a system call, is pending. */
   busy: () => boolean = () => false;
   #nowMs = 0;
   #timers: PendingTimer[] = [];

@@ -4,10 +4,10 @@
  * batch.
  */
 
-/** What can be seen of the state, by name. */
+/** The observable state, by name. */
 export type Seen = Readonly<Record<string, string>>;
 
-/** A change, made to what is seen. */
+/** Applies a change to the observable state. */
 export type Change = (seen: Map<string, string>) => void;
 
 interface Made {
@@ -35,7 +35,7 @@ export class StateModel {
     );
   }
 
-  /** Null when `seen` may be what is left after a crash; else what is wrong with it. */
+  /** Returns null if a crash may leave `seen`, otherwise describes the violation. */
   judge(seen: Seen): string | null {
     const state = new Map(this.#settled);
     const needed = this.#made.findLastIndex(({ acknowledged }) => acknowledged) + 1;

@@ -1,4 +1,4 @@
-/** A disk that counts what is under way on another, and lets nothing finish while it is stalled. */
+/** Wraps a disk to count pending calls and hold them during a stall. */
 
 import type { Disk, DiskFile } from '../disk/disk.ts';
 

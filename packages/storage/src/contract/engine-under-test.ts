@@ -1,4 +1,4 @@
-/** What the contract suite needs to know of an engine, and the few steps its tests are made of. */
+/** The contract suite's interface to an engine, and the steps that its tests share. */
 
 import assert from 'node:assert/strict';
 import type { Clock } from '@godwit/runtime';
@@ -24,7 +24,7 @@ export interface EngineUnderTest {
   crash(): Promise<Engine>;
   /** Another engine over the same data, not started, while the newest lives on. */
   another(): Promise<Engine>;
-  /** Stops every engine it has given and frees what they hold. */
+  /** Stops every engine of this subject and frees its resources. */
   close(): Promise<void>;
 }
 

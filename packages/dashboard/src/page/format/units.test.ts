@@ -2,7 +2,7 @@ import { equal } from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { bytes, count, counted, duration, latency, rate } from './units.ts';
 
-/** Spaces that do not break as those that do. */
+/** Replaces non-breaking spaces with ordinary ones. */
 const plain = (text: string): string => text.replaceAll('\u00a0', ' ');
 
 suite('units', () => {
