@@ -1,4 +1,4 @@
-/** The brokers that are compared. Each peer runs twice: with its defaults, and tuned. */
+/** The brokers that are compared. Peers but HiveMQ run twice: with its defaults, and tuned. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -134,8 +134,7 @@ export const brokers: readonly Broker[] = [
   mosquitto('mosquitto/tuned', ['set_tcp_nodelay true', ...mosquittoQueues]),
   flashmq('flashmq', [], []),
   flashmq('flashmq/tuned', flashmqQueues, ['tcp_nodelay true']),
-  hivemq(false),
-  hivemq(true),
+  hivemq(),
   aedes('aedes', []),
   aedes('aedes/tuned', ['--no-delay']),
 ];

@@ -1,6 +1,7 @@
 /**
  * HiveMQ Community Edition from Maven Central. A JVM needs long to compile its code, so one process
- * is warmed up and serves all measurements. It is suspended in between.
+ * is warmed up and serves all measurements. It is suspended in between. It runs tuned only: with
+ * its defaults, the embedded edition did not start listening.
  */
 import { dirname } from 'node:path';
 import { freePort } from '@godwit/testkit/free-port';
@@ -11,17 +12,15 @@ import { load } from './measurement.ts';
 const version = '2025.5';
 const firstWarmUp = { warmUpSeconds: 19, seconds: 1 };
 
-export function hivemq(isTuned: boolean): Broker {
-  const jvm = isTuned ? ['-Xms2g', '-Xmx2g', '-XX:+UseParallelGC'] : [];
-  const xml = isTuned
-    ? [
-        '<mqtt><queued-messages><max-queue-size>100000</max-queue-size></queued-messages></mqtt>',
-        '<persistence><mode>in-memory</mode></persistence>',
-      ]
-    : [];
+export function hivemq(): Broker {
+  const jvm = ['-Xms2g', '-Xmx2g', '-XX:+UseParallelGC'];
+  const xml = [
+    '<mqtt><queued-messages><max-queue-size>100000</max-queue-size></queued-messages></mqtt>',
+    '<persistence><mode>in-memory</mode></persistence>',
+  ];
   let warm: Promise<RunningBroker> | undefined;
   return {
-    name: isTuned ? 'hivemq/tuned' : 'hivemq',
+    name: 'hivemq',
     settings: [...jvm, ...xml],
     promise: 'not measured',
     version: () => `HiveMQ CE ${version}`,
