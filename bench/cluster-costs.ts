@@ -120,7 +120,11 @@ async function run(site: Site): Promise<void> {
 
 if (process.argv[2] === 'isolated') {
   const site = await Site.create();
-  await run(site).finally(() => site.remove());
+  try {
+    await run(site);
+  } finally {
+    await site.remove();
+  }
   process.exit();
 }
 process.exitCode =

@@ -21,7 +21,11 @@ export function addChanges(parser: Command, choose: (run: () => Promise<number>)
     return command.action(() =>
       choose(async () => {
         const api = await AdminClient.open(command.opts());
-        say(await change(api, command).finally(() => api.close()));
+        try {
+          say(await change(api, command));
+        } finally {
+          await api.close();
+        }
         return ExitCode.success;
       }),
     );
