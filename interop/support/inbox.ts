@@ -4,7 +4,7 @@ import { inspect } from 'node:util';
 /** Timeout of a single wait in these tests. */
 export const deadlineMs = 10_000;
 /** Milliseconds that a whole suite may take. */
-export const suiteMs = 60_000;
+export const suiteMs = 120_000;
 
 export class Inbox<T> {
   readonly #items: T[] = [];

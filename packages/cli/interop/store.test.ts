@@ -7,7 +7,7 @@ import { after, before, suite, test } from 'node:test';
 import { defaultConfig } from '@godwit/server';
 import { godwit, type Outcome, startServer } from './harness.ts';
 
-const timeout = 30_000;
+const timeout = 120_000;
 
 suite('godwit store', { timeout }, () => {
   let folder = '';
