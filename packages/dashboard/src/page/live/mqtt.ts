@@ -21,11 +21,7 @@ function connected(): Promise<Client> {
 }
 
 async function open(): Promise<Client> {
-  const [{ connect }] = await Promise.all([
-    import('@godwit/client'),
-    // Load the full error messages, because the user sees them.
-    import('@godwit/client/explain'),
-  ]);
+  const { connect } = await import('./mqtt-client.ts');
   const url = new URL('api/v1/mqtt', location.href);
   url.protocol = url.protocol === 'https:' ? 'wss:' : 'ws:';
   url.hash = '';
