@@ -91,7 +91,7 @@ export class Life {
       // A run follows from its seed, not from the machine.
       memoryBytes: () => 0,
       // Without this hook, each packet that a failing disk interrupts prints a process warning.
-      hooks: { onProtocolError: () => {} },
+      hooks: broker.hooks ?? { onProtocolError: () => {} },
       onFailure: () => {
         if (!this.#isOver) onFailure();
       },
