@@ -27,6 +27,8 @@ export class RetainedStrand implements Strand {
   readonly #publisher: Peer;
   readonly #topics = Array.from({ length: topicCount }, (_, i) => ({
     name: `r/${i}`,
+    // MQTT keeps order only within one QoS: a resent QoS 1 message may replace a later QoS 2 one.
+    qos: i % 2 === 0 ? (1 as const) : (2 as const),
     steps: [] as Step[],
   }));
   #looks = 0;
@@ -70,7 +72,7 @@ export class RetainedStrand implements Strand {
   #tick(run: number): void {
     if (run !== this.#run) return;
     const { random, clock } = this.#context;
-    const { name, steps } = random.pick(this.#topics);
+    const { name, qos, steps } = random.pick(this.#topics);
     if (this.#publisher.isOnline) {
       const value = random.chance(0.25) ? '' : `${name} ${clock.monotonicMs()}`;
       const expires = value !== '' && random.chance(0.3) ? expirySeconds : 0;
@@ -78,7 +80,7 @@ export class RetainedStrand implements Strand {
       steps.push(step);
       this.#publisher.publish({
         ...{ topic: name, payload: Buffer.from(value), retain: true },
-        qos: random.chance(0.5) ? 1 : 2,
+        qos,
         ...(expires > 0 && { properties: { messageExpiryInterval: expires } }),
         onSent: () => {
           step.sentMs ||= clock.monotonicMs();
