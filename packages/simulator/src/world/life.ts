@@ -21,7 +21,7 @@ export interface LifeOptions {
   readonly calendar: Calendar;
   readonly random: SeededRandom;
   readonly disk: Disk;
-  readonly broker: Pick<BrokerOptions, 'limits' | 'queueFullPolicy' | 'sharedStrategy'>;
+  readonly broker: Pick<BrokerOptions, 'hooks' | 'limits' | 'queueFullPolicy' | 'sharedStrategy'>;
   readonly engineLimits: Partial<LocalLimits>;
   readonly fault: Fault;
   readonly onReady: () => void;
