@@ -34,7 +34,7 @@ interface Template {
   /** From the first variable to the last. */
   readonly core: string;
   readonly suffixLength: number;
-  /** By prefix and suffix, joined. */
+  /** Subtrees, keyed by their prefix and suffix joined into one string. */
   readonly children: Map<string, RuleTree>;
 }
 

@@ -3,7 +3,7 @@
 /** A queue is nearly full from this fraction of a bound. */
 export const nearlyFullFraction = 0.8;
 
-/** Each level is reported once, and again only after the queue has been empty. */
+/** A warning that a queue is filling up. Each level repeats only after the queue has emptied. */
 export interface QueueAlarm {
   readonly clientId: string;
   /** `nearly-full`: at 80 % of a bound. `full`: a message did not fit, and the policy applies. */

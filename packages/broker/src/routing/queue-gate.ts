@@ -13,7 +13,7 @@ import type { Subscription } from './subscription.ts';
 const retryMs = 100;
 
 export class QueueGate {
-  /** Some reader has messages refused when it is full. */
+  /** True if any reader refuses new messages while its queue is full. */
   hasRefusingReader = false;
   readonly #clock: Clock;
   readonly #isOn: boolean;
