@@ -9,4 +9,5 @@ export { explain } from './explain.ts';
 export { ListenError } from './listen-error.ts';
 export type { Log, LogFields, LogStream } from './log/log.ts';
 export { Security } from './security.ts';
-export { Server, StorageError } from './server.ts';
+export { Server } from './server.ts';
+export { StorageError } from './storage-error.ts';

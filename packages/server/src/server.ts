@@ -9,8 +9,8 @@ import type { AclRule, UserStore } from '@godwit/auth';
 import { Broker, type BrokerOptions, fixedLimits, type Limits } from '@godwit/broker';
 import type { Flows } from '@godwit/flows';
 import { type Clock, systemClock } from '@godwit/runtime';
-import { processUser } from '@godwit/runtime/text-file';
 import type { ByteStream } from '@godwit/transport';
+import { AccessKeeper, securityOf, warnOfClosedListeners } from './access-keeper.ts';
 import { changeBans } from './change-bans.ts';
 import type {
   AdminConfig,
@@ -20,16 +20,13 @@ import type {
   TelemetryConfig,
 } from './config/config.ts';
 import { configDiff } from './config/config-diff.ts';
-import { ConfigError } from './config/config-error.ts';
 import type { LoadedConfig } from './config/config-sources.ts';
-import { type Access, hasOwnAccess, hasSecurity, isLiveKey } from './config/live-keys.ts';
+import { isLiveKey } from './config/live-keys.ts';
 import { entranceOptions } from './entrance-options.ts';
-import type { FileWatch } from './file-watch.ts';
 import { FrontEnd } from './front-end.ts';
 import { ListenError } from './listen-error.ts';
 import type { Listeners } from './listeners.ts';
 import { Log, type LogStream } from './log/log.ts';
-import { isLoopback } from './loopback.ts';
 import { warnOfMisplacedData } from './misplaced-data.ts';
 import { Observers } from './observers.ts';
 import { checkedReaders, openFlows } from './open-flows.ts';
@@ -40,16 +37,8 @@ import type { Security } from './security.ts';
 import { logObserver, serverHooks } from './server-hooks.ts';
 import type { ServerHost } from './server-host.ts';
 import type { ServerMetrics } from './server-metrics.ts';
+import { StorageError } from './storage-error.ts';
 import { SysTopics } from './sys-topics.ts';
-
-/** The data directory cannot be used. */
-export class StorageError extends Error {
-  constructor(dataDir: string, cause: Error) {
-    const user = /EACCES|EPERM/.test(cause.message) ? ` as ${processUser()}` : '';
-    super(`cannot use the data directory ${dataDir}${user}: ${cause.message}`, { cause });
-    this.name = 'StorageError';
-  }
-}
 
 export class Server {
   readonly broker: Broker;
@@ -80,8 +69,7 @@ export class Server {
   #stopLogging: (() => void) | null;
   /** Null where there are neither authenticators nor rules. */
   readonly #security: Security | null;
-  /** Watches the password and rule files. */
-  #securityWatch: FileWatch | null;
+  readonly #access: AccessKeeper;
   readonly #rereads: Rereads;
   /** Null unless a cluster node runs this server. */
   readonly #host: ServerHost | null;
@@ -140,12 +128,8 @@ export class Server {
       await server.close();
       throw error;
     }
-    const files = security?.files ?? [];
-    server.#securityWatch = server.#rereads.watch(files, () => server.#reloadSecurity());
-    const { authenticators, auth } = config;
-    if (authenticators.length === 0 && auth.allowAnonymous !== 'always') {
-      server.#warnOfClosedListeners(config);
-    }
+    server.#access.watch();
+    warnOfClosedListeners(config, log);
     return server;
   }
 
@@ -200,11 +184,10 @@ export class Server {
     this.#rereads = front.rereads;
     this.#listeners = front.listeners;
     this.#security = security;
-    this.#securityWatch = null;
+    this.#access = new AccessKeeper(security, this.broker, front);
     this.#admin = null;
     this.#stopTelemetry = async () => {};
     this.#sys = new SysTopics(this.broker, clock);
-    security?.onUserChange(name => void this.#reauthorize(name));
   }
 
   /** The users of the `store` authenticator; null if none is configured. */
@@ -273,18 +256,8 @@ export class Server {
   }
 
   /** Reports the answer that a client would get now, and the deciding authenticator or rule. */
-  async explain(question: Question): Promise<Explanation> {
-    const [{ banned, explain }, { Security }] = await Promise.all([
-      import('./explain.ts'),
-      import('./security.ts'),
-    ]);
-    const { client } = question;
-    const ban = question.question === 'connect' ? this.broker.banOf(client) : undefined;
-    if (ban !== undefined) return banned(ban.reason);
-    const security = this.#security ?? (await Security.open(this.#config));
-    const isOpen = this.#config.auth.sessionTakeover === 'any-user';
-    const session = isOpen ? undefined : this.broker.inspector.session(client.clientId);
-    return explain(security, question, session?.owner);
+  explain(question: Question): Promise<Explanation> {
+    return this.#access.explain(question, this.#config);
   }
 
   /**
@@ -362,11 +335,7 @@ export class Server {
     const log = { ...this.#config.log, level: config.log.level };
     const { listeners, bans, sys, shutdown } = config;
     const { acl, authenticators } = this.#security === null ? inUse : config;
-    if (this.#security !== null) await this.#secureBy(config, this.#security);
-    else if (listeners.some(hasOwnAccess) || config.authenticators.some(one => one.listeners)) {
-      const message = 'the first access settings of a listener need a restart';
-      throw new ConfigError([{ place: 'listeners', message }]);
-    }
+    await this.#access.use(config, this.#storage !== null);
     this.#config = { ...inUse, limits, log, listeners, bans, sys, shutdown, acl, authenticators };
     this.#applyLimits();
     const { clientLimits } = config;
@@ -398,8 +367,7 @@ export class Server {
     return this.#rereads.next(async () => {
       this.#rereads.reloadTracked();
       await this.#listeners.reload();
-      this.#securityWatch?.look();
-      await this.#reloadSecurity();
+      await this.#access.reload();
     });
   }
 
@@ -411,7 +379,7 @@ export class Server {
     this.#isClosing = true;
     // Wait, or a listener that is still opening would stay open.
     await this.#applying;
-    this.#securityWatch?.close();
+    this.#access.close();
     this.#sys.stop();
     const listening = this.#host === null ? this.#listeners.close() : undefined;
     await this.#flows?.close();
@@ -469,52 +437,12 @@ export class Server {
     });
   }
 
-  /** @throws ConfigError if an authenticator is unusable; the old authenticators stay in use */
-  async #secureBy(access: Access, security: Security): Promise<void> {
-    const refused = (message: string): ConfigError =>
-      new ConfigError([{ place: 'authenticators', message }]);
-    if (this.#storage === null && access.authenticators.some(({ type }) => type === 'store')) {
-      throw refused('type "store" needs storage.dataDir, which takes a restart');
-    }
-    await security.use(access).catch(error => {
-      throw refused((error as Error).message);
-    });
-    this.#securityWatch?.close();
-    this.#securityWatch = this.#rereads.watch(security.files, () => this.#reloadSecurity());
-  }
-
-  async #reloadSecurity(): Promise<void> {
-    if (this.#security === null) return;
-    const errors = await this.#security.reload();
-    for (const error of errors) this.log.error('users or rules stay as they were', { error });
-    if (errors.length === 0) this.#faults.delete('security');
-    else this.#faults.set('security', `users or rules stay as they were: ${errors.join('; ')}`);
-    const disconnected = await this.broker.reauthorize();
-    this.log.info('users and rules were read again', { disconnected });
-  }
-
-  /** Rechecks a user's connections after the user's record has changed. */
-  async #reauthorize(username: string): Promise<void> {
-    const disconnected = await this.broker.reauthorize(client => client.username === username);
-    this.log.info('a user was changed', { username, disconnected });
-  }
-
   /** Turns logging of client activity on or off to match the log level. */
   #observe(): void {
     if (this.log.has('debug')) this.#stopLogging ??= this.observers.add(logObserver(this.log));
     else {
       this.#stopLogging?.();
       this.#stopLogging = null;
-    }
-  }
-
-  #warnOfClosedListeners({ listeners }: Config): void {
-    for (const { type, host, port, allowAnonymous } of listeners) {
-      if (type === 'unix' || isLoopback(host) || allowAnonymous === 'always') continue;
-      this.log.warn('clients of other machines are refused; see [[authenticators]]', {
-        host,
-        port,
-      });
     }
   }
 }
@@ -532,11 +460,4 @@ async function storageOf(
   } catch (error) {
     throw new StorageError(dataDir, error as Error);
   }
-}
-
-/** Imports the security code only if authenticators or rules are configured. */
-async function securityOf(config: Config): Promise<Security | null> {
-  if (!hasSecurity(config)) return null;
-  const { Security } = await import('./security.ts');
-  return Security.open(config);
 }
