@@ -71,7 +71,7 @@ export class Server {
   readonly #security: Security | null;
   readonly #access: AccessKeeper;
   readonly #rereads: Rereads;
-  /** Null unless a cluster node runs this server. */
+  /** Null unless a cluster node or a thread runs this server. */
   readonly #host: ServerHost | null;
 
   /**
@@ -81,7 +81,7 @@ export class Server {
    * @param from a configuration, or one that can be read again ({@link reread})
    * @param stream takes the log
    * @param clock for noticing that files have changed
-   * @param host the cluster node that runs this server and owns its log, ports and disk
+   * @param host the cluster node or thread that runs this server, and owns its log and ports
    * @throws StorageError when the data directory cannot be used
    * @throws Error when traces are wanted, and what they take is not installed
    * @throws ListenError when one cannot be opened; those that could are closed again
@@ -98,9 +98,10 @@ export class Server {
       throw new Error('a configuration with [cluster] is started by ClusterNode.start');
     }
     const log = host?.front.log ?? new Log(config.log, stream);
-    const readers = await checkedReaders(config);
+    const isFirst = isFirstHome(host);
+    const readers = isFirst ? await checkedReaders(config) : {};
     const security = await securityOf(config);
-    if (loaded !== null) warnOfMisplacedData(loaded, log);
+    if (loaded !== null && isFirst) warnOfMisplacedData(loaded, log);
     const storage = await storageOf(config.storage, host);
     let server: Server;
     try {
@@ -116,10 +117,12 @@ export class Server {
       if (host === null && config.admin.port !== undefined) {
         await server.#administrate(config.admin);
       }
+      await host?.home?.onCreated?.(server);
       await server.#trace(config.telemetry);
       await server.#recover(config.storage);
       server.broker.setClientLimits(config.clientLimits ?? []);
-      server.#sys.start(config.sys.intervalSeconds);
+      await host?.home?.onRecovered?.(server);
+      if (isFirst) server.#sys.start(config.sys.intervalSeconds);
       if (host === null) {
         for (const listener of config.listeners) await server.#listeners.open(listener);
       }
@@ -129,7 +132,7 @@ export class Server {
       throw error;
     }
     server.#access.watch();
-    warnOfClosedListeners(config, log);
+    if (isFirst) warnOfClosedListeners(config, log);
     return server;
   }
 
@@ -159,7 +162,7 @@ export class Server {
     this.#stopLogging = null;
     this.#observe();
     this.broker = new Broker({
-      limits: config.limits,
+      limits: this.#ownPart(config.limits),
       bans: config.bans,
       topics: config.topics,
       indexedAttributes: config.attributes.filter(one => one.indexed).map(one => one.name),
@@ -169,7 +172,8 @@ export class Server {
       ...(storage !== null && { engine: storage.engine, readers }),
       ack: config.storage.ack,
       ackRules: config.storage.ackRules,
-      ...(host !== null && { clock, willGraceMs: host.willGraceMs }),
+      ...(host !== null && { clock, willGraceMs: host.willGraceMs ?? 0 }),
+      ...host?.home?.brokerOptions,
       onFailure: error => {
         this.log.error('the data directory failed; nothing is acknowledged any more', {
           error: error.message,
@@ -267,8 +271,10 @@ export class Server {
    * @throws RangeError if a limit is unknown, fixed or out of range
    */
   setLimits(changes: Partial<Limits>, by: string): void {
-    this.broker.setLimits(changes);
-    this.#config = { ...this.#config, limits: { ...this.broker.limits } };
+    this.broker.setLimits(this.#ownPart(changes));
+    const isDivided = this.#host?.home?.limitsOf !== undefined;
+    const limits = isDivided ? { ...this.#config.limits, ...changes } : { ...this.broker.limits };
+    this.#config = { ...this.#config, limits };
     const places = Object.keys(changes).map(name => [`limits.${name}`, by] as const);
     this.#places = new Map([...this.#places, ...places]);
   }
@@ -320,7 +326,11 @@ export class Server {
   }
 
   #applyLimits(): void {
-    this.broker.setLimits(withoutQueueDefaults(this.#config.limits, this.#places));
+    this.broker.setLimits(this.#ownPart(withoutQueueDefaults(this.#config.limits, this.#places)));
+  }
+
+  #ownPart(limits: Partial<Limits>): Partial<Limits> {
+    return this.#host?.home?.limitsOf?.(limits) ?? limits;
   }
 
   async #apply(config: Config): Promise<readonly string[]> {
@@ -343,7 +353,7 @@ export class Server {
     this.broker.setClientLimits(clientLimits ?? []);
     await this.log.setLevel(log.level);
     this.#observe();
-    this.#sys.start(sys.intervalSeconds);
+    if (isFirstHome(this.#host)) this.#sys.start(sys.intervalSeconds);
     await changeBans(this.broker, inUse.bans, bans).catch(error =>
       this.log.error('not all are banned that should be', { error: (error as Error).message }),
     );
@@ -403,7 +413,7 @@ export class Server {
 
   /** Runs after the listeners have opened, so that clients can connect before sources deliver. */
   async #applyFlows(): Promise<void> {
-    if (this.#storage === null) return;
+    if (this.#storage === null || !isFirstHome(this.#host)) return;
     const { engine } = this.#storage;
     this.#flows ??= await openFlows(
       this.#config,
@@ -445,6 +455,10 @@ export class Server {
       this.#stopLogging = null;
     }
   }
+}
+
+function isFirstHome(host: ServerHost | null): boolean {
+  return host?.home?.isFirst ?? true;
 }
 
 /** Imports the storage code lazily, so that an in-memory server does not load it. */
