@@ -85,15 +85,15 @@ export class Script {
     }
     if (!world.isReady) model.ledger.fail('the broker did not come up on a good disk');
     await clock.advance(3000);
-    model.tick();
-    for (const client of world.clients) {
-      if (client.isBusy) client.behave();
-      else this.#return(client);
+    // A client that was not reading notices only in the first round that it was disconnected.
+    for (let round = 0; round < 2; round += 1) {
+      model.tick();
+      for (const client of world.clients) {
+        if (client.isBusy) client.behave();
+        else this.#return(client);
+      }
+      await clock.advance(10_000);
     }
-    await clock.advance(10_000);
-    model.tick();
-    for (const client of world.clients) client.behave();
-    await clock.advance(10_000);
     model.finish();
     await this.#probe();
   }

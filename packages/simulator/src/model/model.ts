@@ -159,6 +159,7 @@ export class Model implements ConnectionEvents {
       );
       if (!isOnRecord && !this.#isSettled(session.startedMs)) client.isVague = true;
       if (!this.#isSettled(session.changedMs)) client.isVague = true;
+      if (!this.#isSettled(session.recoveredMs)) session.endsByMs = Number.POSITIVE_INFINITY;
       if (connection === null) continue;
       const { expirySeconds } = session;
       const isEndless = expirySeconds === endless;
@@ -175,6 +176,7 @@ export class Model implements ConnectionEvents {
       if (session !== null && session.endsFromMs !== Number.POSITIVE_INFINITY) {
         if (session.endsByMs === Number.POSITIVE_INFINITY) {
           session.endsByMs = nowMs + session.expirySeconds * 1000;
+          session.recoveredMs = nowMs;
         }
       }
       for (const will of wills) {

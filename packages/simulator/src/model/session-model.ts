@@ -56,6 +56,8 @@ export class SessionModel {
   endedAt: number;
   /** When the session's expiry last changed. A crash soon afterwards may undo the change. */
   changedMs: number;
+  /** When a restart began the expiry interval. After a crash soon afterwards, it begins again. */
+  recoveredMs: number = Number.NEGATIVE_INFINITY;
   readonly #begun: Map<string, Begun>;
   /** Order of the last message begun, by publisher, topic and QoS. */
   readonly #lastOrder: Map<string, number>;

@@ -103,10 +103,9 @@ export function entitlement(
   let qosMax = 0;
   for (const subscription of subscriptions) {
     if (!subscription.matches(topic)) continue;
-    const requests = subscription
-      // A message that another member cannot take may be reassigned here at any time.
-      .during(firstIn, subscription.isShared ? never : doneAt)
-      .filter(({ noLocal }) => !noLocal || publisher !== clientId);
+    // A message that another member cannot take may be reassigned here at any time.
+    const possible = subscription.during(firstIn, subscription.isShared ? never : doneAt);
+    const requests = possible.filter(({ noLocal }) => !noLocal || publisher !== clientId);
     if (requests.length === 0) continue;
     const levels = requests.map(request => Math.min(qos, request.qos));
     const [lowest, highest] = [Math.min(...levels), Math.max(...levels)];
@@ -117,7 +116,7 @@ export function entitlement(
       continue;
     }
     const isAlways = subscription.isSure(firstIn) && subscription.isSure(lastIn);
-    if (requests.length > 1 || !isAlways) isCertain = false;
+    if (possible.length > 1 || !isAlways) isCertain = false;
     const copies = requests.map(({ identifier }) => {
       const copy = own.get(identifier) ?? { identifiers: [], qosMin: 0, qosMax: 0 };
       own.set(identifier, copy);
