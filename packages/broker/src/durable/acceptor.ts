@@ -167,6 +167,7 @@ export class Acceptor {
       }
     } else {
       this.lastAt = at;
+      publisher?.inboundOffered(at);
       for (let i = 0; i < count; i += 1) targets[i].durable!.consumer.offered(writer.messageSize);
       this.#pending.push(at, null, 0, 0, 0);
       if (willId !== 0) this.#handlers.onWill(willId, at);

@@ -158,6 +158,17 @@ export class Durability implements SessionStorage<Session> {
     if (sessions.get(session.clientId) === session) sessions.end(session);
   }
 
+  /**
+   * Prepares a session for its client's Clean Start. A crash just after CONNACK may bring the session
+   * back, and its packet identifiers would then make new messages pass for duplicates.
+   */
+  prepareCleanStart(session: Session): Promise<void> | undefined {
+    const durable = durableOf(session);
+    // On a full disk, ending the session may be the only way to make room.
+    if (!durable?.hasInbound || this.isFull) return undefined;
+    return new Promise(resolve => durable.releaseAllInbound(resolve));
+  }
+
   /** Makes a new session durable. */
   begin(session: Session): void {
     this.adopt(session, this.#nextNumber);
@@ -187,7 +198,7 @@ export class Durability implements SessionStorage<Session> {
     if (durable === null) return;
     const subscribed = Array.from(session.subscriptions.values(), ({ filter }) => filter);
     const filters = [...subscribed, ...session.withdrawn];
-    const mark = this.#markOf(durable);
+    this.#ending.set(durable.number, this.#markOf(durable));
     const shared: [at: number, offset: number][] = [];
     this.acceptor.sessions.delete(durable.number);
     durable.clear((at, offset) => shared.push([at, offset]));
@@ -196,10 +207,8 @@ export class Durability implements SessionStorage<Session> {
       return;
     }
     // Keep the record until other members have the messages, so that a crash loses none.
-    this.#ending.set(durable.number, mark);
     void this.#redeliver(session, shared).then(isDone => {
       if (!isDone) return;
-      this.#ending.delete(durable.number);
       const next = this.#context.sessions.get(session.clientId);
       this.#remove(session, filters, isReplaced || (next !== undefined && next.durable !== null));
     });
@@ -218,8 +227,12 @@ export class Durability implements SessionStorage<Session> {
   }
 
   #remove(session: Session, filters: readonly string[], isReplaced: boolean): void {
-    this.records.removeSession(session, filters, isReplaced);
-    this.engine.accepts.forget(session.durable!.number);
+    const { number } = session.durable!;
+    // The mark goes last. A session recovered without it would repeat its QoS 2 messages.
+    void this.records.removeSession(session, filters, isReplaced).then(() => {
+      this.#ending.delete(number);
+      this.engine.accepts.forget(number);
+    });
   }
 
   /** A copy of the session's current mark. */

@@ -48,6 +48,10 @@ export class DurableSession implements SessionStore, QueueLedger {
   readonly #inbound: Set<number>;
   /** Log position of the newest inbound QoS 2 message. */
   #inboundAt: number;
+  /** Like {@link #inboundAt}, but the message need not be durable yet. */
+  #offeredAt = 0;
+  /** Releases of inbound packet identifiers that are not durable yet. */
+  #releasing = 0;
   /** Number of pending {@link settle} calls. */
   #unsettled: number;
 
@@ -124,17 +128,52 @@ export class DurableSession implements SessionStore, QueueLedger {
     this.queue.release(delivery);
   }
 
+  /** Notes that a QoS 2 message from this client is on its way to the disk. */
+  inboundOffered(at: number): void {
+    this.#offeredAt = at;
+  }
+
   /** Notes that a QoS 2 message from this client is durable. */
   inboundAccepted(packetId: number, at: number): void {
     // If PUBREC did not wait for the disk, the client may already have sent PUBREL.
-    if (!this.#session.inbound.isKnown(packetId)) return;
-    this.#inbound.add(packetId);
+    if (this.#session.inbound.isKnown(packetId)) this.#inbound.add(packetId);
     this.#inboundAt = at;
     this.#log.touch(this.number);
   }
 
-  inboundReleased(packetId: number): boolean {
-    return this.#inbound.delete(packetId);
+  releaseInbound(packetId: number, then: () => void): void {
+    if (this.#inbound.delete(packetId)) this.#storeRelease(then);
+    // Recovery takes identifiers from all entries after the mark, so the mark must follow the entry.
+    else if (this.#offeredAt > this.#inboundAt) this.#afterOffered(() => this.#storeRelease(then));
+    // This may be a repeated PUBREL whose first copy still waits for the disk.
+    else if (this.#releasing > 0) this.#storeRelease(then);
+    else then();
+  }
+
+  /** Whether a crash could bring back any inbound packet identifier. */
+  get hasInbound(): boolean {
+    return this.#inbound.size > 0 || this.#offeredAt > this.#inboundAt || this.#releasing > 0;
+  }
+
+  /** Removes all inbound packet identifiers from the disk, then calls `then`. */
+  releaseAllInbound(then: () => void): void {
+    this.#afterOffered(() => {
+      this.#inbound.clear();
+      this.#storeRelease(then);
+    });
+  }
+
+  #afterOffered(then: () => void): void {
+    this.#releasing += 1;
+    this.#log.settle(() => {
+      this.#releasing -= 1;
+      then();
+    });
+  }
+
+  #storeRelease(then: () => void): void {
+    if (!this.isOver) this.#log.touch(this.number);
+    this.#afterOffered(then);
   }
 
   /** Writes the session's mark. @returns its length */

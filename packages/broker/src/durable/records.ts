@@ -24,6 +24,8 @@ export class Records {
   readonly #unsavedFeeds: Set<Subscription<Session>>;
   /** Sessions whose record is out of date, since there was no room. */
   readonly #unsaved: Set<Session>;
+  /** The latest write of any session's record. */
+  #lastPut: Promise<void> | undefined;
 
   /** @param onRefused is called if the first record of a session finds no room */
   constructor(engine: Engine, context: RecordsContext, onRefused: (session: Session) => void) {
@@ -47,7 +49,8 @@ export class Records {
     const attributes = context.attributes.of(session)?.toString() ?? '';
     const { number } = durable;
     const record = { number, expirySeconds, expiresAtMs, owner, attributes };
-    return this.#engine.sessions.put(session.clientId, writeSession(record)).then(
+    this.#lastPut = this.#engine.sessions.put(session.clientId, writeSession(record));
+    return this.#lastPut.then(
       () => {
         durable.isRecorded = true;
       },
@@ -70,17 +73,25 @@ export class Records {
   }
 
   /**
-   * Removes the records of a session that has ended.
+   * Removes the records of a session that has ended. Resolves when that is durable or has failed.
    * @param filters the session's subscriptions
    * @param isReplaced a new session of the client has taken over the session record
    */
-  removeSession(session: Session, filters: readonly string[], isReplaced: boolean): void {
+  async removeSession(
+    session: Session,
+    filters: readonly string[],
+    isReplaced: boolean,
+  ): Promise<void> {
     const { subscriptions, sessions } = this.#engine;
     this.#unsaved.delete(session);
     for (const filter of filters) {
       ignoreFailure(subscriptions.put(subscriptionKey(session.durable!.number, filter), null));
     }
-    if (!isReplaced) ignoreFailure(sessions.put(session.clientId, null));
+    // The caller writes the record of the new session right after this call.
+    const gone = isReplaced
+      ? Promise.resolve().then(() => this.#lastPut)
+      : sessions.put(session.clientId, null);
+    await gone.catch(() => {});
   }
 
   /** Resolves when the subscription is durable, or with false if there is no room. */

@@ -40,10 +40,10 @@ function onPubrel(connection: Connection, session: Session, packetId: number): v
   const isKnown = session.inbound.release(packetId);
   const reasonCode = isKnown ? ReasonCode.success : ReasonCode.packetIdentifierNotFound;
   const complete = (): void => connection.acknowledge(PacketType.pubcomp, packetId, reasonCode);
-  if (durable === null || !durable.inboundReleased(packetId)) complete();
+  if (durable === null) complete();
   else {
     // PUBCOMP waits for the disk, or a new message with this identifier could pass for a duplicate.
-    durable.settle(() => {
+    durable.releaseInbound(packetId, () => {
       if (session.outlet === connection) complete();
     });
   }

@@ -69,7 +69,9 @@ export class ConnectChecks {
   run(welcome: Next): Awaitable<void> {
     if (this.#connection.phase !== Phase.connecting) return undefined;
     return this.#askAttributes(() =>
-      this.#askWill(() => this.#askWelcome(() => this.#askPermissions(welcome))),
+      this.#askWill(() =>
+        this.#prepareCleanStart(() => this.#askWelcome(() => this.#askPermissions(welcome))),
+      ),
     );
   }
 
@@ -129,6 +131,12 @@ export class ConnectChecks {
     );
   }
 
+  #prepareCleanStart(next: Next): Awaitable<void> {
+    const old = this.#packet.cleanStart ? this.#ownSession() : undefined;
+    const prepared = old && this.#context.durability?.prepareCleanStart(old);
+    return prepared === undefined ? next() : this.#proceed(prepared, next);
+  }
+
   /** The client's login may have been revoked while another hook was awaited. */
   #askWelcome(next: Next): Awaitable<void> {
     const { access, client } = this.#connection;
@@ -166,7 +174,10 @@ export class ConnectChecks {
   }
 
   #sessionToResume(): Session | undefined {
-    if (this.#packet.cleanStart) return undefined;
+    return this.#packet.cleanStart ? undefined : this.#ownSession();
+  }
+
+  #ownSession(): Session | undefined {
     const { client } = this.#connection;
     const session = this.#context.sessions.get(client.clientId);
     return mayTakeOver(session, this.owner, this.#context.sessionTakeover) ? session : undefined;

@@ -21,6 +21,6 @@ export interface SessionStore {
   done(delivery: StoredDelivery): void;
   /** The client has sent PUBREC. Calls `then` once that is durable. */
   received(delivery: StoredDelivery, then: () => void): void;
-  /** The client has sent PUBREL. @returns whether PUBCOMP must wait for {@link settle} */
-  inboundReleased(packetId: number): boolean;
+  /** The client has sent PUBREL. Calls `then` once no crash can bring the identifier back. */
+  releaseInbound(packetId: number, then: () => void): void;
 }
