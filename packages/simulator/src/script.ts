@@ -79,6 +79,8 @@ export class Script {
       link.thaw('toCaller');
       link.thaw('toListener');
     }
+    // A disk call that is under way may still fail.
+    await clock.advance(1000);
     for (let tries = 0; tries < 5 && !world.isReady; tries += 1) {
       if (!world.isRunning) world.boot();
       await clock.advance(5000);

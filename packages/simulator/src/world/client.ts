@@ -54,7 +54,8 @@ export class Client {
   #stream: ByteStream | null;
   /** Connection counter. Actions planned on an earlier connection are cancelled. */
   #connection: number;
-  #nextId: number;
+  /** Packet identifiers begin above this number. */
+  #idBase: number;
   readonly #outgoingMax: number;
   readonly #outgoing: Map<number, Outgoing>;
   /** Requests that wait for their answer. */
@@ -73,7 +74,7 @@ export class Client {
     this.#trace = trace;
     this.#stream = null;
     this.#connection = 0;
-    this.#nextId = 0;
+    this.#idBase = 0;
     this.#outgoingMax = outgoingMax;
     this.#outgoing = new Map();
     this.#requests = new Set();
@@ -107,7 +108,11 @@ export class Client {
         if (isCurrent()) this.#leave();
       },
     });
-    if (packet.cleanStart) this.#forget();
+    if (packet.cleanStart) {
+      this.#forget();
+      // If this CONNECT is lost, the broker still knows the identifiers used so far.
+      this.#idBase = (this.#idBase + 200) % 60_000;
+    }
     this.#send(packet);
   }
 
@@ -192,7 +197,10 @@ export class Client {
       return;
     }
     this.isOpen = true;
-    if (!sessionPresent && this.version !== 3) this.#forget();
+    if (!sessionPresent && this.version !== 3) {
+      this.#forget();
+      this.#idBase = 0;
+    }
     for (const [packetId, { packet, isReceived }] of this.#outgoing) {
       if (isReceived) this.#acknowledge(PacketType.pubrel, packetId);
       else this.#send({ ...packet, dup: true });
@@ -235,10 +243,11 @@ export class Client {
     if (bytes !== null) this.#stream?.write(bytes);
   }
 
+  /** The lowest free identifier, so that one that the broker wrongly remembers is soon reused. */
   #newId(): number {
-    do this.#nextId = (this.#nextId % 65_535) + 1;
-    while (this.#outgoing.has(this.#nextId) || this.#requests.has(this.#nextId));
-    return this.#nextId;
+    let id = this.#idBase + 1;
+    while (this.#outgoing.has(id) || this.#requests.has(id)) id += 1;
+    return id;
   }
 
   /** Drops the client's state when a new session begins. */
