@@ -14,7 +14,7 @@ const [listener] = defaultConfig.listeners;
 function connect(fields: Partial<ConnectPacket>): Buffer {
   const base = { protocolVersion: 4, cleanStart: true, keepAlive: 0, clientId: 'meter' } as const;
   const packet = { type: PacketType.connect, ...base, ...fields };
-  return Buffer.from(encodePacket(packet, packet.protocolVersion));
+  return Buffer.from(encodePacket(packet, packet.protocolVersion)!);
 }
 
 function setUp(limits: Partial<Limits> = {}, usernameAsClientId = false) {
