@@ -122,6 +122,30 @@ export {
   optionalLimits,
 } from './settings/limits.ts';
 export { type QueueFullPolicy, queueFullPolicies } from './settings/queue-full-policy.ts';
+export type {
+  Mesh,
+  MeshOptions,
+  MeshService,
+  MeshStatus,
+  PeerStatus,
+} from './shares/mesh-types.ts';
+export {
+  checkShareMap,
+  firstShareMap,
+  homeOf,
+  homesMax,
+  memoryShareStore,
+  type PlannedMove,
+  plannedMoves,
+  type ShareMap,
+  type ShareMove,
+  type ShareStore,
+  setHomes,
+  shareCount,
+  shareOf,
+  sharesOf,
+  withoutHome,
+} from './shares/share-map.ts';
 export { packetFields, shownUsername } from './trace/packet-text.ts';
 export type { ObservedConnection, TracedPacket } from './trace/trace-types.ts';
 export { type FrameObserver, type TraceFilter, Tracer } from './trace/tracer.ts';
