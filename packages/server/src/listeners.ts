@@ -4,6 +4,7 @@ import type { CertificateInfo } from '@godwit/admin';
 import type { RefusalLog } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
 import type { ByteStream } from '@godwit/transport';
+import type { Bind } from './bind-listener.ts';
 import type { ListenerConfig } from './config/config.ts';
 import type { FileWatch } from './file-watch.ts';
 import { ListenError } from './listen-error.ts';
@@ -15,7 +16,9 @@ import type { ServerMetrics } from './server-metrics.ts';
 /** Serves the connections that listeners accept, or passes them on to another node. */
 export interface ConnectionTarget {
   /** Records failed handshakes. */
-  readonly broker?: { readonly refusals: RefusalLog };
+  readonly broker?: { readonly refusals: RefusalLog } | undefined;
+  /** Replaces the binding of sockets on this thread. */
+  readonly bind?: Bind;
   /** Called once per listener. @returns the function that takes its connections */
   entrance(listener: ListenerConfig): (stream: ByteStream) => void;
 }
@@ -63,11 +66,10 @@ export class Listeners {
       target.broker?.refusals.note(client, { cause: 'handshake', detail });
       target.broker?.refusals.add('connect', 'handshake', client);
     };
-    const listener = await openListener(config, log, metrics, onStream, onHandshakeError).catch(
-      cause => {
-        throw new ListenError(config, cause);
-      },
-    );
+    const opened = openListener(config, log, metrics, onStream, onHandshakeError, target.bind);
+    const listener = await opened.catch(cause => {
+      throw new ListenError(config, cause);
+    });
     const watch = rereads.watch(listener.files, () => this.#reload(listener));
     this.#open = [...this.#open, { ...listener, config, watch }];
     log.debug('listening', { url: listener.url });
