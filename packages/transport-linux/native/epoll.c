@@ -90,13 +90,17 @@ static bool own(struct loop *loop, int fd) {
   return true;
 }
 
-static void disown_and_close(struct loop *loop, int fd) {
-  if (!is_owned(loop, fd)) return;
+static bool disown(struct loop *loop, int fd) {
+  if (!is_owned(loop, fd)) return false;
   loop->owned[fd / 8] &= (uint8_t)~(1 << (fd % 8));
   loop->owned_count -= 1;
   if (loop->owned_count == 0) uv_unref((uv_handle_t *)&loop->poll);
+  return true;
+}
+
+static void disown_and_close(struct loop *loop, int fd) {
   /* No retry after EINTR: Linux has closed the descriptor, and its number may be in use again. */
-  close(fd);
+  if (disown(loop, fd)) close(fd);
 }
 
 /*
@@ -361,6 +365,37 @@ static napi_value close_one(napi_env env, napi_callback_info info) {
   return NULL;
 }
 
+/* own(fd): makes an open socket this thread's. 0 or the error. */
+static napi_value own_one(napi_env env, napi_callback_info info) {
+  napi_value given[1];
+  struct loop *loop = arguments(env, info, 1, given);
+  int fd = integer(env, given[0]);
+  if (is_owned(loop, fd) || fcntl(fd, F_GETFD) < 0) return number(env, -EBADF);
+  return number(env, own(loop, fd) ? 0 : -ENOMEM);
+}
+
+/* disown(fd): gives up a socket without closing it. */
+static napi_value disown_one(napi_env env, napi_callback_info info) {
+  napi_value given[1];
+  struct loop *loop = arguments(env, info, 1, given);
+  int fd = integer(env, given[0]);
+  if (disown(loop, fd)) watch(loop, fd, 0, true);
+  return NULL;
+}
+
+/* pair(): two connected Unix sockets that no thread owns, or the error. */
+static napi_value pair(napi_env env, napi_callback_info info) {
+  (void)info;
+  int fds[2];
+  napi_value result;
+  if (napi_create_array(env, &result) != napi_ok) return NULL;
+  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, fds) != 0) {
+    return number(env, -errno);
+  }
+  for (uint32_t at = 0; at < 2; at += 1) napi_set_element(env, result, at, number(env, fds[at]));
+  return result;
+}
+
 static void on_closed(uv_handle_t *handle) {
   struct loop *loop = handle->data;
   napi_remove_async_cleanup_hook(loop->cleanup);
@@ -442,6 +477,9 @@ static napi_value open_loop(napi_env env, napi_callback_info info) {
                  define(env, receiver, "writeAll", write_blocks, loop) &&
                  define(env, receiver, "finish", finish, loop) &&
                  define(env, receiver, "probe", probe, loop) &&
+                 define(env, receiver, "own", own_one, loop) &&
+                 define(env, receiver, "disown", disown_one, loop) &&
+                 define(env, receiver, "pair", pair, loop) &&
                  define(env, receiver, "close", close_one, loop);
   return defined ? receiver : NULL;
 }

@@ -39,8 +39,17 @@ export class NativeStream implements ByteStream, SocketOwner {
   #held: Uint8Array | null;
   #error: Error | null;
 
-  /** @param fd of a connection that was accepted; the stream's from now on */
-  constructor(sockets: SocketHost, fd: number, remoteAddress: string, remotePort: number) {
+  /**
+   * @param fd a connected socket, which the stream takes over
+   * @param unread bytes to deliver before those of the socket
+   */
+  constructor(
+    sockets: SocketHost,
+    fd: number,
+    remoteAddress: string,
+    remotePort: number,
+    unread: Uint8Array | null = null,
+  ) {
     this.remoteAddress = remoteAddress;
     this.remotePort = remotePort;
     this.#sockets = sockets;
@@ -48,7 +57,7 @@ export class NativeStream implements ByteStream, SocketOwner {
     this.#flags = 0;
     this.#handlers = null;
     this.#backlog = null;
-    this.#held = null;
+    this.#held = unread;
     this.#error = null;
     sockets.own(fd, this);
   }
@@ -64,8 +73,8 @@ export class NativeStream implements ByteStream, SocketOwner {
   open(handlers: StreamHandlers): void {
     if (this.#handlers !== null) throw new TypeError('stream has been opened before');
     this.#handlers = handlers;
-    if (this.#is(closed)) this.#later(0);
-    else this.#watch();
+    if (this.#is(closed) || this.#held !== null) this.#later(0);
+    this.#watch();
   }
 
   write(bytes: Uint8Array, done?: () => void): void {
@@ -139,6 +148,15 @@ export class NativeStream implements ByteStream, SocketOwner {
     this.#close(null);
   }
 
+  /** Closes the stream silently and leaves its socket open. @returns the socket, or -1 if busy */
+  detach(): number {
+    if (this.#is(ended | closed) || this.#backlog !== null || this.#held !== null) return -1;
+    this.#flags |= closed;
+    this.#handlers = null;
+    this.#sockets.own(this.#fd, null);
+    return this.#fd;
+  }
+
   // The rest of the public methods is called by the sockets only.
 
   received(chunk: Uint8Array): void {
@@ -181,9 +199,9 @@ export class NativeStream implements ByteStream, SocketOwner {
     }
     if (isDrained && !this.#is(ended)) handlers?.onDrain();
     const held = this.#held;
-    if (held === null || this.#is(paused | closed)) return;
+    if (held === null || handlers === null || this.#is(paused | closed)) return;
     this.#held = null;
-    handlers?.onData(held);
+    handlers.onData(held);
   }
 
   /** Whether a write failed because of a reset, while the peer's last bytes may still be unread. */

@@ -27,6 +27,12 @@ export interface SocketCalls {
 interface NativeSockets extends SocketCalls {
   /** Watches a duplicate of a socket that listens. @returns its file descriptor, or the error */
   adopt(fd: number): number;
+  /** Makes an open socket this thread's. @returns 0 or the error */
+  own(fd: number): number;
+  /** Gives up a socket without closing it. */
+  disown(fd: number): void;
+  /** @returns two connected Unix sockets that no thread owns, or the error */
+  pair(): [number, number] | number;
 }
 
 /** The layer below a stream: {@link Sockets} itself, or TLS on top of it. */
@@ -73,6 +79,8 @@ export class Sockets implements SocketHost {
   /** The owner of each connection, by file descriptor. */
   readonly #owners: (SocketOwner | undefined)[];
   readonly #listeners: Map<number, AcceptOwner>;
+  /** The number of records in the latest batch. */
+  #count = 0;
   #put: SocketOwner[];
   readonly #settle: () => void;
 
@@ -90,6 +98,17 @@ export class Sockets implements SocketHost {
   /** Sets the receiver of the events of `fd`; null removes it. */
   own(fd: number, owner: SocketOwner | null): void {
     this.#owners[fd] = owner ?? undefined;
+  }
+
+  /** Takes over a socket that this thread has not accepted. @returns 0 or the error */
+  attach(fd: number): number {
+    const code = this.native.own(fd);
+    if (code < 0) return code;
+    // The running batch may still hold events of a closed socket that had the same number.
+    for (let at = 1; at < this.#count * recordFields; at += recordFields) {
+      if (this.#records[at] === fd) this.#records[at] = -1;
+    }
+    return 0;
   }
 
   listen(fd: number, owner: AcceptOwner): void {
@@ -120,6 +139,7 @@ export class Sockets implements SocketHost {
   }
 
   #dispatch(count: number): void {
+    this.#count = count;
     beginInputBatch();
     for (let at = 0; at < count * recordFields; at += recordFields) {
       try {
