@@ -7,6 +7,7 @@ import type { Clock } from '@godwit/runtime';
 import { SeededRandom } from '@godwit/testkit';
 import { ExpiryStrand } from './expiry.ts';
 import { Faults } from './faults.ts';
+import { runFieldDevice } from './field-device.ts';
 import { lost } from './ledger.ts';
 import { RetainedStrand } from './retained.ts';
 import { pause, type Strand, type StrandContext } from './strand.ts';
@@ -43,6 +44,8 @@ export interface CrashResult {
 const settleEvery = 10;
 /** The cycle, out of every `settleEvery`, that begins with orderly restarts. */
 const restartCycle = 5;
+/** The field device visits once in this many cycles. */
+const deviceEvery = 50;
 const dayMs = 86_400_000;
 const earlyChance = 0.2;
 const earlyMs = [50, 700] as const;
@@ -73,6 +76,11 @@ export async function crashRun(options: CrashOptions): Promise<CrashResult> {
       `cycle ${faults.cycle}: ${traffic.ledger.acknowledged} acknowledged, ${faults.total} faults`,
     );
   };
+  let deviceCycle = 0;
+  const visit = async (life: Life): Promise<void> => {
+    deviceCycle += deviceEvery;
+    await runFieldDevice(life, clock).catch(error => faults.add('the device failed', `${error}`));
+  };
   const restart = async (calendarErrorMs: number): Promise<void> => {
     const life = begin();
     if (await listen(life, strands, faults)) await victim.setCalendar?.(calendarErrorMs);
@@ -93,6 +101,7 @@ export async function crashRun(options: CrashOptions): Promise<CrashResult> {
         await pause(clock, random.int(...lifeMs));
         if (faults.cycle % settleEvery === 0) {
           await Promise.all(strands.map(strand => strand.settle()));
+          if (faults.cycle >= deviceCycle) await visit(life);
           for (const strand of strands) strand.up(await life.listening);
           await pause(clock, random.int(...lifeMs));
         }

@@ -14,6 +14,8 @@ export interface PeerOptions {
   readonly window?: number;
   /** How long the client waits before it acknowledges a message. */
   readonly ackDelayMs?: () => number;
+  /** Whether the client connects again right after it has sent a PUBREL, and so repeats it. */
+  readonly reconnects?: () => boolean;
   readonly onMessage?: (message: Arrived) => void;
   readonly will?: { topic: string; payload: Uint8Array; delaySeconds: number };
 }

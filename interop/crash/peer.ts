@@ -61,6 +61,8 @@ export class Peer {
         if (packet.type !== PacketType.connack) this.#receive(packet);
         else if (packet.reasonCode === 0) resolve(this.#connected(packet.sessionPresent));
         else this.options.faults.add('refused', `${this.#name}: CONNACK ${packet.reasonCode}`);
+        if (packet.type === PacketType.pubrec && this.options.reconnects?.())
+          void this.connect(port);
       },
       () => {
         if (this.#wire === wire) this.#wire = null;

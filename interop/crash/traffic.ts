@@ -111,6 +111,8 @@ export class Traffic implements Strand {
     add('kept-single', { window: 1 }, both);
     add('clean', { expirySeconds: 0 }, both);
     add('clean-old', { version: 4, expirySeconds: 0 }, both);
+    add('mixed', { window: 3 }, [both[1], { name: 'two-memory', qos: 2, isVolatile: true }]);
+    add('restless', { window: 5, reconnects: () => this.#context.random.chance(0.3) }, [both[1]]);
     add('volatile', { window: 100 }, [
       { name: 'one-memory', qos: 1, isVolatile: true },
       { name: 'two-memory', qos: 2, isVolatile: true },

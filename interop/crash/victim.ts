@@ -19,6 +19,8 @@ export interface Life {
   /** Resolves when the process has exited. */
   readonly ended: Promise<Error>;
   kill(): Promise<void>;
+  /** Freezes the process until the returned function is called. */
+  freeze?(): () => void;
   /** Shuts the broker down cleanly. */
   stop(): Promise<void>;
 }
@@ -45,6 +47,10 @@ level = "warn"
 
 [[storage.ackRules]]
 filter = "c/+/from-volatile/#"
+ack = "memory"
+
+[[storage.ackRules]]
+filter = "c/+/+/two-memory"
 ack = "memory"
 `;
 
@@ -117,6 +123,7 @@ function lifeOf(program: Program, listening: Promise<number>): Life {
     listening,
     ended: program.ended,
     kill: () => program.stop('SIGKILL'),
+    freeze: () => program.freeze(),
     stop: () => program.stop('SIGTERM'),
   };
 }

@@ -92,6 +92,12 @@ export class Program {
     if (this.#child.exitCode !== 0) throw error;
   }
 
+  /** Freezes the program. @returns a function that lets it continue */
+  freeze(): () => void {
+    this.#child.kill('SIGSTOP');
+    return () => this.#child.kill('SIGCONT');
+  }
+
   /** Sends `signal` if the program still runs, and waits for its exit. */
   async stop(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
     this.#child.kill(signal);
