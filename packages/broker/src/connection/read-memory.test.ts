@@ -15,7 +15,7 @@ suite('ReadMemory', () => {
 
   test('what is small, or larger than most packets, is not kept', () => {
     const memory = new ReadMemory();
-    for (const size of [1, 100, 2_048, 2 ** 20 + 1, 2 ** 21]) {
+    for (const size of [1, 100, 128, 2 ** 20 + 1, 2 ** 21]) {
       const block = memory.take(size);
       equal(block.length, size);
       memory.give(block);

@@ -6,7 +6,7 @@ import type { FrameMemory } from '@godwit/protocol';
 import { newBlock } from '../output/slab-pool.ts';
 
 /** The range of pooled block sizes, as exponents of 2. */
-const smallest = 12;
+const smallest = 8;
 const largest = 20;
 /** Upper bound on pooled blocks, in bytes. */
 const pooledBytesMax = 8 * 1024 * 1024;

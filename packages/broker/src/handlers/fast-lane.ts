@@ -2,7 +2,7 @@
  * Forwards a run of adjacent PUBLISH packets as one range of bytes. The packets of a run:
  * - lie side by side in one buffer of one connection;
  * - have the same QoS, and no DUP, RETAIN or Topic Alias;
- * - share an up-to-date route without groups, identifiers, No Local or storage;
+ * - share an up-to-date route without identifiers, No Local or storage, and with groups only at QoS 0;
  * - are authorized and within the client's limits.
  *
  * A receiver that declines the run gets the messages one by one. The publisher's acknowledgements
@@ -20,6 +20,7 @@ import type { MessageCounts } from '../metrics/message-counts.ts';
 import type { Metrics } from '../metrics/metrics.ts';
 import { largeSlabBytes } from '../output/slab-pool.ts';
 import type { Route } from '../routing/route.ts';
+import type { Router } from '../routing/router.ts';
 import type { Subscription } from '../routing/subscription.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 
@@ -27,6 +28,7 @@ export interface LaneContext {
   readonly clock: SteadyClock;
   readonly metrics: Metrics;
   readonly received: MessageCounts;
+  readonly router: Router;
   readonly load: LoadMonitor;
 }
 
@@ -37,6 +39,8 @@ const sharedReceivers = 4;
 export class FastLane {
   readonly #context: LaneContext;
   readonly #run: PublishRun;
+  /** One packet of the run, for a member of a shared group. */
+  readonly #packet = new PublishRun();
   /** The publisher and the route of the run; null while there is no run. */
   #from: Connection | null;
   #route: Route | null;
@@ -71,6 +75,13 @@ export class FastLane {
     this.#run.begin(reader, view, connection.withProperties);
   }
 
+  /** Adds the connection's current packet if all checks of the previous one hold for it too. */
+  repeat(connection: Connection): boolean {
+    return (
+      this.#from === connection && this.#run.repeat(connection.reader, connection.payloadBytesMax)
+    );
+  }
+
   /** Forwards the run, if there is one. */
   flush(): void {
     const run = this.#run;
@@ -82,7 +93,8 @@ export class FastLane {
     if (run.qos === 0 && load.isOverloaded) {
       metrics.messagesDroppedOverload += run.count;
       from.context.refusals.add('publish', 'busy', from.client, this.#route!.topic, run.count);
-    } else this.#forward(run, from, this.#route!);
+    } else if (this.#route!.groups.length > 0) this.#share(run, from, this.#route!);
+    else this.#forward(run, from, this.#route!);
     run.clear();
     this.#from = null;
     this.#route = null;
@@ -103,29 +115,49 @@ export class FastLane {
       else if (receiver.offerRun(run, subscription)) continue;
       others.push(subscription);
     }
-    if (others.length > 0) this.#sendOneByOne(run, from, isEcho);
+    if (others.length > 0) this.#sendOneByOne(run, run.start, from, isEcho);
     if (qos > 0 && !isEcho) acknowledge(run, from, subscriptions.length > 0);
   }
 
-  /** Offers each message to the receivers that declined the run. They share its encoding. */
-  #sendOneByOne(run: PublishRun, from: Connection, isEcho: boolean): void {
+  /** Forwards a QoS 0 run on a route with shared groups, which choose a member for each packet. */
+  #share(run: PublishRun, from: Connection, { subscriptions, groups, hash }: Route): void {
+    let { start } = run;
+    if (subscriptions.length === 0 && groups.length === 1) {
+      const packet = this.#packet;
+      const sender = { publisher: from.client.clientId };
+      for (let index = 0; index < run.count; index += 1) {
+        packet.select(run, index, start);
+        if (!groups[0].deliverPacket(packet, sender, hash)) break;
+        start = packet.end;
+      }
+      packet.clear();
+    }
+    if (start < run.end) this.#sendOneByOne(run, start, from, false);
+  }
+
+  /**
+   * Offers each message from offset `start` on to the receivers that declined the run or, on a route
+   * with groups, to all receivers. They share its encoding.
+   */
+  #sendOneByOne(run: PublishRun, start: number, from: Connection, isEcho: boolean): void {
     const reader = this.#reader;
     const view = this.#view;
     const message = this.#message;
     const others = this.#others;
     const arena = this.#arena;
-    const { topic } = this.#route!;
+    const route = this.#route!;
     reader.maximumPacketSize = run.largest;
-    reader.push(run.bytes.subarray(run.start, run.end));
+    reader.push(run.bytes.subarray(start, run.end));
     while (reader.next()) {
       view.read(reader.bytes, reader.header, reader.bodyStart, reader.end, from.version);
-      message.setView(view, topic, from.client.clientId, reader.start, from.withProperties);
+      message.setView(view, route.topic, from.client.clientId, reader.start, from.withProperties);
       if (view.messageExpiryAt >= 0) message.startExpiry(this.#context.clock.wallMs());
-      arena.left = run.size - reader.start;
+      arena.left = run.end - start - reader.start;
+      if (route.groups.length > 0) this.#context.router.deliver(message, route);
       for (const subscription of others) subscription.receiver.offer(message, subscription);
       if (isEcho) from.acknowledge(answerTo(run), view.packetId, ReasonCode.success);
     }
-    others.length = 0;
+    while (others.length > 0) others.pop();
     arena.close();
   }
 }

@@ -8,6 +8,10 @@ import type { SharedBlock } from './shared-block.ts';
 /** Upper bound on the packets in a run, because the offsets of their identifiers are recorded. */
 export const runPacketsMax = 1024;
 
+const plainHeader = 0x30;
+/** Upper bound on the topic and properties that {@link PublishRun.repeat} compares, in bytes. */
+const headBytesMax = 256;
+
 const none = new Uint8Array(0);
 
 export class PublishRun {
@@ -27,6 +31,11 @@ export class PublishRun {
   largest: number;
   /** The offset of each packet identifier in {@link bytes}; unused for QoS 0. */
   readonly idsAt: Uint32Array;
+  readonly #sizes = new Int32Array(runPacketsMax);
+  readonly #payloadSizes = new Int32Array(runPacketsMax);
+  /** Offset and length of the topic and properties of the last packet that was parsed. */
+  #headStart = 0;
+  #headBytes = 0;
 
   constructor() {
     this.withProperties = false;
@@ -47,15 +56,40 @@ export class PublishRun {
 
   /** Adds the reader's current packet. @returns false if it does not continue the run */
   extend({ start, end, bytes }: FrameReader, view: PublishView): boolean {
-    const belongs =
-      this.qos === view.qos &&
-      this.bytes === bytes &&
-      this.end === start &&
-      this.count < runPacketsMax;
-    if (!belongs) return false;
+    if (!this.#isContinuedBy(view.qos, bytes, start)) return false;
     this.#add(view, end - start);
     this.end = end;
     return true;
+  }
+
+  /**
+   * Adds the reader's current packet without parsing it, if it has QoS 0 and differs from the
+   * previous packet only in its payload. @returns whether it was added
+   */
+  repeat({ header, bytes, start, bodyStart, end }: FrameReader, payloadBytesMax: number): boolean {
+    if (header !== plainHeader || !this.#isContinuedBy(0, bytes, start)) return false;
+    const headStart = this.#headStart;
+    const headBytes = this.#headBytes;
+    const payloadBytes = end - bodyStart - headBytes;
+    if (headBytes > headBytesMax || payloadBytes < 0 || payloadBytes > payloadBytesMax)
+      return false;
+    for (let i = headBytes - 1; i >= 0; i -= 1) {
+      if (bytes[bodyStart + i] !== bytes[headStart + i]) return false;
+    }
+    this.#count(end - start, payloadBytes);
+    this.end = end;
+    return true;
+  }
+
+  /** Becomes a run of only the packet number `index` of a QoS 0 run, which begins at `start`. */
+  select(run: PublishRun, index: number, start: number): void {
+    if (this.bytes !== run.bytes) this.bytes = run.bytes;
+    this.withProperties = run.withProperties;
+    this.count = 1;
+    this.largest = run.#sizes[index];
+    this.payloadBytes = run.#payloadSizes[index];
+    this.start = start;
+    this.end = start + this.largest;
   }
 
   /** Starts a run with the reader's current packet. */
@@ -76,10 +110,27 @@ export class PublishRun {
     this.bytes = none;
   }
 
-  #add({ topicEnd, payloadStart, payloadEnd }: PublishView, size: number): void {
+  #isContinuedBy(qos: QoS, bytes: Uint8Array, start: number): boolean {
+    return (
+      this.qos === qos && this.bytes === bytes && this.end === start && this.count < runPacketsMax
+    );
+  }
+
+  #add({ topicStart, topicEnd, payloadStart, payloadEnd }: PublishView, size: number): void {
     if (this.qos > 0) this.idsAt[this.count] = topicEnd;
+    else {
+      // The head includes the two bytes of the topic's length.
+      this.#headStart = topicStart - 2;
+      this.#headBytes = payloadStart - this.#headStart;
+    }
+    this.#count(size, payloadEnd - payloadStart);
+  }
+
+  #count(size: number, payloadBytes: number): void {
+    this.#sizes[this.count] = size;
+    this.#payloadSizes[this.count] = payloadBytes;
     this.count += 1;
-    this.payloadBytes += payloadEnd - payloadStart;
+    this.payloadBytes += payloadBytes;
     if (size > this.largest) this.largest = size;
   }
 }

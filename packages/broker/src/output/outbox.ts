@@ -111,15 +111,25 @@ export class Outbox {
 
   /** Appends a copy of `from[start..end)`. */
   append(from: Uint8Array, start: number, end: number): void {
-    const rest = this.bytes.length - this.#length;
-    let split = start;
-    if (rest > 0 && rest < end - start && this.bytes.length === largeSlabBytes) {
-      // Fill the slab, or a slow client would use a quarter more memory than is counted.
-      split += rest;
-      copyBytes(from, start, split, this.bytes, this.claim(rest));
+    let next = start;
+    if (this.#length + end - start > largeSlabBytes) next = this.#fillSlabs(from, start, end);
+    const at = this.claim(end - next);
+    copyBytes(from, next, end, this.bytes, at);
+  }
+
+  /**
+   * Fills large slabs to the brim, or a slow client would use more memory than is counted.
+   * @returns the offset in `from` of the rest, which fits into one slab
+   */
+  #fillSlabs(from: Uint8Array, start: number, end: number): number {
+    let next = start;
+    let size = this.#length < largeSlabBytes ? largeSlabBytes - this.#length : largeSlabBytes;
+    for (; end - next > size; size = largeSlabBytes) {
+      const at = this.claim(size);
+      copyBytes(from, next, next + size, this.bytes, at);
+      next += size;
     }
-    const at = this.claim(end - split);
-    copyBytes(from, split, end, this.bytes, at);
+    return next;
   }
 
   /** Appends a block without copying it. Its bytes must not change afterwards. */

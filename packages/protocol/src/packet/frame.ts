@@ -128,7 +128,8 @@ export class FrameReader {
       if (bodyStart > 0) {
         const end = bodyStart + remainingLength;
         if (end <= length) {
-          this.bytes = chunk;
+          // A needless store would cost a write barrier for each packet.
+          if (this.bytes !== chunk) this.bytes = chunk;
           this.header = chunk[start];
           this.start = start;
           this.bodyStart = bodyStart;
