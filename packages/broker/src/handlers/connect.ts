@@ -188,16 +188,17 @@ export class ConnectHandler {
     if (access.authenticate === undefined) {
       return this.#check(connection, packet, unproved);
     }
-    const asked = access.authenticate(
-      {
-        ...copyClient(client),
-        ...(http && { http }),
-        password: packet.password,
-        cleanStart: packet.cleanStart,
-        userProperties: copyUserProperties(packet.properties?.userProperties),
-      },
-      { isAbandoned: () => connection.phase !== Phase.connecting },
-    );
+    // Properties after a spread would take V8's slow path.
+    const request = {
+      password: packet.password,
+      cleanStart: packet.cleanStart,
+      userProperties: copyUserProperties(packet.properties?.userProperties),
+      ...copyClient(client),
+      ...(http && { http }),
+    };
+    const asked = access.authenticate(request, {
+      isAbandoned: () => connection.phase !== Phase.connecting,
+    });
     const answer = this.#context.hookRunner.withinTime(asked, unavailable);
     const decided = (verdict: AuthenticateAnswer): void | Promise<void> => {
       if (verdict === true) return this.#check(connection, packet, plainWelcome);

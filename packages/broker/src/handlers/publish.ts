@@ -95,6 +95,7 @@ export class PublishHandler {
 
   /** Handles the connection's current packet, a PUBLISH. */
   onPublish(connection: Connection): void | Promise<void> {
+    if (this.#lane.repeat(connection)) return undefined;
     const { reader } = connection;
     const view = this.#view;
     view.read(reader.bytes, reader.header, reader.bodyStart, reader.end, connection.version);

@@ -28,6 +28,7 @@ import { causeOf } from '../refusals/causes.ts';
 import type { Retained } from '../retained/retained.ts';
 import { delayedPrefix } from '../routing/reserved-topic.ts';
 import type { Router } from '../routing/router.ts';
+import { splitFilter } from '../routing/split-filter.ts';
 import type { Subscription, SubscriptionOptions } from '../routing/subscription.ts';
 import { autoSubscriptions, rewriteFilter, type TopicRules } from '../routing/topic-rules.ts';
 import type { Session } from '../session/session.ts';
@@ -232,7 +233,9 @@ function refusal(
     return ReasonCode.wildcardSubscriptionsNotSupported;
   }
   const isTooLong = Buffer.byteLength(filter) > limits.filterBytesMax;
-  if (!isTooLong && parsed.filter.split('/').length <= limits.topicLevelsMax) return undefined;
+  const levelsMax = limits.topicLevelsMax;
+  const isTooDeep = filter.length >= levelsMax && parsed.filter.split('/').length > levelsMax;
+  if (!isTooLong && !isTooDeep) return undefined;
   metrics.subscriptionsRefused += 1;
   return ReasonCode.topicFilterInvalid;
 }
@@ -285,18 +288,19 @@ function subscribe(
     const { filter } = request;
     const existing = session.subscriptions.get(filter);
     const before = existing === undefined ? null : optionsOf(existing);
-    const parsed = parseTopicFilter(filter)!;
+    const parsed = splitFilter(filter);
     if (before === null && !hasRoom(context, session, parsed)) {
       context.metrics.subscriptionsRefused += 1;
       return ReasonCode.quotaExceeded;
     }
     const qos = code as QoS;
     // A bridge gets none of its own messages back and keeps RETAIN. [MQTT-3.8.3-4]
-    const bridged = connection.isBridge && {
-      noLocal: parsed.share === null,
-      retainAsPublished: true,
-    };
-    const subscription = enter(context, session, { ...request, ...bridged, qos }, identifier);
+    const noLocal = connection.isBridge ? parsed.share === null : request.noLocal;
+    const retainAsPublished = connection.isBridge || request.retainAsPublished;
+    const options = { qos, noLocal, retainAsPublished, identifier };
+    // [MQTT-3.8.4-3]
+    if (existing !== undefined) context.router.replace(existing, options);
+    const subscription = existing ?? session.subscribe(filter, options);
     granted[i] = { request, subscription, parsed, before };
     const result = context.hooks.onSubscribe?.(hookClient(connection.client), filter, qos);
     context.hookRunner.watch('onSubscribe', connection.client, result);
@@ -382,23 +386,6 @@ function confirm(
   for (const one of granted) if (one !== null) sendRetained(context, session, one);
 }
 
-/** Adds a subscription, or replaces the options of an existing one. [MQTT-3.8.4-3] */
-function enter(
-  context: SubscribeContext,
-  session: Session,
-  request: SubscriptionRequest,
-  identifier: number,
-): Subscription<Session> {
-  const { filter, qos, noLocal, retainAsPublished } = request;
-  const options = { qos, noLocal, retainAsPublished, identifier };
-  const existing = session.subscriptions.get(filter);
-  if (existing !== undefined) {
-    context.router.replace(existing, options);
-    return existing;
-  }
-  return session.subscribe(filter, options);
-}
-
 function optionsOf({
   qos,
   noLocal,
@@ -421,6 +408,8 @@ function sendRetained(context: SubscribeContext, session: Session, granted: Gran
   if (!wantsRetained(granted)) return;
   const { request, subscription, parsed } = granted;
   const { retained, clock } = context;
+  // A stored session always needs the feed, which marks its subscription as served on disk.
+  if (session.durable === null && !retained.mayMatch(parsed.filter, parsed.hasWildcard)) return;
   if (session.subscriptions.get(request.filter) !== subscription) return;
   session.feed(subscription, retained.match(parsed.filter, clock));
 }

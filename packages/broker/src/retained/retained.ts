@@ -147,6 +147,12 @@ export class Retained {
     return found;
   }
 
+  /** False if {@link match} would certainly yield nothing. It costs much less than `match`. */
+  mayMatch(filter: string, hasWildcard: boolean): boolean {
+    if (this.#nodes.first(root) === root) return false;
+    return hasWildcard || this.#find(filter) !== root;
+  }
+
   /**
    * Yields the messages that match `filter`, which has no `$share`. Each is valid until the next is
    * requested. It yields null after many steps without a match. Close the generator if you stop

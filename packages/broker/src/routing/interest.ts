@@ -30,12 +30,12 @@ export class Interest {
   }
 
   /**
-   * The highest QoS that may use the fast lane. It is -1 with a group, identifiers or No Local, and
-   * 0 if any member needs storage.
+   * The highest QoS that may use the fast lane. It is -1 with identifiers or No Local, and 0 if
+   * there is a group or any member needs storage.
    */
   get plainQoS(): PlainQoS {
-    if (this.#special > 0 || this.groups !== null) return -1;
-    return this.#stored > 0 ? 0 : 2;
+    if (this.#special > 0) return -1;
+    return this.#stored > 0 || this.groups !== null ? 0 : 2;
   }
 
   /** @param newStrategy creates the strategy of a new group */

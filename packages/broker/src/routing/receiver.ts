@@ -40,4 +40,6 @@ export interface SharedReceiver extends Receiver {
   readonly inflightMessages: number;
   /** Sends or queues a message. @returns false if another member should get it instead */
   take(message: Message, terms: DeliveryTerms): boolean;
+  /** Sends a run of one QoS 0 packet while `isReady`. @returns false to get it through {@link take} */
+  takePacket?(packet: PublishRun, terms: DeliveryTerms): boolean;
 }

@@ -15,6 +15,8 @@ const levelBytes = 8;
 /** A route holds its topic twice: as bytes and as a string. */
 const copies = 2;
 
+const none: readonly never[] = [];
+
 export class Route {
   readonly topic: string;
   readonly topicBytes: Uint8Array;
@@ -54,8 +56,8 @@ export class Route {
     this.ackLevel = ackLevel;
     this.changes = -1;
     this.generation = -1;
-    this.subscriptions = [];
-    this.groups = [];
+    this.subscriptions = none;
+    this.groups = none;
     this.plainQoS = -1;
     this.listBytes = 0;
   }

@@ -108,7 +108,8 @@ function lookAtAll(listeners: readonly Listener[], topic: string): Shown {
       receivers.push(`${clientId} ${Math.max(...same.map(({ qos }) => qos))} ${bytes}`);
     }
   }
-  const plainQoS = isPlain && groups.size === 0 ? 2 : -1;
+  const qosMax = groups.size === 0 ? 2 : 0;
+  const plainQoS = isPlain ? qosMax : -1;
   return { plainQoS, groups: [...groups].sort(), receivers: receivers.sort() };
 }
 

@@ -2,13 +2,7 @@
  * Finds the receivers of messages. It matches filters once per topic and subscription change, so a
  * message only walks the list of its route.
  */
-import {
-  copyBytes,
-  decodeUtf8,
-  FilterTree,
-  parseTopicFilter,
-  validateTopicName,
-} from '@godwit/protocol';
+import { copyBytes, decodeUtf8, FilterTree, validateTopicName } from '@godwit/protocol';
 import type { Message } from '../message/message.ts';
 import { Metrics } from '../metrics/metrics.ts';
 import type { AckLevel } from '../settings/ack-level.ts';
@@ -20,6 +14,7 @@ import { Route } from './route.ts';
 import { RouteCache, type RouteCacheLimits } from './route-cache.ts';
 import type { SharedGroup } from './shared-group.ts';
 import type { SharedStrategy } from './shared-strategy.ts';
+import { splitFilter } from './split-filter.ts';
 import {
   mergeSubscriptions,
   type Subscription,
@@ -70,7 +65,7 @@ export class Router {
 
   /** Adds a subscription with a valid filter. A shared filter needs a `SharedReceiver`. */
   add(subscription: Subscription): void {
-    const { filter, share } = parseTopicFilter(subscription.filter)!;
+    const { filter, share } = splitFilter(subscription.filter);
     let interest = this.#filters.get(filter);
     if (interest === undefined) {
       interest = new Interest();
@@ -82,7 +77,7 @@ export class Router {
   }
 
   remove(subscription: Subscription): void {
-    const { filter, share } = parseTopicFilter(subscription.filter)!;
+    const { filter, share } = splitFilter(subscription.filter);
     const interest = this.#filters.get(filter);
     if (interest === undefined) return;
     interest.remove(subscription, share);
@@ -93,7 +88,7 @@ export class Router {
 
   /** Changes a subscription's options without interrupting its messages. [MQTT-3.8.4-3] */
   replace(subscription: Subscription, options: SubscriptionOptions): void {
-    const { filter, share } = parseTopicFilter(subscription.filter)!;
+    const { filter, share } = splitFilter(subscription.filter);
     // An interest counts plain members by their options. A group reads them at each delivery.
     const interest = share === null ? this.#filters.get(filter) : undefined;
     interest?.remove(subscription, null);
@@ -172,7 +167,7 @@ export class Router {
       metrics.messagesDroppedExpired += 1;
       return;
     }
-    const { filter, share: name } = parseTopicFilter(share)!;
+    const { filter, share: name } = splitFilter(share);
     const group = this.#filters.get(filter)?.groups?.get(name!);
     const { bytes, topicStart, topicEnd } = message;
     const topicHash = hashBytes(bytes, topicStart, topicEnd);
@@ -202,7 +197,8 @@ export class Router {
       route.listBytes += 8 * merged.length + mergedBytes * (all.length - merged.length);
     }
     this.#routes.resized(route);
-    found.length = 0;
+    // Setting the length to 0 would free the array's memory.
+    while (found.length > 0) found.pop();
   }
 }
 

@@ -4,9 +4,15 @@
  * to one member, with that member's own options. [MQTT-4.8.2-3]
  */
 import type { Message } from '../message/message.ts';
+import type { PublishRun } from '../message/publish-run.ts';
 import { hashBytes } from './hash-bytes.ts';
 import type { Receiver, SharedReceiver } from './receiver.ts';
-import { type GroupState, RoundRobin, type SharedStrategy } from './shared-strategy.ts';
+import {
+  type GroupState,
+  RoundRobin,
+  type Sender,
+  type SharedStrategy,
+} from './shared-strategy.ts';
 import type { Member, Subscription } from './subscription.ts';
 
 /** The order in which members are tried, lowest first. */
@@ -48,6 +54,16 @@ export class SharedGroup implements GroupState {
       return true;
     }
     return this.#fallBack(message, Rank.ready, member.receiver, except);
+  }
+
+  /** Gives one QoS 0 packet to a member unchanged. @returns false if it needs {@link deliver} */
+  deliverPacket(packet: PublishRun, sender: Sender, topicHash: number): boolean {
+    const at = this.#strategy.choose(this, sender, topicHash);
+    if (at < 0) return false;
+    const member = this.members[at];
+    if (!member.receiver.takePacket?.(packet, member)) return false;
+    this.turn = at;
+    return true;
   }
 
   add(member: Member): void {

@@ -30,9 +30,12 @@ export interface GroupState {
   readonly changes: number;
 }
 
+/** The part of a message that a strategy may look at. */
+export type Sender = Pick<Message, 'publisher'>;
+
 export interface SharedStrategy {
   /** The index of a ready member of `group`; -1 if none is ready. */
-  choose(group: GroupState, message: Message, topicHash: number): number;
+  choose(group: GroupState, message: Sender, topicHash: number): number;
 }
 
 /**
@@ -94,7 +97,7 @@ export class StickyClient implements SharedStrategy {
     this.#members = new Map();
   }
 
-  choose(group: GroupState, message: Message): number {
+  choose(group: GroupState, message: Sender): number {
     const { publisher } = message;
     const member = this.#members.get(publisher);
     if (member !== undefined && member.position >= 0 && member.receiver.isConnected) {
@@ -135,7 +138,7 @@ export class StickyTopic implements SharedStrategy {
     this.#topics = [];
   }
 
-  choose(group: GroupState, _: Message, topicHash: number): number {
+  choose(group: GroupState, _: Sender, topicHash: number): number {
     if (group.members.length < rememberedFrom) return heaviest(group, topicHash, true);
     const { position, receiver } = this.#find(group, topicHash);
     return receiver.isReady ? position : heaviest(group, topicHash, true);

@@ -266,6 +266,10 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     return this.#take(message, qos, retain, member.identifiers, member.filter) === Outcome.accepted;
   }
 
+  takePacket(packet: PublishRun, member: DeliveryTerms): boolean {
+    return member.identifiers === null && this.offerRun(packet, member);
+  }
+
   /** Offers a retained message to a new subscription. The caller counts a drop. */
   takeRetained(message: Message, qos: QoS, { identifiers }: Subscription): Outcome {
     return this.#take(message, qos, true, identifiers, null);
