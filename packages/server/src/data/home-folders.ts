@@ -1,0 +1,69 @@
+/**
+ * The layout of a data directory that several homes divide. Home 0 uses the directory itself, each
+ * other home a folder `home-N` in it. `homes.json` holds the share map; it exists before the first
+ * of these folders and outlasts the last.
+ */
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import { checkShareMap, type ShareMap } from '@godwit/broker';
+
+export const mapName = 'homes.json';
+/** A hard link to the `godwit.json` by which flows knew the data before it was divided. */
+export const identityName = 'godwit.id';
+export const homeFolderPattern: RegExp = /^home-\d+$/;
+
+/** A home's folder, relative to the data directory. */
+export function folderOf(home: string): string {
+  return home === '0' ? '.' : `home-${home}`;
+}
+
+/** Whether the directory has any trace of several homes. */
+export function isDivided(dataDir: string): boolean {
+  try {
+    return readdirSync(dataDir).some(name => name === mapName || homeFolderPattern.test(name));
+  } catch {
+    // Opening the directory creates it, or reports why it is unreadable.
+    return false;
+  }
+}
+
+/**
+ * Returns null if the data is not divided.
+ * @throws Error if a part of the data is missing, or `dataDir` is only one home's folder
+ */
+export function readShareMap(dataDir: string): ShareMap | null {
+  const parent = dirname(resolve(dataDir));
+  if (homeFolderPattern.test(basename(resolve(dataDir))) && existsSync(join(parent, mapName))) {
+    throw new Error(`${dataDir} holds only one home's part of the data; use ${parent}`);
+  }
+  if (!isDivided(dataDir)) return null;
+  const map = parseMap(join(dataDir, mapName));
+  for (const home of map.homes) {
+    const file = join(dataDir, folderOf(home), 'godwit.json');
+    if (!existsSync(file)) throw new Error(`the data of home ${home} is missing: no ${file}`);
+  }
+  return map;
+}
+
+/** The folders of all homes, relative to the data directory. Throws like {@link readShareMap}. */
+export function homeFolders(dataDir: string): string[] {
+  return (readShareMap(dataDir)?.homes ?? ['0']).map(folderOf);
+}
+
+/** @throws Error if opening `dataDir` as one home would show only a part of the data */
+export function refuseDivided(dataDir: string): void {
+  if (readShareMap(dataDir) === null) return;
+  throw new Error(
+    `${dataDir} is divided among homes; to join them, run "godwit serve" on it once ` +
+      'with threads.homes = 1',
+  );
+}
+
+function parseMap(file: string): ShareMap {
+  try {
+    return checkShareMap(JSON.parse(readFileSync(file, 'utf8')));
+  } catch (cause) {
+    const { message } = cause as Error;
+    throw new Error(`cannot read the list of homes in ${file}: ${message}`, { cause });
+  }
+}
