@@ -1,8 +1,10 @@
 /** Lets a call end early: when its signal is aborted or its time is up. */
+
 import type { Clock } from '@godwit/runtime';
 import type { CallOptions } from './call-options.ts';
 import { milliseconds } from './check.ts';
 import { MqttError } from './errors.ts';
+import { listen } from './listen.ts';
 
 /** Settles the call; only the first time counts. */
 export interface Settle<T> {
@@ -18,7 +20,7 @@ export interface Settle<T> {
  * @throws RangeError if `timeoutMs` is out of range
  */
 export function call<T>(
-  { clock, closeError }: { clock: Clock; closeError: MqttError | undefined },
+  { clock, closeError }: { clock: Clock; closeError?: MqttError },
   { signal, timeoutMs }: CallOptions,
   begin: (settle: Settle<T>) => void,
   giveUp: (error: MqttError) => unknown = error => error,
@@ -33,29 +35,21 @@ export function call<T>(
       clock.after(milliseconds('timeoutMs', timeoutMs), () => {
         end(new MqttError('timeout', timeoutMs));
       });
-    const stop = (): void => {
-      signal?.removeEventListener('abort', abort);
-      if (timer) timer.cancel();
-    };
-    const settle: Settle<T> = {
-      resolve: value => {
-        stop();
-        resolve(value);
-      },
-      reject: error => {
-        stop();
-        reject(error);
-      },
-    };
-    signal?.addEventListener('abort', abort);
-    if (signal?.aborted) abort();
-    else if (closeError) end(closeError);
-    else {
-      try {
-        begin(settle);
-      } catch (error) {
-        settle.reject(error);
-      }
+    const stopListening = listen(signal, 'abort', abort);
+    const withCleanup =
+      <V>(finish: (value: V) => void) =>
+      (value: V): void => {
+        stopListening();
+        if (timer) timer.cancel();
+        finish(value);
+      };
+    const settle: Settle<T> = { resolve: withCleanup(resolve), reject: withCleanup(reject) };
+    try {
+      if (signal?.aborted) abort();
+      else if (closeError) end(closeError);
+      else begin(settle);
+    } catch (error) {
+      settle.reject(error);
     }
   });
 }

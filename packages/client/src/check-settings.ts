@@ -5,7 +5,6 @@ import type { CloseOptions } from './call-options.ts';
 import { oneOf } from './check.ts';
 import { timeoutMsMax, triesBeforeIsolation } from './limits.ts';
 import type { Settings } from './settings.ts';
-import { warnOfUnknownNames } from './unknown-names.ts';
 
 const choices = {
   protocolVersion: [5, 4, 3],
@@ -51,7 +50,6 @@ export function checkSettings(settings: Settings): void {
 /** @throws RangeError for `close` options that are invalid after this CONNECT */
 export function checkClose(options: CloseOptions, { properties }: ConnectPacket): void {
   const { reasonCode = 0, sessionExpiryMs } = options;
-  warnOfUnknownNames('close', options);
   oneOf('reasonCode', reasonCode, clientReasons);
   // MQTT forbids extending a session that was opened with an expiry of 0.
   if (sessionExpiryMs && !properties?.sessionExpiryInterval) {

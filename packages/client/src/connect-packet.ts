@@ -78,7 +78,7 @@ export function withCredentials(
  * @throws MqttError 'not-supported' for a feature that the protocol version lacks
  */
 export function disconnectPacket(connect: ConnectPacket, options: CloseOptions): DisconnectPacket {
-  checks.close(options, connect);
+  checks.close?.(options, connect);
   const { protocolVersion } = connect;
   const { reasonCode = 0, reasonString, sessionExpiryMs, userProperties } = options;
   const sessionExpiryInterval = expirySeconds('sessionExpiryMs', sessionExpiryMs);

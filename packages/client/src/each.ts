@@ -18,13 +18,12 @@ export function each(
   { concurrency = 1, keyBy, onError }: EachOptions<Message>,
 ): Promise<void> {
   checkInteger('concurrency', concurrency, 1, 65_535);
-  /** Messages left unhandled after a failure. */
-  const unhandled: { order: number; message: Message }[] = [];
+  /** Messages taken from the inbox and not handled yet, in order. */
+  const unhandled = new Set<Message>();
   /** The latest call for each key. */
   const turns = new Map<unknown, Promise<void>>();
   let failure: { error: unknown } | undefined;
   let working = concurrency;
-  let taken = 0;
 
   const run = async (message: Message): Promise<void> => {
     if (failure) throw failure.error;
@@ -51,8 +50,7 @@ export function each(
       if (working > 0) return;
       if (!failure) resolve();
       else {
-        unhandled.sort((a, b) => a.order - b.order);
-        if (!inbox.isManual) inbox.putBack(unhandled.map(({ message }) => message));
+        if (!inbox.isManual) inbox.putBack([...unhandled]);
         reject(failure.error);
       }
     };
@@ -61,31 +59,29 @@ export function each(
       inbox.cancel(reader);
       stop();
     };
-    const work = async (message: Message): Promise<void> => {
-      // The handler must not run while the packet is being read.
-      await resolved;
-      await (keyBy ? runInTurn(message) : run(message));
-      if (failure) stop();
-      else inbox.read(reader);
+    const work = async (message?: Message): Promise<void> => {
+      if (!message) return stop();
+      unhandled.add(message);
+      try {
+        // The handler must not run while the packet is being read.
+        await resolved;
+        await (keyBy ? runInTurn(message) : run(message));
+        unhandled.delete(message);
+        if (failure) stop();
+        else inbox.read(reader);
+      } catch (error) {
+        fail(error);
+      }
     };
-    const reader: Reader = {
-      resolve({ value: message }) {
-        if (!message) return stop();
-        const order = taken++;
-        work(message).catch(error => {
-          unhandled.push({ order, message });
-          fail(error);
-        });
-      },
-      reject: fail,
-    };
+    const reader: Reader = { resolve: message => void work(message), reject: fail };
     for (let count = 0; count < concurrency; count += 1) inbox.read(reader);
   });
 }
 
 /** A consumer of messages. It is called once for each `read`. */
 export interface Reader {
-  resolve(result: IteratorResult<Message, undefined>): void;
+  /** Gets the next message, or nothing when reading has ended. */
+  resolve(message?: Message): void;
   reject(error: MqttError): void;
 }
 

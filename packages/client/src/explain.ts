@@ -1,14 +1,13 @@
 /**
- * `import '@godwit/client/explain'` turns errors into sentences with named reason codes, validates
- * options, and warns of unknown names. Node's entry always imports it; a page may during
- * development.
+ * `import '@godwit/client/explain'` turns errors into sentences with named reason codes, and
+ * validates option values. Node's entry always imports it; a page may during development.
  */
 
 import { reasonCodeName } from '@godwit/protocol/client';
 import { checkClose, checkSettings } from './check-settings.ts';
 import { type ErrorCode, wording } from './errors.ts';
 import { checks } from './settings.ts';
-import { warnOfUnknownNames } from './unknown-names.ts';
+import { groups } from './unknown-names.ts';
 
 /** The sentence for each code. `$` stands for the detail, `%` for the reason. */
 const sentences: Readonly<Record<ErrorCode, string>> = {
@@ -36,7 +35,10 @@ const sentences: Readonly<Record<ErrorCode, string>> = {
   'subscribe-refused': 'the server refused $: %',
 };
 
-checks.names = warnOfUnknownNames;
+// Only Node takes the option `tls`, so a page does not load these names.
+groups.tls = 'ca cert key passphrase serverName rejectUnauthorized minVersion alpnProtocols'.split(
+  ' ',
+);
 checks.of = checkSettings;
 checks.close = checkClose;
 

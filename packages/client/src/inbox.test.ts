@@ -29,7 +29,7 @@ const nothing = async (): Promise<void> => {};
 
 /** Only what a test answers is answered. */
 function manual(): Inbox {
-  return new Inbox({ ack: 'manual' }, nothing, nothing);
+  return new Inbox(new Session({}), { ack: 'manual' }, nothing);
 }
 
 test('thousands of messages keep their order, through a long backlog', async () => {

@@ -8,15 +8,14 @@ import { implementationSpecificError, type QoS } from '@godwit/protocol/client';
 import type { Awaitable, CallOptions, EachOptions, SubscribeInit } from './call-options.ts';
 import type { Reader } from './each.ts';
 import { each } from './each.ts';
+import type { Session } from './engine/session.ts';
 import type { MqttError } from './errors.ts';
-import { Fifo } from './fifo.ts';
 import * as limits from './limits.ts';
+import { Line } from './line.ts';
 import type { Message } from './message.ts';
 import { readable } from './readable.ts';
-import { checks } from './settings.ts';
 import type { Subscription } from './subscription.ts';
-
-const done: IteratorReturnResult<undefined> = { done: true, value: undefined };
+import { warnOfUnknownNames } from './unknown-names.ts';
 
 /** A queue of messages, read by any number of readers; each message goes to one of them. */
 export class Inbox implements Subscription {
@@ -25,11 +24,10 @@ export class Inbox implements Subscription {
   dropped = 0;
   /** Whether reading has ended for good. New messages are then refused. */
   isReleased = false;
+  readonly #session: Session;
   readonly #options: SubscribeInit;
   readonly #leave: (options: CallOptions) => Promise<void>;
-  readonly #offline: () => Promise<void>;
-  readonly #setFull: ((isFull: boolean) => void) | undefined;
-  readonly #messages: Fifo<Message> = new Fifo();
+  readonly #messages: Line<Message> = new Line();
   #qos0Messages = 0;
   #qos0Bytes = 0;
   #readers: Reader[] = [];
@@ -37,21 +35,15 @@ export class Inbox implements Subscription {
   #error: MqttError | undefined;
   #unsubscribed: Promise<void> | undefined;
 
-  /**
-   * @param leave unsubscribes; called once
-   * @param offline returns a promise that is resolved while there is no connection
-   * @param setFull asks the connection to pause or resume reading
-   */
+  /** @param leave unsubscribes; called once */
   constructor(
+    session: Session,
     options: SubscribeInit,
     leave: (options: CallOptions) => Promise<void>,
-    offline: () => Promise<void>,
-    setFull?: (isFull: boolean) => void,
   ) {
-    if (options.whenFull === 'pause') this.#setFull = setFull;
+    this.#session = session;
     this.#options = options;
     this.#leave = leave;
-    this.#offline = offline;
   }
 
   /** Whether only the program acknowledges messages. */
@@ -63,13 +55,13 @@ export class Inbox implements Subscription {
     handle: (message: Message) => Awaitable<void>,
     options: EachOptions<Message> = {},
   ): Promise<void> {
-    checks.names('each', options);
+    warnOfUnknownNames('each', options);
     await each(this, handle, options);
   }
 
   [Symbol.asyncIterator](): AsyncIterableIterator<Message, undefined> {
     let reader: Reader | undefined;
-    const read = (): Promise<IteratorResult<Message, undefined>> =>
+    const read = (): Promise<Message | undefined> =>
       new Promise((resolve, reject) => {
         reader = { resolve, reject };
         this.read(reader);
@@ -94,31 +86,20 @@ export class Inbox implements Subscription {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.race([this.unsubscribe().catch(() => {}), this.#offline()]);
+    await Promise.race([this.unsubscribe().catch(() => {}), this.#session.offline?.promise]);
   }
 
-  /**
-   * Adds a message, or refuses it after `release`.
-   * @returns false if a QoS 0 message was dropped
-   */
-  push(message: Message): boolean {
-    const { qos, payload } = message;
-
+  /** Adds a message, or refuses it after `release`. */
+  push(message: Message): void {
     if (this.isReleased) refuse([message]);
-    else if (this.#readers.length > 0) this.#readers.shift()!.resolve({ value: message });
-    else {
-      const mustDrop = this.#setFull
-        ? this.#qos0Messages >= limits.backlogMessagesMax ||
-          this.#qos0Bytes >= limits.backlogBytesMax
-        : this.#isFull(payload.length);
-      if (qos === 0 && mustDrop) {
-        this.dropped += 1;
-        return false;
-      }
+    else if (this.#readers.length > 0) this.#readers.shift()!.resolve(message);
+    else if (message.qos === 0 && this.#mustDrop(message)) {
+      this.dropped += 1;
+      this.#session.stats.droppedQoS0 += 1;
+    } else {
       this.#count(message, 1);
-      this.#messages.push(message);
+      this.#messages.add(message);
     }
-    return true;
   }
 
   /** Returns unanswered messages to the front of the queue. */
@@ -127,7 +108,7 @@ export class Inbox implements Subscription {
     if (this.isReleased) refuse(kept);
     else {
       this.#messages.unshift(kept);
-      while (this.#readers.length > 0 && this.#messages.peek()) this.read(this.#readers.shift()!);
+      for (const reader of this.#readers.splice(0)) this.read(reader);
     }
   }
 
@@ -136,16 +117,16 @@ export class Inbox implements Subscription {
     const message = this.#messages.shift();
     if (message) {
       this.#count(message, -1);
-      reader.resolve({ value: message });
+      reader.resolve(message);
     } else if (this.#error) reader.reject(this.#error);
-    else if (this.#isEnded) reader.resolve(done);
+    else if (this.#isEnded) reader.resolve();
     else this.#readers.push(reader);
   }
 
   /** Ends every pending read of `reader`. */
   cancel(reader: Reader | undefined): void {
     for (const each of this.#readers.splice(0)) {
-      if (each === reader) each.resolve(done);
+      if (each === reader) each.resolve();
       else this.#readers.push(each);
     }
   }
@@ -153,16 +134,16 @@ export class Inbox implements Subscription {
   /**
    * Keeps only the newest `messagesMax` QoS 1 and 2 messages. After a lost session, the server can
    * send a full window on top of the unread ones.
-   * @returns how many were dropped
    */
-  trim(messagesMax: number): number {
-    const unread = this.#messages.all().filter(({ qos }) => qos > 0);
-    const excess = unread.slice(0, -messagesMax);
-    // The server has already forgotten these messages.
-    for (const message of excess) message.ack();
-    this.#messages.keep(({ qos, answered }) => qos === 0 || !answered);
-    this.dropped += excess.length;
-    return excess.length;
+  trim(messagesMax: number): void {
+    const unread = [...this.#messages].filter(({ qos }) => qos > 0);
+    for (const message of unread.slice(0, -messagesMax)) {
+      // The server has already forgotten this message.
+      message.ack();
+      this.#messages.delete(message);
+      this.dropped += 1;
+      this.#session.stats.droppedUnread += 1;
+    }
   }
 
   /** Ends the input. Readers get the remaining messages, then the error if there is one. */
@@ -176,21 +157,17 @@ export class Inbox implements Subscription {
   /** Ends reading. Unread and future messages are refused. */
   release(): void {
     this.isReleased = true;
-    this.#setFull?.(false);
+    this.#session.setBacklog(this, false);
     this.end();
-    const unread = this.#messages.all();
-    this.#messages.keep(() => false);
-    refuse(unread);
+    refuse(this.#messages.drain());
   }
 
-  async *#iterate(
-    read: () => Promise<IteratorResult<Message, undefined>>,
-  ): AsyncGenerator<Message, undefined> {
+  async *#iterate(read: () => Promise<Message | undefined>): AsyncGenerator<Message, undefined> {
     let message: Message | undefined;
     try {
       while (true) {
-        ({ value: message } = await read());
-        if (message === undefined) return undefined;
+        message = await read();
+        if (!message) return;
         yield message;
         if (!this.isManual) message.ack();
         message = undefined;
@@ -204,7 +181,15 @@ export class Inbox implements Subscription {
     if (qos > 0) return;
     this.#qos0Messages += sign;
     this.#qos0Bytes += sign * payload.length;
-    this.#setFull?.(this.#qos0Messages > 0 && this.#isFull(0));
+    if (this.#options.whenFull === 'pause') {
+      this.#session.setBacklog(this, this.#qos0Messages > 0 && this.#isFull(0));
+    }
+  }
+
+  #mustDrop({ payload }: Message): boolean {
+    return this.#options.whenFull === 'pause'
+      ? this.#qos0Messages >= limits.backlogMessagesMax || this.#qos0Bytes >= limits.backlogBytesMax
+      : this.#isFull(payload.length);
   }
 
   #isFull(moreBytes: number): boolean {

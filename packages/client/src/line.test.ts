@@ -5,15 +5,14 @@ import { Line } from './line.ts';
 
 test('items leave from anywhere, and may come again as the last', () => {
   const line = new Line<number>();
-  for (let item = 0; item < 5; item += 1) line.push(item);
+  for (let item = 0; item < 5; item += 1) line.add(item);
   assert.equal(line.peek(), 0);
   line.delete(0);
-  line.push(0);
+  line.add(0);
   line.delete(2);
   line.unshift([4]);
   assert.deepEqual([line.peek(), line.size], [4, 4]);
-  assert.deepEqual(line.all(), [4, 1, 3, 0]);
-  for (const item of line.all()) line.delete(item);
+  assert.deepEqual(line.drain(), [4, 1, 3, 0]);
   assert.equal(line.peek(), undefined);
 });
 
@@ -22,7 +21,7 @@ test('what has left is collected, also where nobody looks for the first item', a
   const left: WeakRef<object>[] = [];
   for (let count = 0; count < 1_000; count += 1) {
     const item = {};
-    line.push(item);
+    line.add(item);
     left.push(new WeakRef(item));
     if (count >= 10) line.delete(left[count - 10].deref()!);
   }

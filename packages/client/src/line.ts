@@ -1,7 +1,6 @@
 /** A queue of unique items that can remove any item in constant time. */
 
-export class Line<T> {
-  #items: Set<T> = new Set();
+export class Line<T> extends Set<T> {
   /**
    * An iterator that remembers its position past removed items. Only `peek` creates it, because an
    * idle iterator keeps removed items from being garbage collected.
@@ -9,43 +8,36 @@ export class Line<T> {
   #cursor: Iterator<T> | undefined;
   #first: T | undefined;
 
-  get size(): number {
-    return this.#items.size;
-  }
-
-  push(item: T): void {
-    this.#items.add(item);
-  }
-
   /** Returns the first item without removing it. */
   peek(): T | undefined {
-    if (this.#items.size === 0) return undefined;
-    while (!this.#items.has(this.#first!)) {
-      this.#cursor ??= this.#items.values();
-      const { done, value } = this.#cursor.next();
-      if (done) this.#cursor = undefined;
-      else this.#first = value;
+    if (this.size > 0) {
+      this.#cursor ??= this.values();
+      this.#first ??= this.#cursor.next().value;
     }
     return this.#first;
   }
 
-  /** @returns false if the item was not in the line */
-  delete(item: T): boolean {
-    // The item may be pushed again, at the end.
+  /** Removes and returns the first item. */
+  shift(): T | undefined {
+    const first = this.peek();
+    this.delete(first!);
+    return first;
+  }
+
+  override delete(item: T): boolean {
     if (item === this.#first) this.#first = undefined;
-    const wasThere = this.#items.delete(item);
-    if (this.#items.size === 0) this.#cursor = undefined;
+    const wasThere = super.delete(item);
+    if (this.size === 0) this.#cursor = undefined;
     return wasThere;
+  }
+
+  /** Removes and returns all items. */
+  drain(): T[] {
+    return [...this].filter(item => this.delete(item));
   }
 
   /** Puts items at the front in their order, moving those that are already in the line. */
   unshift(items: readonly T[]): void {
-    this.#items = new Set([...items, ...this.#items]);
-    this.#cursor = undefined;
-    this.#first = undefined;
-  }
-
-  all(): T[] {
-    return [...this.#items];
+    for (const item of [...items, ...this.drain()]) this.add(item);
   }
 }

@@ -22,10 +22,10 @@ export class Message implements Readonly<PublishInit> {
   declare readonly responseTopic: string | undefined;
   declare readonly correlationData: Uint8Array | undefined;
   declare readonly userProperties: UserProperties;
-  readonly #receipt: Receipt | null;
-  #answered: boolean;
+  /** Undefined once the message is answered. */
+  #receipt: Receipt | null | undefined;
 
-  constructor(packet: PublishPacket, receipt: Receipt | null) {
+  constructor(packet: PublishPacket, receipt?: Receipt | null) {
     const { properties } = packet;
     const expiry = properties?.messageExpiryInterval;
     this.topic = packet.topic;
@@ -34,18 +34,17 @@ export class Message implements Readonly<PublishInit> {
     this.retain = packet.retain;
     this.dup = packet.dup;
     this.payloadFormatIndicator = properties?.payloadFormatIndicator;
-    this.expiryMs = expiry === undefined ? undefined : expiry * 1000;
+    this.expiryMs = expiry && expiry * 1000;
     this.contentType = properties?.contentType;
     this.responseTopic = properties?.responseTopic;
     this.correlationData = properties?.correlationData;
     this.userProperties = properties?.userProperties ?? [];
     this.#receipt = receipt;
-    this.#answered = receipt === null;
   }
 
   /** Whether `ack`, `nack` or `abandon` was called. Always true for QoS 0. */
   get answered(): boolean {
-    return this.#answered;
+    return !this.#receipt;
   }
 
   /** The payload as UTF-8 text. Invalid bytes become U+FFFD. */
@@ -90,8 +89,8 @@ export class Message implements Readonly<PublishInit> {
   }
 
   #answer(reasonCode: number): void {
-    if (this.#answered) return;
-    this.#answered = true;
-    this.#receipt?.answer(reasonCode);
+    const receipt = this.#receipt;
+    this.#receipt = undefined;
+    receipt?.answer(reasonCode);
   }
 }

@@ -2,7 +2,7 @@
  * The clock in a browser page. Browsers slow the timers of a background page to one a minute, which
  * would break keep alive. They do not slow workers or messages, so this clock uses both.
  */
-import { type Clock, systemClock } from '@godwit/runtime';
+import { type Clock, plainClock } from '@godwit/runtime';
 
 interface Ticker {
   onmessage: (() => void) | null;
@@ -16,12 +16,12 @@ let sharedClock: Clock | undefined;
 export function defaultClock(): Clock {
   // A DOM that is simulated on Node is no page; a message channel would keep its process alive.
   const isPage = 'document' in globalThis && 'Worker' in globalThis && !globalThis.process?.pid;
-  sharedClock ??= isPage ? pageClock() : systemClock;
+  sharedClock ??= isPage ? pageClock() : plainClock;
   return sharedClock;
 }
 
 function pageClock(): Clock {
-  const { after, monotonicMs } = systemClock;
+  const { after, monotonicMs } = plainClock;
   const script = URL.createObjectURL(new Blob(['setInterval(()=>postMessage(0),250)']));
   /** The deadline of each pending timer. */
   const timers = new Map<() => void, number>();
@@ -37,7 +37,7 @@ function pageClock(): Clock {
     worker = undefined;
   };
   return {
-    ...systemClock,
+    ...plainClock,
     defer: call => channel.port2.postMessage(deferred.push(call)),
     after(delayMs, call) {
       const cancel = (): void => {

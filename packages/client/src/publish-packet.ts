@@ -24,9 +24,16 @@ export function publishPacket(
   payload: Uint8Array | string,
   init: PublishInit,
 ): PublishPacket {
-  const { qos = 0, retain, expiryMs } = init;
-  const { payloadFormatIndicator, contentType, responseTopic, correlationData, userProperties } =
-    init;
+  const {
+    qos = 0,
+    retain,
+    expiryMs,
+    payloadFormatIndicator,
+    contentType,
+    responseTopic,
+    correlationData,
+    userProperties,
+  } = init;
   checkTopicName(topic);
   checkInteger('qos', qos, 0, 2);
   return {

@@ -63,7 +63,7 @@ export class Publisher {
         ) {
           prepareFor(until, packet, !!settings.session?.store);
         }
-        const expiresAt = clock.monotonicMs() + (expiryMs ?? Number.POSITIVE_INFINITY);
+        const expiresAt = clock.monotonicMs() + (expiryMs ?? Infinity);
         publication = new Publication(packet, expiresAt, until, settle);
         this.#outbound.add(publication);
       },

@@ -3,9 +3,10 @@
  * protocol's `FilterTree`, which is made for a server's millions of filters.
  */
 
-class Level<T> {
-  readonly children: Map<string, Level<T>> = new Map();
-  readonly values: Set<T> = new Set();
+/** One level of a filter. It maps names to the levels below. */
+class Level<T> extends Map<string, Level<T>> {
+  /** The values of the filters that end here. */
+  readonly routes: Set<T> = new Set();
 }
 
 export class RouteTree<T> {
@@ -13,48 +14,44 @@ export class RouteTree<T> {
 
   /** @param filter a valid filter without `$share/…/` */
   add(filter: string, value: T): void {
-    this.#path(filter).at(-1)!.values.add(value);
+    this.#path(filter).pop()!.routes.add(value);
   }
 
   delete(filter: string, value: T): void {
     const path = this.#path(filter);
-    path.at(-1)!.values.delete(value);
+    let level = path.pop()!;
+    level.routes.delete(value);
     for (const name of filter.split('/').reverse()) {
-      const { children, values } = path.pop()!;
-      if (children.size + values.size > 0) return;
-      path.at(-1)!.children.delete(name);
+      if (level.size + level.routes.size > 0) return;
+      level = path.pop() ?? this.#root;
+      level.delete(name);
     }
   }
 
   /** The values of all filters that match a valid topic name; a filter matches itself as well. */
   match(topic: string): T[] {
-    const found: T[] = [];
+    const found: (Level<T> | undefined)[] = [];
     let reached = [this.#root];
-    for (const [depth, name] of topic.split('/').entries()) {
-      // [MQTT-4.7.2-1] A leading wildcard does not match a leading '$'.
-      const isOpen = depth > 0 || !name.startsWith('$');
-      reached = reached.flatMap(({ children }) => {
-        if (isOpen) found.push(...(children.get('#')?.values ?? []));
-        return [children.get(name) ?? [], (isOpen && children.get('+')) || []].flat();
+    for (const name of topic.split('/')) {
+      reached = reached.flatMap(level => {
+        // [MQTT-4.7.2-1] A leading wildcard does not match a leading '$'.
+        if (level === this.#root && name[0] === '$') return level.get(name) ?? [];
+        found.push(level.get('#'));
+        return [name, '+'].flatMap(child => level.get(child) ?? []);
       });
     }
-    for (const { children, values } of reached) {
-      // '#' also matches its parent level.
-      found.push(...values, ...(children.get('#')?.values ?? []));
-    }
-    return found;
+    // '#' also matches its parent level.
+    for (const level of reached) found.push(level, level.get('#'));
+    return found.flatMap(level => [...(level?.routes ?? [])]);
   }
 
-  /** The levels from the root to the end of a filter; missing ones are made. */
+  /** The levels of a filter, below the root. Missing levels are created. */
   #path(filter: string): Level<T>[] {
     let level = this.#root;
-    const path = [level];
-    for (const name of filter.split('/')) {
-      const child: Level<T> = level.children.get(name) ?? new Level();
-      level.children.set(name, child);
-      path.push(child);
-      level = child;
-    }
-    return path;
+    return filter.split('/').map(name => {
+      if (!level.has(name)) level.set(name, new Level());
+      level = level.get(name)!;
+      return level;
+    });
   }
 }

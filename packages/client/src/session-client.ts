@@ -2,7 +2,7 @@
  * Implements `Client`: joins the session, its successive connections, and the callers' promises.
  */
 
-import { type ConnectPacket, protocolViolation, type ServerPacket } from '@godwit/protocol/client';
+import { protocolViolation, type ServerPacket } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import type { Timer } from '@godwit/runtime';
 import { call, type Settle } from './call.ts';
@@ -16,7 +16,6 @@ import type {
 } from './call-options.ts';
 import type { Client, ClientEvents, ClientStats } from './client.ts';
 import { disconnectPacket, withCredentials } from './connect-packet.ts';
-import type { ArrivedPublish } from './engine/arrivals.ts';
 import { Dialer } from './engine/dialer.ts';
 import { Inbound } from './engine/inbound.ts';
 import { Outbound } from './engine/outbound.ts';
@@ -27,14 +26,13 @@ import { Session } from './engine/session.ts';
 import { MqttError } from './errors.ts';
 import type { SessionStore } from './journal/journal.ts';
 import * as limits from './limits.ts';
-import { Listeners } from './listeners.ts';
-import type { Attempt, ClientOptions } from './options.ts';
+import type { ClientOptions } from './options.ts';
 import { withResolvers } from './portable.ts';
 import { Publisher } from './publisher.ts';
-import { checks } from './settings.ts';
 import type { Subscription } from './subscription.ts';
 import { Subscriptions } from './subscriptions.ts';
 import type { Transport } from './transport.ts';
+import { warnOfUnknownNames } from './unknown-names.ts';
 import { urlCredentials } from './url-credentials.ts';
 import { onWake } from './wake.ts';
 
@@ -45,14 +43,13 @@ export interface EngineOptions extends ClientOptions {
 }
 
 export class SessionClient implements Client {
+  readonly #session: Session;
   readonly #closed: PromiseWithResolvers<MqttError | undefined> = withResolvers();
   readonly closed: Promise<MqttError | undefined> = this.#closed.promise;
-  readonly #session: Session;
   readonly #inbound: Inbound;
   readonly #outbound: Outbound;
   readonly #requests: Requests;
   readonly #subscriptions: Subscriptions;
-  readonly #listeners: Listeners = new Listeners();
   readonly #publisher: Publisher;
   readonly #dialer: Dialer;
   /** Calls that wait for the connection. */
@@ -61,10 +58,6 @@ export class SessionClient implements Client {
   readonly #opened: Promise<void> | undefined;
   /** Whether the session comes from an earlier process and no server has confirmed it yet. */
   #isResumed = false;
-  /** Resolved while there is no connection. */
-  #offline: PromiseWithResolvers<void> = withResolvers();
-  #reconnects = -1;
-  #undelivered = 0;
 
   /** Starts connecting. @throws the same errors as `createClient` */
   constructor(urls: readonly URL[], transport: Transport, options: EngineOptions) {
@@ -74,33 +67,20 @@ export class SessionClient implements Client {
     // A CONNECT that cannot be encoded throws here, not in the first attempt.
     for (const url of urls) withCredentials(session.connect, known ?? urlCredentials(url));
     this.#session = session;
-    const deliver = receiveChain(use, (packet, receipt) =>
-      this.#subscriptions.deliver(packet, receipt),
+    this.#inbound = new Inbound(
+      session,
+      receiveChain(use, (packet, receipt) => this.#subscriptions.deliver(packet, receipt)),
     );
-    this.#inbound = new Inbound(session, (packet: ArrivedPublish, receipt) => {
-      const { topic, skippedBytes: bytes } = packet;
-      if (bytes) this.#listeners.emit('oversized', { topic, bytes });
-      else deliver(packet, receipt);
-    });
-    this.#outbound = new Outbound(session, ({ packet: { topic, payload, qos } }, error) => {
-      this.#undelivered += 1;
-      this.#listeners.emit('undelivered', { topic, payload, qos, error });
-    });
+    this.#outbound = new Outbound(session);
     this.#requests = new Requests(session);
     this.#publisher = new Publisher(session, this.#outbound, use);
-    this.#subscriptions = new Subscriptions(session, this.#requests, {
-      offline: () => this.#offline.promise,
-      onLost: lost => this.#listeners.emit('subscriptionlost', lost),
-      onUnhandled: message => this.#listeners.emit('unhandled', message),
-    });
-    this.#offline.resolve();
+    this.#subscriptions = new Subscriptions(session, this.#requests);
     this.#dialer = new Dialer(session, urls, transport, {
-      request: attempt => this.#connectPacket(attempt),
       onUp: (server, isCertain) => this.#onUp(server, isCertain),
       onPacket: packet => this.#onPacket(packet),
       onDown: error => {
         this.#detach(error);
-        this.#listeners.emit('down', error);
+        this.#session.emit('down', error);
       },
       onClosed: error => void this.#onClosed(error),
     });
@@ -124,21 +104,15 @@ export class SessionClient implements Client {
   }
 
   get stats(): ClientStats {
-    const { queued, bytes, inFlight, dropped } = this.#outbound;
     return {
-      queued,
-      queuedBytes: bytes,
-      inFlight,
+      ...this.#outbound.stats,
       unackedInbound: this.#inbound.unacked,
-      droppedQoS0: this.#subscriptions.dropped + dropped,
-      droppedUnread: this.#subscriptions.droppedUnread,
-      undelivered: this.#undelivered,
-      reconnects: Math.max(0, this.#reconnects),
+      ...this.#session.stats,
     };
   }
 
   ready(options: CallOptions = {}): Promise<void> {
-    checks.names('call', options);
+    warnOfUnknownNames('call', options);
     let waiting: Settle<void>;
     return call(
       this.#session,
@@ -160,7 +134,7 @@ export class SessionClient implements Client {
     payload: Uint8Array | string,
     options: PublishInit & PublishCallOptions = {},
   ): Promise<PublishResult> {
-    checks.names('publish', options);
+    warnOfUnknownNames('publish', options);
     return this.#publisher.publish(topic, payload, options);
   }
 
@@ -168,7 +142,7 @@ export class SessionClient implements Client {
     filter: string | readonly string[],
     options: SubscribeInit & CallOptions = {},
   ): Promise<Subscription> {
-    checks.names('subscribe', options);
+    warnOfUnknownNames('subscribe', options);
     return this.#subscriptions.subscribe(filter, options);
   }
 
@@ -176,14 +150,19 @@ export class SessionClient implements Client {
     filter: string | readonly string[],
     options: CallOptions = {},
   ): Promise<ReadonlyMap<string, number>> {
-    checks.names('call', options);
+    warnOfUnknownNames('call', options);
     return this.#subscriptions.unsubscribe(filter, options);
   }
 
   reauthenticate(options: CallOptions = {}): Promise<void> {
     return call(this.#session, options, settle => {
       this.ready()
-        .then(() => this.#session.connection!.reauthenticate(settle))
+        .then(() => {
+          const { auth } = this.#session.connection!;
+          // [MQTT-4.12.0-7]
+          if (!auth) throw new TypeError('reauthenticate needs the option auth');
+          auth.reauthenticate(settle);
+        })
         .catch(settle.reject);
     });
   }
@@ -193,12 +172,12 @@ export class SessionClient implements Client {
     listener: (event: Required<ClientEvents>[E]) => void,
     options?: { signal?: AbortSignal; once?: boolean },
   ): () => void {
-    checks.names('event', { [type]: listener });
-    return this.#listeners.add(type, listener, options);
+    warnOfUnknownNames('event', { [type]: listener });
+    return this.#session.on(type, listener, options);
   }
 
   async close(options: CloseOptions = {}): Promise<void> {
-    const { clock } = this.#session;
+    warnOfUnknownNames('close', options);
     const packet = disconnectPacket(this.#session.connect, options);
     const end = (): void => {
       if (this.#session.ended) return;
@@ -208,7 +187,7 @@ export class SessionClient implements Client {
     const begin = ({ resolve }: Settle<void>): void => {
       void this.closed.then(() => resolve());
       if (this.#session.ended) return;
-      this.#session.isClosing = true;
+      this.#session.closeError = new MqttError('closed');
       if (!options.drain) end();
       else {
         if (!options.signal && !options.timeoutMs) this.#whenServerIsGone(end);
@@ -218,7 +197,7 @@ export class SessionClient implements Client {
       }
     };
     try {
-      await call({ clock, closeError: undefined }, options, begin);
+      await call({ clock: this.#session.clock }, options, begin);
     } catch (error) {
       if (!(error instanceof MqttError)) throw error;
       this.#fail(new MqttError('closed'));
@@ -242,13 +221,6 @@ export class SessionClient implements Client {
     this.on('up', watch);
     this.on('down', watch);
     if (this.state === 'waiting') this.#dialer.wake();
-  }
-
-  /** Builds CONNECT with fresh credentials. @throws the error of the `credentials` function */
-  async #connectPacket(attempt: Attempt): Promise<ConnectPacket> {
-    const { credentials } = this.#session.settings;
-    const given = typeof credentials === 'function' ? await credentials(attempt) : credentials;
-    return withCredentials(this.#session.connect, given ?? urlCredentials(attempt.url));
   }
 
   /** Opens the store, restores its session if it has one, and starts connecting. */
@@ -288,15 +260,14 @@ export class SessionClient implements Client {
     // MQTT 3.1 has no Session Present flag, so assume that the session was kept.
     const isSessionKept = !cleanStart && (server.sessionPresent || session.version === 3);
     const isCertain = wasOnlyAttempt && !this.#isResumed;
-    this.#reconnects += 1;
-    this.#offline = withResolvers();
+    session.offline = withResolvers();
     this.#isResumed = false;
     // [MQTT-3.2.2-16] An id that the server assigned is used from now on.
     session.resumeAs(server.clientId);
     session.journal?.name(server.clientId);
     if (!isSessionKept || !isCertain) this.#subscriptions.lost();
     this.#inbound.up(isSessionKept, isCertain);
-    this.#listeners.emit('up', server);
+    this.#session.emit('up', server);
     // Subscriptions go first, so that they match the messages published after them.
     if (cleanStart || !server.sessionPresent || !isCertain) {
       (session.adapter ?? this.#subscriptions).renew();
@@ -311,6 +282,7 @@ export class SessionClient implements Client {
   #end(error: MqttError): void {
     if (this.#session.ended) return;
     this.#session.ended = error;
+    this.#session.closeError = error;
     this.#outbound.end(error);
   }
 
@@ -319,7 +291,7 @@ export class SessionClient implements Client {
     this.#inbound.detach();
     this.#outbound.detach(error);
     this.#requests.detach();
-    this.#offline.resolve();
+    this.#session.offline?.resolve();
   }
 
   async #onClosed(error: MqttError | undefined): Promise<void> {
@@ -330,7 +302,7 @@ export class SessionClient implements Client {
     for (const { reject } of this.#waiting) reject(reason);
     this.#subscriptions.close(reported);
     this.#requests.close(reason);
-    this.#listeners.emit('down', reported);
+    this.#session.emit('down', reported);
     let failure = reported;
     try {
       // The client counts as closed only when its store is up to date.

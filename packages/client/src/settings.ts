@@ -1,10 +1,9 @@
 /** The options as one flat object for the engine. Defaults are applied where they are used. */
+
 import type { ConnectPacket } from '@godwit/protocol/client';
 import type { CloseOptions } from './call-options.ts';
 import type { ClientOptions, QueueOptions, ReconnectOptions } from './options.ts';
-
-/** What a set of names belongs to: the options of the client or of a call, or the events. */
-export type NameKind = 'client' | 'publish' | 'subscribe' | 'each' | 'close' | 'call' | 'event';
+import { warnOfUnknownNames } from './unknown-names.ts';
 
 export type Settings = ClientOptions &
   QueueOptions &
@@ -12,16 +11,14 @@ export type Settings = ClientOptions &
 
 /** Hooks that validate options. They do nothing until `@godwit/client/explain` is imported. */
 export const checks: {
-  of(settings: Settings): void;
-  close(options: CloseOptions, connect: ConnectPacket): void;
-  names(kind: NameKind, given: object): void;
-} = { names: () => {}, of: () => {}, close: () => {} };
+  of?(settings: Settings): void;
+  close?(options: CloseOptions, connect: ConnectPacket): void;
+} = {};
 
 /** @throws the errors of `checks` */
 export function settings(options: ClientOptions): Settings {
-  const { queue, reconnect, topicAliases } = options;
-  const flat = { ...options, ...queue, ...reconnect, ...topicAliases };
-  checks.names('client', options);
-  checks.of(flat);
+  const flat = { ...options, ...options.queue, ...options.reconnect, ...options.topicAliases };
+  warnOfUnknownNames('client', options);
+  checks.of?.(flat);
   return flat;
 }

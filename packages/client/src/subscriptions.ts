@@ -12,7 +12,6 @@ import {
 } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import type { CallOptions, SubscribeInit } from './call-options.ts';
-import type { LostSubscription } from './client.ts';
 import type { Receipt } from './engine/receipt.ts';
 import type { Answered, Request, Requests } from './engine/requests.ts';
 import type { Session } from './engine/session.ts';
@@ -22,13 +21,6 @@ import { Message } from './message.ts';
 import { RouteTree } from './route-tree.ts';
 import { pathOf, subscribePacket } from './subscribe-packet.ts';
 import type { Subscription } from './subscription.ts';
-
-export interface SubscriptionsInit {
-  /** Returns a promise that is resolved while there is no connection. */
-  offline(): Promise<void>;
-  onLost(lost: LostSubscription): void;
-  onUnhandled(message: Message): void;
-}
 
 /** One filter of a subscription. */
 interface Route {
@@ -53,13 +45,8 @@ const cachedTopicsMax = 10_000;
 const cachedTopicLengthMax = 256;
 
 export class Subscriptions {
-  /** Messages of QoS 0 that an inbox had no room for. */
-  dropped = 0;
-  /** Messages of lost sessions that were not read in time. */
-  droppedUnread = 0;
   readonly #session: Session;
   readonly #requests: Requests;
-  readonly #init: SubscriptionsInit;
   /** The filters of each subscription, kept until the server has confirmed its end. */
   readonly #routes: Map<Inbox, readonly Route[]> = new Map();
   readonly #tree: RouteTree<Route> = new RouteTree();
@@ -67,10 +54,9 @@ export class Subscriptions {
   readonly #cache: Map<string, ReadonlySet<Inbox>> = new Map();
   #lastId: number;
 
-  constructor(session: Session, requests: Requests, init: SubscriptionsInit) {
+  constructor(session: Session, requests: Requests) {
     this.#session = session;
     this.#requests = requests;
-    this.#init = init;
     // A random start below 2^27 is unlikely to repeat the identifiers of an earlier process.
     this.#lastId = session.random.uint32() >>> 5;
   }
@@ -90,11 +76,8 @@ export class Subscriptions {
       options,
       id,
     );
-    const inbox: Inbox = new Inbox(
-      options,
-      until => this.#endSubscription(inbox, until),
-      this.#init.offline,
-      isFull => this.#session.setBacklog(inbox, isFull),
+    const inbox: Inbox = new Inbox(this.#session, options, until =>
+      this.#endSubscription(inbox, until),
     );
     const routes = packet.subscriptions.map((request, at): Route => {
       const path = pathOf(request.filter);
@@ -110,8 +93,8 @@ export class Subscriptions {
         this.#unsubscribeUnused(routes, {}).catch(() => {});
       });
       this.#onAnswered(routes, answered);
-      const { granted, refused } = inbox;
-      if (granted.size === 0) throw new SubscribeError(refused, answered.properties?.reasonString);
+      if (inbox.granted.size === 0)
+        throw new SubscribeError(inbox.refused, answered.properties?.reasonString);
     } catch (error) {
       this.#release(inbox);
       throw error;
@@ -125,20 +108,21 @@ export class Subscriptions {
   ): Promise<ReadonlyMap<string, number>> {
     const names = namesOf(filter);
     names.forEach(pathOf);
-    const { reasonCodes } = await this.#requests.ask(unsubscribePacket(names), options);
+    const packet: UnsubscribePacket = { type: packetType.unsubscribe, packetId: 0, filters: names };
+    const { reasonCodes } = await this.#requests.ask(packet, options);
     return new Map(names.map((name, at) => [name, reasonCodes[at] ?? 0]));
   }
 
   /** Gives a message to every matching subscription. Each must answer the receipt. */
-  deliver(packet: PublishPacket, receipt: Receipt | null): void {
-    const message = (): Message => new Message(packet, receipt?.share() ?? null);
+  deliver(packet: PublishPacket, receipt?: Receipt): void {
+    const message = (): Message => new Message(packet, receipt?.share());
     const ids = packet.properties?.subscriptionIdentifiers;
     let inboxes = this.#inboxesFor(packet.topic);
     if (ids && inboxes.size > 1) inboxes = this.#addressees(packet.topic, ids);
-    for (const inbox of inboxes) if (!inbox.push(message())) this.dropped += 1;
+    for (const inbox of inboxes) inbox.push(message());
     if (inboxes.size > 0) return;
     const unhandled = message();
-    this.#init.onUnhandled(unhandled);
+    this.#session.emit('unhandled', unhandled);
     unhandled.ack();
   }
 
@@ -146,8 +130,8 @@ export class Subscriptions {
    * Trims unread messages after a lost session, because the server may now send a full window more.
    */
   lost(): void {
-    const { receiveMaximum } = this.#session;
-    for (const inbox of this.#routes.keys()) this.droppedUnread += inbox.trim(receiveMaximum);
+    const receiveMaximum = this.#session.connect.properties?.receiveMaximum ?? 65_535;
+    for (const inbox of this.#routes.keys()) inbox.trim(receiveMaximum);
   }
 
   /** Subscribes again to all granted filters, which the server may have forgotten. */
@@ -207,7 +191,7 @@ export class Subscriptions {
     this.#drop(route);
     if (!wasGranted) return;
     if (granted.size === 0) inbox.end(error);
-    this.#init.onLost({ subscription: inbox, filter: name, error });
+    this.#session.emit('subscriptionlost', { subscription: inbox, filter: name, error });
   }
 
   async #endSubscription(inbox: Inbox, options: CallOptions): Promise<void> {
@@ -232,7 +216,7 @@ export class Subscriptions {
         .some(other => other.inbox !== inbox && other.request.filter === filter);
       return isNeeded ? [] : [filter];
     });
-    if (filters.length > 0) await this.#requests.ask(unsubscribePacket(filters), options);
+    if (filters.length > 0) await this.unsubscribe(filters, options);
   }
 
   /** Stops routing messages to a filter. */
@@ -266,7 +250,7 @@ export class Subscriptions {
   /** The inboxes that match a topic. */
   #inboxesFor(topic: string): ReadonlySet<Inbox> {
     let inboxes = this.#cache.get(topic);
-    if (inboxes === undefined) {
+    if (!inboxes) {
       inboxes = new Set(this.#tree.match(topic).map(({ inbox }) => inbox));
       if (this.#cache.size >= cachedTopicsMax) this.#cache.clear();
       if (topic.length < cachedTopicLengthMax) this.#cache.set(topic, inboxes);
@@ -280,8 +264,4 @@ function namesOf(filter: string | readonly string[]): string[] {
   const names = [...new Set(typeof filter === 'string' ? [filter] : filter)];
   if (names.length === 0) throw new RangeError('no filter was given');
   return names;
-}
-
-function unsubscribePacket(filters: string[]): UnsubscribePacket {
-  return { type: packetType.unsubscribe, packetId: 0, filters };
 }

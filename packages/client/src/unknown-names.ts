@@ -2,110 +2,151 @@
  * Warns of options and events that do not exist, once per name, and suggests what was meant. They
  * are not errors, because a program with a stray option may work well enough.
  */
-import type { NameKind } from './settings.ts';
 
-const call = 'signal timeoutMs';
-const message = `qos retain payloadFormatIndicator expiryMs contentType responseTopic
-  correlationData userProperties`;
+const message = [
+  'qos',
+  'retain',
+  'payloadFormatIndicator',
+  'expiryMs',
+  'contentType',
+  'responseTopic',
+  'correlationData',
+  'userProperties',
+];
 
-/** The valid names of each kind. */
-const knownNames: Readonly<Record<NameKind, ReadonlySet<string>>> = {
-  client: setOf(`${call} clientId protocolVersion transport credentials auth session will
-    keepAliveMs reconnect connectTimeoutMs receiveMaximum maximumPacketSize queue topicAliases
-    requestResponseInformation inflightMax userProperties use clock random tls headers proxy attach`),
-  publish: setOf(`${call} ${message} until`),
-  subscribe: setOf(`${call} qos share noLocal retainAsPublished retainHandling userProperties
-    subscriptionIdentifier ack qos0MessagesMax qos0BytesMax whenFull`),
-  each: setOf('concurrency keyBy onError'),
-  close: setOf(`${call} drain reasonCode reasonString sessionExpiryMs userProperties`),
-  call: setOf(call),
-  event: setOf('up down subscriptionlost unhandled undelivered oversized'),
+/** The valid names: the options of the client and of calls, and the events. */
+const knownNames: Readonly<Record<NameKind, readonly string[]>> = {
+  client: [
+    'signal',
+    'timeoutMs',
+    'clientId',
+    'protocolVersion',
+    'transport',
+    'credentials',
+    'auth',
+    'session',
+    'will',
+    'keepAliveMs',
+    'reconnect',
+    'connectTimeoutMs',
+    'receiveMaximum',
+    'maximumPacketSize',
+    'queue',
+    'topicAliases',
+    'requestResponseInformation',
+    'inflightMax',
+    'userProperties',
+    'use',
+    'clock',
+    'random',
+    'tls',
+    'headers',
+    'proxy',
+    'attach',
+  ],
+  publish: ['signal', 'timeoutMs', 'until', ...message],
+  subscribe: [
+    'signal',
+    'timeoutMs',
+    'qos',
+    'share',
+    'noLocal',
+    'retainAsPublished',
+    'retainHandling',
+    'userProperties',
+    'subscriptionIdentifier',
+    'ack',
+    'qos0MessagesMax',
+    'qos0BytesMax',
+    'whenFull',
+  ],
+  each: ['concurrency', 'keyBy', 'onError'],
+  close: [
+    'signal',
+    'timeoutMs',
+    'drain',
+    'reasonCode',
+    'reasonString',
+    'sessionExpiryMs',
+    'userProperties',
+  ],
+  call: ['signal', 'timeoutMs'],
+  event: ['up', 'down', 'subscriptionlost', 'unhandled', 'undelivered', 'oversized'],
 };
 
 /** The valid names inside the client options that are objects themselves. */
-const groups: readonly [string, ReadonlySet<string>][] = Object.entries({
-  credentials: setOf('username password'),
-  session: setOf('cleanStart expiryMs store'),
-  reconnect: setOf('minMs maxMs jitter resetAfterMs retry followServerReference'),
-  queue: setOf('messagesMax bytesMax whenFull qos0Offline triesMax'),
-  topicAliases: setOf('outbound inboundMaximum'),
-  tls: setOf('ca cert key passphrase serverName rejectUnauthorized minVersion alpnProtocols'),
-  will: setOf(`${message} topic payload delayMs`),
-});
+export const groups: Record<string, readonly string[]> = {
+  credentials: ['username', 'password'],
+  session: ['cleanStart', 'expiryMs', 'store'],
+  reconnect: ['minMs', 'maxMs', 'jitter', 'resetAfterMs', 'retry', 'followServerReference'],
+  queue: ['messagesMax', 'bytesMax', 'whenFull', 'qos0Offline', 'triesMax'],
+  topicAliases: ['outbound', 'inboundMaximum'],
+  will: ['topic', 'payload', 'delayMs', ...message],
+};
 
 /** Names from MQTT.js whose counterparts are spelled quite differently. */
-const counterparts: ReadonlyMap<string, string> = new Map(
-  Object.entries({
-    clean: 'session.cleanStart',
-    reconnectPeriod: 'reconnect.minMs',
-    queueQoSZero: 'queue.qos0Offline',
-    outgoingStore: 'session.store',
-    socksProxy: 'proxy',
-    wsOptions: 'headers',
-    messageExpiryInterval: 'expiryMs',
-    nl: 'noLocal',
-    rap: 'retainAsPublished',
-    rh: 'retainHandling',
-    connect: 'up',
-    close: 'down',
-    offline: 'down',
-    disconnect: 'down',
-    error: 'down',
-    message: 'subscription.each()',
-  }),
-);
+const counterparts: Readonly<Record<string, string>> = {
+  reconnectPeriod: 'reconnect.minMs',
+  messageExpiryInterval: 'expiryMs',
+  nl: 'noLocal',
+  rap: 'retainAsPublished',
+  rh: 'retainHandling',
+  connect: 'up',
+  close: 'down',
+  offline: 'down',
+  disconnect: 'down',
+  error: 'down',
+  message: 'subscription.each()',
+};
+
+type NameKind = 'client' | 'publish' | 'subscribe' | 'each' | 'close' | 'call' | 'event';
 
 /** Upper bound on warnings in one process. */
 const warningsMax = 100;
 const warned: Set<string> = new Set();
 
-/** Warns of each key of `given` that is not a valid name of this kind. */
-export function warnOfUnknownNames(kind: NameKind, given: object): void {
-  // A received message may serve as the options that republish it.
-  if (kind === 'publish' && given && 'payload' in given) return;
-  check(kind, given, knownNames[kind], '');
-  if (kind !== 'client') return;
-  for (const [group, names] of groups) {
-    const value: unknown = Reflect.get(given, group);
-    if (value && typeof value === 'object') check(kind, value, names, `${group}.`);
-  }
-}
-
-function check(kind: NameKind, given: object, names: ReadonlySet<string>, prefix: string): void {
+/**
+ * Warns of each key of `given` that is not a valid name of this kind.
+ * @param group the client option whose value `given` is, if any
+ */
+export function warnOfUnknownNames(kind: NameKind, given: object, group?: string): void {
+  const names = group ? groups[group] : knownNames[kind];
   for (const name in given) {
-    if (names.has(name) || Reflect.get(given, name) === undefined) continue;
+    const value = (given as Record<string, unknown>)[name];
+    if (names.includes(name)) {
+      if (typeof value === 'object' && groups[name]) warnOfUnknownNames(kind, value!, name);
+      continue;
+    }
+    // A received message may serve as the options that republish it.
+    if (value === undefined || (kind === 'publish' && (given as { payload?: unknown }).payload))
+      continue;
+    const prefix = group ? `${group}.` : '';
     const subject = `${kind === 'event' ? kind : `${kind} option`} '${prefix}${name}'`;
     if (warned.has(subject) || warned.size >= warningsMax) continue;
     warned.add(subject);
-    const group = kind === 'client' && groups.find(([, members]) => members.has(name));
-    const meant = group
-      ? `${group[0]}.${name}`
-      : (counterparts.get(name) ?? closest(name, names, prefix));
-    const text = `@godwit/client: unknown ${subject}${meant ? `; did you mean '${meant}'?` : ''}`;
-    if (globalThis.process?.emitWarning) globalThis.process.emitWarning(text);
-    else console.warn(text);
+    const paths = names.flatMap(known => [
+      prefix + known,
+      ...(groups[known] ?? []).map(member => `${known}.${member}`),
+    ]);
+    const meant = counterparts[name] ?? closest(name.toLowerCase(), paths);
+    const warn = globalThis.process?.emitWarning ?? console.warn;
+    warn(`@godwit/client: unknown ${subject}${meant ? `; did you mean '${meant}'?` : ''}`);
   }
 }
 
-/** The valid name that differs from `name` in the fewest letters, if it is close enough. */
-function closest(name: string, names: ReadonlySet<string>, prefix: string): string | undefined {
-  const [best] = [...names].sort((a, b) => editDistance(name, a) - editDistance(name, b));
-  return editDistance(name, best) <= Math.max(2, name.length / 3) ? prefix + best : undefined;
-}
-
-/** The Levenshtein distance, ignoring case. */
-function editDistance(from: string, to: string): number {
-  let row = Array.from({ length: to.length + 1 }, (_, at) => at);
-  for (const letter of from.toLowerCase()) {
-    const above = row;
-    row = [above[0] + 1];
-    for (const [at, other] of [...to.toLowerCase()].entries()) {
-      row.push(Math.min(row[at] + 1, above[at + 1] + 1, above[at] + Number(letter !== other)));
+/** The path whose last part shares the most letter pairs with `name`, if it shares enough. */
+function closest(name: string, paths: readonly string[]): string | undefined {
+  let best: string | undefined;
+  // Equal names score 0.5.
+  let bestScore = 0.2;
+  for (const path of paths) {
+    const known = path.split('.').pop()!.toLowerCase();
+    const shared = [...name].filter((_, at) => known.includes(name.slice(at, at + 2)));
+    const score = shared.length / (name.length + known.length);
+    if (score > bestScore) {
+      best = path;
+      bestScore = score;
     }
   }
-  return row[to.length];
-}
-
-function setOf(words: string): ReadonlySet<string> {
-  return new Set(words.split(/\s+/));
+  return best;
 }

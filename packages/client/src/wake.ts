@@ -1,30 +1,21 @@
 /** Detects when a page comes back online or its tab becomes visible. */
+import { type Listenable, listen } from './listen.ts';
 
-interface Emitter {
-  addEventListener(type: string, listener: () => void): void;
-  removeEventListener(type: string, listener: () => void): void;
-}
-
-interface Page {
-  readonly document?: Emitter & { readonly visibilityState: string };
+interface Page extends Listenable {
+  readonly document?: Listenable & { readonly visibilityState: string };
 }
 
 /**
  * Calls `wake` on each such event; never outside a page.
  * @returns a function that removes the listeners
  */
-export function onWake(
-  wake: () => void,
-  page: Page & Partial<Emitter> = globalThis as Page,
-): () => void {
-  const { document } = page;
-  const onVisible = (): void => {
-    if (document?.visibilityState === 'visible') wake();
-  };
-  page.addEventListener?.('online', wake);
-  document?.addEventListener('visibilitychange', onVisible);
+export function onWake(wake: () => void, page: Page = globalThis as Page): () => void {
+  const stopOnline = listen(page, 'online', wake);
+  const stopVisible = listen(page.document, 'visibilitychange', () => {
+    if (page.document!.visibilityState === 'visible') wake();
+  });
   return () => {
-    page.removeEventListener?.('online', wake);
-    document?.removeEventListener('visibilitychange', onVisible);
+    stopOnline();
+    stopVisible();
   };
 }

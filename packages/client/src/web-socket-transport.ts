@@ -2,7 +2,9 @@
  * The transport over the standard WebSocket of browsers, Node, Deno and Bun. That API has no drain
  * event, so `bufferedAmount` is polled while it is high.
  */
-import { systemClock } from '@godwit/runtime';
+
+import { plainClock } from '@godwit/runtime';
+import { listen } from './listen.ts';
 import type { ClientStream, Transport } from './transport.ts';
 
 /** Larger writes are split, because the receiver must buffer each WebSocket message whole. */
@@ -26,7 +28,7 @@ export const openWebSocket = (socket: WebSocket, signal: AbortSignal): Promise<C
     socket.binaryType = 'arraybuffer';
     socket.onclose = () => reject(signal.reason ?? new Error('the WebSocket failed'));
     socket.onopen = () => resolve(streamOf(socket));
-    signal.addEventListener('abort', () => socket.close());
+    listen(signal, 'abort', () => socket.close());
   });
 
 export function streamOf(socket: WebSocket): ClientStream {
@@ -52,7 +54,7 @@ export function streamOf(socket: WebSocket): ClientStream {
       }
       const poll = (): void => {
         const isBusy = socket.readyState === 1 && socket.bufferedAmount > bufferedBytesMax;
-        if (isBusy) systemClock.after(pollMs, poll);
+        if (isBusy) plainClock.after(pollMs, poll);
         else done?.();
       };
       if (done) poll();

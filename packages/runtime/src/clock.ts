@@ -30,21 +30,25 @@ export interface Clock {
   afterInput?(call: () => void): void;
 }
 
-const immediate: (call: () => void) => void =
-  typeof globalThis.setImmediate === 'function'
-    ? call => void globalThis.setImmediate(call)
-    : call => void globalThis.setTimeout(call, 0);
-
-/** The system's time. */
-export const systemClock: Clock = {
+/** The system's time without `afterInput`, which only servers use. */
+export const plainClock: Clock = {
   wallMs: () => Date.now(),
   monotonicMs: () => performance.now(),
   after(delayMs, call) {
-    const handle = globalThis.setTimeout(call, delayMs);
-    return { cancel: () => globalThis.clearTimeout(handle) };
+    const handle = setTimeout(call, delayMs);
+    return { cancel: () => clearTimeout(handle) };
   },
-  defer: immediate,
-  afterInput(call) {
-    if (!addToInputBatch(call)) immediate(call);
-  },
+  defer: call => void (globalThis.setImmediate ?? setTimeout)(call),
 };
+
+/** The system's time. */
+export const systemClock: Clock = /* @__PURE__ */ withInputBatches(plainClock);
+
+function withInputBatches(clock: Clock): Clock {
+  return {
+    ...clock,
+    afterInput(call) {
+      if (!addToInputBatch(call)) clock.defer(call);
+    },
+  };
+}

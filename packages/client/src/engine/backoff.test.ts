@@ -1,21 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '@godwit/testkit';
-import { Backoff } from './backoff.ts';
+import { backoff } from './backoff.ts';
 
 const random = new SeededRandom(7);
 
 function delays(jitter: 'full' | 'decorrelated' | 'none'): number[] {
-  const backoff = new Backoff({ minMs: 100, maxMs: 1_000, jitter }, random);
-  return Array.from({ length: 200 }, () => backoff.next());
+  const next = backoff({ minMs: 100, maxMs: 1_000, jitter }, random);
+  return Array.from({ length: 200 }, next);
 }
 
-test('without jitter the delay doubles up to its maximum, and resets', () => {
-  const backoff = new Backoff({ minMs: 100, maxMs: 1_000, jitter: 'none' }, random);
-  const next = (): number => backoff.next();
+test('without jitter the delay doubles up to its maximum', () => {
+  const next = backoff({ minMs: 100, maxMs: 1_000, jitter: 'none' }, random);
   assert.deepEqual(Array.from({ length: 6 }, next), [100, 200, 400, 800, 1_000, 1_000]);
-  backoff.reset();
-  assert.equal(backoff.next(), 100);
 });
 
 test('full jitter spreads from 1 to the bound', () => {

@@ -16,12 +16,11 @@ import {
 import * as packetType from '@godwit/protocol/packet-types';
 import type { Timer } from '@godwit/runtime';
 import type { Authentication } from '../auth/authentication.ts';
-import type { Settle } from '../call.ts';
 import { type ErrorCode, MqttError } from '../errors.ts';
 import * as limits from '../limits.ts';
 import type { ClientStream } from '../transport.ts';
 import { Arrivals } from './arrivals.ts';
-import { KeepAlive } from './keep-alive.ts';
+import { type KeepAlive, keepAlive } from './keep-alive.ts';
 import { Outbox } from './outbox.ts';
 import { type ServerSettings, serverSettings } from './server-settings.ts';
 import type { Session } from './session.ts';
@@ -45,14 +44,16 @@ const versionHint = 'for MQTT 3.1.1, set protocolVersion: 4';
 export class Connection {
   /** Whether reading is paused for a slow consumer. */
   isPaused = false;
+  declare readonly outbox: Outbox;
+  /** Enhanced authentication, if CONNECT has a method. */
+  declare readonly auth: Authentication | undefined;
+  /** Set by CONNACK, unless keep alive is off. */
+  declare keepAlive: KeepAlive | undefined;
   readonly #session: Session;
   readonly #stream: ClientStream;
   readonly #connect: ConnectPacket;
   readonly #handlers: ConnectionHandlers;
-  readonly #authentication: Authentication | undefined;
   readonly #arrivals: Arrivals;
-  readonly #outbox: Outbox;
-  readonly #keepAlive: KeepAlive;
   #phase: Phase = 'connecting';
   /** Holds back packets that arrived with CONNACK until the code that awaits it has run. */
   #isHeld = false;
@@ -75,15 +76,14 @@ export class Connection {
     this.#stream = stream;
     this.#connect = connect;
     this.#handlers = handlers;
-    this.#authentication = authentication;
+    this.auth = authentication;
     const { maximumPacketSize = limits.maximumPacketSize } = session.settings;
     this.#arrivals = new Arrivals(
       maximumPacketSize,
       session.version,
       session.version < 5 || !!session.adapter,
     );
-    this.#outbox = new Outbox(session, stream);
-    this.#keepAlive = new KeepAlive(session.clock, this, this.#outbox);
+    this.outbox = new Outbox(session, stream);
     // Encoding may throw, so it comes before the stream is opened.
     this.send(connect);
     stream.open({
@@ -96,24 +96,13 @@ export class Connection {
   }
 
   /**
-   * Sends a packet in this tick's batch. Calls `onTaken` once: with true when the transport has the
-   * packet, with false if it never will.
+   * Sends a packet in this tick's batch. Calls `onTaken` when the transport has the packet, unless
+   * the connection ends first.
    * @returns false if the packet exceeds the server's limit and was not sent
    * @throws RangeError if the packet cannot be encoded
    */
-  send(packet: ClientPacket, onTaken?: (taken: boolean) => void): boolean {
-    if (!this.#isClosing()) return this.#append(packet, onTaken);
-    onTaken?.(false);
-    return true;
-  }
-
-  /**
-   * Authenticates again and reports the result to `waiter`. A failure ends the connection.
-   * @throws TypeError if CONNECT had no authentication method [MQTT-4.12.0-7]
-   */
-  reauthenticate(waiter: Settle<void>): void {
-    if (!this.#authentication) throw new TypeError('reauthenticate needs the option auth');
-    this.#authentication.reauthenticate(waiter);
+  send(packet: ClientPacket, onTaken?: () => void): boolean {
+    return this.#isClosing() || this.#append(packet, onTaken);
   }
 
   /**
@@ -129,16 +118,6 @@ export class Connection {
     else this.#stream.resume?.();
   }
 
-  /** Hands buffered packets to the transport now instead of at the end of the tick. */
-  flush(): void {
-    this.#outbox.flush();
-  }
-
-  /** Sends PINGREQ to check that the server is still there. */
-  probe(): void {
-    this.#keepAlive.probe();
-  }
-
   /** Sends DISCONNECT after all earlier packets, then closes. */
   end(packet: DisconnectPacket): void {
     this.#phase = 'ending';
@@ -146,9 +125,9 @@ export class Connection {
   }
 
   /** Closes without waiting for the stream. Unsent data is lost. */
-  destroy(error: MqttError | undefined): void {
+  destroy(error?: MqttError): void {
     this.#down(error);
-    this.#outbox.close();
+    this.outbox.close();
     this.#stream.destroy();
   }
 
@@ -161,40 +140,39 @@ export class Connection {
     // [MQTT-4.12.1-2]
     const isLocalFault = /^(protocol|internal|auth)/.test(code) && this.#session.version === 5;
     this.#finish(isLocalFault ? { type: packetType.disconnect, reasonCode } : undefined);
-    this.#outbox.close();
+    this.outbox.close();
   }
 
   #isClosing(): boolean {
     return this.#phase === 'ending' || this.#phase === 'down';
   }
 
-  #append(packet: ClientPacket, onTaken?: (taken: boolean) => void): boolean {
+  #append(packet: ClientPacket, onTaken?: () => void): boolean {
     const { version, adapter } = this.#session;
     const isLarge =
       packet.type === packetType.publish && packet.payload.length >= limits.uncopiedBytesMin;
     // [MQTT-3.2.2-15]
     const bytes = encodeClientPacket(packet, version, this.#serverPacketSize, isLarge);
-    if (bytes === null) return false;
-    this.#outbox.append(bytes, onTaken, isLarge ? packet.payload : undefined);
+    if (!bytes) return false;
+    this.outbox.append(bytes, onTaken, isLarge ? packet.payload : undefined);
     adapter?.onSend(packet);
     return true;
   }
 
   /** Ends the stream within `closeTimeoutMs`. Nothing is sent after DISCONNECT [MQTT-3.14.4-1]. */
   #finish(disconnect: DisconnectPacket | undefined): void {
-    this.#keepAlive.stop();
+    this.keepAlive?.cancel();
     this.throttle();
     if (disconnect) this.#append(disconnect);
-    const { clock } = this.#session;
-    this.#endTimer = clock.after(limits.closeTimeoutMs, () => this.destroy(undefined));
-    this.#outbox.end();
+    this.#endTimer = this.#session.clock.after(limits.closeTimeoutMs, () => this.destroy());
+    this.outbox.end();
   }
 
   #down(error: MqttError | undefined): void {
     if (this.#phase === 'down') return;
     this.#phase = 'down';
-    this.#keepAlive.stop();
-    this.#authentication?.down(error ?? new MqttError('closed'));
+    this.keepAlive?.cancel();
+    this.auth?.down(error ?? new MqttError('closed'));
     this.#handlers.onDown(error);
   }
 
@@ -210,12 +188,12 @@ export class Connection {
     this.#endTimer?.cancel();
     const isRequested = this.#phase === 'ending';
     this.#down(isRequested ? undefined : new MqttError('connection-lost', undefined, { cause }));
-    this.#outbox.close();
+    this.outbox.close();
   }
 
   #onData(chunk: Uint8Array): void {
     if (this.#isClosing()) return;
-    this.#keepAlive.received();
+    this.keepAlive?.received();
     this.#arrivals.push(chunk);
     this.#read();
     // The transport reuses the chunk's memory after this call.
@@ -229,7 +207,7 @@ export class Connection {
     try {
       while (!this.#isHeld && (this.#phase === 'open' || this.#phase === 'connecting')) {
         const packet = this.#arrivals.next();
-        if (packet === undefined) return;
+        if (!packet) return;
         this.#session.adapter?.onReceive(packet);
         // A listener may have closed the connection.
         if (!this.#isClosing()) this.#onPacket(packet);
@@ -242,8 +220,8 @@ export class Connection {
   #onPacket(packet: ServerPacket): void {
     const { type } = packet;
     const isOpen = this.#phase === 'open';
-    if (type === packetType.auth && this.#authentication) {
-      this.#authentication.onAuth(packet, isOpen);
+    if (type === packetType.auth && this.auth) {
+      this.auth.onAuth(packet, isOpen);
     } else if (!isOpen) {
       if (type !== packetType.connack) throw protocolViolation('unexpected packet');
       this.#onConnack(packet);
@@ -259,9 +237,9 @@ export class Connection {
     if (sessionPresent && this.#connect.cleanStart && !this.#session.adapter) {
       throw protocolViolation('unexpected session');
     }
-    if (this.#authentication) {
+    if (this.auth) {
       this.#phase = 'verifying';
-      this.#authentication.onConnack(properties, this.#stream, () => this.#accept(packet));
+      this.auth.onConnack(properties, this.#stream, () => this.#accept(packet));
     } else {
       // [MQTT-4.12.0-6]
       if (properties?.authenticationMethod !== undefined) {
@@ -275,7 +253,8 @@ export class Connection {
     const server = serverSettings(this.#connect, packet);
     this.#phase = 'open';
     this.#serverPacketSize = server.maximumPacketSize;
-    this.#keepAlive.start(server.keepAliveMs);
+    if (server.keepAliveMs)
+      this.keepAlive = keepAlive(this.#session.clock, server.keepAliveMs, this);
     this.#isHeld = true;
     this.#handlers.onUp(server);
     this.#session.clock.defer(() => this.#readHeld());
@@ -290,12 +269,12 @@ export class Connection {
 
 function asMqttError(cause: unknown): MqttError {
   if (cause instanceof MqttError) return cause;
-  if (cause instanceof ProtocolError) {
-    const { reasonCode, message } = cause;
-    return new MqttError('protocol-error', message, { reasonCode, cause });
-  }
-  const reasonCode = implementationSpecificError;
-  return new MqttError('internal-error', undefined, { reasonCode, cause });
+  return cause instanceof ProtocolError
+    ? new MqttError('protocol-error', cause.message, { reasonCode: cause.reasonCode, cause })
+    : new MqttError('internal-error', undefined, {
+        reasonCode: implementationSpecificError,
+        cause,
+      });
 }
 
 function disconnected(packet: DisconnectPacket): Error {

@@ -10,7 +10,6 @@ test('waking ends a pause, and asks a connection that stands for a sign of life'
   const { clock, transport } = network;
   const session = new Session({ clock, connectTimeoutMs: 1_000, reconnect: steady });
   const dialer = new Dialer(session, [new URL('memory://a')], transport, {
-    request: async () => session.connect,
     onUp() {},
     onPacket() {},
     onDown() {},

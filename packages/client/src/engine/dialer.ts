@@ -2,8 +2,8 @@
  * Makes connection attempts: picks the URL, waits between attempts, and decides when to give up. It
  * does not look at the packets.
  */
+
 import {
-  type ConnectPacket,
   type DisconnectPacket,
   type ServerPacket,
   serverMoved,
@@ -12,19 +12,19 @@ import {
 import type { Timer } from '@godwit/runtime';
 import { uncaught } from '../call.ts';
 import { milliseconds } from '../check.ts';
+import { withCredentials } from '../connect-packet.ts';
 import { MqttError } from '../errors.ts';
 import * as limits from '../limits.ts';
 import type { Attempt } from '../options.ts';
 import type { ClientStream, Transport } from '../transport.ts';
-import { Backoff } from './backoff.ts';
+import { urlCredentials } from '../url-credentials.ts';
+import { backoff } from './backoff.ts';
 import { Connection, type ConnectionHandlers } from './connection.ts';
 import type { ServerSettings } from './server-settings.ts';
 import type { Session } from './session.ts';
 import { Targets } from './targets.ts';
 
 export interface DialerHandlers {
-  /** Builds CONNECT for an attempt. */
-  request(attempt: Attempt): Promise<ConnectPacket>;
   /**
    * The server has accepted `session.connection`. `isCertain` is false if an earlier CONNECT went
    * unanswered: the session that the server reports may stem from that attempt.
@@ -43,11 +43,12 @@ export class Dialer implements ConnectionHandlers {
   readonly #transport: Transport;
   readonly #handlers: DialerHandlers;
   readonly #targets: Targets;
-  readonly #backoff: Backoff;
+  /** Gives the delays since the last stable connection. */
+  #backoff: (() => number) | undefined;
   /** Attempts since the last stable connection. */
   #attempts = 0;
   /** Cancels the current attempt. */
-  #abort: AbortController = new AbortController();
+  #abort: AbortController | undefined;
   /** The current connection, accepted or not. */
   #connection: Connection | undefined;
   /** The timeout of the attempt, or the delay before the next one. */
@@ -68,7 +69,6 @@ export class Dialer implements ConnectionHandlers {
     this.#transport = transport;
     this.#handlers = handlers;
     this.#targets = new Targets(urls);
-    this.#backoff = new Backoff(session.settings, session.random);
   }
 
   /** Makes the first attempt, or the next one. */
@@ -92,30 +92,31 @@ export class Dialer implements ConnectionHandlers {
     if (this.state === 'waiting') {
       this.#timer?.cancel();
       this.dial();
-    } else if (this.state === 'connected') this.#connection?.probe();
+    } else this.#connection?.keepAlive?.wake();
   }
 
   /** Stops for good. Sends `packet` first, if it is given and the client is connected. */
   end(packet?: DisconnectPacket): void {
     this.#isEnding = true;
     if (packet && this.state === 'connected') this.#connection?.end(packet);
-    else this.cut(undefined);
+    else this.cut();
   }
 
   /** Ends the current connection, attempt or delay at once. */
-  cut(error: MqttError | undefined): void {
-    this.#abort.abort();
+  cut(error?: MqttError): void {
+    this.#abort?.abort();
     if (this.#connection) this.#connection.destroy(error);
     else this.onDown(error);
   }
 
   async #open(attempt: Attempt, signal: AbortSignal): Promise<void> {
     const session = this.#session;
-
     const { url } = attempt;
     let stream: ClientStream | undefined;
     try {
-      const connect = await this.#handlers.request(attempt);
+      const { credentials } = session.settings;
+      const given = await (typeof credentials === 'function' ? credentials(attempt) : credentials);
+      const connect = withCredentials(session.connect, given ?? urlCredentials(url));
       const { auth, connectTimeoutMs = limits.connectTimeoutMs } = session.settings;
       const authentication = await auth?.start(session.clock, connectTimeoutMs, connect);
       if (signal.aborted) return;
@@ -129,8 +130,9 @@ export class Dialer implements ConnectionHandlers {
     } catch (cause) {
       stream?.destroy();
       if (signal.aborted) return;
-      const isMqttError = cause instanceof MqttError;
-      this.onDown(isMqttError ? cause : new MqttError('connect-failed', url.host, { cause }));
+      this.onDown(
+        cause instanceof MqttError ? cause : new MqttError('connect-failed', url.host, { cause }),
+      );
     }
   }
 
@@ -146,6 +148,7 @@ export class Dialer implements ConnectionHandlers {
     this.#unanswered = 0;
     this.state = 'connected';
     session.connection = this.#connection;
+    if (session.server) session.stats.reconnects += 1;
     session.server = server;
     this.#handlers.onUp(server, isCertain);
   }
@@ -171,15 +174,18 @@ export class Dialer implements ConnectionHandlers {
   /** How long to wait after `error`; undefined when it is final. */
   #delayAfter(error: MqttError): number | undefined {
     const { clock, settings } = this.#session;
-    const { reconnect, followServerReference = true } = settings;
-    const { resetAfterMs = limits.reconnectResetAfterMs } = settings;
+    const {
+      reconnect,
+      followServerReference = true,
+      resetAfterMs = limits.reconnectResetAfterMs,
+    } = settings;
     if (reconnect === false) return undefined;
     const attempt = { number: this.#attempts, url: this.#targets.current };
     const { reasonCode, serverReference } = error;
     const wasStable =
       this.#connectedAt !== undefined && clock.monotonicMs() - this.#connectedAt >= resetAfterMs;
     if (wasStable) {
-      this.#backoff.reset();
+      this.#backoff = undefined;
       this.#targets.reset();
       this.#attempts = 0;
     }
@@ -195,7 +201,8 @@ export class Dialer implements ConnectionHandlers {
     if (typeof retry === 'number') return retry;
     if (hasMore) return 0;
     this.#targets.reset();
-    return this.#backoff.next();
+    this.#backoff ??= backoff(settings, this.#session.random);
+    return this.#backoff();
   }
 
   /** Asks the option `retry`, or else the error. An exception from `retry` becomes uncaught. */

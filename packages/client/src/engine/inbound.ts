@@ -3,6 +3,7 @@
  * order of arrival, across connections [MQTT-4.6.0-2] [MQTT-4.6.0-3]. It never delays any other
  * packet.
  */
+
 import {
   type AcknowledgementPacket,
   ProtocolError,
@@ -13,14 +14,15 @@ import {
   topicAliasInvalid,
 } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
-import { Fifo } from '../fifo.ts';
+import { Line } from '../line.ts';
+import type { ArrivedPublish } from './arrivals.ts';
 import { abandoned, Receipt } from './receipt.ts';
 import type { Session } from './session.ts';
 
 /**
- * Takes a new message. A receiver that keeps it must share its receipt, which is null for QoS 0.
+ * Takes a new message. A receiver that keeps it must share its receipt; QoS 0 has none.
  */
-export type Deliver = (packet: PublishPacket, receipt: Receipt | null) => void;
+export type Deliver = (packet: PublishPacket, receipt?: Receipt) => void;
 
 export class Inbound {
   readonly #session: Session;
@@ -28,7 +30,7 @@ export class Inbound {
   /** Receipts by packet identifier: QoS 1 until PUBACK, QoS 2 until PUBREL. */
   readonly #receipts: Map<number, Receipt> = new Map();
   /** Pending acknowledgements of this connection in order of arrival: [QoS 1, QoS 2]. */
-  #pendingAcks: readonly [Fifo<Receipt>, Fifo<Receipt>] = [new Fifo(), new Fifo()];
+  readonly #pendingAcks: readonly [Line<Receipt>, Line<Receipt>] = [new Line(), new Line()];
   /** Slots of the client's Receive Maximum in use on this connection. */
   #usedSlots = 0;
   #aliases: Map<number, string> = new Map();
@@ -68,13 +70,13 @@ export class Inbound {
     this.#aliases = new Map();
   }
 
-  onPublish(packet: PublishPacket): void {
+  onPublish(packet: ArrivedPublish): void {
     this.#resolveAlias(packet);
-    const { qos, packetId } = packet;
-    let receipt: Receipt | null = null;
+    const { qos, packetId, topic, skippedBytes: bytes } = packet;
+    let receipt: Receipt | undefined;
     if (qos > 0) {
       const original = this.#originalOf(packet);
-      if (original !== undefined) {
+      if (original) {
         this.#onRetransmission(original);
         return;
       }
@@ -84,14 +86,15 @@ export class Inbound {
     }
     // The payload is a view of memory that will be reused.
     packet.payload = new Uint8Array(packet.payload);
-    this.#deliver(packet, receipt);
+    if (bytes) this.#session.emit('oversized', { topic, bytes });
+    else this.#deliver(packet, receipt);
     receipt?.answer(0);
   }
 
   onPubrel({ packetId }: AcknowledgementPacket): void {
     const receipt = this.#receipts.get(packetId);
     if (receipt?.isSent === false) throw protocolViolation('unexpected PUBREL');
-    if (receipt !== undefined) this.#forget(receipt);
+    if (receipt) this.#forget(receipt);
     // [MQTT-4.3.3-11]
     const reasonCode = receipt ? 0 : packetIdentifierNotFound;
     this.#session.connection?.send({ type: packetType.pubcomp, packetId, reasonCode });
@@ -100,27 +103,27 @@ export class Inbound {
   /** Handles a lost connection. The server will resend unacknowledged messages. */
   detach(): void {
     for (const receipt of this.#receipts.values()) receipt.hasSlot = false;
-    this.#pendingAcks = [new Fifo(), new Fifo()];
+    for (const pending of this.#pendingAcks) pending.drain();
     this.#usedSlots = 0;
   }
 
   /** [MQTT-3.3.2-8] [MQTT-3.3.2-9] [MQTT-3.3.2-11] [MQTT-3.3.2-12] */
   #resolveAlias(packet: PublishPacket): void {
     const alias = packet.properties?.topicAlias;
-    if (alias === undefined) return;
-    const { topicAliasMaximum = 0 } = this.#session.connect.properties ?? {};
-    if (alias > topicAliasMaximum)
+    if (!alias) return;
+    if (alias > (this.#session.connect.properties?.topicAliasMaximum ?? 0)) {
       throw new ProtocolError(topicAliasInvalid, 'invalid topic alias');
-    if (packet.topic !== '') this.#aliases.set(alias, packet.topic);
+    }
+    if (packet.topic) this.#aliases.set(alias, packet.topic);
     const topic = this.#aliases.get(alias);
-    if (topic === undefined) throw protocolViolation('unknown topic alias');
+    if (!topic) throw protocolViolation('unknown topic alias');
     packet.topic = topic;
   }
 
   /** Returns the receipt of the original, if this packet is a retransmission. */
   #originalOf({ qos, packetId, dup }: PublishPacket): Receipt | undefined {
     const receipt = this.#receipts.get(packetId);
-    if (receipt === undefined) return undefined;
+    if (!receipt) return undefined;
     // An abandoned message is delivered again. In doubt, a packet without DUP is a new message.
     if (receipt.reasonCode === abandoned || (receipt.isDoubtful && !(qos === 2 && dup))) {
       this.#forget(receipt);
@@ -152,14 +155,14 @@ export class Inbound {
     }
     this.#usedSlots += 1;
     receipt.hasSlot = true;
-    if (!receipt.isSent) this.#pendingAcks[receipt.qos - 1].push(receipt);
+    if (!receipt.isSent) this.#pendingAcks[receipt.qos - 1].add(receipt);
   }
 
   /** Sends the acknowledgements that are ready at the front of each queue. */
   #sendReadyAcks(): void {
     for (const pending of this.#pendingAcks) {
-      for (let receipt = pending.peek(); receipt?.isAnswered; receipt = pending.peek()) {
-        pending.shift();
+      while (pending.peek()?.isAnswered) {
+        const receipt = pending.shift()!;
         if (receipt.reasonCode === abandoned) {
           this.#forget(receipt);
           continue;

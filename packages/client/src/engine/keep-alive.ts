@@ -6,78 +6,60 @@ import * as packetType from '@godwit/protocol/packet-types';
 import type { Clock, Timer } from '@godwit/runtime';
 import { MqttError } from '../errors.ts';
 import type { Link } from './link.ts';
-import type { Outbox } from './outbox.ts';
 
 /** Longest wait for the answer to a PINGREQ. */
 const answerMsMax = 30_000;
 
-export class KeepAlive {
-  readonly #clock: Clock;
-  readonly #connection: Link;
-  /** Provides the time of the last write. */
-  readonly #outbox: Outbox;
-  #intervalMs = 0;
-  #receivedAt = 0;
-  /** When the unanswered PINGREQ was sent. */
-  #pingedAt: number | undefined;
-  #timer: Timer | undefined;
-
-  constructor(clock: Clock, connection: Link, outbox: Outbox) {
-    this.#clock = clock;
-    this.#connection = connection;
-    this.#outbox = outbox;
-  }
-
-  /** Starts with the interval agreed in CONNACK; 0 disables keep alive. */
-  start(intervalMs: number): void {
-    this.#intervalMs = intervalMs;
-    // The delay lets code that awaits the connection send first.
-    if (intervalMs > 0) this.#timer = this.#clock.after(1, () => this.#watch());
-  }
-
+export interface KeepAlive {
+  /** Records that the server has sent something. */
+  received(): void;
   /** Pings now, because the timer may have missed a suspension of the machine. */
-  probe(): void {
-    if (this.#intervalMs > 0 && this.#pingedAt === undefined) this.#ping();
-  }
+  wake(): void;
+  cancel(): void;
+}
 
-  stop(): void {
-    this.#timer?.cancel();
-    this.#intervalMs = 0;
-  }
-
-  received(): void {
-    this.#receivedAt = this.#clock.monotonicMs();
-    this.#pingedAt = undefined;
-  }
-
+/** Starts keep alive on a connection. `intervalMs` is the agreed interval, above 0. */
+export function keepAlive(clock: Clock, intervalMs: number, connection: Link): KeepAlive {
+  let receivedAt = clock.monotonicMs();
+  /** The deadline for the answer to PINGREQ; 0 if no answer is due. */
+  let answerBy = 0;
+  const received = (): void => {
+    receivedAt = clock.monotonicMs();
+    answerBy = 0;
+  };
+  const ping = (): void => {
+    if (answerBy || !timer) return;
+    timer.cancel();
+    connection.send({ type: packetType.pingreq });
+    answerBy = clock.monotonicMs() + Math.min(intervalMs, answerMsMax);
+    watch();
+  };
   /** Waits for the deadline, then pings or times out. */
-  #watch(): void {
-    const intervalMs = this.#intervalMs;
-    const pingedAt = this.#pingedAt;
-    const deadline =
-      pingedAt === undefined
-        ? Math.min(this.#outbox.writtenAt, this.#receivedAt) + intervalMs
-        : pingedAt + Math.min(intervalMs, answerMsMax);
-    const leftMs = Math.ceil(deadline - this.#clock.monotonicMs());
-    if (leftMs > 0) this.#timer = this.#clock.after(leftMs, () => this.#watch());
+  const watch = (): void => {
+    if (!timer) return;
+    const deadline = answerBy || Math.min(connection.outbox.writtenAt, receivedAt) + intervalMs;
+    const leftMs = Math.ceil(deadline - clock.monotonicMs());
+    if (leftMs > 0) timer = clock.after(leftMs, watch);
     // [MQTT-3.1.2-20] The client pings when either side has been silent for the interval.
-    else if (pingedAt === undefined) this.#ping();
+    else if (!answerBy) ping();
     else {
       // If this process was blocked, PINGRESP may still be waiting to be read.
-      this.#clock.defer(() => {
+      clock.defer(() => {
         // While reading is paused, PINGRESP cannot arrive.
-        if (this.#connection.isPaused) this.received();
-        if (this.#pingedAt !== undefined)
-          this.#connection.fail(new MqttError('keep-alive-timeout'));
-        else if (this.#intervalMs > 0) this.#watch();
+        if (connection.isPaused) received();
+        if (answerBy) connection.fail(new MqttError('keep-alive-timeout'));
+        else watch();
       });
     }
-  }
-
-  #ping(): void {
-    this.#timer?.cancel();
-    this.#connection.send({ type: packetType.pingreq });
-    this.#pingedAt = this.#clock.monotonicMs();
-    this.#watch();
-  }
+  };
+  /** Undefined once cancelled. The first delay lets code that awaits the connection send first. */
+  let timer: Timer | undefined = clock.after(1, watch);
+  return {
+    received,
+    wake: ping,
+    cancel() {
+      timer?.cancel();
+      timer = undefined;
+    },
+  };
 }

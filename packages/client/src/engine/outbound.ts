@@ -2,6 +2,7 @@
  * The ordered log of published messages: first those in flight, then the unsent ones. A message
  * gets its packet identifier when it is sent. It stays across reconnects until its exchange ends.
  */
+
 import {
   type AcknowledgementPacket,
   packetIdentifierNotFound,
@@ -9,6 +10,7 @@ import {
 } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import type { PublishResult } from '../call-options.ts';
+import type { ClientStats } from '../client.ts';
 import { type ErrorCode, MqttError, PublishError } from '../errors.ts';
 import { Publication, success } from '../journal/publication.ts';
 import * as limits from '../limits.ts';
@@ -16,20 +18,13 @@ import { Line } from '../line.ts';
 import { type PublishWriter, publishWriter } from './publish-writer.ts';
 import type { Session } from './session.ts';
 
-/** Reports a failed message whose `publish` has resolved or belonged to an earlier process. */
-export type OnUndelivered = (publication: Publication, error: PublishError) => void;
-
 /** DISCONNECT reasons: server busy, shutting down, session taken over, use another, moved. */
 const unrelatedReasons: readonly unknown[] = [0x89, 0x8b, 0x8e, 0x9c, 0x9d];
-const never = Number.POSITIVE_INFINITY;
 
 export class Outbound {
-  /** QoS 0 messages dropped because they were published offline. */
-  dropped = 0;
   /** Bytes of topics and payloads of all messages in the log. */
-  bytes = 0;
+  #bytes = 0;
   readonly #session: Session;
-  readonly #onUndelivered: OnUndelivered;
   /** Messages in the log. */
   #size = 0;
   /** Messages in the log that are not sent yet. */
@@ -54,19 +49,16 @@ export class Outbound {
   /** How many more messages are sent one at a time. */
   #isolated = 0;
 
-  constructor(session: Session, onUndelivered: OnUndelivered) {
+  constructor(session: Session) {
     this.#session = session;
-    this.#onUndelivered = onUndelivered;
   }
 
-  /** Messages not sent yet. */
-  get queued(): number {
-    return this.#queue.size + this.#waiting.size;
-  }
-
-  /** Messages of QoS 1 and 2 sent and not acknowledged. */
-  get inFlight(): number {
-    return this.#size - this.#queue.size - this.#writing.size;
+  get stats(): Pick<ClientStats, 'queued' | 'queuedBytes' | 'inFlight'> {
+    return {
+      queued: this.#queue.size + this.#waiting.size,
+      queuedBytes: this.#bytes,
+      inFlight: this.#size - this.#queue.size - this.#writing.size,
+    };
   }
 
   /**
@@ -77,7 +69,7 @@ export class Outbound {
     const { whenFull, qos0Offline = 'queue' } = this.#session.settings;
     if (publication.packet.qos === 0 && !this.#session.connection && qos0Offline !== 'queue') {
       if (qos0Offline === 'reject') throw new PublishError('offline', 'no');
-      this.dropped += 1;
+      this.#session.stats.droppedQoS0 += 1;
       publication.answer();
       return;
     }
@@ -91,17 +83,17 @@ export class Outbound {
       this.#watchExpiry(publication);
     } else
       throw PublishError.from(
-        new MqttError('queue-full', `${this.#size} messages, ${this.bytes} bytes`),
+        new MqttError('queue-full', `${this.#size} messages, ${this.#bytes} bytes`),
         'no',
       );
   }
 
   /** Puts the messages of an earlier process before those published since the start. */
   restore(publications: readonly Publication[]): void {
-    const recent = this.#queue.all();
+    const recent = [...this.#queue];
     for (const publication of publications) {
       this.#size += 1;
-      this.bytes += publication.size;
+      this.#bytes += publication.size;
       if (publication.wasSent) this.#session.restore(publication);
     }
     this.#queueFirst(publications.filter(({ wasSent }) => !wasSent));
@@ -125,10 +117,7 @@ export class Outbound {
    */
   up(isSessionKept: boolean): void {
     if (!isSessionKept) this.#requeueAsNew();
-    this.#write = publishWriter(
-      this.#session,
-      this.#session.settings.outbound === 'off' ? 0 : limits.topicAliasesMax,
-    );
+    this.#write = publishWriter(this.#session);
     for (const publication of this.#sent()) {
       const { received, packet } = publication;
       // [MQTT-4.4.0-1] PUBREL replaces the message and needs no slot in the window.
@@ -146,7 +135,7 @@ export class Outbound {
     const isUnrelated =
       error.code === 'keep-alive-timeout' || unrelatedReasons.includes(error.reasonCode);
     if (oldest && !oldest.received && !isUnrelated) this.#countTry(oldest, error);
-    for (const publication of this.#writing.all()) {
+    for (const publication of this.#writing) {
       this.#settle(publication, PublishError.from(error, 'maybe'));
     }
   }
@@ -157,7 +146,7 @@ export class Outbound {
    */
   end(error: MqttError): void {
     this.#write = undefined;
-    for (const publication of [...this.#waiting.all(), ...this.#queue.all(), ...this.#sent()]) {
+    for (const publication of [...this.#waiting, ...this.#queue, ...this.#sent()]) {
       const { sequence, wasSent, isAnswered } = publication;
       // A stored message is sent after the next start.
       const isStored = sequence > 0;
@@ -210,7 +199,7 @@ export class Outbound {
     const { triesMax = limits.triesMax } = this.#session.settings;
     this.#tries = oldest === this.#suspect ? this.#tries + 1 : 1;
     this.#suspect = oldest;
-    if (this.#tries >= limits.triesBeforeIsolation) this.#isolated = this.inFlight;
+    if (this.#tries >= limits.triesBeforeIsolation) this.#isolated = this.stats.inFlight;
     if (this.#tries < triesMax) return;
     this.#isolated = 0;
     this.#suspect = undefined;
@@ -226,14 +215,13 @@ export class Outbound {
   #hasRoom({ size }: Publication): boolean {
     const { messagesMax = limits.queueMessagesMax, bytesMax = limits.queueBytesMax } =
       this.#session.settings;
-    return this.#size < messagesMax && (this.bytes === 0 || this.bytes + size <= bytesMax);
+    return this.#size < messagesMax && (this.#bytes === 0 || this.#bytes + size <= bytesMax);
   }
 
   /** Whether a message of QoS 1 or 2 may be sent now. */
   #hasSlot({ packet }: Publication): boolean {
     const { server, hasRoom, version, settings } = this.#session;
-    const { inflightMax = version === 5 ? Number.POSITIVE_INFINITY : limits.inflightMax } =
-      settings;
+    const { inflightMax = version === 5 ? Infinity : limits.inflightMax } = settings;
     const slotsMax = Math.min(server!.receiveMaximum, inflightMax);
     return this.#inWindow.size < slotsMax && (hasRoom || packet.packetId > 0);
   }
@@ -241,7 +229,7 @@ export class Outbound {
   /** Moves a message to `line`. A message is in at most one line. */
   #move(publication: Publication, line?: Line<Publication>): void {
     publication.line?.delete(publication);
-    line?.push(publication);
+    line?.add(publication);
     publication.line = line;
     publication.timer?.cancel();
   }
@@ -249,7 +237,7 @@ export class Outbound {
   /** Appends a message to the log and sends it if possible. */
   #append(publication: Publication): void {
     this.#size += 1;
-    this.bytes += publication.size;
+    this.#bytes += publication.size;
     // QoS 0 needs no slot in the server's window, but it must not overtake earlier messages.
     const isFirst = this.#queue.size + this.#toResend.size + this.#isolated === 0;
     if (publication.packet.qos === 0 && this.#write && isFirst) {
@@ -320,10 +308,8 @@ export class Outbound {
       journal?.sent(publication);
     }
     publication.wasSent = true;
-    const onTaken = (taken: boolean): void => {
-      if (taken && packet.qos === 0) this.#settle(publication);
-      else if (taken) publication.answer();
-    };
+    const onTaken = (): void =>
+      packet.qos === 0 ? this.#settle(publication) : publication.answer();
     try {
       const awaitsWrite = packet.qos === 0 || until === 'sent';
       const refusal = this.#write!(publication, awaitsWrite ? onTaken : undefined);
@@ -350,13 +336,16 @@ export class Outbound {
     if (!this.#session.ended) this.#session.journal?.remove(publication);
     if (line !== this.#waiting) {
       this.#size -= 1;
-      this.bytes -= size;
+      this.#bytes -= size;
     }
     this.#move(publication);
     if (packet.packetId > 0) this.#session.end(publication);
     if (!error) waiter?.resolve(result);
-    else if (isAnswered) this.#onUndelivered(publication, error);
-    else waiter?.reject(error);
+    else if (isAnswered) {
+      const { topic, payload, qos } = packet;
+      this.#session.stats.undelivered += 1;
+      this.#session.emit('undelivered', { topic, payload, qos, error });
+    } else waiter?.reject(error);
     this.#admit();
   }
 
@@ -364,12 +353,8 @@ export class Outbound {
   #admit(): void {
     if (this.#isAdmitting) return;
     this.#isAdmitting = true;
-    for (
-      let next = this.#waiting.peek();
-      next && this.#hasRoom(next);
-      next = this.#waiting.peek()
-    ) {
-      this.#append(next);
+    while (this.#waiting.size > 0 && this.#hasRoom(this.#waiting.peek()!)) {
+      this.#append(this.#waiting.peek()!);
     }
     this.#isAdmitting = false;
     if (this.#size + this.#waiting.size > 0) return;
@@ -381,7 +366,7 @@ export class Outbound {
   /** Sets the timer that fails a waiting message when it expires. */
   #watchExpiry(publication: Publication): void {
     const { expiresAt } = publication;
-    if (expiresAt === never || this.#failIfExpired(publication)) return;
+    if (expiresAt === Infinity || this.#failIfExpired(publication)) return;
     const { clock } = this.#session;
     const delayMs = Math.ceil(expiresAt - clock.monotonicMs()) + 1;
     publication.timer = clock.after(Math.min(delayMs, limits.timeoutMsMax), () => {
@@ -392,7 +377,7 @@ export class Outbound {
   /** Fails the message and returns true if it has expired. */
   #failIfExpired(publication: Publication): boolean {
     const { expiresAt } = publication;
-    const isExpired = expiresAt < never && expiresAt < this.#session.clock.monotonicMs();
+    const isExpired = expiresAt < Infinity && expiresAt < this.#session.clock.monotonicMs();
     if (isExpired) this.#settle(publication, failed('expired', publication));
     return isExpired;
   }

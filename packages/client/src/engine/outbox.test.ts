@@ -42,8 +42,7 @@ test('every byte leaves once and in order, however slow the stream is', async ()
     const bytes = random.bytes(random.int(1, random.chance(0.05) ? 20_000 : 300));
     expected.push(...bytes);
     const position = expected.length;
-    outbox.append(bytes, isTaken => {
-      assert.ok(isTaken);
+    outbox.append(bytes, () => {
       assert.ok(stream.taken.length >= position);
       settled += 1;
     });
@@ -58,18 +57,18 @@ test('every byte leaves once and in order, however slow the stream is', async ()
   assert.equal(settled, 200);
 });
 
-test('what was not taken when it is closed is said to be lost', async () => {
+test('after close, nothing is written or reported as taken', async t => {
   const clock = new VirtualClock();
   const stream = new SlowStream();
   const outbox = outboxOn(stream, clock);
-  const outcomes: boolean[] = [];
-  outbox.append(Uint8Array.of(1), isTaken => outcomes.push(isTaken));
+  const onTaken = t.mock.fn();
+  outbox.append(Uint8Array.of(1), onTaken);
   await clock.settle();
-  outbox.append(Uint8Array.of(2), isTaken => outcomes.push(isTaken));
+  outbox.append(Uint8Array.of(2), onTaken);
   outbox.close();
-  outbox.append(Uint8Array.of(3), isTaken => outcomes.push(isTaken));
+  outbox.append(Uint8Array.of(3), onTaken);
   stream.take();
   await clock.settle();
-  assert.deepEqual(outcomes, [false, false, false]);
+  assert.equal(onTaken.mock.callCount(), 0);
   assert.deepEqual(stream.blocks, []);
 });

@@ -9,9 +9,6 @@ const initialBytes = 4_096;
 /** A buffer that grew beyond this is not kept for the next write. */
 const keptBytesMax = 256 * 1024;
 
-/** Gets true when the transport has the bytes, false if they may be lost. */
-type Waiter = (taken: boolean) => void;
-
 /** The writing side of one stream. It writes only after the session's changes are stored. */
 export class Outbox {
   /** The time of the last write, on the monotonic clock. */
@@ -29,9 +26,7 @@ export class Outbox {
   #isScheduled = false;
   #isClosed = false;
   /** Callbacks in the order of their packets. */
-  #waiters: Waiter[] = [];
-  /** How many waiters have been called so far. */
-  #notified = 0;
+  readonly #waiters: (() => void)[] = [];
 
   constructor(session: Session, stream: ClientStream) {
     this.writtenAt = session.clock.monotonicMs();
@@ -40,18 +35,14 @@ export class Outbox {
   }
 
   /**
-   * Appends a copy of `bytes`, then `payload` without copying it. Calls `onTaken` once, when the
-   * transport has them or never will.
+   * Appends a copy of `bytes`, then `payload` without copying it. Calls `onTaken` when the
+   * transport has them, unless the outbox is closed first.
    */
-  append(bytes: Uint8Array, onTaken?: Waiter, payload?: Uint8Array): void {
-    if (this.#isClosed) {
-      onTaken?.(false);
-      return;
-    }
+  append(bytes: Uint8Array, onTaken?: () => void, payload?: Uint8Array): void {
     const end = this.#filled + bytes.length;
     if (end > this.#filling.length) {
       const grown = new Uint8Array(Math.max(end, this.#filling.length * 2));
-      grown.set(this.#filling.subarray(0, this.#filled));
+      grown.set(this.#filling);
       this.#filling = grown;
     }
     this.#filling.set(bytes, this.#filled);
@@ -76,10 +67,9 @@ export class Outbox {
     this.#session.whenStored(() => this.#stream.end());
   }
 
-  /** Stops writing and reports all unsent packets as lost. */
+  /** Stops writing. Unsent packets are lost. */
   close(): void {
     this.#isClosed = true;
-    for (const notify of this.#waiters.splice(0)) notify(false);
   }
 
   /** Starts the next write. `isLast` does not wait for the previous one. */
@@ -89,7 +79,7 @@ export class Outbox {
     const parts = this.#parts.splice(0);
     const last = this.#cut < this.#filled ? block.subarray(this.#cut, this.#filled) : parts.pop()!;
     this.#cut = 0;
-    const waiters = this.#notified + this.#waiters.length;
+    const waiters = this.#waiters.splice(0);
     this.#filling = this.#spare ?? new Uint8Array(initialBytes);
     this.#spare = undefined;
     this.#filled = 0;
@@ -99,9 +89,7 @@ export class Outbox {
       this.#isWriting = false;
       if (this.#isClosed) return;
       if (block.length <= keptBytesMax) this.#spare = block;
-      const taken = this.#waiters.splice(0, waiters - this.#notified);
-      this.#notified = waiters;
-      for (const notify of taken) notify(true);
+      for (const notify of waiters) notify();
       this.flush();
     };
     this.#session.whenStored(() => {

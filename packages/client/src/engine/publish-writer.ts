@@ -1,6 +1,8 @@
 /** Writes messages to one connection, with its topic aliases and within its server's limits. */
+
 import { MqttError } from '../errors.ts';
 import type { Publication } from '../journal/publication.ts';
+import { topicAliasesMax } from '../limits.ts';
 import { notSupported } from './server-settings.ts';
 import type { Session } from './session.ts';
 
@@ -11,13 +13,14 @@ import type { Session } from './session.ts';
  */
 export type PublishWriter = (
   publication: Publication,
-  onTaken?: (taken: boolean) => void,
+  onTaken?: () => void,
 ) => MqttError | undefined;
 
-export function publishWriter(session: Session, topicAliasesMax: number): PublishWriter {
+export function publishWriter(session: Session): PublishWriter {
   const connection = session.connection!;
   const server = session.server!;
-  const aliasesMax = Math.min(server.topicAliasMaximum, topicAliasesMax);
+  const aliasesMax =
+    session.settings.outbound === 'off' ? 0 : Math.min(server.topicAliasMaximum, topicAliasesMax);
   /** The alias of each topic. 0 marks a topic used once; its second use assigns an alias. */
   const aliases = new Map<string, number>();
   let lastAlias = 0;
@@ -27,7 +30,7 @@ export function publishWriter(session: Session, topicAliasesMax: number): Publis
     if (qos > server.maximumQoS) return notSupported(`QoS ${qos}`);
     if (retain && !server.retainAvailable) return notSupported('retained messages');
     let plain = packet;
-    if (expiresAt < Number.POSITIVE_INFINITY) {
+    if (expiresAt < Infinity) {
       // A message that expired in flight is resent with 1 second left.
       const leftMs = Math.max(1, expiresAt - session.clock.monotonicMs());
       const messageExpiryInterval = Math.ceil(leftMs / 1000);

@@ -38,7 +38,7 @@ export function receiveChain(use: readonly Middleware[], deliver: Deliver): Deli
       }
       isPassed = true;
       const inner = receipt && new Receipt(0, 1, () => done(inner!.reasonCode));
-      deliver(packet, inner ?? null);
+      deliver(packet, inner);
       if (inner) inner.answer(0);
       else done(0);
     };

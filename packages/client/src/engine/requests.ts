@@ -13,9 +13,9 @@ import * as packetType from '@godwit/protocol/packet-types';
 import { call } from '../call.ts';
 import type { CallOptions } from '../call-options.ts';
 import { MqttError } from '../errors.ts';
-import { Fifo } from '../fifo.ts';
 import * as limits from '../limits.ts';
-import { requireSupported, withoutUnsupported } from './server-settings.ts';
+import { Line } from '../line.ts';
+import { supportedBy } from './server-settings.ts';
 import type { Exchange, Session } from './session.ts';
 
 /** The answer to a request, with a reason code per filter. An MQTT 3.x UNSUBACK has none. */
@@ -32,7 +32,7 @@ export interface Request extends Exchange {
 
 export class Requests {
   readonly #session: Session;
-  readonly #waiting: Fifo<Request> = new Fifo();
+  readonly #waiting: Line<Request> = new Line();
   readonly #sent: Set<Request> = new Set();
 
   constructor(session: Session) {
@@ -49,7 +49,7 @@ export class Requests {
       options,
       settle => {
         request = { packet, ...settle };
-        this.#waiting.push(request);
+        this.#waiting.add(request);
         this.pump();
       },
       error => {
@@ -93,8 +93,7 @@ export class Requests {
 
   /** Rejects all requests because the client has ended. */
   close(error: MqttError): void {
-    for (const request of this.#waiting.all()) if (!request.onLate) request.reject(error);
-    this.#waiting.keep(() => false);
+    for (const request of this.#waiting.drain()) if (!request.onLate) request.reject(error);
   }
 
   /** Sends queued requests, up to `requestsMax` in flight. */
@@ -102,14 +101,13 @@ export class Requests {
     const { connection, server, hasRoom } = this.#session;
     while (connection && hasRoom && this.#sent.size < limits.requestsMax) {
       const request = this.#waiting.shift();
-      if (request === undefined) return;
+      if (!request) return;
       // The caller gave up before the request was sent.
       if (request.onLate) continue;
       try {
-        requireSupported(server!, request.packet);
         this.#session.begin(request);
         this.#sent.add(request);
-        if (!connection.send(withoutUnsupported(server!, request.packet)))
+        if (!connection.send(supportedBy(server!, request.packet)))
           throw new MqttError('packet-too-large');
       } catch (error) {
         this.#end(request);

@@ -39,7 +39,7 @@ export function serverSettings(connect: ConnectPacket, connack: ConnackPacket): 
   const expiry = properties.sessionExpiryInterval ?? connect.properties?.sessionExpiryInterval ?? 0;
   return {
     receiveMaximum: 65_535,
-    maximumPacketSize: Number.POSITIVE_INFINITY,
+    maximumPacketSize: Infinity,
     maximumQoS: 2,
     topicAliasMaximum: 0,
     retainAvailable: true,
@@ -52,17 +52,20 @@ export function serverSettings(connect: ConnectPacket, connack: ConnackPacket): 
     clientId: properties.assignedClientIdentifier ?? connect.clientId,
     // [MQTT-3.1.2-21] The server's keep alive overrides the client's.
     keepAliveMs: (properties.serverKeepAlive ?? connect.keepAlive) * 1000,
-    sessionExpiryMs: expiry === neverExpires ? Number.POSITIVE_INFINITY : expiry * 1000,
+    sessionExpiryMs: expiry === neverExpires ? Infinity : expiry * 1000,
     connack,
   };
 }
 
-/** @throws MqttError if a filter needs a feature that the server lacks */
-export function requireSupported(
+/**
+ * Returns the packet in a form that the server supports.
+ * @throws MqttError if a filter needs a feature that the server lacks
+ */
+export function supportedBy(
   server: ServerSettings,
   packet: SubscribePacket | UnsubscribePacket,
-): void {
-  if (packet.type === packetType.unsubscribe) return;
+): SubscribePacket | UnsubscribePacket {
+  if (packet.type === packetType.unsubscribe) return packet;
   for (const { filter } of packet.subscriptions) {
     if (filter.startsWith('$share/') && !server.sharedSubscriptionAvailable) {
       throw notSupported('shared subscriptions');
@@ -71,14 +74,8 @@ export function requireSupported(
       throw notSupported('wildcard subscriptions');
     }
   }
-}
-
-/** [MQTT-3.8.2.1.2] Removes the subscription identifier if the server does not support it. */
-export function withoutUnsupported<P extends SubscribePacket | UnsubscribePacket>(
-  { subscriptionIdentifierAvailable }: ServerSettings,
-  packet: P,
-): P {
-  if (subscriptionIdentifierAvailable) return packet;
+  // [MQTT-3.8.2.1.2]
+  if (server.subscriptionIdentifierAvailable) return packet;
   return { ...packet, properties: { ...packet.properties, subscriptionIdentifiers: undefined } };
 }
 

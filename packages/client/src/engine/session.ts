@@ -1,6 +1,6 @@
 /**
  * The state that all parts of a client share: settings, the current connection, whether the client
- * is closing, and the open exchanges with the server.
+ * is closing, the open exchanges with the server, the event listeners and the counters.
  */
 
 import type {
@@ -14,8 +14,9 @@ import type {
 } from '@godwit/protocol/client';
 import { type Clock, type Random, systemRandom } from '@godwit/runtime';
 import { connectPacket } from '../connect-packet.ts';
-import { MqttError } from '../errors.ts';
+import type { MqttError } from '../errors.ts';
 import type { Journal } from '../journal/journal.ts';
+import { Listeners } from '../listeners.ts';
 import type { ClientOptions } from '../options.ts';
 import { defaultClock } from '../page-clock.ts';
 import { type Settings, settings } from '../settings.ts';
@@ -41,13 +42,11 @@ export interface Adapter {
   renew(): void;
 }
 
-export class Session {
+export class Session extends Listeners {
   declare settings: Settings;
   declare readonly clock: Clock;
   declare readonly random: Random;
   declare version: ProtocolVersion;
-  /** Messages of QoS 1 and 2 that the server may send unacknowledged. */
-  declare receiveMaximum: number;
   /** The CONNECT for the next connection, without credentials. */
   declare connect: ConnectPacket;
   connection: Link | undefined;
@@ -55,23 +54,26 @@ export class Session {
   server: ServerSettings | undefined;
   /** Records changes in the session store; undefined until a store is open. */
   journal: Journal | undefined;
-  /** Set by `close`: new calls fail, pending ones may still finish. */
-  isClosing = false;
+  /** The error that new calls fail with once the client is closing. Pending calls may finish. */
+  closeError: MqttError | undefined;
   /** The reason why sending has stopped for good. It is set before the connection has closed. */
   ended: MqttError | undefined;
   /** Open exchanges by packet identifier, in the order sent. */
   readonly open: Map<number, Exchange> = new Map();
   /** The consumers that are full and want reading to pause. */
   readonly backlogs: Set<object> = new Set();
+  /** The counters of `ClientStats`. */
+  readonly stats = { droppedQoS0: 0, droppedUnread: 0, undelivered: 0, reconnects: 0 };
+  /** Resolves when the current connection is lost; undefined before the first connection. */
+  offline: PromiseWithResolvers<void> | undefined;
   declare adapter: Adapter | undefined;
   #lastId = 0;
 
   /** @throws the same errors as `createClient` */
   constructor(options: ClientOptions) {
-    const { clock = defaultClock(), random = systemRandom } = options;
-
-    this.clock = clock;
-    this.random = random;
+    super();
+    this.clock = options.clock ?? defaultClock();
+    this.random = options.random ?? systemRandom;
     this.configure(options);
   }
 
@@ -80,12 +82,6 @@ export class Session {
     this.settings = settings(options);
     this.connect = connectPacket(options, this.random);
     this.version = this.connect.protocolVersion;
-    this.receiveMaximum = this.connect.properties?.receiveMaximum ?? 65_535;
-  }
-
-  /** The error that new calls fail with, once the client is closing. */
-  get closeError(): MqttError | undefined {
-    return this.ended ?? (this.isClosing ? new MqttError('closed') : undefined);
   }
 
   /** Whether a packet identifier is free. */

@@ -37,7 +37,7 @@ export class Targets {
    */
   follow(reference: string, isMoved: boolean): boolean {
     const url = referredTo(reference, this.current);
-    if (url === undefined || this.#redirects >= limits.serverReferencesMax) return false;
+    if (!url || this.#redirects >= limits.serverReferencesMax) return false;
     this.#redirects += 1;
     this.#redirect = url;
     if (isMoved) this.#urls[0] = url;
@@ -58,9 +58,12 @@ function referredTo(reference: string, from: URL): URL | undefined {
     const isUrl = address.includes('://');
     const url = parseUrl(isUrl ? address : `${protocol}//${address}${pathname}${search}`);
     // A redirect may change the scheme only to an encrypted one.
-    const isSafe = (to: string): boolean =>
-      to === protocol || /^(mqtts|wss|tls|ssl|https):$/.test(to);
-    if (url?.hostname && isSafe(url.protocol)) return Object.assign(url, { username, password });
+    if (
+      url?.hostname &&
+      (url.protocol === protocol || /^(mqtts|wss|tls|ssl|https):$/.test(url.protocol))
+    ) {
+      return Object.assign(url, { username, password });
+    }
   }
   return undefined;
 }

@@ -82,7 +82,7 @@ export class Connector {
 
   /** Closes without DISCONNECT, so that the server publishes the will. */
   destroy(): Promise<void> {
-    this.session.connection?.flush();
+    this.session.connection?.outbox.flush();
     // React Native has no AbortSignal.abort().
     const controller = new AbortController();
     controller.abort();

@@ -38,9 +38,8 @@ test('a backlog asks for a pause, and QoS 0 is dropped only at the hard bound', 
       isFull = value;
     },
   );
-  const one = message(0);
-  for (let at = 0; at <= qos0MessagesMax; at += 1) turns.push(one);
+  for (let at = 0; at <= qos0MessagesMax; at += 1) turns.push(message(0));
   assert.deepEqual([isFull, turns.dropped], [true, 0]);
-  for (let at = qos0MessagesMax; at < backlogMessagesMax + 2; at += 1) turns.push(one);
+  for (let at = qos0MessagesMax; at < backlogMessagesMax + 2; at += 1) turns.push(message(0));
   assert.equal(turns.dropped, 2);
 });

@@ -4,8 +4,8 @@
  */
 import { uncaught } from '../call.ts';
 import { abandoned } from '../engine/receipt.ts';
-import { Fifo } from '../fifo.ts';
 import * as limits from '../limits.ts';
+import { Line } from '../line.ts';
 import type { InboundMessage } from '../middleware/middleware.ts';
 
 /** Handles a message, then calls `done` with a reason code or `abandoned`. */
@@ -16,8 +16,7 @@ export class MessageTurns {
   dropped = 0;
   readonly #handle: Handle;
   readonly #setFull: (isFull: boolean) => void;
-  readonly #waiting: Fifo<InboundMessage> = new Fifo();
-  #messages = 0;
+  readonly #waiting: Line<InboundMessage> = new Line();
   #bytes = 0;
   #isBusy = false;
 
@@ -28,21 +27,22 @@ export class MessageTurns {
 
   push(message: InboundMessage): void {
     const isOverflowing =
-      this.#messages >= limits.backlogMessagesMax || this.#bytes >= limits.backlogBytesMax;
+      this.#waiting.size >= limits.backlogMessagesMax || this.#bytes >= limits.backlogBytesMax;
     if (message.qos === 0 && isOverflowing) {
       this.dropped += 1;
       message.finish(0);
       return;
     }
-    this.#waiting.push(message);
+    this.#waiting.add(message);
     this.#count(message, 1);
     if (!this.#isBusy) this.#next();
   }
 
   #count({ payload }: InboundMessage, sign: 1 | -1): void {
-    this.#messages += sign;
     this.#bytes += sign * payload.length;
-    this.#setFull(this.#messages >= limits.qos0MessagesMax || this.#bytes >= limits.qos0BytesMax);
+    this.#setFull(
+      this.#waiting.size >= limits.qos0MessagesMax || this.#bytes >= limits.qos0BytesMax,
+    );
   }
 
   #next(): void {

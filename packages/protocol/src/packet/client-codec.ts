@@ -77,7 +77,7 @@ export const writer: FieldWriter = /* @__PURE__ */ new FieldWriter();
 export function encodeClientPacket(
   packet: ClientPacket,
   version: ProtocolVersion,
-  maximumPacketSize: number = Number.POSITIVE_INFINITY,
+  maximumPacketSize: number = Infinity,
   omitsPayload: boolean = false,
 ): Uint8Array | null {
   const { type } = packet;
