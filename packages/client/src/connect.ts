@@ -54,14 +54,8 @@ export async function connect(
  */
 export function createClient(urls: ServerUrls, options: ClientOptions = {}): Client {
   const { transport } = options;
-  const parsed = parseUrls(urls);
-  if (transport === undefined) parsed.forEach(requireWebSocket);
+  const parsed = [urls].flat().map(url => new URL(url));
+  if (parsed.length === 0) throw new TypeError('no URL was given');
+  if (!transport) parsed.forEach(requireWebSocket);
   return new SessionClient(parsed, transport ?? webSocketTransport, options);
-}
-
-/** @throws TypeError for an empty list or a malformed URL */
-function parseUrls(urls: ServerUrls): URL[] {
-  const list = typeof urls === 'string' || urls instanceof URL ? [urls] : urls;
-  if (list.length === 0) throw new TypeError('no URL was given');
-  return list.map(url => new URL(url));
 }

@@ -109,13 +109,12 @@ export class MqttError extends Error {
 
   /** @param detail added to the error message */
   constructor(code: ErrorCode, detail?: unknown, init: MqttErrorInit = {}) {
-    const { reasonCode, reasonString, serverReference } = init;
-    super(wording.of(code, detail, reasonCode), init);
+    super(wording.of(code, detail, init.reasonCode), init);
     this.name = 'MqttError';
     this.code = code;
-    this.reasonCode = reasonCode;
-    this.reasonString = reasonString;
-    this.serverReference = serverReference;
+    this.reasonCode = init.reasonCode;
+    this.reasonString = init.reasonString;
+    this.serverReference = init.serverReference;
   }
 
   /** Whether the same call may succeed later, with nothing changed. */

@@ -1,78 +1,61 @@
 /** Passes a published message through the middleware, validates it, and queues it. */
 import type { PublishPacket } from '@godwit/protocol/client';
 import { call } from './call.ts';
-import type { PublishCallOptions, PublishInit, PublishResult, Until } from './call-options.ts';
+import type { PublishResult, Until } from './call-options.ts';
 import { oneOf } from './check.ts';
 import type { Outbound } from './engine/outbound.ts';
 import type { Session } from './engine/session.ts';
 import { PublishError } from './errors.ts';
 import { Publication } from './journal/publication.ts';
 import { uncopiedBytesMin } from './limits.ts';
-import type { Middleware, OutboundMessage, PublishNext } from './middleware/middleware.ts';
+import type { Middleware, PublishNext } from './middleware/middleware.ts';
 import { publishPacket } from './publish-packet.ts';
 
-export class Publisher {
-  /** Pending calls, whose messages may still be in the middleware. */
-  readonly pending: Set<Promise<PublishResult>> = new Set();
-  readonly #session: Session;
-  readonly #outbound: Outbound;
-  /** The outermost step. */
-  readonly #first: PublishNext;
-
-  readonly #hasSteps: boolean;
-
-  constructor(session: Session, outbound: Outbound, use: readonly Middleware[]) {
-    this.#session = session;
-    this.#outbound = outbound;
-    this.#hasSteps = use.some(step => step.publish);
-    this.#first = use.reduceRight<PublishNext>(
-      (next, step) => (step.publish ? message => step.publish!(message, next) : next),
-      message => this.#publish(message),
-    );
-  }
-
-  publish(
-    topic: string,
-    payload: Uint8Array | string,
-    options: PublishInit & PublishCallOptions,
-  ): Promise<PublishResult> {
-    const { closeError, version: protocolVersion } = this.#session;
-    if (closeError) return Promise.reject(PublishError.from(closeError, 'no'));
-    const result = this.#first({ protocolVersion, topic, payload, options });
-    if (!this.#hasSteps) return result;
-    const settle = (): boolean => this.pending.delete(result);
-    this.pending.add(result);
-    result.then(settle, settle);
-    return result;
-  }
-
-  #publish({ topic, payload, options }: OutboundMessage): Promise<PublishResult> {
-    const { version, clock, ended, settings } = this.#session;
+/** @param pending collects the unsettled calls, if there is middleware that may delay them */
+export function publisher(
+  session: Session,
+  outbound: Outbound,
+  use: readonly Middleware[],
+  pending: Set<Promise<PublishResult>>,
+): PublishNext {
+  const enqueue: PublishNext = ({ topic, payload, options }) => {
     const { expiryMs, until = 'acked' } = options;
     let publication: Publication | undefined;
     return call(
       // A message published before `close` may still be sent.
-      { clock, closeError: ended },
+      { clock: session.clock, closeError: session.ended },
       options,
       settle => {
-        const packet = publishPacket(version, topic, payload, options);
+        const packet = publishPacket(session.version, topic, payload, options);
         // An abort or a timeout settles the call while the transport may still hold a large payload.
         if (
           until !== 'acked' ||
           (packet.payload.length >= uncopiedBytesMin && (options.signal || options.timeoutMs))
         ) {
-          prepareFor(until, packet, !!settings.session?.store);
+          prepareFor(until, packet, !!session.settings.session?.store);
         }
-        const expiresAt = clock.monotonicMs() + (expiryMs ?? Infinity);
+        const expiresAt = session.clock.monotonicMs() + (expiryMs ?? Infinity);
         publication = new Publication(packet, expiresAt, until, settle);
-        this.#outbound.add(publication);
+        outbound.add(publication);
       },
       error => {
-        const hasSlot = !publication || this.#outbound.withdraw(publication);
-        return PublishError.from(error, hasSlot ? 'no' : 'maybe');
+        const isUnsent = !publication || outbound.withdraw(publication);
+        return PublishError.from(error, isUnsent ? 'no' : 'maybe');
       },
     );
-  }
+  };
+  const first = use.reduceRight<PublishNext>(
+    (next, step) => (step.publish ? message => step.publish!(message, next) : next),
+    enqueue,
+  );
+  if (first === enqueue) return enqueue;
+  return message => {
+    const result = first(message);
+    const settle = (): boolean => pending.delete(result);
+    pending.add(result);
+    result.then(settle, settle);
+    return result;
+  };
 }
 
 /**

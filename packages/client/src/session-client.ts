@@ -23,12 +23,13 @@ import { receiveChain } from './engine/receive-chain.ts';
 import { Requests } from './engine/requests.ts';
 import type { ServerSettings } from './engine/server-settings.ts';
 import { Session } from './engine/session.ts';
-import { MqttError } from './errors.ts';
+import { MqttError, PublishError } from './errors.ts';
 import type { SessionStore } from './journal/journal.ts';
 import * as limits from './limits.ts';
+import type { PublishNext } from './middleware/middleware.ts';
 import type { ClientOptions } from './options.ts';
 import { withResolvers } from './portable.ts';
-import { Publisher } from './publisher.ts';
+import { publisher } from './publisher.ts';
 import type { Subscription } from './subscription.ts';
 import { Subscriptions } from './subscriptions.ts';
 import type { Transport } from './transport.ts';
@@ -50,14 +51,14 @@ export class SessionClient implements Client {
   readonly #outbound: Outbound;
   readonly #requests: Requests;
   readonly #subscriptions: Subscriptions;
-  readonly #publisher: Publisher;
+  readonly #publish: PublishNext;
+  /** Calls of `publish` whose messages may still be in the middleware. */
+  readonly #pending: Set<Promise<PublishResult>> = new Set();
   readonly #dialer: Dialer;
   /** Calls that wait for the connection. */
   readonly #waiting: Set<Settle<void>> = new Set();
   /** Resolves when opening the store has succeeded or failed; undefined without a store. */
   readonly #opened: Promise<void> | undefined;
-  /** Whether the session comes from an earlier process and no server has confirmed it yet. */
-  #isResumed = false;
 
   /** Starts connecting. @throws the same errors as `createClient` */
   constructor(urls: readonly URL[], transport: Transport, options: EngineOptions) {
@@ -73,10 +74,10 @@ export class SessionClient implements Client {
     );
     this.#outbound = new Outbound(session);
     this.#requests = new Requests(session);
-    this.#publisher = new Publisher(session, this.#outbound, use);
+    this.#publish = publisher(session, this.#outbound, use, this.#pending);
     this.#subscriptions = new Subscriptions(session, this.#requests);
     this.#dialer = new Dialer(session, urls, transport, {
-      onUp: (server, isCertain) => this.#onUp(server, isCertain),
+      onUp: server => this.#onUp(server),
       onPacket: packet => this.#onPacket(packet),
       onDown: error => {
         this.#detach(error);
@@ -135,7 +136,9 @@ export class SessionClient implements Client {
     options: PublishInit & PublishCallOptions = {},
   ): Promise<PublishResult> {
     warnOfUnknownNames('publish', options);
-    return this.#publisher.publish(topic, payload, options);
+    const { closeError, version: protocolVersion } = this.#session;
+    if (closeError) return Promise.reject(PublishError.from(closeError, 'no'));
+    return this.#publish({ protocolVersion, topic, payload, options });
   }
 
   subscribe(
@@ -192,7 +195,7 @@ export class SessionClient implements Client {
       else {
         if (!options.signal && !options.timeoutMs) this.#whenServerIsGone(end);
         // Messages in the store or in the middleware must reach the queue first.
-        const before = Promise.allSettled([this.#opened, ...this.#publisher.pending]);
+        const before = Promise.allSettled([this.#opened, ...this.#pending]);
         void before.then(() => this.#outbound.whenIdle(end));
       }
     };
@@ -229,7 +232,7 @@ export class SessionClient implements Client {
     try {
       const { isKnown, inbound, messages } = await store.open(session, error => this.#fail(error));
       if (session.ended) return;
-      this.#isResumed = isKnown;
+      if (isKnown) session.unanswered += 1;
       this.#inbound.restore(inbound);
       this.#outbound.restore(messages);
       this.#dialer.dial();
@@ -254,14 +257,17 @@ export class SessionClient implements Client {
     else throw protocolViolation('unexpected packet');
   }
 
-  #onUp(server: ServerSettings, wasOnlyAttempt: boolean): void {
+  #onUp(server: ServerSettings): void {
     const session = this.#session;
     const { cleanStart } = session.connect;
     // MQTT 3.1 has no Session Present flag, so assume that the session was kept.
     const isSessionKept = !cleanStart && (server.sessionPresent || session.version === 3);
-    const isCertain = wasOnlyAttempt && !this.#isResumed;
+    // The session that the server reports may stem from an earlier, unanswered CONNECT.
+    const isCertain = session.unanswered === 1;
     session.offline = withResolvers();
-    this.#isResumed = false;
+    session.unanswered = 0;
+    if (session.server) session.stats.reconnects += 1;
+    session.server = server;
     // [MQTT-3.2.2-16] An id that the server assigned is used from now on.
     session.resumeAs(server.clientId);
     session.journal?.name(server.clientId);
@@ -273,7 +279,7 @@ export class SessionClient implements Client {
       (session.adapter ?? this.#subscriptions).renew();
     }
     this.#requests.pump();
-    for (const { resolve } of this.#waiting) resolve();
+    for (const waiter of this.#waiting) waiter.resolve();
     this.#waiting.clear();
     if (!session.ended) this.#outbound.up(isSessionKept);
   }
@@ -299,7 +305,7 @@ export class SessionClient implements Client {
     const reported = reason.code === 'closed' ? undefined : reason;
     this.#end(reason);
     this.#detach(reason);
-    for (const { reject } of this.#waiting) reject(reason);
+    for (const waiter of this.#waiting) waiter.reject(reason);
     this.#subscriptions.close(reported);
     this.#requests.close(reason);
     this.#session.emit('down', reported);

@@ -11,7 +11,7 @@ import { definedProperties, needsVersion5 } from './publish-packet.ts';
 /** @returns the filter without `$share/…/` @throws RangeError when it is not valid */
 export function pathOf(filter: string): string {
   const parsed = parseTopicFilter(filter);
-  if (parsed === null) throw new RangeError(`not a topic filter: ${JSON.stringify(filter)}`);
+  if (!parsed) throw new RangeError(`not a topic filter: ${JSON.stringify(filter)}`);
   return parsed.filter;
 }
 

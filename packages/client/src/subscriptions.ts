@@ -36,7 +36,7 @@ interface Route {
   readonly id: number;
   readonly inbox: Inbox;
   /** Whether a renewal is pending, so that the server may not know the filter. */
-  isRenewing: boolean;
+  isRenewing?: boolean;
 }
 
 /** Upper bound on topics in the routing cache. */
@@ -81,7 +81,7 @@ export class Subscriptions {
     );
     const routes = packet.subscriptions.map((request, at): Route => {
       const path = pathOf(request.filter);
-      return { name: names[at], path, request, packet, id, inbox, isRenewing: false };
+      return { name: names[at], path, request, packet, id, inbox };
     });
     // Messages may come before SUBACK, and those of a resumed session before SUBSCRIBE.
     this.#routes.set(inbox, routes);
@@ -136,9 +136,9 @@ export class Subscriptions {
 
   /** Subscribes again to all granted filters, which the server may have forgotten. */
   renew(): void {
-    const requests = [...this.#routes].flatMap(([{ granted, isReleased }, routes]) => {
-      const due = routes.filter(({ name, isRenewing }) => granted.has(name) && !isRenewing);
-      return isReleased || due.length === 0 ? [] : [this.#renewal(due)];
+    const requests = [...this.#routes].flatMap(([inbox, routes]) => {
+      const due = routes.filter(route => inbox.granted.has(route.name) && !route.isRenewing);
+      return inbox.isReleased || due.length === 0 ? [] : [this.#renewal(due)];
     });
     this.#requests.askFirst(requests);
   }
@@ -156,7 +156,7 @@ export class Subscriptions {
   #renewal(routes: readonly Route[]): Request {
     for (const route of routes) route.isRenewing = true;
     return {
-      packet: { ...routes[0].packet, subscriptions: routes.map(({ request }) => request) },
+      packet: { ...routes[0].packet, subscriptions: routes.map(route => route.request) },
       resolve: answered => this.#onAnswered(routes, answered),
       reject: error => {
         // Retry the filters one by one, so that an unsupported one does not fail the others.
@@ -183,14 +183,13 @@ export class Subscriptions {
   /** Handles a filter that the server refused, initially or on renewal. */
   #onRefused(route: Route, error: MqttError): void {
     const { name, inbox } = route;
-    const { granted, refused } = inbox;
-    const wasGranted = granted.delete(name);
-    refused.set(name, error.reasonCode ?? unspecifiedError);
+    const wasGranted = inbox.granted.delete(name);
+    inbox.refused.set(name, error.reasonCode ?? unspecifiedError);
     // The subscription has ended in the meantime.
     if (inbox.isReleased || !this.#routes.has(inbox)) return;
     this.#drop(route);
     if (!wasGranted) return;
-    if (granted.size === 0) inbox.end(error);
+    if (inbox.granted.size === 0) inbox.end(error);
     this.#session.emit('subscriptionlost', { subscription: inbox, filter: name, error });
   }
 
@@ -200,7 +199,7 @@ export class Subscriptions {
     inbox.release();
     try {
       await this.#unsubscribeUnused(
-        routes.filter(({ name }) => inbox.granted.has(name)),
+        routes.filter(route => inbox.granted.has(route.name)),
         options,
       );
     } finally {
@@ -238,20 +237,20 @@ export class Subscriptions {
    */
   #addressees(topic: string, ids: readonly number[]): ReadonlySet<Inbox> {
     const routes = this.#tree.match(topic);
-    const named = routes.filter(({ id }) => ids.includes(id));
+    const named = routes.filter(route => ids.includes(route.id));
     // An unknown identifier stems from an earlier process or an ended call: deliver to all matches.
     const isCertain = ids.every(id => named.some(route => route.id === id));
     // Calls with the same filter are one subscription to the server, with the latest identifier.
-    const filters = new Set(named.map(({ request }) => request.filter));
-    const addressed = routes.filter(({ request }) => !isCertain || filters.has(request.filter));
-    return new Set(addressed.map(({ inbox }) => inbox));
+    const filters = new Set(named.map(route => route.request.filter));
+    const addressed = routes.filter(route => !isCertain || filters.has(route.request.filter));
+    return new Set(addressed.map(route => route.inbox));
   }
 
   /** The inboxes that match a topic. */
   #inboxesFor(topic: string): ReadonlySet<Inbox> {
     let inboxes = this.#cache.get(topic);
     if (!inboxes) {
-      inboxes = new Set(this.#tree.match(topic).map(({ inbox }) => inbox));
+      inboxes = new Set(this.#tree.match(topic).map(route => route.inbox));
       if (this.#cache.size >= cachedTopicsMax) this.#cache.clear();
       if (topic.length < cachedTopicLengthMax) this.#cache.set(topic, inboxes);
     }

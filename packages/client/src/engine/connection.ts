@@ -110,8 +110,8 @@ export class Connection {
    * an acknowledgement is outstanding, because the consumer may be waiting for it.
    */
   throttle(): void {
-    const { backlogs, open } = this.#session;
-    const shouldPause = backlogs.size > 0 && open.size === 0 && this.#phase === 'open';
+    const shouldPause =
+      this.#session.backlogs.size > 0 && this.#session.open.size === 0 && this.#phase === 'open';
     if (shouldPause === this.isPaused || !this.#stream.pause) return;
     this.isPaused = shouldPause;
     if (shouldPause) this.#stream.pause();
@@ -148,14 +148,18 @@ export class Connection {
   }
 
   #append(packet: ClientPacket, onTaken?: () => void): boolean {
-    const { version, adapter } = this.#session;
     const isLarge =
       packet.type === packetType.publish && packet.payload.length >= limits.uncopiedBytesMin;
     // [MQTT-3.2.2-15]
-    const bytes = encodeClientPacket(packet, version, this.#serverPacketSize, isLarge);
+    const bytes = encodeClientPacket(
+      packet,
+      this.#session.version,
+      this.#serverPacketSize,
+      isLarge,
+    );
     if (!bytes) return false;
     this.outbox.append(bytes, onTaken, isLarge ? packet.payload : undefined);
-    adapter?.onSend(packet);
+    this.#session.adapter?.onSend(packet);
     return true;
   }
 

@@ -25,11 +25,8 @@ import type { Session } from './session.ts';
 import { Targets } from './targets.ts';
 
 export interface DialerHandlers {
-  /**
-   * The server has accepted `session.connection`. `isCertain` is false if an earlier CONNECT went
-   * unanswered: the session that the server reports may stem from that attempt.
-   */
-  onUp(server: ServerSettings, isCertain: boolean): void;
+  /** The server has accepted `session.connection`. */
+  onUp(server: ServerSettings): void;
   onPacket(packet: ServerPacket): void;
   /** A connection or attempt has failed, and another attempt will follow. */
   onDown(error: MqttError): void;
@@ -56,8 +53,6 @@ export class Dialer implements ConnectionHandlers {
   /** When the connection was accepted. */
   #connectedAt: number | undefined;
   #isEnding = false;
-  /** CONNECT packets since the last accepted one, not counting refused ones. */
-  #unanswered = 0;
 
   constructor(
     session: Session,
@@ -73,16 +68,19 @@ export class Dialer implements ConnectionHandlers {
 
   /** Makes the first attempt, or the next one. */
   dial(): void {
-    const { clock, settings } = this.#session;
-    const { connectTimeoutMs = limits.connectTimeoutMs } = settings;
+    const { connectTimeoutMs = limits.connectTimeoutMs } = this.#session.settings;
     this.state = 'connecting';
     this.#attempts += 1;
     this.#abort = new AbortController();
     this.#connectedAt = undefined;
-    this.#timer = clock.after(connectTimeoutMs, () => {
+    this.#timer = this.#session.clock.after(connectTimeoutMs, () => {
       this.cut(new MqttError('timeout', connectTimeoutMs));
     });
-    void this.#open({ number: this.#attempts, url: this.#targets.current }, this.#abort.signal);
+    void this.#open(
+      { number: this.#attempts, url: this.#targets.current },
+      this.#abort.signal,
+      connectTimeoutMs,
+    );
   }
 
   /**
@@ -109,7 +107,7 @@ export class Dialer implements ConnectionHandlers {
     else this.onDown(error);
   }
 
-  async #open(attempt: Attempt, signal: AbortSignal): Promise<void> {
+  async #open(attempt: Attempt, signal: AbortSignal, timeoutMs: number): Promise<void> {
     const session = this.#session;
     const { url } = attempt;
     let stream: ClientStream | undefined;
@@ -117,14 +115,13 @@ export class Dialer implements ConnectionHandlers {
       const { credentials } = session.settings;
       const given = await (typeof credentials === 'function' ? credentials(attempt) : credentials);
       const connect = withCredentials(session.connect, given ?? urlCredentials(url));
-      const { auth, connectTimeoutMs = limits.connectTimeoutMs } = session.settings;
-      const authentication = await auth?.start(session.clock, connectTimeoutMs, connect);
+      const authentication = await session.settings.auth?.start(session.clock, timeoutMs, connect);
       if (signal.aborted) return;
       stream = await this.#transport(url, { signal });
       // The code that aborted the attempt has already reported its end.
       if (signal.aborted) throw signal.reason;
       this.#connection = new Connection(session, stream, connect, this, authentication);
-      this.#unanswered += 1;
+      this.#session.unanswered += 1;
       // A listener may have ended the attempt while CONNECT was sent.
       if (signal.aborted) throw signal.reason;
     } catch (cause) {
@@ -141,16 +138,11 @@ export class Dialer implements ConnectionHandlers {
   }
 
   onUp(server: ServerSettings): void {
-    const session = this.#session;
-    const isCertain = this.#unanswered === 1;
     this.#timer?.cancel();
-    this.#connectedAt = session.clock.monotonicMs();
-    this.#unanswered = 0;
+    this.#connectedAt = this.#session.clock.monotonicMs();
     this.state = 'connected';
-    session.connection = this.#connection;
-    if (session.server) session.stats.reconnects += 1;
-    session.server = server;
-    this.#handlers.onUp(server, isCertain);
+    this.#session.connection = this.#connection;
+    this.#handlers.onUp(server);
   }
 
   /** Handles the end of a connection, attempt or delay. */
@@ -159,7 +151,7 @@ export class Dialer implements ConnectionHandlers {
     this.#timer?.cancel();
     this.#connection = undefined;
     this.#session.connection = undefined;
-    if (error?.code === 'connect-refused') this.#unanswered -= 1;
+    if (error?.code === 'connect-refused') this.#session.unanswered -= 1;
     const delayMs = this.#isEnding || !error ? undefined : this.#delayAfter(error);
     if (delayMs === undefined) {
       this.state = 'closed';
@@ -173,17 +165,17 @@ export class Dialer implements ConnectionHandlers {
 
   /** How long to wait after `error`; undefined when it is final. */
   #delayAfter(error: MqttError): number | undefined {
-    const { clock, settings } = this.#session;
     const {
       reconnect,
       followServerReference = true,
       resetAfterMs = limits.reconnectResetAfterMs,
-    } = settings;
+    } = this.#session.settings;
     if (reconnect === false) return undefined;
     const attempt = { number: this.#attempts, url: this.#targets.current };
     const { reasonCode, serverReference } = error;
     const wasStable =
-      this.#connectedAt !== undefined && clock.monotonicMs() - this.#connectedAt >= resetAfterMs;
+      this.#connectedAt !== undefined &&
+      this.#session.clock.monotonicMs() - this.#connectedAt >= resetAfterMs;
     if (wasStable) {
       this.#backoff = undefined;
       this.#targets.reset();
@@ -201,16 +193,17 @@ export class Dialer implements ConnectionHandlers {
     if (typeof retry === 'number') return retry;
     if (hasMore) return 0;
     this.#targets.reset();
-    this.#backoff ??= backoff(settings, this.#session.random);
+    this.#backoff ??= backoff(this.#session.settings, this.#session.random);
     return this.#backoff();
   }
 
   /** Asks the option `retry`, or else the error. An exception from `retry` becomes uncaught. */
   #mayRetry(error: MqttError, attempt: Attempt): boolean | number {
-    const { settings, journal, open } = this.#session;
-    const mayBeStoredMessage = open.size > 0 && !!journal?.mayBeToBlame(error);
+    const mayBeStoredMessage =
+      this.#session.open.size > 0 && !!this.#session.journal?.mayBeToBlame(error);
     try {
-      const answer = settings.retry?.(error, attempt) ?? (error.retryable || mayBeStoredMessage);
+      const answer =
+        this.#session.settings.retry?.(error, attempt) ?? (error.retryable || mayBeStoredMessage);
       return typeof answer === 'number' ? milliseconds('reconnect.retry', answer, 0) : answer;
     } catch (failure) {
       uncaught(failure);

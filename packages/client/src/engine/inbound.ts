@@ -42,7 +42,7 @@ export class Inbound {
 
   /** Messages that the application has not acknowledged. */
   get unacked(): number {
-    return [...this.#receipts.values()].filter(({ isSent }) => !isSent).length;
+    return [...this.#receipts.values()].filter(receipt => !receipt.isSent).length;
   }
 
   /** Restores the identifiers of QoS 2 messages that an earlier process has delivered. */

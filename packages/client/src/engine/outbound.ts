@@ -11,7 +11,7 @@ import {
 import * as packetType from '@godwit/protocol/packet-types';
 import type { PublishResult } from '../call-options.ts';
 import type { ClientStats } from '../client.ts';
-import { type ErrorCode, MqttError, PublishError } from '../errors.ts';
+import { MqttError, PublishError } from '../errors.ts';
 import { Publication, success } from '../journal/publication.ts';
 import * as limits from '../limits.ts';
 import { Line } from '../line.ts';
@@ -74,8 +74,7 @@ export class Outbound {
       return;
     }
     while (whenFull === 'drop-oldest' && this.#queue.size > 0 && !this.#hasRoom(publication)) {
-      const oldest = this.#queue.peek()!;
-      this.#settle(oldest, failed('dropped', oldest));
+      this.#fail(this.#queue.peek()!, new MqttError('dropped'));
     }
     if (this.#waiting.size === 0 && this.#hasRoom(publication)) this.#append(publication);
     else if (whenFull === 'wait' && this.#waiting.size < limits.waitingMax) {
@@ -94,7 +93,7 @@ export class Outbound {
     for (const publication of publications) {
       this.#size += 1;
       this.#bytes += publication.size;
-      if (publication.wasSent) this.#session.restore(publication);
+      if (publication.wasSent) this.#session.open.set(publication.packet.packetId, publication);
     }
     this.#queueFirst(publications.filter(({ wasSent }) => !wasSent));
     for (const publication of recent) this.#store(publication);
@@ -102,12 +101,11 @@ export class Outbound {
 
   /** Cancels a message. @returns false if the server may have it */
   withdraw(publication: Publication): boolean {
-    const { line, packet, wasSent } = publication;
     publication.waiter = undefined;
     // A message in flight stays until the server answers.
-    const isUnsent = line !== this.#writing && packet.packetId === 0;
+    const isUnsent = publication.line !== this.#writing && publication.packet.packetId === 0;
     if (isUnsent) this.#settle(publication);
-    return isUnsent && !wasSent;
+    return isUnsent && !publication.wasSent;
   }
 
   /**
@@ -136,7 +134,7 @@ export class Outbound {
       error.code === 'keep-alive-timeout' || unrelatedReasons.includes(error.reasonCode);
     if (oldest && !oldest.received && !isUnrelated) this.#countTry(oldest, error);
     for (const publication of this.#writing) {
-      this.#settle(publication, PublishError.from(error, 'maybe'));
+      this.#fail(publication, error);
     }
   }
 
@@ -147,11 +145,10 @@ export class Outbound {
   end(error: MqttError): void {
     this.#write = undefined;
     for (const publication of [...this.#waiting, ...this.#queue, ...this.#sent()]) {
-      const { sequence, wasSent, isAnswered } = publication;
       // A stored message is sent after the next start.
-      const isStored = sequence > 0;
-      const failure = PublishError.from(error, wasSent || isStored ? 'maybe' : 'no');
-      this.#settle(publication, isStored && isAnswered ? undefined : failure);
+      const isStored = publication.sequence > 0;
+      const failure = PublishError.from(error, publication.wasSent || isStored ? 'maybe' : 'no');
+      this.#settle(publication, isStored && publication.isAnswered ? undefined : failure);
     }
   }
 
@@ -205,7 +202,7 @@ export class Outbound {
     this.#suspect = undefined;
     const detail = `${oldest.packet.topic} closed the connection ${triesMax} times`;
     const error = new MqttError('publish-refused', detail, { reasonCode: cause.reasonCode, cause });
-    this.#settle(oldest, PublishError.from(error, 'maybe'));
+    this.#fail(oldest, error);
   }
 
   #sendPubrel(packetId: number, reasonCode: number): void {
@@ -220,10 +217,11 @@ export class Outbound {
 
   /** Whether a message of QoS 1 or 2 may be sent now. */
   #hasSlot({ packet }: Publication): boolean {
-    const { server, hasRoom, version, settings } = this.#session;
-    const { inflightMax = version === 5 ? Infinity : limits.inflightMax } = settings;
-    const slotsMax = Math.min(server!.receiveMaximum, inflightMax);
-    return this.#inWindow.size < slotsMax && (hasRoom || packet.packetId > 0);
+    const inflightMax =
+      this.#session.settings.inflightMax ??
+      (this.#session.version === 5 ? Infinity : limits.inflightMax);
+    const slotsMax = Math.min(this.#session.server!.receiveMaximum, inflightMax);
+    return this.#inWindow.size < slotsMax && (this.#session.hasRoom || packet.packetId > 0);
   }
 
   /** Moves a message to `line`. A message is in at most one line. */
@@ -269,13 +267,11 @@ export class Outbound {
   /** After a lost session, queues the unacknowledged messages first, as new ones. */
   #requeueAsNew(): void {
     const again = this.#sent().filter(publication => {
-      const { received, packet, waiter, isAnswered } = publication;
       // PUBREC has confirmed the message; only the rest of the exchange is lost.
-      if (received) this.#complete(publication, received);
-      else if (!waiter && !isAnswered) this.#settle(publication);
+      if (publication.received) this.#complete(publication, publication.received);
+      else if (!publication.waiter && !publication.isAnswered) this.#settle(publication);
       else {
         this.#session.end(publication);
-        packet.dup = false;
         this.#session.journal?.unsent(publication);
       }
       return !publication.isSettled;
@@ -297,7 +293,6 @@ export class Outbound {
   /** Sends a message, or rejects it when it cannot be sent at all. */
   #send(publication: Publication): void {
     const { packet, until, wasSent } = publication;
-    const { journal } = this.#session;
     const isFirst = packet.packetId === 0;
     this.#move(publication, packet.qos > 0 ? this.#inWindow : this.#writing);
     if (isFirst && this.#failIfExpired(publication)) return;
@@ -305,7 +300,7 @@ export class Outbound {
     packet.dup = !isFirst;
     if (isFirst) {
       if (packet.qos > 0) this.#session.begin(publication);
-      journal?.sent(publication);
+      this.#session.journal?.sent(publication);
     }
     publication.wasSent = true;
     const onTaken = (): void =>
@@ -328,20 +323,24 @@ export class Outbound {
     this.#settle(publication, error, result);
   }
 
+  #fail(publication: Publication, error: MqttError): void {
+    this.#settle(publication, PublishError.from(error, publication.wasSent ? 'maybe' : 'no'));
+  }
+
   /** Removes a message from the log, reports its result, and admits waiting messages. */
   #settle(publication: Publication, error?: PublishError, result: PublishResult = success): void {
-    const { packet, waiter, size, line, isAnswered, isSettled } = publication;
-    if (isSettled) return;
+    const { packet, waiter } = publication;
+    if (publication.isSettled) return;
     publication.isSettled = true;
     if (!this.#session.ended) this.#session.journal?.remove(publication);
-    if (line !== this.#waiting) {
+    if (publication.line !== this.#waiting) {
       this.#size -= 1;
-      this.#bytes -= size;
+      this.#bytes -= publication.size;
     }
     this.#move(publication);
     if (packet.packetId > 0) this.#session.end(publication);
     if (!error) waiter?.resolve(result);
-    else if (isAnswered) {
+    else if (publication.isAnswered) {
       const { topic, payload, qos } = packet;
       this.#session.stats.undelivered += 1;
       this.#session.emit('undelivered', { topic, payload, qos, error });
@@ -365,24 +364,18 @@ export class Outbound {
 
   /** Sets the timer that fails a waiting message when it expires. */
   #watchExpiry(publication: Publication): void {
-    const { expiresAt } = publication;
-    if (expiresAt === Infinity || this.#failIfExpired(publication)) return;
-    const { clock } = this.#session;
-    const delayMs = Math.ceil(expiresAt - clock.monotonicMs()) + 1;
-    publication.timer = clock.after(Math.min(delayMs, limits.timeoutMsMax), () => {
+    if (publication.expiresAt === Infinity || this.#failIfExpired(publication)) return;
+    const delayMs = Math.ceil(publication.expiresAt - this.#session.clock.monotonicMs()) + 1;
+    publication.timer = this.#session.clock.after(Math.min(delayMs, limits.timeoutMsMax), () => {
       this.#watchExpiry(publication);
     });
   }
 
   /** Fails the message and returns true if it has expired. */
   #failIfExpired(publication: Publication): boolean {
-    const { expiresAt } = publication;
-    const isExpired = expiresAt < Infinity && expiresAt < this.#session.clock.monotonicMs();
-    if (isExpired) this.#settle(publication, failed('expired', publication));
+    const isExpired =
+      publication.expiresAt < Infinity && publication.expiresAt < this.#session.clock.monotonicMs();
+    if (isExpired) this.#fail(publication, new MqttError('expired'));
     return isExpired;
   }
-}
-
-function failed(code: ErrorCode, { wasSent }: Publication): PublishError {
-  return new PublishError(code, wasSent ? 'maybe' : 'no');
 }

@@ -87,8 +87,8 @@ export class Requests {
   detach(): void {
     const sent = [...this.#sent];
     for (const request of sent) this.#end(request);
-    this.#waiting.unshift(sent.filter(({ onLate }) => !onLate));
-    for (const { onLate } of sent) onLate?.();
+    this.#waiting.unshift(sent.filter(request => !request.onLate));
+    for (const request of sent) request.onLate?.();
   }
 
   /** Rejects all requests because the client has ended. */

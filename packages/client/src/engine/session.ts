@@ -49,15 +49,15 @@ export class Session extends Listeners {
   declare version: ProtocolVersion;
   /** The CONNECT for the next connection, without credentials. */
   declare connect: ConnectPacket;
-  connection: Link | undefined;
+  declare connection: Link | undefined;
   /** The settings from the latest CONNACK. */
-  server: ServerSettings | undefined;
+  declare server: ServerSettings | undefined;
   /** Records changes in the session store; undefined until a store is open. */
-  journal: Journal | undefined;
+  declare journal: Journal | undefined;
   /** The error that new calls fail with once the client is closing. Pending calls may finish. */
-  closeError: MqttError | undefined;
+  declare closeError: MqttError | undefined;
   /** The reason why sending has stopped for good. It is set before the connection has closed. */
-  ended: MqttError | undefined;
+  declare ended: MqttError | undefined;
   /** Open exchanges by packet identifier, in the order sent. */
   readonly open: Map<number, Exchange> = new Map();
   /** The consumers that are full and want reading to pause. */
@@ -65,7 +65,12 @@ export class Session extends Listeners {
   /** The counters of `ClientStats`. */
   readonly stats = { droppedQoS0: 0, droppedUnread: 0, undelivered: 0, reconnects: 0 };
   /** Resolves when the current connection is lost; undefined before the first connection. */
-  offline: PromiseWithResolvers<void> | undefined;
+  declare offline: PromiseWithResolvers<void> | undefined;
+  /**
+   * Connections whose effect on the server's session is unknown: each unanswered CONNECT since the
+   * last accepted one, and an earlier process that left a stored session.
+   */
+  unanswered = 0;
   declare adapter: Adapter | undefined;
   #lastId = 0;
 
@@ -92,9 +97,8 @@ export class Session extends Listeners {
   /** Makes the next connection resume the session of this client id. */
   resumeAs(clientId: string): void {
     // In MQTT 3.x, a clean session ends with its connection and cannot be resumed.
-    const startsAfresh = this.version < 5 || this.settings.session?.cleanStart === true;
-    const cleanStart = this.connect.cleanStart && startsAfresh;
-    this.connect = { ...this.connect, clientId, cleanStart };
+    this.connect.cleanStart &&= this.version < 5 || this.settings.session?.cleanStart === true;
+    this.connect.clientId = clientId;
   }
 
   /** Calls back when all changes so far are stored; at once without a store. */
@@ -117,12 +121,6 @@ export class Session extends Listeners {
     if (isFull) this.backlogs.add(consumer);
     else this.backlogs.delete(consumer);
     this.connection?.throttle();
-  }
-
-  /** Reopens an exchange from an earlier process. */
-  restore(exchange: Exchange): void {
-    this.#lastId = exchange.packet.packetId;
-    this.open.set(this.#lastId, exchange);
   }
 
   end({ packet }: Exchange): void {
