@@ -2,19 +2,14 @@
  * A client with the events and callbacks of MQTT.js 5. It throws for an MQTT.js option that it
  * cannot honor, instead of behaving differently.
  */
-import type { ClientPacket, PublishPacket, ServerPacket } from '@godwit/protocol/client';
-import { type ConnackPacket, isValidTopicName } from '@godwit/protocol/client';
-import * as packetType from '@godwit/protocol/packet-types';
+
+import type { PublishPacket } from '@godwit/protocol/client';
+import { isValidTopicName } from '@godwit/protocol/client';
 import { systemRandom } from '@godwit/runtime';
-import { uncaught } from '../call.ts';
 import type { CloseOptions, PublishResult } from '../call-options.ts';
 import type { Client } from '../client.ts';
 import { disconnectPacket } from '../connect-packet.ts';
-import type { MqttError } from '../errors.ts';
 import type { InboundMessage } from '../middleware/middleware.ts';
-import type { ClientOptions } from '../options.ts';
-import type { Transport } from '../transport.ts';
-import { webSocketTransport } from '../web-socket-transport.ts';
 import {
   closeOptions,
   type Filters,
@@ -25,6 +20,7 @@ import {
   type Payload,
   payloadOf,
 } from './call-arguments.ts';
+import { callBack, mqttJsError, withMqttJsErrors } from './call-results.ts';
 import type {
   ClientSubscribeCallback,
   DoneCallback,
@@ -32,21 +28,21 @@ import type {
   MqttClientEventCallbacks,
   PacketCallback,
 } from './callbacks.ts';
+import { ConnectionEvents } from './connection-events.ts';
 import { ConnectionStream } from './connection-stream.ts';
 import { Connector } from './connector.ts';
-import { customWebSocket } from './custom-web-socket.ts';
 import { Emitter } from './emitter.ts';
+import { Endpoint } from './endpoint.ts';
 import { handleMessage } from './handle-message.ts';
 import { MessageTurns } from './message-turns.ts';
 import {
   type ConnectOptions,
-  clientOptions,
   defaults,
   givenOptions,
   type IClientReconnectOptions,
 } from './options.ts';
 import { type OutgoingMessage, OutgoingMessages } from './outgoing-messages.ts';
-import { packetShape, publishShape } from './packet-shapes.ts';
+import { publishShape } from './packet-shapes.ts';
 import type {
   IAckPacket,
   IAuthPacket,
@@ -55,15 +51,7 @@ import type {
   ISubscriptionGrant,
   Packet,
 } from './packets.ts';
-import { platform } from './platform.ts';
 import { publishInit } from './properties.ts';
-import {
-  ErrorWithReasonCode,
-  isForCallbackOnly,
-  isPlainEnd,
-  toMqttJsError,
-} from './reason-error.ts';
-import { addressOptions, serverUrls } from './server-urls.ts';
 import { called } from './store.ts';
 import { SubscribedFilters, type SubscribeResult } from './subscribed-filters.ts';
 import { TopicAliases } from './topic-aliases.ts';
@@ -92,19 +80,13 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
   stream: ConnectionStream = new ConnectionStream();
   /** The CONNACK properties of the current connection, or of the latest refusal. */
   serverProperties: IConnackPacket['properties'];
-  readonly #target: readonly URL[] | StreamBuilder;
+  readonly #endpoint: Endpoint<MqttClient>;
+  readonly #events: ConnectionEvents = new ConnectionEvents(this);
   readonly #filters: SubscribedFilters;
   readonly #turns: MessageTurns;
   readonly #aliases: TopicAliases = new TopicAliases();
   #connector: Connector;
   #outgoing: OutgoingMessages;
-  /** The URL of the current attempt. */
-  #url: URL;
-  #attempts = 0;
-  /** Whether an attempt or connection is open, so that a 'close' event is due. */
-  #isOpen = false;
-  /** Whether the events of a lost connection are being emitted. */
-  #isGoingDown = false;
   /** Set by `end()`; settles after the 'end' event. */
   #ended: Promise<void> | undefined;
   /** Counts calls of `end()`. Each cancels a `reconnect()` that has been postponed. */
@@ -117,15 +99,7 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
   constructor(target: readonly URL[] | StreamBuilder, options: IClientOptions) {
     super();
     this.options = { ...defaults, clientId: MqttClient.defaultId(), ...givenOptions(options) };
-    this.#target = target;
-    if (typeof target === 'function') this.#url = new URL('mqtt://stream');
-    else {
-      this.#url = target[0];
-      // An unusable URL throws here, not in the first attempt.
-      platform.transport(target, clientOptions(this.options, ''));
-      this.options.defaultProtocol ??= options.protocol ?? 'mqtt';
-      Object.assign(this.options, addressOptions(this.#url));
-    }
+    this.#endpoint = new Endpoint<MqttClient>(this, target, options.protocol);
     this.#filters = new SubscribedFilters(this.options, packet =>
       this.#connector.requests.ask(packet, {}),
     );
@@ -192,7 +166,7 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     const [given, then] = typeof options === 'function' ? [undefined, options] : [options, done];
     // A wrong payload type throws, because there may be no callback to report it to.
     const published = this.#publish(topic, payloadOf(message), given);
-    return this.#callBack<IAckPacket | undefined>(published, then);
+    return callBack(this, published, then);
   }
 
   publishAsync(
@@ -203,7 +177,7 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     return this.#publish(topic, message, options, true);
   }
 
-  /** @param convertsErrors does the job of `#withMqttJsErrors`, without a second promise */
+  /** @param convertsErrors does the job of `withMqttJsErrors`, without a second promise */
   async #publish(
     topic: string,
     message: Payload,
@@ -225,7 +199,7 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
       if (this.disconnecting && this.#outgoing.isLast(messageId)) this.emit('outgoingEmpty');
       return { ...packet, messageId, reasonCode };
     } catch (error) {
-      throw convertsErrors ? this.#mqttJsError(error as Error) : error;
+      throw convertsErrors ? mqttJsError(this, error as Error) : error;
     }
   }
 
@@ -252,7 +226,8 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     done?: ClientSubscribeCallback,
   ): this {
     const [given, then] = typeof options === 'function' ? [undefined, options] : [options, done];
-    return this.#callBack(
+    return callBack(
+      this,
       this.#subscribe(filters, given),
       then &&
         ((error, result) => then(error ?? result?.error ?? null, result?.granted, result?.packet)),
@@ -264,7 +239,7 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     filters: Filters,
     options?: IClientSubscribeOptions | null,
   ): Promise<ISubscriptionGrant[]> {
-    const { error, granted } = await this.#withMqttJsErrors(this.#subscribe(filters, options));
+    const { error, granted } = await withMqttJsErrors(this, this.#subscribe(filters, options));
     if (error) throw error;
     return granted;
   }
@@ -281,13 +256,13 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
   unsubscribe(filters: Topics, options?: object, done?: GenericCallback<Packet>): this;
   unsubscribe(filters: Topics, options?: object, done?: GenericCallback<Packet>): this {
     const then = typeof options === 'function' ? (options as GenericCallback<Packet>) : done;
-    return this.#callBack<Packet | undefined>(this.#unsubscribe(filters, options), then);
+    return callBack(this, this.#unsubscribe(filters, options), then);
   }
 
   /** Resolves with the UNSUBACK packet. */
   // biome-ignore lint/suspicious/noExplicitAny: programs use the result as a packet or as void
   unsubscribeAsync(filters: Topics, options?: IClientUnsubscribeProperties): Promise<any> {
-    return this.#withMqttJsErrors(this.#unsubscribe(filters, options));
+    return withMqttJsErrors(this, this.#unsubscribe(filters, options));
   }
 
   async #unsubscribe(filters: Topics, options?: object): Promise<Packet | undefined> {
@@ -307,7 +282,7 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     const force = given.includes(true);
     const options = given.find(value => value && typeof value === 'object');
     const done = given.find(value => typeof value === 'function');
-    return this.#callBack(this.endAsync(force, options as IDisconnectOptions | undefined), done);
+    return callBack(this, this.endAsync(force, options as IDisconnectOptions | undefined), done);
   }
 
   async endAsync(
@@ -332,13 +307,13 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
   async #drain(options: CloseOptions): Promise<void> {
     const client = this.#client;
     const { handedOver } = this.#outgoing;
-    if (this.#isOpen && handedOver) await handedOver;
+    if (this.#events.isOpen && handedOver) await handedOver;
     const { pending } = this.#filters;
     if (this.connected && pending.size > 0) await Promise.allSettled(pending);
     const { queued, inFlight } = client.stats;
     await client.close({
       ...options,
-      drain: this.connected || (this.#isOpen && queued + inFlight > 0),
+      drain: this.connected || (this.#events.isOpen && queued + inFlight > 0),
     });
   }
 
@@ -379,7 +354,7 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
       this.options.outgoingStore = stores?.outgoingStore;
     }
     this.reconnecting = true;
-    if (this.#isOpen) this.#connector.restart();
+    if (this.#events.isOpen) this.#connector.restart();
     else this.connect();
     return this;
   }
@@ -388,7 +363,7 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
    * Schedules `retry` and returns true if a connection or the client is in the middle of ending.
    */
   #postpone(retry: () => void): boolean {
-    if (!this.#isGoingDown && (!this.#ended || this.disconnected)) return false;
+    if (!this.#events.isGoingDown && (!this.#ended || this.disconnected)) return false;
     const endCalls = this.#endCalls;
     void Promise.allSettled([this.#ended]).then(() => endCalls === this.#endCalls && retry());
     return true;
@@ -407,42 +382,21 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
   }
 
   #newConnector(): Connector {
-    const connector = new Connector(this.#url, this.options, {
-      onAttempt: referral => this.#onAttempt(referral),
-      open: (options, signal) => this.stream.open(this.#transport(options), this.#url, signal),
+    const connector = new Connector(this.#endpoint.url, this.options, {
+      onAttempt: referral => {
+        this.#events.onAttempt();
+        this.#endpoint.advance(referral);
+      },
+      open: (options, signal) =>
+        this.stream.open(this.#endpoint.transport(options), this.#endpoint.url, signal),
       onMessage: message => this.#onMessage(message),
       onAuth: (packet, done) => this.handleAuth(packet, done),
-      onSend: packet => this.#onSend(packet),
-      onReceive: packet => this.#onReceive(packet),
+      onSend: packet => this.#events.onSend(packet),
+      onReceive: packet => this.#events.onReceive(packet),
       renew: () => this.#filters.renew(),
     });
-    connector.client.on('up', ({ connack }) => this.#onUp(connack));
-    connector.client.on('down', error => {
-      this.#isGoingDown = true;
-      try {
-        this.#onDown(error);
-      } finally {
-        this.#isGoingDown = false;
-      }
-    });
-    connector.client.on('oversized', ({ topic, bytes }) => {
-      const text = `exceeding packets size publish: skipped ${bytes} bytes on topic ${topic}`;
-      this.emit('error', new ErrorWithReasonCode(text, 0x95));
-    });
+    this.#events.watch(connector.client);
     return connector;
-  }
-
-  #transport(options: ClientOptions): Transport {
-    const target = this.#target;
-    const { createWebsocket: create, forceNativeWebSocket } = this.options;
-    if (typeof target === 'function')
-      return (_, { signal }) => platform.adopt(target(this), signal);
-    if (isWebSocket(this.#url) && create) {
-      return ({ href }, { signal }) =>
-        customWebSocket(create(href, ['mqtt'], this.options), signal);
-    }
-    const isNative = isWebSocket(this.#url) && forceNativeWebSocket && 'WebSocket' in globalThis;
-    return isNative ? webSocketTransport : platform.transport([this.#url], options);
   }
 
   #openOutgoing(): OutgoingMessages {
@@ -455,67 +409,6 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     const init = { qos, retain, signal };
     if (properties && this.#isVersion5) Object.assign(init, publishInit(properties));
     return this.#client.publish(topic, payload, init);
-  }
-
-  #onAttempt(referral: URL | undefined): void {
-    this.#isOpen = true;
-    if (this.stream.closed) this.stream = new ConnectionStream();
-    if (this.reconnecting) this.emit('reconnect');
-    this.serverProperties = undefined;
-    if (typeof this.#target === 'function') return;
-    const { servers, transformWsUrl } = this.options;
-    const urls =
-      servers || this.#target.length === 1 ? serverUrls(givenOptions(this.options)) : this.#target;
-    this.#url = referral ?? urls[this.#attempts++ % urls.length];
-    if (servers) Object.assign(this.options, addressOptions(this.#url));
-    if (transformWsUrl && isWebSocket(this.#url)) {
-      this.#url = new URL(transformWsUrl(this.#url.href, this.options, this));
-    }
-  }
-
-  #onSend(packet: ClientPacket): void {
-    if (this.listenerCount('packetsend') > 0) this.#emitPacket('packetsend', packet);
-  }
-
-  #onReceive(packet: ServerPacket): void {
-    if (this.listenerCount('packetreceive') > 0) this.#emitPacket('packetreceive', packet);
-    if (packet.type === packetType.disconnect) this.#emitPacket('disconnect', packet);
-    if (packet.type === packetType.connack) {
-      this.serverProperties = (packetShape(packet, 5) as IConnackPacket).properties;
-    }
-  }
-
-  /** A listener that throws must not disturb the engine. */
-  #emitPacket(event: string, packet: ClientPacket | ServerPacket): void {
-    try {
-      this.emit(event, packetShape(packet, this.#client.protocolVersion));
-    } catch (error) {
-      uncaught(error);
-    }
-  }
-
-  #onUp(connack: ConnackPacket): void {
-    this.connected = true;
-    this.reconnecting = false;
-    this.#emitPacket('connect', connack);
-  }
-
-  #onDown(error: MqttError | undefined): void {
-    if (this.connected) this.serverProperties = undefined;
-    this.connected = false;
-    const isReported = error && (!isPlainEnd(error) || error.reasonCode === 0x8e);
-    if (isReported) this.#emitError(error);
-    this.stream.finish(error?.cause instanceof Error ? this.#mqttJsError(error) : undefined);
-    // A listener may have ended the client.
-    if (this.#client.state === 'closed') this.reconnecting = false;
-    else if (!this.reconnecting) {
-      this.emit('offline');
-      this.reconnecting = true;
-    }
-    const wasOpen = this.#isOpen;
-    // Cleared first, because a 'close' listener may end the client.
-    this.#isOpen = false;
-    if (wasOpen) this.emit('close');
   }
 
   #onMessage(message: InboundMessage): void {
@@ -533,36 +426,6 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
       message.finish(0);
     }
   }
-
-  /** Reports an error that has no callback. Without a listener it is ignored. */
-  #emitError(error: Error): void {
-    this.emit('error', this.#mqttJsError(error));
-  }
-
-  #withMqttJsErrors<T>(promise: Promise<T>): Promise<T> {
-    return promise.catch(error => {
-      throw this.#mqttJsError(error);
-    });
-  }
-
-  #mqttJsError(error: Error): Error {
-    return toMqttJsError(error, this.options.protocolVersion ?? defaults.protocolVersion);
-  }
-
-  #callBack<T>(promise: Promise<T>, done?: (error?: Error, value?: T) => void): this {
-    promise.then(
-      value => queueMicrotask(() => done?.(undefined, value)),
-      error => {
-        if (done === undefined && !isForCallbackOnly(error)) this.#emitError(error);
-        else queueMicrotask(() => done?.(this.#mqttJsError(error)));
-      },
-    );
-    return this;
-  }
-}
-
-function isWebSocket({ protocol }: URL): boolean {
-  return /^wss?:$/.test(protocol);
 }
 
 /** An inbound message is its PUBLISH packet with methods added. */
