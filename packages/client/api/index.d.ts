@@ -5,7 +5,6 @@ export type { Awaitable, CallOptions, CloseOptions, EachOptions, PublishCallOpti
 export type { Client, ClientEvents, ClientStats, LostSubscription, Undelivered, } from './client.ts';
 export { bytes, type Codec, json, text } from './codec/codec.ts';
 export { connect, createClient, type ServerUrls } from './connect.ts';
-export type { ServerSettings } from './engine/server-settings.ts';
 export { type Delivered, ErrorCode, MqttError, type MqttErrorInit, PublishError, SubscribeError, } from './errors.ts';
 export type { SessionStore } from './journal/journal.ts';
 export type { Message } from './message.ts';
@@ -15,6 +14,7 @@ export type { Attempt, ClientOptions, Credentials, QueueOptions, ReconnectOption
 export { RequestError, ResponseError } from './request/request-error.ts';
 export { Requester, type RequesterOptions } from './request/requester.ts';
 export { type Responder, type RespondFunction, type RespondInit, respond, } from './request/responder.ts';
+export type { ServerSettings } from './server-settings.ts';
 export type { Subscription } from './subscription.ts';
 export { fromDotted, toDotted } from './topic/dotted.ts';
 export { InvalidPayloadError } from './topic/invalid-payload-error.ts';
@@ -131,7 +131,7 @@ export interface Settle<T> {
 }
 export declare function call<T>({ clock, closeError }: {
     clock: Clock;
-    closeError: MqttError | undefined;
+    closeError?: MqttError;
 }, { signal, timeoutMs }: CallOptions, begin: (settle: Settle<T>) => void, giveUp?: (error: MqttError) => unknown): Promise<T>;
 export declare function uncaught(error: unknown): void;
 
@@ -200,9 +200,9 @@ export type Transport = (url: URL, options: {
 // client.d.ts
 import type { QoS } from '@godwit/protocol/client';
 import type { CallOptions, CloseOptions, PublishCallOptions, PublishInit, PublishResult, SubscribeInit } from './call-options.ts';
-import type { ServerSettings } from './engine/server-settings.ts';
 import type { MqttError, PublishError } from './errors.ts';
 import type { Message } from './message.ts';
+import type { ServerSettings } from './server-settings.ts';
 import type { Subscription } from './subscription.ts';
 export interface ClientStats {
     readonly queued: number;
@@ -254,9 +254,51 @@ export interface Client extends AsyncDisposable {
     close(options?: CloseOptions): Promise<void>;
 }
 
-// engine/server-settings.d.ts
+// message.d.ts
+import { type PublishPacket, type QoS } from '@godwit/protocol/client';
+import type { PublishInit, UserProperties } from './call-options.ts';
+import { type Receipt } from './receipt.ts';
+export declare class Message implements Readonly<PublishInit> {
+    #private;
+    readonly topic: string;
+    readonly payload: Uint8Array;
+    readonly qos: QoS;
+    readonly retain: boolean;
+    readonly dup: boolean;
+    readonly payloadFormatIndicator: 0 | 1 | undefined;
+    readonly expiryMs: number | undefined;
+    readonly contentType: string | undefined;
+    readonly responseTopic: string | undefined;
+    readonly correlationData: Uint8Array | undefined;
+    readonly userProperties: UserProperties;
+    constructor(packet: PublishPacket, receipt?: Receipt | null);
+    get answered(): boolean;
+    text(): string;
+    json<T = unknown>(): T;
+    ack(): void;
+    nack(reasonCode: number): void;
+    abandon(): void;
+}
+
+// receipt.d.ts
+export declare const abandoned = 256;
+export declare class Receipt {
+    #private;
+    readonly packetId: number;
+    readonly qos: 1 | 2;
+    reasonCode: number;
+    hasSlot: boolean;
+    isSent: boolean;
+    isDoubtful: boolean;
+    constructor(packetId: number, qos: 1 | 2, onAnswered: () => void);
+    get isAnswered(): boolean;
+    share(): this;
+    answer(reasonCode: number): void;
+}
+
+// server-settings.d.ts
 import type { ConnackPacket, ConnectPacket, QoS, SubscribePacket, UnsubscribePacket } from '@godwit/protocol/client';
-import { MqttError } from '../errors.ts';
+import { MqttError } from './errors.ts';
 export interface ServerSettings {
     readonly sessionPresent: boolean;
     readonly clientId: string;
@@ -273,51 +315,8 @@ export interface ServerSettings {
     readonly connack: Readonly<ConnackPacket>;
 }
 export declare function serverSettings(connect: ConnectPacket, connack: ConnackPacket): ServerSettings;
-export declare function requireSupported(server: ServerSettings, packet: SubscribePacket | UnsubscribePacket): void;
-export declare function withoutUnsupported<P extends SubscribePacket | UnsubscribePacket>({ subscriptionIdentifierAvailable }: ServerSettings, packet: P): P;
+export declare function supportedBy(server: ServerSettings, packet: SubscribePacket | UnsubscribePacket): SubscribePacket | UnsubscribePacket;
 export declare function notSupported(what: string): MqttError;
-
-// message.d.ts
-import { type PublishPacket, type QoS } from '@godwit/protocol/client';
-import type { PublishInit, UserProperties } from './call-options.ts';
-import { type Receipt } from './engine/receipt.ts';
-export declare class Message implements Readonly<PublishInit> {
-    #private;
-    readonly topic: string;
-    readonly payload: Uint8Array;
-    readonly qos: QoS;
-    readonly retain: boolean;
-    readonly dup: boolean;
-    readonly payloadFormatIndicator: 0 | 1 | undefined;
-    readonly expiryMs: number | undefined;
-    readonly contentType: string | undefined;
-    readonly responseTopic: string | undefined;
-    readonly correlationData: Uint8Array | undefined;
-    readonly userProperties: UserProperties;
-    constructor(packet: PublishPacket, receipt: Receipt | null);
-    get answered(): boolean;
-    text(): string;
-    json<T = unknown>(): T;
-    ack(): void;
-    nack(reasonCode: number): void;
-    abandon(): void;
-}
-
-// engine/receipt.d.ts
-export declare const abandoned = 256;
-export declare class Receipt {
-    #private;
-    readonly packetId: number;
-    readonly qos: 1 | 2;
-    reasonCode: number;
-    hasSlot: boolean;
-    isSent: boolean;
-    isDoubtful: boolean;
-    constructor(packetId: number, qos: 1 | 2, onAnswered: () => void);
-    get isAnswered(): boolean;
-    share(): this;
-    answer(reasonCode: number): void;
-}
 
 // subscription.d.ts
 import type { QoS } from '@godwit/protocol/client';
@@ -483,14 +482,13 @@ export declare class Publication {
 export {};
 
 // line.d.ts
-export declare class Line<T> {
+export declare class Line<T> extends Set<T> {
     #private;
-    get size(): number;
-    push(item: T): void;
     peek(): T | undefined;
+    shift(): T | undefined;
     delete(item: T): boolean;
+    drain(): T[];
     unshift(items: readonly T[]): void;
-    all(): T[];
 }
 
 // middleware/middleware.d.ts

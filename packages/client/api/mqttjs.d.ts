@@ -610,7 +610,7 @@ export interface Settle<T> {
 }
 export declare function call<T>({ clock, closeError }: {
     clock: Clock;
-    closeError: MqttError | undefined;
+    closeError?: MqttError;
 }, { signal, timeoutMs }: CallOptions, begin: (settle: Settle<T>) => void, giveUp?: (error: MqttError) => unknown): Promise<T>;
 export declare function uncaught(error: unknown): void;
 
@@ -731,14 +731,13 @@ export declare class Publication {
 export {};
 
 // line.d.ts
-export declare class Line<T> {
+export declare class Line<T> extends Set<T> {
     #private;
-    get size(): number;
-    push(item: T): void;
     peek(): T | undefined;
+    shift(): T | undefined;
     delete(item: T): boolean;
+    drain(): T[];
     unshift(items: readonly T[]): void;
-    all(): T[];
 }
 
 // middleware/middleware.d.ts

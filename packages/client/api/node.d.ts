@@ -13,9 +13,9 @@ export declare function createClient(urls: ServerUrls, options?: NodeClientOptio
 // client.d.ts
 import type { QoS } from '@godwit/protocol/client';
 import type { CallOptions, CloseOptions, PublishCallOptions, PublishInit, PublishResult, SubscribeInit } from './call-options.ts';
-import type { ServerSettings } from './engine/server-settings.ts';
 import type { MqttError, PublishError } from './errors.ts';
 import type { Message } from './message.ts';
+import type { ServerSettings } from './server-settings.ts';
 import type { Subscription } from './subscription.ts';
 export interface ClientStats {
     readonly queued: number;
@@ -120,29 +120,6 @@ export interface PublishResult {
     readonly userProperties?: readonly UserProperty[];
 }
 
-// engine/server-settings.d.ts
-import type { ConnackPacket, ConnectPacket, QoS, SubscribePacket, UnsubscribePacket } from '@godwit/protocol/client';
-import { MqttError } from '../errors.ts';
-export interface ServerSettings {
-    readonly sessionPresent: boolean;
-    readonly clientId: string;
-    readonly keepAliveMs: number;
-    readonly sessionExpiryMs: number;
-    readonly receiveMaximum: number;
-    readonly maximumPacketSize: number;
-    readonly maximumQoS: QoS;
-    readonly topicAliasMaximum: number;
-    readonly retainAvailable: boolean;
-    readonly wildcardSubscriptionAvailable: boolean;
-    readonly subscriptionIdentifierAvailable: boolean;
-    readonly sharedSubscriptionAvailable: boolean;
-    readonly connack: Readonly<ConnackPacket>;
-}
-export declare function serverSettings(connect: ConnectPacket, connack: ConnackPacket): ServerSettings;
-export declare function requireSupported(server: ServerSettings, packet: SubscribePacket | UnsubscribePacket): void;
-export declare function withoutUnsupported<P extends SubscribePacket | UnsubscribePacket>({ subscriptionIdentifierAvailable }: ServerSettings, packet: P): P;
-export declare function notSupported(what: string): MqttError;
-
 // errors.d.ts
 export declare const ErrorCode: {
     readonly connectFailed: 'connect-failed';
@@ -201,7 +178,7 @@ export declare class SubscribeError extends MqttError {
 // message.d.ts
 import { type PublishPacket, type QoS } from '@godwit/protocol/client';
 import type { PublishInit, UserProperties } from './call-options.ts';
-import { type Receipt } from './engine/receipt.ts';
+import { type Receipt } from './receipt.ts';
 export declare class Message implements Readonly<PublishInit> {
     #private;
     readonly topic: string;
@@ -215,7 +192,7 @@ export declare class Message implements Readonly<PublishInit> {
     readonly responseTopic: string | undefined;
     readonly correlationData: Uint8Array | undefined;
     readonly userProperties: UserProperties;
-    constructor(packet: PublishPacket, receipt: Receipt | null);
+    constructor(packet: PublishPacket, receipt?: Receipt | null);
     get answered(): boolean;
     text(): string;
     json<T = unknown>(): T;
@@ -224,7 +201,7 @@ export declare class Message implements Readonly<PublishInit> {
     abandon(): void;
 }
 
-// engine/receipt.d.ts
+// receipt.d.ts
 export declare const abandoned = 256;
 export declare class Receipt {
     #private;
@@ -239,6 +216,28 @@ export declare class Receipt {
     share(): this;
     answer(reasonCode: number): void;
 }
+
+// server-settings.d.ts
+import type { ConnackPacket, ConnectPacket, QoS, SubscribePacket, UnsubscribePacket } from '@godwit/protocol/client';
+import { MqttError } from './errors.ts';
+export interface ServerSettings {
+    readonly sessionPresent: boolean;
+    readonly clientId: string;
+    readonly keepAliveMs: number;
+    readonly sessionExpiryMs: number;
+    readonly receiveMaximum: number;
+    readonly maximumPacketSize: number;
+    readonly maximumQoS: QoS;
+    readonly topicAliasMaximum: number;
+    readonly retainAvailable: boolean;
+    readonly wildcardSubscriptionAvailable: boolean;
+    readonly subscriptionIdentifierAvailable: boolean;
+    readonly sharedSubscriptionAvailable: boolean;
+    readonly connack: Readonly<ConnackPacket>;
+}
+export declare function serverSettings(connect: ConnectPacket, connack: ConnackPacket): ServerSettings;
+export declare function supportedBy(server: ServerSettings, packet: SubscribePacket | UnsubscribePacket): SubscribePacket | UnsubscribePacket;
+export declare function notSupported(what: string): MqttError;
 
 // subscription.d.ts
 import type { QoS } from '@godwit/protocol/client';
@@ -385,7 +384,7 @@ export interface Settle<T> {
 }
 export declare function call<T>({ clock, closeError }: {
     clock: Clock;
-    closeError: MqttError | undefined;
+    closeError?: MqttError;
 }, { signal, timeoutMs }: CallOptions, begin: (settle: Settle<T>) => void, giveUp?: (error: MqttError) => unknown): Promise<T>;
 export declare function uncaught(error: unknown): void;
 
@@ -458,14 +457,13 @@ export declare class Publication {
 export {};
 
 // line.d.ts
-export declare class Line<T> {
+export declare class Line<T> extends Set<T> {
     #private;
-    get size(): number;
-    push(item: T): void;
     peek(): T | undefined;
+    shift(): T | undefined;
     delete(item: T): boolean;
+    drain(): T[];
     unshift(items: readonly T[]): void;
-    all(): T[];
 }
 
 // middleware/middleware.d.ts

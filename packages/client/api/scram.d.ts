@@ -115,7 +115,7 @@ export interface Settle<T> {
 }
 export declare function call<T>({ clock, closeError }: {
     clock: Clock;
-    closeError: MqttError | undefined;
+    closeError?: MqttError;
 }, { signal, timeoutMs }: CallOptions, begin: (settle: Settle<T>) => void, giveUp?: (error: MqttError) => unknown): Promise<T>;
 export declare function uncaught(error: unknown): void;
 

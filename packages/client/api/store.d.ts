@@ -173,14 +173,13 @@ export interface PublishResult {
 }
 
 // line.d.ts
-export declare class Line<T> {
+export declare class Line<T> extends Set<T> {
     #private;
-    get size(): number;
-    push(item: T): void;
     peek(): T | undefined;
+    shift(): T | undefined;
     delete(item: T): boolean;
+    drain(): T[];
     unshift(items: readonly T[]): void;
-    all(): T[];
 }
 
 // store/store-table.d.ts

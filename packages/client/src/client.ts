@@ -8,9 +8,9 @@ import type {
   PublishResult,
   SubscribeInit,
 } from './call-options.ts';
-import type { ServerSettings } from './engine/server-settings.ts';
 import type { MqttError, PublishError } from './errors.ts';
 import type { Message } from './message.ts';
+import type { ServerSettings } from './server-settings.ts';
 import type { Subscription } from './subscription.ts';
 
 export interface ClientStats {

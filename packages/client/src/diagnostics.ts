@@ -4,9 +4,9 @@
  */
 import { channel, tracingChannel } from 'node:diagnostics_channel';
 import type { Client } from './client.ts';
-import type { ServerSettings } from './engine/server-settings.ts';
 import type { Middleware } from './middleware/middleware.ts';
 import type { ClientOptions } from './options.ts';
+import type { ServerSettings } from './server-settings.ts';
 
 const up = channel('godwit:client:up');
 const down = channel('godwit:client:down');

@@ -4,10 +4,10 @@ import type { AcknowledgementPacket } from '@godwit/protocol';
 import { VirtualClock } from '@godwit/testkit';
 import type { Connection } from './engine/connection.ts';
 import { Inbound } from './engine/inbound.ts';
-import type { Receipt } from './engine/receipt.ts';
 import { Session } from './engine/session.ts';
 import { Inbox } from './inbox.ts';
 import { Message } from './message.ts';
+import type { Receipt } from './receipt.ts';
 import { publish } from './testing/scripted-server.ts';
 
 /** Receipts of messages of QoS 1, and what is sent when they are answered. */

@@ -21,7 +21,6 @@ export type {
 } from './client.ts';
 export { bytes, type Codec, json, text } from './codec/codec.ts';
 export { connect, createClient, type ServerUrls } from './connect.ts';
-export type { ServerSettings } from './engine/server-settings.ts';
 export {
   type Delivered,
   ErrorCode,
@@ -57,6 +56,7 @@ export {
   type RespondInit,
   respond,
 } from './request/responder.ts';
+export type { ServerSettings } from './server-settings.ts';
 export type { Subscription } from './subscription.ts';
 export { fromDotted, toDotted } from './topic/dotted.ts';
 export { InvalidPayloadError } from './topic/invalid-payload-error.ts';

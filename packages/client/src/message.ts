@@ -2,7 +2,7 @@
 import { isReasonCodeOf, type PublishPacket, type QoS } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import type { PublishInit, UserProperties } from './call-options.ts';
-import { abandoned, type Receipt } from './engine/receipt.ts';
+import { abandoned, type Receipt } from './receipt.ts';
 
 const utf8 = new TextDecoder();
 

@@ -12,12 +12,12 @@ import {
 } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import type { CallOptions, SubscribeInit } from './call-options.ts';
-import type { Receipt } from './engine/receipt.ts';
 import type { Answered, Request, Requests } from './engine/requests.ts';
 import type { Session } from './engine/session.ts';
 import { type MqttError, SubscribeError } from './errors.ts';
 import { Inbox } from './inbox.ts';
 import { Message } from './message.ts';
+import type { Receipt } from './receipt.ts';
 import { RouteTree } from './route-tree.ts';
 import { pathOf, subscribePacket } from './subscribe-packet.ts';
 import type { Subscription } from './subscription.ts';
@@ -156,7 +156,11 @@ export class Subscriptions {
   #renewal(routes: readonly Route[]): Request {
     for (const route of routes) route.isRenewing = true;
     return {
-      packet: { ...routes[0].packet, subscriptions: routes.map(route => route.request) },
+      packet: {
+        ...routes[0].packet,
+        packetId: 0,
+        subscriptions: routes.map(route => route.request),
+      },
       resolve: answered => this.#onAnswered(routes, answered),
       reject: error => {
         // Retry the filters one by one, so that an unsupported one does not fail the others.

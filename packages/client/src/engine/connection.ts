@@ -18,11 +18,11 @@ import type { Timer } from '@godwit/runtime';
 import type { Authentication } from '../auth/authentication.ts';
 import { type ErrorCode, MqttError } from '../errors.ts';
 import * as limits from '../limits.ts';
+import { type ServerSettings, serverSettings } from '../server-settings.ts';
 import type { ClientStream } from '../transport.ts';
 import { Arrivals } from './arrivals.ts';
 import { type KeepAlive, keepAlive } from './keep-alive.ts';
 import { Outbox } from './outbox.ts';
-import { type ServerSettings, serverSettings } from './server-settings.ts';
 import type { Session } from './session.ts';
 
 export interface ConnectionHandlers {

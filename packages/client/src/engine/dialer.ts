@@ -16,11 +16,11 @@ import { withCredentials } from '../connect-packet.ts';
 import { MqttError } from '../errors.ts';
 import * as limits from '../limits.ts';
 import type { Attempt } from '../options.ts';
+import type { ServerSettings } from '../server-settings.ts';
 import type { ClientStream, Transport } from '../transport.ts';
 import { urlCredentials } from '../url-credentials.ts';
 import { backoff } from './backoff.ts';
 import { Connection, type ConnectionHandlers } from './connection.ts';
-import type { ServerSettings } from './server-settings.ts';
 import type { Session } from './session.ts';
 import { Targets } from './targets.ts';
 

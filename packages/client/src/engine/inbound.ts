@@ -15,8 +15,8 @@ import {
 } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import { Line } from '../line.ts';
+import { abandoned, Receipt } from '../receipt.ts';
 import type { ArrivedPublish } from './arrivals.ts';
-import { abandoned, Receipt } from './receipt.ts';
 import type { Session } from './session.ts';
 
 /**

@@ -93,7 +93,7 @@ export class Outbound {
     for (const publication of publications) {
       this.#size += 1;
       this.#bytes += publication.size;
-      if (publication.wasSent) this.#session.open.set(publication.packet.packetId, publication);
+      if (publication.wasSent) this.#session.begin(publication);
     }
     this.#queueFirst(publications.filter(({ wasSent }) => !wasSent));
     for (const publication of recent) this.#store(publication);

@@ -3,7 +3,7 @@
 import { MqttError } from '../errors.ts';
 import type { Publication } from '../journal/publication.ts';
 import { topicAliasesMax } from '../limits.ts';
-import { notSupported } from './server-settings.ts';
+import { notSupported } from '../server-settings.ts';
 import type { Session } from './session.ts';
 
 /**

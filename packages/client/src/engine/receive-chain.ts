@@ -2,8 +2,8 @@
 import { implementationSpecificError } from '@godwit/protocol/client';
 import { uncaught } from '../call.ts';
 import type { InboundMessage, Middleware } from '../middleware/middleware.ts';
+import { Receipt } from '../receipt.ts';
 import type { Deliver } from './inbound.ts';
-import { Receipt } from './receipt.ts';
 
 /** Wraps `deliver` in the middleware. Returns it unchanged if no step has `receive`. */
 export function receiveChain(use: readonly Middleware[], deliver: Deliver): Deliver {

@@ -15,7 +15,7 @@ import type { CallOptions } from '../call-options.ts';
 import { MqttError } from '../errors.ts';
 import * as limits from '../limits.ts';
 import { Line } from '../line.ts';
-import { supportedBy } from './server-settings.ts';
+import { supportedBy } from '../server-settings.ts';
 import type { Exchange, Session } from './session.ts';
 
 /** The answer to a request, with a reason code per filter. An MQTT 3.x UNSUBACK has none. */

@@ -19,9 +19,9 @@ import type { Journal } from '../journal/journal.ts';
 import { Listeners } from '../listeners.ts';
 import type { ClientOptions } from '../options.ts';
 import { defaultClock } from '../page-clock.ts';
+import type { ServerSettings } from '../server-settings.ts';
 import { type Settings, settings } from '../settings.ts';
 import type { Link } from './link.ts';
-import type { ServerSettings } from './server-settings.ts';
 
 const idsMax = 65_535;
 
@@ -107,11 +107,15 @@ export class Session extends Listeners {
     else call();
   }
 
-  /** [MQTT-2.2.1-3] [MQTT-2.2.1-4] Opens an exchange with the next free packet identifier. */
+  /**
+   * [MQTT-2.2.1-3] [MQTT-2.2.1-4] Opens an exchange with the next free packet identifier. An
+   * exchange from an earlier process keeps its identifier.
+   */
   begin(exchange: Exchange): void {
     do this.#lastId = (this.#lastId % idsMax) + 1;
     while (this.open.has(this.#lastId));
-    exchange.packet.packetId = this.#lastId;
+    exchange.packet.packetId ||= this.#lastId;
+    this.#lastId = exchange.packet.packetId;
     this.open.set(this.#lastId, exchange);
     this.connection?.throttle();
   }

@@ -4,7 +4,7 @@
 import { isReasonCodeOf } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import { uncaught } from '../call.ts';
-import { abandoned } from '../engine/receipt.ts';
+import { abandoned } from '../receipt.ts';
 import type { DoneCallback } from './callbacks.ts';
 import type { ConnectOptions } from './options.ts';
 import type { IPublishPacket } from './packets.ts';

@@ -3,10 +3,10 @@
  * wait, it asks the connection to pause, so that the server slows down and nothing is lost.
  */
 import { uncaught } from '../call.ts';
-import { abandoned } from '../engine/receipt.ts';
 import * as limits from '../limits.ts';
 import { Line } from '../line.ts';
 import type { InboundMessage } from '../middleware/middleware.ts';
+import { abandoned } from '../receipt.ts';
 
 /** Handles a message, then calls `done` with a reason code or `abandoned`. */
 type Handle = (message: InboundMessage, done: (reasonCode: number) => void) => void;

@@ -7,7 +7,7 @@ import type {
   UnsubscribePacket,
 } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
-import { MqttError } from '../errors.ts';
+import { MqttError } from './errors.ts';
 
 const neverExpires = 0xffff_ffff;
 
