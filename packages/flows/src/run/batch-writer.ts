@@ -7,10 +7,7 @@ import { RemoteError } from '../remotes/remote-error.ts';
 import { digest, evictOldest } from '../rules/throttle.ts';
 import { type Batch, type BuiltRecord, deadLetter, type RuleParts } from './batch-builder.ts';
 import type { DeadLetter, FlowPort, KeyHistory } from './flow-port.ts';
-
-/** This many refusals in a row, from this many keys, blame the target and pause the flow. */
-const refusalsInRowMax = 100;
-const refusedKeysMin = 10;
+import { RefusalStreak } from './refusal-streak.ts';
 
 export interface BatchWriterParts extends RuleParts {
   readonly target: Target;
@@ -24,8 +21,7 @@ export class BatchWriter {
   #after: Position | null;
   /** The refused records of the current batch. */
   readonly #refused = new Set<object>();
-  #refusalsInRow = 0;
-  readonly #refusedKeys = new Set<string>();
+  readonly #streak = new RefusalStreak();
   #pauseReason: string | null = null;
 
   constructor(parts: BatchWriterParts, stored: Position | null) {
@@ -57,36 +53,31 @@ export class BatchWriter {
     try {
       const refusals = await this.#parts.target.write(records, this.#after, upTo);
       this.#after = upTo;
-      await this.#refuse(refusals, records.length);
+      await this.#refuse(refusals, records);
     } catch (error) {
       const isRefusal = error instanceof RemoteError && error.kind === 'refused';
       if (!isRefusal || records.length === 0) throw error;
       const half = Math.ceil(records.length / 2);
       if (records.length === 1)
-        await this.#refuse([{ record: records[0], reason: error.message }], 1);
+        await this.#refuse([{ record: records[0], reason: error.message }], records);
       else await this.#writeOrHalve(records.slice(0, half), records[half - 1].position);
       await this.#writeOrHalve(records.slice(half), upTo);
     }
   }
 
-  async #refuse(refusals: readonly Refusal[], tried: number): Promise<void> {
+  async #refuse(refusals: readonly Refusal[], tried: readonly BuiltRecord[]): Promise<void> {
     const { throttle, hideSecret } = this.#parts;
     const letters = refusals.map(({ record, reason }) => {
       this.#refused.add(record);
       throttle.forget(record.key);
-      if (this.#refusedKeys.size < refusedKeysMin) this.#refusedKeys.add(record.key);
-      return deadLetter((record as BuiltRecord).message, record.key, hideSecret(reason));
+      const letter = deadLetter((record as BuiltRecord).message, record.key, hideSecret(reason));
+      this.#streak.refused(record.key, letter.packet.length);
+      return letter;
     });
     await this.#bury(letters.sort((a, b) => a.number - b.number));
-    this.#refusalsInRow += refusals.length;
-    if (refusals.length < tried) {
-      this.#refusalsInRow = 0;
-      this.#refusedKeys.clear();
-    } else if (
-      this.#refusalsInRow >= refusalsInRowMax &&
-      this.#refusedKeys.size >= refusedKeysMin
-    ) {
-      this.#pauseReason = `the target refused ${this.#refusalsInRow} messages in a row: ${letters.at(-1)?.reason}`;
+    for (const record of tried) if (!this.#refused.has(record)) this.#streak.accepted(record.key);
+    if (this.#streak.blamesTarget) {
+      this.#pauseReason = `the target refused ${this.#streak.length} messages in a row: ${letters.at(-1)?.reason}`;
     }
   }
 
