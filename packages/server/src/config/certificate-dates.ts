@@ -5,20 +5,54 @@ import type { TlsCredentials } from '@godwit/transport/node';
 import type { Config, ListenerConfig } from './config.ts';
 import { credentialsOf } from './tls-files.ts';
 
-/** Describes the listener's own certificates: the first one in each file. */
+/** Upper bound on the authorities listed for one file. Those that expire first are listed. */
+const authoritiesMax = 16;
+
+/** Describes the listener's certificates, their intermediates, and the authorities of its clients. */
 export function certificateDates(
   listener: ListenerConfig,
-  { certificates }: TlsCredentials,
+  { certificates, ca }: TlsCredentials,
 ): CertificateInfo[] {
   const files = [listener, ...(listener.moreCertificates ?? [])];
-  return certificates.map(({ cert }, at) => {
-    const { subject, subjectAltName, validFromDate, validToDate } = new X509Certificate(cert);
-    return {
-      file: files[at].cert ?? '',
-      names: subjectAltName ?? subject ?? '',
-      validFromMs: validFromDate.getTime(),
-      expiresAtMs: validToDate.getTime(),
-    };
+  const chains = certificates.flatMap(({ cert }, at) => {
+    const file = files[at].cert ?? '';
+    return [describe(file, new X509Certificate(cert)), ...authorities(file, parse(cert).slice(1))];
+  });
+  const source = [listener.ca, listener.caFolder].filter(Boolean).join(' or ');
+  return [...chains, ...authorities(source, parse(ca ?? ''))];
+}
+
+/** Names each authority by file and subject. A renewed one stands in for its older versions. */
+function authorities(file: string, certificates: readonly X509Certificate[]): CertificateInfo[] {
+  const byExpiry = (a: CertificateInfo, b: CertificateInfo): number =>
+    a.expiresAtMs - b.expiresAtMs;
+  const all = certificates.map(one => describe(`${file} (${subjectOf(one)})`, one)).sort(byExpiry);
+  const newest = new Map(all.map(one => [one.file, one]));
+  return [...newest.values()].sort(byExpiry).slice(0, authoritiesMax);
+}
+
+function describe(file: string, certificate: X509Certificate): CertificateInfo {
+  return {
+    file,
+    names: certificate.subjectAltName ?? subjectOf(certificate),
+    validFromMs: certificate.validFromDate.getTime(),
+    expiresAtMs: certificate.validToDate.getTime(),
+  };
+}
+
+function subjectOf({ subject = '' }: X509Certificate): string {
+  return subject.replaceAll('\n', ', ');
+}
+
+/** Skips a damaged certificate, because TLS also works with such a file of authorities. */
+function parse(pem: string | Buffer): X509Certificate[] {
+  const blocks = pem.toString().match(/-----BEGIN ([\w ]*CERTIFICATE)-----[^-]*-----END \1-----/g);
+  return (blocks ?? []).flatMap(block => {
+    try {
+      return new X509Certificate(block);
+    } catch {
+      return [];
+    }
   });
 }
 
