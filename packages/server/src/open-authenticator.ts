@@ -15,6 +15,7 @@ import { authoritiesOf, secretOf } from './config/security-files.ts';
  * @param gate limits concurrent password checks
  * @param users the user store
  * @param timeoutMs time limit for one client
+ * @param signal cancels the requests to other services
  * @throws Error if a file is unusable
  */
 export async function openAuthenticator(
@@ -22,6 +23,7 @@ export async function openAuthenticator(
   gate: Gate,
   users: UserStore,
   timeoutMs: number,
+  signal?: AbortSignal,
 ): Promise<Authenticator> {
   const ca = config.ca === undefined ? undefined : authoritiesOf(config.ca);
   switch (config.type) {
@@ -33,15 +35,15 @@ export async function openAuthenticator(
       return new CertificateAuthenticator(config.identity, config.subjectFormat);
     case 'jwt': {
       const { JwtAuthenticator } = await import('@godwit/auth/jwt');
-      return JwtAuthenticator.open({ ...config, ca, source: keySource(config), timeoutMs });
+      return JwtAuthenticator.open({ ...config, ca, source: keySource(config), timeoutMs, signal });
     }
     case 'http': {
       const { url = '', bearerFile } = config;
       const bearerToken = bearerFile === undefined ? undefined : secretOf(bearerFile).trim();
-      return new HttpAuthenticator({ ...config, ca, url, bearerToken, timeoutMs });
+      return new HttpAuthenticator({ ...config, ca, url, bearerToken, timeoutMs, signal });
     }
     case 'ldap':
-      return ldapAuthenticator(config, ca, timeoutMs);
+      return ldapAuthenticator(config, ca, timeoutMs, signal);
   }
 }
 
@@ -49,6 +51,7 @@ async function ldapAuthenticator(
   config: AuthenticatorConfig,
   ca: string | undefined,
   timeoutMs: number,
+  signal?: AbortSignal,
 ): Promise<Authenticator> {
   const { LdapAuthenticator } = await import('@godwit/auth/ldap');
   const { url = '', userDn, searchBase = '', searchFilter = '(uid=%u)', bindDn } = config;
@@ -64,6 +67,7 @@ async function ldapAuthenticator(
     startTls,
     checksMax: config.requestsMax,
     timeoutMs,
+    signal,
   });
 }
 

@@ -2,6 +2,7 @@
  * The configured authenticators and access rules, reloaded when the configuration or their files
  * change. They make the decisions at the broker's hooks.
  */
+import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import {
   Acl,
@@ -74,6 +75,9 @@ export class Security {
   #policies: ReadonlyMap<string | undefined, Policy> = new Map();
   /** The rules of the listeners that have their own. */
   #listenerRules: ReadonlyMap<ListenerConfig, Authorizer> = new Map();
+  /** The chain of each pending login. A reload may have replaced that chain. */
+  readonly #deciding = new Map<Promise<ChainDecision>, AuthenticatorChain>();
+  readonly #closing = new AbortController();
   /** Mutated in place, because the broker holds a reference to this array. */
   readonly #authMethods: AuthMethod[];
 
@@ -88,6 +92,8 @@ export class Security {
     const { checksMax, checksWaitingMax, timeoutMs } = auth;
     this.authorizer = this.#newAuthorizer(acl);
     this.#auth = auth;
+    // Each request to another service listens to the signal.
+    setMaxListeners(0, this.#closing.signal);
     this.#gate = new Gate({
       runningMax: checksMax,
       waitingMax: checksWaitingMax,
@@ -131,8 +137,21 @@ export class Security {
   }
 
   /** Authenticates `request` and reports which authenticator decided. */
-  decide(request: ConnectRequest, attempt?: ConnectAttempt): Promise<ChainDecision> {
-    return this.#policyOf(request).chain.decide(request, attempt);
+  async decide(request: ConnectRequest, attempt?: ConnectAttempt): Promise<ChainDecision> {
+    const { chain } = this.#policyOf(request);
+    const decision = chain.decide(request, attempt);
+    this.#deciding.set(decision, chain);
+    try {
+      return await decision;
+    } finally {
+      this.#deciding.delete(decision);
+    }
+  }
+
+  /** Ends the pending logins. Call it after the broker has closed. */
+  close(): void {
+    for (const chain of new Set(this.#deciding.values())) chain.close();
+    this.#closing.abort();
   }
 
   /** The rules of the client's listener. */
@@ -266,7 +285,13 @@ export class Security {
     );
     const authenticator =
       same?.authenticator ??
-      (await openAuthenticator(config, this.#gate, this.#store, this.#auth.timeoutMs));
+      (await openAuthenticator(
+        config,
+        this.#gate,
+        this.#store,
+        this.#auth.timeoutMs,
+        this.#closing.signal,
+      ));
     return { config, digest, authenticator };
   }
 

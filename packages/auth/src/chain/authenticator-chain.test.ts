@@ -90,3 +90,15 @@ suite('AuthenticatorChain', () => {
     equal((await decision).steps[0].why, 'no answer within 5000 ms');
   });
 });
+
+test('close refuses a pending check and leaves no timer', async () => {
+  const clock = new VirtualClock();
+  const authenticator = { name: 'silent', authenticate: () => new Promise<Verdict>(() => {}) };
+  const links = [{ authenticator, onError: 'next' }] as const;
+  const made = new AuthenticatorChain({ links, allowsAnonymous: () => true, clock });
+  const pending = code(made.decide(login('x', 'y')));
+  equal(clock.timerCount, 1);
+  made.close();
+  deepEqual([await pending, await code(made.decide(login('x', 'y')))], [0x88, 0x88]);
+  equal(clock.timerCount, 0);
+});

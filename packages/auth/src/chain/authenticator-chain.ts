@@ -51,12 +51,16 @@ export interface ChainDecision {
 }
 
 const timeoutMsDefault = 5_000;
+const closedMessage = 'the broker is stopping';
 
 export class AuthenticatorChain {
   readonly #links: readonly ChainLink[];
   readonly #allowsAnonymous: (request: ConnectRequest) => Awaitable<boolean>;
   readonly #timeoutMs: number;
   readonly #clock: Clock;
+  /** For each check that waits for an authenticator, the function that fails it. */
+  readonly #pending = new Set<(error: Error) => void>();
+  #isClosed = false;
 
   constructor(options: AuthenticatorChainOptions) {
     this.#links = options.links;
@@ -89,10 +93,17 @@ export class AuthenticatorChain {
         const why = error instanceof Error ? error.message : String(error);
         steps.push({ authenticator: name, verdict: 'error', why });
         if (error instanceof GateFullError) return refused(ReasonCode.serverBusy, steps);
-        if (onError === 'refuse') return refused(ReasonCode.serverUnavailable, steps);
+        if (onError === 'refuse' || this.#isClosed)
+          return refused(ReasonCode.serverUnavailable, steps);
       }
     }
     return this.#unknown(request, steps);
+  }
+
+  /** Refuses pending and future checks, so that their timers do not keep the process alive. */
+  close(): void {
+    this.#isClosed = true;
+    for (const fail of this.#pending) fail(new Error(closedMessage));
   }
 
   async #unknown(request: ConnectRequest, steps: ChainStep[]): Promise<ChainDecision> {
@@ -118,6 +129,7 @@ export class AuthenticatorChain {
     request: ConnectRequest,
     attempt: ConnectAttempt | undefined,
   ): Promise<Verdict> {
+    if (this.#isClosed) throw new Error(closedMessage);
     const late = Promise.withResolvers<never>();
     let isOver = false;
     let timer: Timer | undefined;
@@ -136,9 +148,11 @@ export class AuthenticatorChain {
       });
       if (!isThenable(answer)) return answer;
       restartTimer();
+      this.#pending.add(late.reject);
       return await Promise.race([answer, late.promise]);
     } finally {
       isOver = true;
+      this.#pending.delete(late.reject);
       timer?.cancel();
     }
   }

@@ -20,6 +20,8 @@ export interface FetchBounds {
   /** Upper bound on the response body. */
   readonly bytesMax: number;
   readonly clock: Clock;
+  /** Cancels the requests in progress. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface Answer {
@@ -31,11 +33,14 @@ export interface Answer {
 export async function boundedFetch(
   url: string,
   { method, headers, body, ca }: FetchRequest,
-  { timeoutMs, bytesMax, clock }: FetchBounds,
+  { timeoutMs, bytesMax, clock, signal: cancel }: FetchBounds,
 ): Promise<Answer> {
+  cancel?.throwIfAborted();
   const controller = new AbortController();
   const { signal } = controller;
-  const timer = timeoutAfter(clock, timeoutMs, () => controller.abort());
+  const abort = (): void => controller.abort();
+  const timer = timeoutAfter(clock, timeoutMs, abort);
+  cancel?.addEventListener('abort', abort);
   try {
     const allHeaders = { 'user-agent': 'godwit', 'accept-encoding': 'identity', ...headers };
     const response = await send(new URL(url), { method, headers: allHeaders, ca, signal }, body);
@@ -52,9 +57,11 @@ export async function boundedFetch(
     if (status >= 300 && status < 400) throw new Error(`answered with a redirect (HTTP ${status})`);
     return { status, text };
   } catch (error) {
+    cancel?.throwIfAborted();
     throw signal.aborted ? new Error(`no answer within ${timeoutMs} ms`) : error;
   } finally {
     timer.cancel();
+    cancel?.removeEventListener('abort', abort);
   }
 }
 

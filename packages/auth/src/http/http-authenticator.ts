@@ -30,6 +30,8 @@ export interface HttpOptions {
   readonly waitingMax?: number | undefined;
   /** Request timeout in milliseconds. Default: 5,000. */
   readonly timeoutMs?: number | undefined;
+  /** Cancels the requests in progress. */
+  readonly signal?: AbortSignal | undefined;
   readonly clock?: Clock | undefined;
   readonly random?: Random | undefined;
 }
@@ -107,13 +109,13 @@ export class HttpAuthenticator implements Authenticator {
 
   /** @throws Error if the service's answer is invalid */
   async #ask(body: string): Promise<Verdict> {
-    const { url, ca, bearerToken, timeoutMs = 5_000 } = this.#options;
+    const { url, ca, bearerToken, signal, timeoutMs = 5_000 } = this.#options;
     const headers: Record<string, string> = {
       'content-type': 'application/json',
       accept: 'application/json',
     };
     if (bearerToken !== undefined) headers.authorization = `Bearer ${bearerToken}`;
-    const bounds = { timeoutMs, bytesMax: answerBytesMax, clock: this.#clock };
+    const bounds = { timeoutMs, bytesMax: answerBytesMax, clock: this.#clock, signal };
     const init = { method: 'POST', headers, body, ca };
     const { status, text } = await boundedFetch(url, init, bounds);
     if (status === 401 || status === 403) return { verdict: 'deny', why: `HTTP ${status}` };

@@ -40,6 +40,8 @@ export interface JwtOptions {
   readonly aclClaim?: string | undefined;
   /** Milliseconds to wait for keys; 5,000 by default. */
   readonly timeoutMs?: number | undefined;
+  /** Cancels the requests in progress. */
+  readonly signal?: AbortSignal | undefined;
   readonly clock?: Clock | undefined;
 }
 
@@ -87,7 +89,9 @@ export class JwtAuthenticator implements Authenticator {
     this.#clock = clock;
     this.#leewaySeconds = leewaySeconds;
     this.#served =
-      'jwksUrl' in source ? new ServedKeys(source.jwksUrl, timeoutMs, clock, options.ca) : null;
+      'jwksUrl' in source
+        ? new ServedKeys(source.jwksUrl, timeoutMs, clock, options.ca, options.signal)
+        : null;
     this.#key = null;
     this.authMethods = [{ name: 'JWT', begin: () => this.#exchange() }];
   }

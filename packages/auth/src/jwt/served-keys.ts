@@ -27,6 +27,7 @@ export class ServedKeys {
   readonly #url: URL;
   readonly #ca: string | undefined;
   readonly #timeoutMs: number;
+  readonly #signal: AbortSignal | undefined;
   readonly #clock: Clock;
   /** The last valid response; null until one arrives. */
   #last: { readonly text: string; readonly atMs: number } | null;
@@ -34,10 +35,11 @@ export class ServedKeys {
   #fault: Error | null;
   #keys: JWTVerifyGetKey;
 
-  constructor(url: string, timeoutMs: number, clock: Clock, ca?: string) {
+  constructor(url: string, timeoutMs: number, clock: Clock, ca?: string, signal?: AbortSignal) {
     this.#ca = ca;
     this.#url = new URL(url);
     this.#timeoutMs = timeoutMs;
+    this.#signal = signal;
     this.#clock = clock;
     this.#last = null;
     this.#fault = null;
@@ -72,7 +74,12 @@ export class ServedKeys {
   async #ask(url: string, headers: Headers): Promise<string> {
     const nowMs = this.#clock.monotonicMs();
     try {
-      const bounds = { timeoutMs: this.#timeoutMs, bytesMax, clock: this.#clock };
+      const bounds = {
+        timeoutMs: this.#timeoutMs,
+        bytesMax,
+        clock: this.#clock,
+        signal: this.#signal,
+      };
       const request = { headers: Object.fromEntries(headers), ca: this.#ca };
       const { status, text } = await boundedFetch(url, request, bounds);
       if (status !== 200) throw new Error(`the keys are answered with HTTP ${status}`);

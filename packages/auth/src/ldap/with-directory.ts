@@ -13,13 +13,16 @@ export interface DirectoryOptions {
   readonly ca?: string | undefined;
   /** Time limit of one connection in milliseconds. Default: 5,000. */
   readonly timeoutMs?: number | undefined;
+  /** Cancels the requests in progress. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** Runs `work` on a new connection. @throws Error when the directory cannot be asked */
 export async function withDirectory<T>(
-  { url, startTls = false, ca, timeoutMs = 5_000 }: DirectoryOptions,
+  { url, startTls = false, ca, timeoutMs = 5_000, signal }: DirectoryOptions,
   work: (client: Client) => Promise<T>,
 ): Promise<T> {
+  signal?.throwIfAborted();
   const host = new URL(url).hostname.replace(/^\[|\]$/g, '') || 'localhost';
   const tls = { ca, host, ...(isIP(host) === 0 && { servername: host }) };
   const sockets: Socket[] = [];
@@ -42,6 +45,8 @@ export async function withDirectory<T>(
   const timer = timeoutAfter(systemClock, timeoutMs, () => {
     late.reject(new Error(`no answer within ${timeoutMs} ms`));
   });
+  const abort = (): void => late.reject(signal!.reason);
+  signal?.addEventListener('abort', abort);
   const run = async (): Promise<T> => {
     if (startTls) await client.startTLS(tls);
     const result = await work(client);
@@ -56,6 +61,7 @@ export async function withDirectory<T>(
     throw new Error(`the directory answers ${error.name}: ${error.message.trim()}`);
   } finally {
     timer.cancel();
+    signal?.removeEventListener('abort', abort);
     for (const socket of sockets) socket.destroy();
   }
 }
