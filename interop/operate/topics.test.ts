@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '@godwit/runtime';
-import { eventually, Site } from './site.ts';
+import { eventually, godwit, Site } from './site.ts';
 
 const qos1 = { qos: 1 } as const;
 const rules =
@@ -94,4 +94,29 @@ test('waiting messages are private, and a delay above the limit is explained', a
     site.server.broker.refusals.list().find(({ kind }) => kind === 'disconnect'),
   );
   assert.match(detail, /at most 60 seconds/);
+});
+
+test('without delaying the tree is ordinary, and a message planted there never runs', async () => {
+  await using site = new Site();
+  const storage = '[storage]\ndataDir = "@/data"';
+  await site.start(storage);
+  const [topic, planted] = ['$godwit-delayed/1/1', '{"topic":"lock","retain":true}\nopen'];
+  const received: string[] = [];
+  const will = { topic, payload: Buffer.from('x') };
+  const client = await site.connect('c', { will }, received);
+  await client.subscribeAsync('$godwit-delayed/#');
+  await client.publishAsync(topic, planted, { qos: 1, retain: true });
+  await eventually(() => received.length);
+
+  await site.start(`${storage}\n[topics]\ndelayMaxSeconds = 60`);
+  await (await site.connect('c')).publishAsync('$delayed/2/real', 'x', { qos: 1, retain: true });
+  await site.stop();
+  // The real message survives an export, and turning the feature off.
+  const archive = await godwit(['store', 'export', `${site.folder}/data`]);
+  await godwit(['store', 'import', `${site.folder}/copy`], archive);
+  await site.start('[storage]\ndataDir = "@/copy"');
+  const { inspector } = site.server.broker;
+  await eventually(() => inspector.retainedMessage('real'));
+  assert.ok(inspector.retainedMessage(topic));
+  assert.ok(!inspector.retainedMessage('lock'));
 });

@@ -13,5 +13,6 @@ export function entranceOptions(listener: ListenerConfig): EntranceOptions {
     assignedClientIdPrefix: listener.assignedClientIdPrefix,
     requiredClientIdPrefix: listener.requiredClientIdPrefix,
     usernameAsClientId: listener.usernameAsClientId,
+    mountPoint: listener.mountPoint,
   };
 }

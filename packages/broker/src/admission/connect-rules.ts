@@ -1,4 +1,4 @@
-/** A listener's rules for protocol versions and client identifiers. */
+/** A listener's rules for protocol versions, client identifiers and topics. */
 import { type ConnectPacket, ReasonCode } from '@godwit/protocol';
 
 export interface ConnectRules {
@@ -12,6 +12,8 @@ export interface ConnectRules {
   readonly requiredClientIdPrefix?: string | undefined;
   /** The user name replaces the client identifier. A client without a name gets 0x87. */
   readonly usernameAsClientId?: boolean | undefined;
+  /** Confines clients to the topics with this prefix, which they do not see. Hooks see it. */
+  readonly mountPoint?: string | undefined;
 }
 
 /** A rule that a CONNECT breaks. */

@@ -1,6 +1,8 @@
 /** The limits, access hooks and connection count of one listener. */
+
 import type { Clock } from '@godwit/runtime';
 import type { AccessHooks } from '../hooks/hooks.ts';
+import { mountPointFault } from '../routing/mount-point.ts';
 import type { AckLevel } from '../settings/ack-level.ts';
 import { bucketOf, type TokenBucket } from '../time/token-bucket.ts';
 import type { ConnectRules } from './connect-rules.ts';
@@ -45,6 +47,8 @@ export class Entrance {
   readonly plainTicket: Ticket;
   readonly name: string | undefined;
   readonly rules: ConnectRules;
+  /** '' without a mount point. */
+  readonly mountPoint: string;
   readonly ack: AckLevel;
   readonly access: AccessHooks;
   readonly connectionsMax: number;
@@ -52,7 +56,7 @@ export class Entrance {
   readonly rate: TokenBucket | null;
   connections: number;
 
-  /** @throws RangeError if a limit is not a positive integer */
+  /** @throws RangeError if a limit is not a positive integer, or the mount point is invalid */
   constructor(options: EntranceOptions, defaults: EntranceDefaults, clock: Clock) {
     const { connectionsMax = Number.POSITIVE_INFINITY, connectsPerSecond } = options;
     for (const name of ['connectionsMax', 'connectsPerSecond'] as const) {
@@ -60,6 +64,9 @@ export class Entrance {
       if (value === undefined || (Number.isInteger(value) && value > 0)) continue;
       throw new RangeError(`${name}: is ${value}, expected a whole number above 0`);
     }
+    const fault = options.mountPoint !== undefined && mountPointFault(options.mountPoint);
+    if (fault) throw new RangeError(`mountPoint: ${fault}`);
+    this.mountPoint = options.mountPoint ?? '';
     this.name = options.name;
     this.rules = options;
     this.ack = options.ack ?? defaults.ack;

@@ -109,6 +109,11 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
     return this.ticket.entrance.ack;
   }
 
+  /** The topic prefix of the client's listener; '' for none. */
+  get mountPoint(): string {
+    return this.ticket.entrance.mountPoint;
+  }
+
   get readsToEnd(): boolean {
     return true;
   }

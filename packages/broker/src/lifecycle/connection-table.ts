@@ -12,6 +12,7 @@ import {
   type PacketHandlers,
 } from '../connection/connection.ts';
 import type { ConnectionContext } from '../connection/connection-context.ts';
+import { MountedConnection } from '../connection/mounted-connection.ts';
 import type { ConnectRefusal } from '../hooks/hook-types.ts';
 import type { CloseOptions } from '../options/broker-options.ts';
 import { Tracer } from '../trace/tracer.ts';
@@ -71,7 +72,8 @@ export class ConnectionTable {
     metrics.connectionsOpen += 1;
     const engine = this.#engine;
     const input = engine?.confirm === undefined ? stream : new ConfirmedStream(stream, engine);
-    const connection = new Connection(this.#context, input, this.#handlers, ticket);
+    const Kind = entrance.mountPoint === '' ? Connection : MountedConnection;
+    const connection = new Kind(this.#context, input, this.#handlers, ticket);
     const http = stream.takeHttpRequest?.();
     if (http !== undefined) this.#context.httpRequests.set(connection, http);
     if (redirect !== undefined) this.#context.redirects.set(connection, redirect);

@@ -31,6 +31,8 @@ export interface BrokerOptions {
   readonly checkPayloadFormat?: boolean;
   /** What happens to a message for a session whose queue is full; 'drop-newest' by default. */
   readonly queueFullPolicy?: QueueFullPolicy;
+  /** Also queues QoS 0 messages for sessions whose client is offline. Default: false. */
+  readonly queueQos0?: boolean | undefined;
   /** What happens to a client that publishes faster than its limits allow; 'delay' by default. */
   readonly publishRatePolicy?: PublishRatePolicy;
   /**

@@ -13,6 +13,7 @@ const optionNames = Object.keys({
   sharedStrategy: true,
   checkPayloadFormat: true,
   queueFullPolicy: true,
+  queueQos0: true,
   publishRatePolicy: true,
   sessionTakeover: true,
   memoryBytes: true,
@@ -99,6 +100,7 @@ const listenerNames = [
   'assignedClientIdPrefix',
   'requiredClientIdPrefix',
   'usernameAsClientId',
+  'mountPoint',
 ];
 const originAliases = ['verifyClient', 'origin', 'origins', 'allowedOrigins', 'checkOrigin'];
 

@@ -2,12 +2,14 @@
  * Asks the hooks what a client may read: its receive filter, and which subscriptions of its session
  * it keeps. Asking changes nothing, so a failed hook leaves the session and its messages intact.
  */
+
 import { callGuarded, isThenable } from '@godwit/runtime';
 import type { Connection } from '../connection/connection.ts';
 import { isPending, subackCode, type TimedOut, timedOut, whenAnswered } from '../hooks/answers.ts';
 import { hookClient } from '../hooks/hook-arguments.ts';
 import type { Awaitable } from '../hooks/hook-types.ts';
 import type { ReceiveFilter } from '../hooks/hooks.ts';
+import { confine } from '../routing/mount-point.ts';
 import type { Subscription } from '../routing/subscription.ts';
 import type { Session } from '../session/session.ts';
 import type { PermissionContext } from './permission-context.ts';
@@ -71,7 +73,7 @@ export function applyReadPermissions(
   { filter, verdicts }: ReadPermissions,
 ): boolean {
   const session = connection.session!;
-  session.receives = filter;
+  session.receives = confine(connection.mountPoint, filter);
   let isAnyRefused = false;
   for (const [subscription, isAllowed] of verdicts) {
     if (isAllowed || subscription.receiver !== session) continue;

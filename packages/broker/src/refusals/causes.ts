@@ -23,6 +23,7 @@ export type RefusalCause =
   | 'quota'
   | 'slow_client'
   | 'queue_full'
+  | 'no_member'
   | 'storage_full'
   | 'expired'
   | 'busy'
@@ -151,6 +152,10 @@ export const causes: Readonly<Record<RefusalCause, CauseInfo>> = {
     reason: 'The queue of a subscriber is full.',
     advice:
       'Reconnect the subscriber, end its session, or raise queueMessagesMax and queueBytesMax.',
+  },
+  no_member: {
+    reason: 'No member of the shared subscription could take the message.',
+    advice: 'Connect more members, check their permissions, or raise queueMessagesMax.',
   },
   storage_full: {
     reason: 'The storage is full.',

@@ -3,6 +3,7 @@
  * that the files exist and match.
  */
 
+import { mountPointFault } from '@godwit/broker';
 import { type ListenerConfig, type ListenerType, listenerTypes } from './config.ts';
 import { isNetwork } from './is-network.ts';
 import { credentialsOf, FileError } from './tls-files.ts';
@@ -29,6 +30,7 @@ const typesOf: Readonly<Record<keyof ListenerConfig, readonly ListenerType[]>> =
   assignedClientIdPrefix: listenerTypes,
   requiredClientIdPrefix: listenerTypes,
   usernameAsClientId: listenerTypes,
+  mountPoint: listenerTypes,
   backlog: listenerTypes,
   ack: listenerTypes,
   connectionsMax: listenerTypes,
@@ -80,6 +82,8 @@ export function listenerFaults(
     .filter(key => listener[key] === undefined)
     .map(key => ({ key: '', message: `of type "${type}" lacks ${key}; expected a PEM file` }));
   const others: ListenerFault[] = [];
+  const mountFault = listener.mountPoint !== undefined && mountPointFault(listener.mountPoint);
+  if (mountFault) others.push({ key: 'mountPoint', message: mountFault });
   if (type === 'unix' && path === undefined) {
     others.push({ key: '', message: 'of type "unix" lacks path; expected the file of a socket' });
   }

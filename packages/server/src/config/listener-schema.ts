@@ -70,6 +70,12 @@ const accessKeys = {
   requiredClientIdPrefix: text(255)
     .optional()
     .describe('Every client identifier, also an assigned one, must start with this, or gets 0x87.'),
+  mountPoint: text(255)
+    .optional()
+    .describe(
+      'Confines clients to the topics with this prefix, such as `tenant/`. Clients do not see ' +
+        'the prefix; access rules do.',
+    ),
   usernameAsClientId: z
     .boolean()
     .optional()

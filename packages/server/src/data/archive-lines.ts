@@ -36,7 +36,10 @@ const content = {
   topic: text,
   qos,
   expiresAtMs: time,
-  properties: z.strictObject(contentProperties).prefault({}),
+  // A Subscription Identifier marks a delayed message.
+  properties: z
+    .strictObject({ ...contentProperties, subscriptionIdentifiers: z.array(z.int()).optional() })
+    .prefault({}),
   payload: bytes,
 };
 
@@ -44,6 +47,7 @@ const target = z.strictObject({
   clientId: text,
   number: z.int(),
   qos: z.literal([1, 2]),
+  isQos0: z.boolean().optional(),
   retain: z.boolean().default(false),
   identifiers: z.array(z.int()).default([]),
   share: text.nullable().default(null),

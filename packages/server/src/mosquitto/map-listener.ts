@@ -1,6 +1,8 @@
 /** Translates one listener of Mosquitto, or refuses to if it would lose a protection. */
+
 import { isIP, isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import { mountPointFault } from '@godwit/broker';
 import type { AuthenticatorConfig, ListenerConfig } from '../config/config.ts';
 import type { ConfSection } from './conf-section.ts';
 
@@ -33,7 +35,6 @@ const unsupported: Readonly<Record<string, string>> = {
   global_plugin: plugin,
   plugin_use: plugin,
   psk_hint: 'turns on TLS with the pre-shared keys of psk_file, which is not supported',
-  mount_point: 'confines clients to a part of the topics, which is not supported',
   tls_engine: 'uses an OpenSSL engine, which is not supported',
   enable_proxy_protocol: 'trusts every peer; list the addresses of your proxies in proxyProtocol',
 };
@@ -156,7 +157,11 @@ function clientKeys({ own, security, global }: ListenerSections): Keys {
   if (protocolVersions?.length === 0) own.reject('accept_protocol_versions', 'accepts no version');
   const required = global.text('clientid_prefixes');
   const assigned = own.text('listener_auto_id_prefix') ?? security.text('auto_id_prefix');
+  const mountPoint = own.text('mount_point');
+  const fault = mountPoint !== undefined && mountPointFault(mountPoint);
+  if (fault) own.reject('mount_point', fault);
   return {
+    mountPoint,
     connectionsMax: connectionsMax > 0 ? Math.min(connectionsMax, 10_000_000) : undefined,
     protocolVersions,
     allowEmptyClientId: security.flag('allow_zero_length_clientid'),

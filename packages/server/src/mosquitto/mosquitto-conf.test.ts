@@ -130,7 +130,7 @@ suite('mapMosquittoConf', () => {
 
   for (const setting of [
     'psk_hint plant',
-    'mount_point tenant/',
+    'mount_point tenant/+',
     'plugin /usr/lib/mosquitto_dynamic_security.so',
     'bind_interface nowhere0',
     'require_certificate true',

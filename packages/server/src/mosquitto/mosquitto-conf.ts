@@ -62,10 +62,12 @@ export function mapMosquittoConf(
   const { open, closed } = mapListeners(parsed);
   const limits = mapLimits(global, [...open.keys()]);
   const hasNoRetain = /^(false|0)/.test(global.all('retain_available').at(-1) ?? '');
+  const queueQos0 = /^(true|1)/.test(global.all('queue_qos0_messages').at(-1) ?? '');
   const { tables: flowTables, notes: bridgeNotes, secrets } = mapBridges(bridges, secretsFolder);
   const tables = {
     ...accessTables(withFiles([...open.values()], files)),
     storage: { dataDir },
+    ...(queueQos0 && { delivery: { queueQos0 } }),
     ...(hasNoRetain && { features: { retain: false } }),
     ...(Object.keys(limits).length > 0 && { limits }),
     sys: { intervalSeconds: Math.max(0, global.integer('sys_interval') ?? 10) },

@@ -140,7 +140,7 @@ suite('mosquittoRecords', () => {
       nowMs,
     );
     const kinds = [...records].map(({ kind }) => kind);
-    assert.deepEqual(kinds, ['session', 'subscription', 'message', 'retained']);
+    assert.deepEqual(kinds, ['session', 'subscription', 'message', 'message', 'retained']);
     const [session, , first] = records;
     assert.ok(session.kind === 'session' && first.kind === 'message');
     assert.equal(session.expiresAtMs, 1_060_000);
@@ -151,7 +151,6 @@ suite('mosquittoRecords', () => {
     );
     assert.deepEqual(reasons.sort(), [
       '1 invalid topic filters',
-      '1 messages of QoS 0 that wait',
       '1 messages without a session',
       '1 sessions that ended with their connection',
       '1 sessions that have expired',

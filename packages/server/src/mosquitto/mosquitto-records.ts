@@ -138,7 +138,7 @@ class Mapping {
       // In other states the message is finished, or unacknowledged and so resent by the client.
       if (state === State.waitForPubrel) this.#inbound(client, queued, what);
     } else if (qos === 0 || state === State.publishQos0) {
-      this.#leave('messages of QoS 0 that wait', what);
+      if (this.#message(queued.message, what) !== null) client.flight.addWaiting(queued);
     } else if (!client.flight.admits(queued.packetId, state !== State.queued)) {
       this.#leave('messages in flight beyond what a session may have', what);
     } else if (state === State.resendPubrel || state === State.waitForPubcomp) {
@@ -220,5 +220,6 @@ class Mapping {
 
 function targetOf(clientId: string, { number, queued }: Delivery): ArchivedTarget {
   const { qos, retain, identifiers } = queued;
-  return { clientId, number, qos: qos as 1 | 2, retain, identifiers, share: null };
+  const target = { clientId, number, retain, identifiers, share: null };
+  return qos === 0 ? { ...target, qos: 1, isQos0: true } : { ...target, qos: qos as 1 | 2 };
 }
