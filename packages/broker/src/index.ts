@@ -102,6 +102,7 @@ export type {
   Readers,
 } from './reader/reader.ts';
 export { type RefusalEntry, type RefusalLog, refusalKinds } from './refusals/refusal-log.ts';
+export { mountPointFault } from './routing/mount-point.ts';
 export { isReserved } from './routing/reserved-topic.ts';
 export { type SharedStrategyName, sharedStrategyNames } from './routing/shared-strategy.ts';
 export { type TopicRules, topicRuleFaults } from './routing/topic-rules.ts';

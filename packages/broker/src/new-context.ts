@@ -77,6 +77,7 @@ export interface BrokerParts {
   readonly queued: QueueTotal;
   readonly queueGate: QueueGate;
   readonly queueFullPolicy: QueueFullPolicy;
+  readonly queueQos0: boolean;
   readonly publishRatePolicy: PublishRatePolicy;
   readonly sessionTakeover: SessionTakeover;
   /** Null without a storage engine. */
@@ -146,12 +147,19 @@ export function newContext(options: BrokerOptions): BrokerParts {
     ...policiesOf(options),
     durability: null,
   };
+  configureRouter(parts);
   if (options.engine !== undefined) {
     parts.durability = new Durability(options.engine, parts);
     parts.durability.heldWills.graceMs = options.willGraceMs ?? 0;
     parts.durability.shares.configure(options.limits ?? {});
   }
   return parts;
+}
+
+function configureRouter({ router, topicRules, refusals }: BrokerParts): void {
+  router.hasDelayed = Boolean(topicRules?.delayMaxSeconds);
+  router.onSharedDrop = (cause, name, topic) =>
+    refusals.add('drop', cause, { clientId: `$share/${name}` }, topic);
 }
 
 /** @param memoryBytes the program's own measure, to which only `limits.memoryBytesMax` applies */
@@ -173,13 +181,14 @@ function memoryUseOf(memoryBytes: (() => number) | undefined, runner: HookRunner
 
 function policiesOf(
   options: BrokerOptions,
-): Pick<BrokerParts, 'queueFullPolicy' | 'publishRatePolicy' | 'sessionTakeover'> {
+): Pick<BrokerParts, 'queueFullPolicy' | 'queueQos0' | 'publishRatePolicy' | 'sessionTakeover'> {
   const { queueFullPolicy = 'drop-newest', publishRatePolicy = 'delay' } = options;
-  const { sessionTakeover = 'same-user' } = options;
+  const { sessionTakeover = 'same-user', queueQos0 = false } = options;
   checkOneOf('queueFullPolicy', queueFullPolicy, queueFullPolicies);
   checkOneOf('publishRatePolicy', publishRatePolicy, publishRatePolicies);
   checkOneOf('sessionTakeover', sessionTakeover, sessionTakeovers);
-  return { queueFullPolicy, publishRatePolicy, sessionTakeover };
+  checkOneOf('queueQos0', queueQos0, [true, false]);
+  return { queueFullPolicy, queueQos0, publishRatePolicy, sessionTakeover };
 }
 
 function checkOneOf<Name>(option: string, name: Name, names: readonly Name[]): void {

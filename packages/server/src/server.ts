@@ -394,6 +394,7 @@ export class Server {
     const listening = this.#host === null ? this.#listeners.close() : undefined;
     await this.#flows?.close();
     await this.broker.close(this.#config.shutdown);
+    this.#security?.close();
     await listening;
     await this.#stopTelemetry();
     await this.#admin?.close();

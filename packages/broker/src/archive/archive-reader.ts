@@ -220,7 +220,8 @@ class ArchiveReader {
       const found = this.#found.get(session);
       if (found === undefined || isOver(found.mark, number) || found.received.has(number)) continue;
       const identifiers = decodeIdentifiers(view.identifiers);
-      targets.push({ clientId: found.clientId, number, qos, retain, identifiers, share });
+      const target = { clientId: found.clientId, number, qos, retain, identifiers, share };
+      targets.push(view.isQos0 ? { ...target, isQos0: true } : target);
     }
     return targets;
   }

@@ -59,6 +59,8 @@ export interface ArchivedTarget {
   /** The message's number in this session. Numbers start at 1 and grow from record to record. */
   readonly number: number;
   readonly qos: 1 | 2;
+  /** The message is sent with QoS 0 instead of `qos`. Default: false. */
+  readonly isQos0?: boolean | undefined;
   readonly retain: boolean;
   readonly identifiers: readonly number[];
   /** The shared filter that matched the message, or null. */

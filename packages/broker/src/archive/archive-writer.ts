@@ -167,7 +167,8 @@ export class ArchiveWriter {
   }
 
   #targetOf(target: ArchivedTarget): TargetInit {
-    const { clientId, number, qos, retain, identifiers, share } = target;
+    const { clientId, number, retain, identifiers, share } = target;
+    const qos = target.isQos0 ? 0 : target.qos;
     const progress = this.#progressOf(clientId);
     progress.check(number);
     for (const identifier of identifiers) checkInteger(identifier, 1, identifierMax, 'identifiers');

@@ -3,7 +3,9 @@
  * for all of them. Once the entry is durable, it hands the message to the receivers and
  * acknowledges the publisher.
  */
+
 import assert from 'node:assert/strict';
+import type { QoS } from '@godwit/protocol';
 import type { AcceptLog } from '@godwit/storage';
 import { EntryView, EntryWriter, type TargetInit } from '../format/entry-format.ts';
 import type { Message } from '../message/message.ts';
@@ -34,7 +36,7 @@ class Target implements TargetInit {
   durable: DurableSession | null = null;
   session = 0;
   number = 0;
-  qos: 1 | 2 = 1;
+  qos: QoS = 1;
   retain = false;
   identifiers: Uint8Array | null = null;
   share: string | null = null;
@@ -110,7 +112,7 @@ export class Acceptor {
   add(
     durable: DurableSession,
     message: Message,
-    qos: 1 | 2,
+    qos: QoS,
     retain: boolean,
     identifiers: Uint8Array | null,
     share: string | null,

@@ -2,6 +2,7 @@
  * The durable side of one session: its number, its queue, and its inbound QoS 2 state. The
  * session's mark in the accept log carries that state over a restart.
  */
+import type { QoS } from '@godwit/protocol';
 import type { AcceptLog } from '@godwit/storage';
 import { type ProgressMark, writeProgress } from '../format/progress-mark.ts';
 import type { Message } from '../message/message.ts';
@@ -17,7 +18,7 @@ interface Collector {
   add(
     durable: DurableSession,
     message: Message,
-    qos: 1 | 2,
+    qos: QoS,
     retain: boolean,
     identifiers: Uint8Array | null,
     share: string | null,
@@ -87,7 +88,7 @@ export class DurableSession implements SessionStore, QueueLedger {
 
   store(
     message: Message,
-    qos: 1 | 2,
+    qos: QoS,
     retain: boolean,
     identifiers: Uint8Array | null,
     share: string | null,

@@ -2,7 +2,7 @@
  * The QoS 1 and 2 queue of a durable session. The messages are in the accept log, and the queue
  * holds their positions. It sends them in order within the session's window and tracks progress.
  */
-import { OutboundState, PacketType, ReasonCode } from '@godwit/protocol';
+import { OutboundState, PacketType, type QoS, ReasonCode } from '@godwit/protocol';
 import type { AcceptLog } from '@godwit/storage';
 import { EntryView } from '../format/entry-format.ts';
 import type { OutboundProgress } from '../format/progress-mark.ts';
@@ -21,7 +21,7 @@ export interface QueueLedger {
   /** Offers a message to the accept log for this session. @returns false if the log is full */
   store(
     message: Message,
-    qos: 1 | 2,
+    qos: QoS,
     retain: boolean,
     identifiers: Uint8Array | null,
     share: string | null,
@@ -113,7 +113,7 @@ export class StoredQueue implements SessionQueue {
   /** Writes a message to the log. It is sent once it is durable. */
   take(
     message: Message,
-    qos: 1 | 2,
+    qos: QoS,
     retain: boolean,
     identifiers: Uint8Array | null,
     share: string | null,
@@ -279,20 +279,21 @@ export class StoredQueue implements SessionQueue {
     id: number,
     isAgain: boolean,
   ): void {
-    const { message, qos, retain, identifiers, share } = entry;
-    const { metrics, router, clock } = this.#session.context;
+    const { message, qos, retain, identifiers, share, isQos0 } = entry;
+    const { router, clock } = this.#session.context;
     entry.readMessage();
-    const header = publishHeader(qos, retain, isAgain);
+    const header = isQos0 ? publishHeader(0, retain, false) : publishHeader(qos, retain, isAgain);
     const isAllowed = this.#session.mayReceive(message);
-    if (isAllowed && outlet.publish(message, header, id, identifiers)) return;
+    const isSent = isAllowed && outlet.publish(message, header, isQos0 ? 0 : id, identifiers);
+    if (isSent && !isQos0) return;
     // Treat the message as delivered. Another member may get it, unless QoS 2 has begun.
     // [MQTT-3.1.2-25]
     this.#session.outbound.release(id);
-    if (share === null || (isAgain && qos === 2)) {
-      if (isAllowed) metrics.messagesDroppedTooLarge += 1;
-      else metrics.messagesDroppedUnauthorized += 1;
-      this.#session.recordDrop(isAllowed ? 'packet_size' : 'not_authorized', message.topic);
-    } else router.redeliver(message.copy(), share, this.#session, clock.wallMs());
+    if (!isSent) {
+      if (share === null || (isAgain && qos === 2)) {
+        this.#session.dropped(message, isAllowed ? Outcome.tooLarge : Outcome.unauthorized);
+      } else router.redeliver(message.copy(), share, this.#session, clock.wallMs());
+    }
     this.release(delivery);
     this.#ledger.progressed();
   }

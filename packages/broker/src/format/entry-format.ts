@@ -6,7 +6,8 @@
  *              [arrivedAtMs u48], count u32, targets, [will u48], [account u16], PUBLISH
  *     target   session u32, number u48, flags u8, [length u16, identifiers], [length u16, share]
  *
- * `will` and `account` are found backwards from the PUBLISH, so version 0.1.0 skips them.
+ * `will` and `account` are found backwards from the PUBLISH, so version 0.1.0 skips them. A target
+ * of QoS 0 is written as QoS 1 with a flag, so version 0.1.0 delivers it with QoS 1.
  */
 import {
   copyBytes,
@@ -14,6 +15,7 @@ import {
   type PublishPacket,
   PublishView,
   publishFrameSize,
+  type QoS,
   utf8Length,
   writePublishHead,
   writeUtf8,
@@ -30,7 +32,7 @@ import {
 } from './numbers.ts';
 
 const EntryFlag = { expires: 1, retained: 2, inbound: 4, time: 8, will: 64, account: 128 } as const;
-const TargetFlag = { qos: 3, retain: 4, identifiers: 8, share: 16 } as const;
+const TargetFlag = { qos: 3, retain: 4, identifiers: 8, share: 16, qos0: 32 } as const;
 
 const entryHeadBytesMax = 1 + 4 + 6 + 4 + 6 + 4 + 6 + 2;
 const targetBytes = 4 + 6 + 1;
@@ -46,7 +48,7 @@ export interface TargetInit {
   readonly session: number;
   /** Number of the delivery in its session. */
   readonly number: number;
-  readonly qos: 1 | 2;
+  readonly qos: QoS;
   readonly retain: boolean;
   /** Encoded Subscription Identifier properties, or null. */
   readonly identifiers: Uint8Array | null;
@@ -143,7 +145,7 @@ function writeTarget(into: Uint8Array, start: number, target: TargetInit): numbe
   let at = writeUint32(into, start, target.session);
   at = writeUint48(into, at, target.number);
   into[at] =
-    target.qos |
+    (target.qos || 1 | TargetFlag.qos0) |
     (target.retain ? TargetFlag.retain : 0) |
     (identifiers !== null ? TargetFlag.identifiers : 0) |
     (share !== null ? TargetFlag.share : 0);
@@ -233,6 +235,11 @@ export class EntryView {
   get share(): string | null {
     if (this.#shareStart === 0) return null;
     return Buffer.from(this.#bytes.subarray(this.#shareStart, this.#shareEnd)).toString();
+  }
+
+  /** The current target is queued like QoS 1, but sent with QoS 0. */
+  get isQos0(): boolean {
+    return (this.#bytes[this.offset + targetBytes - 1] & TargetFlag.qos0) !== 0;
   }
 
   /** The current target is a member of a shared subscription. */

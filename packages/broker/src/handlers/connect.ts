@@ -113,6 +113,7 @@ export class ConnectHandler {
     }
     const { bytes, header, bodyStart, end } = reader;
     const packet = decodePacket(bytes, header, bodyStart, end, 5) as ConnectPacket;
+    if (packet.will !== undefined) packet.will.topic = connection.mountPoint + packet.will.topic;
     this.#adopt(connection, packet);
     const redirect = this.#context.redirects.get(connection);
     if (redirect !== undefined) {

@@ -102,7 +102,8 @@ export class PublishHandler {
     const propertyBytes = view.propertiesEnd - view.propertiesStart;
     if (propertyBytes > propertyBytesFew) this.#context.turns.addProperties(propertyBytes);
     const route = this.#route(connection, view);
-    const target = this.#context.topicRules === null ? route : this.#redirect(connection, route);
+    const isVerbatim = this.#context.topicRules === null && connection.mountPoint === '';
+    const target = isVerbatim ? route : this.#redirect(connection, route);
     if (
       target === route &&
       (reader.header & flagBits) === 0 &&
@@ -122,13 +123,13 @@ export class PublishHandler {
     return this.#general(connection, view, target);
   }
 
-  /** Notes the delay in the topic, if any, and returns the route of the rewritten topic. */
+  /** Notes the delay in the topic, if any, and returns the route of the final topic. */
   #redirect(connection: Connection, route: Route): Route {
-    const rules = this.#context.topicRules!;
+    const rules = this.#context.topicRules ?? {};
     const [seconds, undelayed] = splitDelay(route.topic, rules.delayMaxSeconds);
     if (seconds > 0) this.#delays.set(connection, seconds);
     else this.#delays.delete(connection);
-    const topic = rewriteTopic(rules, undelayed);
+    const topic = connection.mountPoint + rewriteTopic(rules, undelayed);
     if (topic === route.topic) return route;
     const bytes = Buffer.from(topic);
     return this.#checked(bytes, 0, bytes.length);

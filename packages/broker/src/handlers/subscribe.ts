@@ -26,7 +26,7 @@ import { type Turns, Work } from '../load/turns.ts';
 import type { Metrics } from '../metrics/metrics.ts';
 import { causeOf } from '../refusals/causes.ts';
 import type { Retained } from '../retained/retained.ts';
-import { delayedPrefix } from '../routing/reserved-topic.ts';
+import { mountFilter } from '../routing/mount-point.ts';
 import type { Router } from '../routing/router.ts';
 import { splitFilter } from '../routing/split-filter.ts';
 import type { Subscription, SubscriptionOptions } from '../routing/subscription.ts';
@@ -92,19 +92,21 @@ export function onSubscribe(
   return inParts(
     connection,
     subscriptions,
-    requests => handle(context, connection, rewritten(context, requests), identifier, answers),
+    requests =>
+      handle(context, connection, rewritten(context, connection, requests), identifier, answers),
     () => confirm(context, connection, packetId, answers),
   );
 }
 
 function rewritten(
   { topicRules }: SubscribeContext,
+  { mountPoint }: Connection,
   requests: readonly SubscriptionRequest[],
 ): readonly SubscriptionRequest[] {
-  if (topicRules === null) return requests;
+  if (topicRules === null && mountPoint === '') return requests;
   return requests.map(request => ({
     ...request,
-    filter: rewriteFilter(topicRules, request.filter),
+    filter: mountFilter(mountPoint, rewriteFilter(topicRules, request.filter)),
   }));
 }
 
@@ -117,8 +119,12 @@ export function autoSubscribe(
   const session = connection.session!;
   const options = { noLocal: false, retainAsPublished: false, retainHandling: 0 } as const;
   const missing = autoSubscriptions(context.topicRules!, connection.client)
-    .filter(({ filter }) => session.subscriptions.get(filter) === undefined)
-    .map(request => ({ ...request, ...options }));
+    .map(({ filter, qos }) => ({
+      filter: mountFilter(connection.mountPoint, filter),
+      qos,
+      ...options,
+    }))
+    .filter(({ filter }) => session.subscriptions.get(filter) === undefined);
   const answers: Answers = { reasonCodes: [], granted: [] };
   return inParts(
     connection,
@@ -186,10 +192,11 @@ function unsubscribe(
   turns.add(filters.length * Work.unsubscribe);
   const removals: Promise<void>[] = [];
   const codes = filters.map(given => {
+    const mounted = mountFilter(connection.mountPoint, given);
     // A stored subscription may be older than the rewrite rule.
-    const filter = session.subscriptions.get(given)
-      ? given
-      : rewriteFilter(context.topicRules, given);
+    const filter = session.subscriptions.get(mounted)
+      ? mounted
+      : mountFilter(connection.mountPoint, rewriteFilter(context.topicRules, given));
     if (parseTopicFilter(filter) === null) return invalidFilter(connection);
     const subscription = session.subscriptions.get(filter);
     if (subscription === undefined) return ReasonCode.noSubscriptionExisted;
@@ -224,7 +231,7 @@ function refusal(
 ): number | undefined {
   const parsed = parseTopicFilter(filter);
   if (parsed === null) return invalidFilter(connection);
-  if (parsed.filter.startsWith(delayedPrefix)) return ReasonCode.notAuthorized;
+  if (context.router.isPrivate(parsed.filter)) return ReasonCode.notAuthorized;
   const { limits, features, metrics } = context;
   if (parsed.share !== null && !features.sharedSubscriptions) {
     return ReasonCode.sharedSubscriptionsNotSupported;

@@ -1,11 +1,14 @@
 /** Checks a will against the same rules as a PUBLISH. */
+
 import { isUtf8 } from 'node:buffer';
 import { ReasonCode, type Will } from '@godwit/protocol';
 import { isReserved } from '../routing/reserved-topic.ts';
+import type { Router } from '../routing/router.ts';
 import type { Features } from '../settings/features.ts';
 import type { Limits } from '../settings/limits.ts';
 
 export interface WillRules {
+  readonly router: Router;
   readonly limits: Limits;
   readonly features: Features;
   readonly checkPayloadFormat: boolean;
@@ -19,7 +22,8 @@ export function willRefusal(will: Will, context: WillRules): number {
   // [MQTT-3.2.2-13]
   if (will.retain && !features.retain) return ReasonCode.retainNotSupported;
   if (Buffer.byteLength(will.topic) > limits.topicBytesMax) return ReasonCode.topicNameInvalid;
-  if (isReserved(will.topic)) return ReasonCode.notAuthorized;
+  if (isReserved(will.topic) || context.router.isPrivate(will.topic))
+    return ReasonCode.notAuthorized;
   if (will.payload.length > limits.payloadBytesMax) return ReasonCode.packetTooLarge;
   const delaySeconds = will.properties?.willDelayInterval ?? 0;
   if (delaySeconds > limits.willDelayMaxSeconds) return ReasonCode.quotaExceeded;

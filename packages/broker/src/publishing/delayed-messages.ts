@@ -3,7 +3,7 @@
  * `$godwit-delayed/DUE_SECOND/ID`, so it is stored, limited and replicated like any other. That
  * message's payload is a line of JSON (a `Header`), followed by the original payload.
  */
-import { ProtocolError, ReasonCode } from '@godwit/protocol';
+import { decodePublishProperties, ProtocolError, ReasonCode } from '@godwit/protocol';
 import type { Timer } from '@godwit/runtime';
 import { publishedMessage } from '../hooks/hook-arguments.ts';
 import { encodeMessage, type MessageInit } from '../message/encode-message.ts';
@@ -23,6 +23,16 @@ interface Header {
 }
 
 const publishedAtOnce = 256;
+
+/**
+ * Marks the messages that the broker has delayed. Clients can retain messages below the prefix while
+ * delaying is off, but they can never publish a Subscription Identifier. [MQTT-3.3.4-6]
+ */
+const mark = { subscriptionIdentifiers: [1] };
+
+function isMarked(message: Message | null | undefined): message is Message {
+  return !!message && decodePublishProperties(message)?.subscriptionIdentifiers !== undefined;
+}
 
 /** Splits `$delayed/SECONDS/topic`. Any other topic has the delay 0. @throws ProtocolError */
 export function splitDelay(topic: string, maxSeconds = 0): [seconds: number, topic: string] {
@@ -51,13 +61,16 @@ export class DelayedMessages {
   start(): void {
     const { retained, clock } = this.#context;
     for (const message of retained.match(`${delayedPrefix}+/+`, clock)) {
-      if (message) this.expect(message.topic);
+      if (!isMarked(message)) continue;
+      // Messages that were acknowledged stay private and due, even if delaying is off now.
+      this.#context.router.hasDelayed = true;
+      this.expect(message.topic);
     }
   }
 
   /** Schedules the message that is or will be retained on `topic`, if it is a delayed one. */
   expect(topic: string): void {
-    if (!topic.startsWith(delayedPrefix)) return;
+    if (!this.#context.router.isPrivate(topic)) return;
     this.#seconds.add(Number(topic.split('/')[1]));
     this.#schedule();
   }
@@ -83,7 +96,7 @@ export class DelayedMessages {
         payload: Buffer.concat([Buffer.from(`${JSON.stringify(header)}\n`), payload]),
         qos,
         retain: true,
-        properties,
+        properties: { ...properties, ...mark },
       },
       message.publisher,
     );
@@ -106,9 +119,8 @@ export class DelayedMessages {
     const { retained, clock, hookRunner } = this.#context;
     const now = clock.wallMs() / 1000;
     for (const second of [...this.#seconds].filter(due => due <= now).sort((a, b) => a - b)) {
-      const found = Array.from(
-        retained.match(`${delayedPrefix}${second}/+`, clock),
-        message => message?.topic ?? [],
+      const found = Array.from(retained.match(`${delayedPrefix}${second}/+`, clock), message =>
+        isMarked(message) ? message.topic : [],
       );
       const keys = found.flat().sort();
       if (keys.length === 0) this.#seconds.delete(second);
@@ -125,7 +137,7 @@ export class DelayedMessages {
     const context = this.#context;
     const waiting = context.retained.get(key);
     // A message that cannot be removed would be published again and again.
-    if (waiting === undefined || context.durability?.isFull || !context.features.retain) return;
+    if (!isMarked(waiting) || context.durability?.isFull || !context.features.retain) return;
     const client = { clientId: waiting.publisher };
     const message = unwrap(waiting);
     const removal: MessageInit = { topic: key, payload: new Uint8Array(0), qos: 1, retain: true };
@@ -142,7 +154,8 @@ export class DelayedMessages {
 
 /** @returns null for a message that `wrap` did not make */
 function unwrap(waiting: Message): MessageInit | null {
-  const { qos, payload, properties } = publishedMessage(waiting);
+  const { qos, payload } = publishedMessage(waiting);
+  const { subscriptionIdentifiers: _mark, ...properties } = decodePublishProperties(waiting)!;
   const end = payload.indexOf(0x0a);
   try {
     const { topic, retain, ...expiry } = JSON.parse(

@@ -3,11 +3,11 @@
 /** Mosquitto's bridges publish their state to this topic on both brokers. */
 const bridgeState = /^\$SYS\/broker\/connection\/[^/]+\/state$/;
 
-/** Delayed messages wait below this prefix. Clients may not even subscribe to it. */
+/** Delayed messages wait below this prefix. See `Router.hasDelayed`. */
 export const delayedPrefix = '$godwit-delayed/';
 
 /** Whether `topic` is closed to all publishing clients, regardless of their permissions. */
 export function isReserved(topic: string): boolean {
-  if (!topic.startsWith('$SYS')) return topic.startsWith(delayedPrefix);
+  if (!topic.startsWith('$SYS')) return false;
   return (topic.length === 4 || topic[4] === '/') && !bridgeState.test(topic);
 }

@@ -46,13 +46,14 @@ export class Route {
     topicBytes: Uint8Array,
     hash: number,
     ackLevel: AckLevel | null = null,
+    isPrivate = false,
   ) {
     this.topic = topic;
     this.topicBytes = topicBytes;
     this.hash = hash;
     this.places = placesOf(topic);
     this.levels = this.places.length - 2;
-    this.isReserved = isReserved(topic);
+    this.isReserved = isPrivate || isReserved(topic);
     this.ackLevel = ackLevel;
     this.changes = -1;
     this.generation = -1;

@@ -10,6 +10,7 @@ import { FilterChanges } from './filter-changes.ts';
 import { hashBytes } from './hash-bytes.ts';
 import { Interest } from './interest.ts';
 import type { Receiver } from './receiver.ts';
+import { delayedPrefix } from './reserved-topic.ts';
 import { Route } from './route.ts';
 import { RouteCache, type RouteCacheLimits } from './route-cache.ts';
 import type { SharedGroup } from './shared-group.ts';
@@ -31,6 +32,10 @@ export class Router {
   generation: number;
   /** The shared subscriptions that have members, by filter with `$share/name/`. */
   readonly groups: Map<string, SharedGroup>;
+  /** Delayed publishing is in use, so its topics are closed to clients. Set before they connect. */
+  hasDelayed = false;
+  /** Called when a shared subscription loses a message. */
+  onSharedDrop?: (cause: 'no_member' | 'expired', shareName: string, topic: string) => void;
   readonly #filters: FilterTree<Interest>;
   readonly #changes: FilterChanges;
   readonly #routes: RouteCache;
@@ -97,6 +102,11 @@ export class Router {
     this.#changed(filter);
   }
 
+  /** Whether clients may neither publish nor subscribe to this topic or filter. */
+  isPrivate(topic: string): boolean {
+    return this.hasDelayed && topic.startsWith(delayedPrefix);
+  }
+
   #changed(filter: string): void {
     this.#changes.note(filter);
     this.generation += 1;
@@ -114,7 +124,7 @@ export class Router {
       const topic = decodeUtf8(bytes, start, end);
       const own = new Uint8Array(end - start);
       copyBytes(bytes, start, end, own, 0);
-      route = new Route(topic, own, hash, this.#ackLevelOf(topic));
+      route = new Route(topic, own, hash, this.#ackLevelOf(topic), this.isPrivate(topic));
       this.refresh(route);
       this.#routes.offer(route);
     } else this.refresh(route);
@@ -148,7 +158,7 @@ export class Router {
     if (route.groups.length > 0) {
       for (const group of route.groups) {
         if (!group.deliver(message, route.hash, null)) {
-          this.#metrics.messagesDroppedNoMember += 1;
+          this.#dropShared(group.name, message);
         }
       }
       delivered = true;
@@ -165,6 +175,7 @@ export class Router {
     const metrics = this.#metrics;
     if (message.isExpired(wallMs)) {
       metrics.messagesDroppedExpired += 1;
+      this.onSharedDrop?.('expired', share.split('/')[1], message.topic);
       return;
     }
     const { filter, share: name } = splitFilter(share);
@@ -172,7 +183,12 @@ export class Router {
     const { bytes, topicStart, topicEnd } = message;
     const topicHash = hashBytes(bytes, topicStart, topicEnd);
     if (group?.deliver(message, topicHash, from)) metrics.messagesReassigned += 1;
-    else metrics.messagesDroppedNoMember += 1;
+    else this.#dropShared(name!, message);
+  }
+
+  #dropShared(shareName: string, { topic }: Message): void {
+    this.#metrics.messagesDroppedNoMember += 1;
+    this.onSharedDrop?.('no_member', shareName, topic);
   }
 
   #resolve(route: Route): void {

@@ -1,11 +1,12 @@
 /** Messages that a session holds, because they are queued or may have to be resent. */
+import type { QoS } from '@godwit/protocol';
 import type { Message } from '../message/message.ts';
 import type { Metrics } from '../metrics/metrics.ts';
 
 export class Delivery {
   /** A lasting copy of the message. */
   readonly message: Message;
-  readonly qos: 1 | 2;
+  readonly qos: QoS;
   readonly retain: boolean;
   /** Encoded Subscription Identifier properties, or null. */
   readonly identifiers: Uint8Array | null;
@@ -14,7 +15,7 @@ export class Delivery {
 
   constructor(
     message: Message,
-    qos: 1 | 2,
+    qos: QoS,
     retain: boolean,
     identifiers: Uint8Array | null,
     share: string | null = null,

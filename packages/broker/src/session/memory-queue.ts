@@ -2,11 +2,11 @@
  * The QoS 1 and 2 queue of a session that is not stored. A message is sent at once if possible, and
  * otherwise kept in memory. Limits apply per session and in total.
  */
-import { OutboundState, PacketType } from '@godwit/protocol';
+import { OutboundState, PacketType, type QoS } from '@godwit/protocol';
 import type { Message } from '../message/message.ts';
 import { publishHeader } from '../message/publish-header.ts';
 import { Delivery, DeliveryQueue } from './delivery.ts';
-import { countDrop, Outcome } from './outcome.ts';
+import { Outcome } from './outcome.ts';
 import type { Outlet } from './outlet.ts';
 import type { QueueOwner, SessionQueue } from './session-queue.ts';
 
@@ -47,7 +47,7 @@ export class MemoryQueue implements SessionQueue {
 
   take(
     message: Message,
-    qos: 1 | 2,
+    qos: QoS,
     retain: boolean,
     identifiers: Uint8Array | null,
     share: string | null,
@@ -58,7 +58,7 @@ export class MemoryQueue implements SessionQueue {
       const kept = this.#mustKeep(qos, share)
         ? new Delivery(message, qos, retain, identifiers, share)
         : undefined;
-      const packetId = outbound.send(qos, kept);
+      const packetId = qos === 0 ? 0 : outbound.send(qos, kept);
       const header = publishHeader(qos, retain, false);
       const isSent = this.#write(outlet, message, packetId, header, identifiers);
       return isSent ? Outcome.accepted : Outcome.tooLarge;
@@ -96,7 +96,8 @@ export class MemoryQueue implements SessionQueue {
         this.#lost(delivery, Outcome.unauthorized);
         continue;
       }
-      const packetId = outbound.send(qos, this.#mustKeep(qos, share) ? delivery : undefined);
+      const packetId =
+        qos === 0 ? 0 : outbound.send(qos, this.#mustKeep(qos, share) ? delivery : undefined);
       const header = publishHeader(qos, retain, false);
       if (!this.#write(outlet, message, packetId, header, identifiers)) {
         this.#lost(delivery, Outcome.tooLarge);
@@ -154,7 +155,7 @@ export class MemoryQueue implements SessionQueue {
   }
 
   /** Whether a sent message may be needed again, for a later connection or another member. */
-  #mustKeep(qos: 1 | 2, share: string | null): boolean {
+  #mustKeep(qos: QoS, share: string | null): boolean {
     return this.#session.expirySeconds !== 0 || (share !== null && qos === 1);
   }
 
@@ -169,7 +170,7 @@ export class MemoryQueue implements SessionQueue {
     identifiers: Uint8Array | null,
   ): boolean {
     if (outlet.publish(message, header, packetId, identifiers)) return true;
-    this.#session.outbound.release(packetId);
+    if (packetId !== 0) this.#session.outbound.release(packetId);
     return false;
   }
 
@@ -178,8 +179,8 @@ export class MemoryQueue implements SessionQueue {
    * [MQTT-3.1.2-25]
    */
   #lost({ message, share }: Delivery, outcome: Outcome, isBegun = false): void {
-    const { router, clock, metrics } = this.#session.context;
-    if (share === null || isBegun) countDrop(metrics, outcome);
+    const { router, clock } = this.#session.context;
+    if (share === null || isBegun) this.#session.dropped(message, outcome);
     else router.redeliver(message, share, this.#session, clock.wallMs());
   }
 }

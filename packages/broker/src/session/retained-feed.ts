@@ -10,7 +10,7 @@ import type { Message } from '../message/message.ts';
 import type { Metrics } from '../metrics/metrics.ts';
 import type { Retained } from '../retained/retained.ts';
 import type { Subscription } from '../routing/subscription.ts';
-import { countDrop, Outcome } from './outcome.ts';
+import { Outcome } from './outcome.ts';
 import type { Outlet } from './outlet.ts';
 import type { SessionQueue } from './session-queue.ts';
 import type { SessionStore } from './session-store.ts';
@@ -42,6 +42,7 @@ interface FeedOwner {
   readonly subscriptions: SubscriptionSet;
   readonly takesMore: boolean;
   takeRetained(message: Message, qos: QoS, subscription: Subscription): Outcome;
+  dropped(message: Message, outcome: Outcome): void;
   advanceRetained(): void;
 }
 
@@ -152,7 +153,7 @@ export class RetainedFeed {
   /** @returns false if the message has to wait for room in the queue or on the disk */
   #offer(message: Message, subscription: Subscription, { queuedTopics }: Cursor): boolean {
     const session = this.#session;
-    const { metrics, durability } = session.context;
+    const { durability } = session.context;
     const qos = Math.min(message.qos, subscription.qos) as QoS;
     if (queuedTopics !== null && (qos === 0 || queuedTopics.has(message.topic))) return true;
     const isStored = qos > 0 && subscription.isStored;
@@ -162,7 +163,7 @@ export class RetainedFeed {
       void durability!.room(this).then(() => session.advanceRetained());
       return false;
     }
-    if (outcome !== Outcome.accepted) countDrop(metrics, outcome);
+    if (outcome !== Outcome.accepted) session.dropped(message, outcome);
     else if (isStored) this.#continueAfterSync(message.size);
     return true;
   }

@@ -27,6 +27,7 @@ export interface SessionContext<Session> extends QueueContext, FeedContext, Will
   readonly hookRunner: HookRunner;
   readonly attributes: AttributeTable<Session>;
   readonly queueFullPolicy: QueueFullPolicy;
+  readonly queueQos0: boolean;
   readonly sessions: { end(session: Session): void };
   /** Null without a storage engine. */
   readonly durability: SessionStorage<Session> | null;

@@ -3,7 +3,7 @@
  * `StoredQueue` on disk.
  */
 
-import type { OutboundWindow } from '@godwit/protocol';
+import type { OutboundWindow, QoS } from '@godwit/protocol';
 import type { Clock } from '@godwit/runtime';
 import type { Message } from '../message/message.ts';
 import type { Metrics } from '../metrics/metrics.ts';
@@ -36,6 +36,7 @@ export interface QueueOwner extends SharedReceiver {
   readonly takesMore: boolean;
   readonly ownLimits: OwnLimits | null;
   recordDrop(cause: RefusalCause, topic: string): void;
+  dropped(message: Message, outcome: Outcome): void;
   mayReceive(message: Message): boolean;
   makeRoom(size: number): boolean;
   reportFullQueue(): void;
@@ -58,7 +59,7 @@ export interface SessionQueue {
    */
   take(
     message: Message,
-    qos: 1 | 2,
+    qos: QoS,
     retain: boolean,
     identifiers: Uint8Array | null,
     share: string | null,

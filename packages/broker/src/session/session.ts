@@ -82,6 +82,8 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   #retained: RetainedFeed | null;
   /** While this is above 0, sending waits for the session's state to become durable. */
   #holds: number;
+  /** With `queueQos0`: the client has not yet received all that was queued while it was offline. */
+  #isCatchingUp: boolean;
   /** The last alarm since the queue was empty. */
   #alarm: QueueAlarm['level'] | null;
 
@@ -106,6 +108,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.#receiveMaximum = 0;
     this.#retained = null;
     this.#holds = 0;
+    this.#isCatchingUp = false;
     this.#alarm = null;
   }
 
@@ -220,7 +223,11 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     const qos = message.qos < terms.qos ? message.qos : terms.qos;
     const retain = terms.retainAsPublished && message.retain;
     const outcome = this.#take(message, qos, retain, terms.identifiers, null);
-    if (outcome === Outcome.accepted) return;
+    if (outcome !== Outcome.accepted) this.dropped(message, outcome);
+  }
+
+  /** Counts and records a message that this client misses. */
+  dropped(message: Message, outcome: Outcome): void {
     countDrop(this.context.metrics, outcome);
     const cause = dropCauses[outcome];
     if (cause !== undefined) this.recordDrop(cause, message.topic);
@@ -239,7 +246,8 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   offerRun(run: PublishRun, terms: DeliveryTerms): boolean {
     const { outlet } = this;
     const { qos, count } = run;
-    if (outlet === null) return qos === 0;
+    if (outlet === null) return qos === 0 && !this.context.queueQos0;
+    if (this.#isCatchingUp && this.#queuesQos0()) return false;
     if (this.receives !== null || !outlet.understands(run)) return false;
     if (qos === 0 && outlet.isFull) {
       this.context.metrics.messagesDroppedSlowClient += count;
@@ -285,12 +293,24 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     const { outlet } = this;
     if (this.#withdrawn !== null && this.load === 0) this.#forgetWithdrawn(this.#withdrawn);
     if (!this.mayReceive(message)) return Outcome.unauthorized;
-    if (qos > 0) return this.queue.take(message, qos as 1 | 2, retain, identifiers, share);
+    if (qos > 0) return this.queue.take(message, qos, retain, identifiers, share);
+    if ((outlet === null || this.#isCatchingUp) && this.#queuesQos0()) {
+      // QoS 0 never evicts a message that was acknowledged.
+      if (!this.queue.hasRoomFor(message.size)) return Outcome.queueFull;
+      return this.queue.take(message, 0, retain, identifiers, share);
+    }
     if (outlet === null) return Outcome.away;
     if (outlet.isFull) return Outcome.slowClient;
     const header = publishHeader(0, retain, false);
     if (!outlet.publish(message, header, 0, identifiers)) return Outcome.tooLarge;
     return Outcome.accepted;
+  }
+
+  /** Whether QoS 0 is queued now: while offline, and then until it would overtake nothing. */
+  #queuesQos0(): boolean {
+    if (this.outlet === null) return this.context.queueQos0;
+    if (this.load === 0) this.#isCatchingUp = false;
+    return this.#isCatchingUp;
   }
 
   /**
@@ -375,6 +395,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     const ours = durable === null ? limits.inflightMax : storedInflightMax;
     this.inflightMax = Math.min(receiveMaximum, limits.inflightMax, ours);
     this.outlet = outlet;
+    this.#isCatchingUp = this.context.queueQos0;
     this.#outbound?.reset(this.inflightMax);
     // Only 5.0 has a Receive Maximum. Older clients are slowed down by their `DiskBacklog`.
     this.#receiveMaximum = outlet.withProperties ? limits.receiveMaximum : 0x3fff_ffff;

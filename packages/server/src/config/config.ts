@@ -150,6 +150,7 @@ export interface AclConfig {
 export interface DeliveryConfig {
   readonly sharedStrategy: SharedStrategyName;
   readonly queueFullPolicy: QueueFullPolicy;
+  readonly queueQos0?: boolean | undefined;
   readonly publishRatePolicy: PublishRatePolicy;
   readonly checkPayloadFormat: boolean;
 }

@@ -167,6 +167,10 @@ const delivery = z
           'drops the new message, or drops its oldest, or the publisher is refused with 0x97 ' +
           '(before 5.0 it waits for room). Counted in `messagesDroppedQueueFull`.',
       ),
+    queueQos0: z
+      .boolean()
+      .optional()
+      .describe('Also queues QoS 0 messages for sessions whose client is offline. Default: false.'),
     publishRatePolicy: z
       .enum(publishRatePolicies)
       .default(defaultConfig.delivery.publishRatePolicy)
