@@ -132,11 +132,16 @@ suite('bounds, over real sockets', { timeout: suiteMs }, () => {
     const connectBytesMax = 32_768;
     const bounds = { connectBytesMax, totalConnectBytesMax: 100_000 };
     const limits = { ...defaultConfig.limits, ...bounds };
-    const server = await started({ limits, listeners: [{ ...listener, type: 'ws' }] });
+    const listeners = (['node', 'auto'] as const).map(driver => ({
+      ...listener,
+      type: 'ws' as const,
+      driver,
+    }));
+    const server = await started({ limits, listeners });
     const { metrics } = server.broker;
-    const url = new URL(server.urls[0]);
     /** Announces a 1 MiB message and sends only part of it. */
-    const attack = async (bytes: number): Promise<Socket> => {
+    const attack = async (bytes: number, index = 0): Promise<Socket> => {
+      const url = new URL(server.urls[index]);
       const asking = request({
         host: url.hostname,
         port: url.port,
@@ -148,7 +153,8 @@ suite('bounds, over real sockets', { timeout: suiteMs }, () => {
       socket.on('error', () => {});
       socket.resume();
       socket.write(Buffer.from('82ff000000000010000000000000', 'hex'));
-      socket.write(Buffer.alloc(bytes));
+      // The start of a CONNECT of 32,000 bytes.
+      socket.write(Buffer.concat([Buffer.from('1080fa01', 'hex')], bytes));
       return socket;
     };
     await closed(await attack(3 * connectBytesMax));
@@ -158,11 +164,18 @@ suite('bounds, over real sockets', { timeout: suiteMs }, () => {
     const others = [await attack(40_000), await attack(40_000)];
     await gone;
     equal(metrics.connectsCut, 2);
+    // The compiled driver buffers no message, but its unfinished CONNECT counts all the same.
+    const displaced = Promise.race(others.map(closed));
+    others.push(await attack(30_000, 1));
+    await displaced;
+    equal(metrics.connectsCut, 3);
     // Different limits apply once a client is connected.
-    const client = await dial(server);
-    await client.publishAsync('a', Buffer.alloc(500_000), { qos: 1 });
-    equal(metrics.connectsCut, 2);
-    await client.endAsync();
+    for (const index of [0, 1]) {
+      const client = await dial(server, {}, index);
+      await client.publishAsync('a', Buffer.alloc(500_000), { qos: 1 });
+      await client.endAsync();
+    }
+    equal(metrics.connectsCut, 3);
     for (const socket of others) socket.destroy();
     await server.close();
   });

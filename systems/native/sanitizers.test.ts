@@ -26,7 +26,7 @@ test('the C code passes its tests under the sanitizers', { skip }, t => {
     process.execPath,
     [
       ...['--conditions=godwit-source', '--test', '--test-reporter=tap', '--test-concurrency=1'],
-      ...['src/*.test.ts', 'interop/fuzz.test.ts', 'interop/tls-*.test.ts'],
+      ...['src/*.test.ts', 'interop/fuzz.test.ts', 'interop/{tls,web-socket}-*.test.ts'],
     ],
     {
       cwd: copy,

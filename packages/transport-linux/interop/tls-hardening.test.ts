@@ -1,6 +1,7 @@
 /** Whom TLS refuses, and what it withholds from everybody. */
 import { strict as assert } from 'node:assert';
 import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { suite, test } from 'node:test';
@@ -67,6 +68,27 @@ for (const { name, listenTls, missing } of tlsDrivers) {
       socket.destroy();
       return typeof found === 'string' ? found : (found.peerCertificate?.commonName ?? 'nobody');
     }
+
+    test('listeners resume a session of another only if they share ticket keys', async () => {
+      const tls = { certificates: [server], ticketKeys: randomBytes(80) };
+      await using one = await served(listenTls, tls);
+      await using other = await served(listenTls, tls);
+      const first = connectSecure({ host, port: one.listener.port, ca });
+      const [session] = await once(first, 'session');
+      first.destroy();
+      const resumes = async (): Promise<boolean> => {
+        const socket = connectSecure({ host, port: other.listener.port, ca, session });
+        await Promise.all([other.outcome(), once(socket, 'secureConnect')]);
+        const isReused = socket.isSessionReused();
+        socket.destroy();
+        return isReused;
+      };
+      assert.equal(await resumes(), true);
+      other.listener.updateSecureContext({ certificates: [server] });
+      assert.equal(await resumes(), false);
+      other.listener.updateSecureContext(tls);
+      assert.equal(await resumes(), true);
+    });
 
     test('refuses clients whose certificate has expired or is not of the authority', async () => {
       await using at = await served(listenTls, strict);

@@ -53,15 +53,16 @@ static int choose_certificate(SSL *ssl, int *alert, void *data) {
   return SSL_TLSEXT_ERR_OK;
 }
 
-/* Prefers `mqtt`, then any name but `h2`: devices built for a cloud offer that cloud's name. */
+/* Prefers our protocol, then any name but `h2`: devices built for a cloud offer that cloud's name. */
 static int choose_protocol(SSL *ssl, const uint8_t **chosen, uint8_t *chosen_size,
                            const uint8_t *offers, unsigned int size, void *data) {
-  (void)ssl, (void)data;
+  (void)ssl;
+  const struct credentials *ours = data;
   int best = 0;
   for (unsigned int at = 0; at < size && offers[at] < size - at; at += 1u + offers[at]) {
     const uint8_t *name = offers + at + 1;
     int rank = 2;
-    if (offers[at] == 4 && memcmp(name, "mqtt", 4) == 0) rank = 3;
+    if (offers[at] == ours->protocol_size && !memcmp(name, ours->protocol, offers[at])) rank = 3;
     if (offers[at] == 2 && memcmp(name, "h2", 2) == 0) rank = 1;
     if (rank <= best) continue;
     best = rank;
@@ -83,7 +84,7 @@ static int staple_ocsp(SSL *ssl, void *data) {
 /* No callback into Node may remain: it would expect Node's objects, and JavaScript's thread. */
 static void replace_callbacks(struct credentials *credentials, struct identity *identity) {
   SSL_CTX *context = identity->context;
-  /* Without a callback, OpenSSL protects session tickets with this context's own random keys. */
+  /* Without a callback, OpenSSL protects session tickets with this context's own keys. */
   SSL_CTX_callback_ctrl(context, SSL_CTRL_SET_TLSEXT_TICKET_KEY_CB, NULL);
   SSL_CTX_set_tlsext_ticket_key_evp_cb(context, NULL);
   SSL_CTX_sess_set_new_cb(context, NULL);
@@ -96,7 +97,16 @@ static void replace_callbacks(struct credentials *credentials, struct identity *
   SSL_CTX_set_tlsext_servername_arg(context, credentials);
   SSL_CTX_set_tlsext_status_cb(context, staple_ocsp);
   SSL_CTX_set_tlsext_status_arg(context, identity);
-  SSL_CTX_set_alpn_select_cb(context, choose_protocol, NULL);
+  SSL_CTX_set_alpn_select_cb(context, choose_protocol, credentials);
+}
+
+static bool set_ticket_keys(napi_env env, napi_value from, SSL_CTX *context) {
+  napi_value keys;
+  void *bytes;
+  size_t size;
+  return napi_get_named_property(env, from, "ticketKeys", &keys) == napi_ok &&
+         napi_get_typedarray_info(env, keys, NULL, &size, &bytes, NULL, NULL) == napi_ok &&
+         (size == 0 || SSL_CTX_set_tlsext_ticket_keys(context, bytes, (long)size) == 1);
 }
 
 static bool read_identity(napi_env env, napi_value from, struct identity *identity) {
@@ -111,6 +121,7 @@ static bool read_identity(napi_env env, napi_value from, struct identity *identi
     return false;
   }
   identity->context = context;
+  if (!set_ticket_keys(env, from, context)) return false;
   size_t *size = &identity->ocsp_size;
   if (napi_get_typedarray_info(env, ocsp, NULL, size, &bytes, NULL, NULL) != napi_ok) return false;
   if (*size > 0) identity->ocsp = OPENSSL_memdup(bytes, *size);
@@ -133,8 +144,8 @@ static void on_collected(napi_env env, void *credentials, void *hint) {
 }
 
 napi_value create_credentials(napi_env env, napi_callback_info info) {
-  napi_value given[2], result, element;
-  size_t given_count = 2;
+  napi_value given[3], result, element;
+  size_t given_count = 3;
   uint32_t count = 0;
   napi_get_cb_info(env, info, &given_count, given, NULL, NULL);
   napi_get_array_length(env, given[0], &count);
@@ -147,7 +158,10 @@ napi_value create_credentials(napi_env env, napi_callback_info info) {
   credentials->references = 1;
   credentials->count = count;
   bool valid =
-      count > 0 && napi_get_value_bool(env, given[1], &credentials->requests_certificate) == napi_ok;
+      count > 0 &&
+      napi_get_value_bool(env, given[1], &credentials->requests_certificate) == napi_ok &&
+      napi_get_value_string_latin1(env, given[2], credentials->protocol, sizeof credentials->protocol,
+                                   &credentials->protocol_size) == napi_ok;
   for (uint32_t index = 0; valid && index < count; index += 1) {
     valid = napi_get_element(env, given[0], index, &element) == napi_ok &&
             read_identity(env, element, &credentials->identities[index]);

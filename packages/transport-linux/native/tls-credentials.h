@@ -17,6 +17,9 @@ struct identity {
 struct credentials {
   size_t references;
   bool requests_certificate;
+  /* The preferred name in ALPN. */
+  char protocol[16];
+  size_t protocol_size;
   uint32_t count;
   struct identity identities[];
 };

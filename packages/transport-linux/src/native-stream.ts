@@ -148,6 +148,17 @@ export class NativeStream implements ByteStream, SocketOwner {
     this.#close(null);
   }
 
+  /**
+   * Lets another owner open the stream, during `announce` or later. Call it inside `onData`.
+   * @param unread the part of the current chunk that is for the new owner
+   */
+  handOver(unread: Uint8Array, announce: () => void): void {
+    this.#handlers = null;
+    this.#held = unread.length === 0 ? null : unread.slice();
+    announce();
+    this.#watch();
+  }
+
   /** Closes the stream silently and leaves its socket open. @returns the socket, or -1 if busy */
   detach(): number {
     if (this.#is(ended | closed) || this.#backlog !== null || this.#held !== null) return -1;

@@ -13,6 +13,7 @@ const claimLengthMax = 64;
  * A client that still looks local gets `claimedAddress` if any header says that it is remote.
  */
 export function forwardedClient(headers: IncomingHttpHeaders, peer: Peer, proxies: Networks): Peer {
+  if (!(headers['x-forwarded-for'] || headers['x-real-ip'] || headers.forwarded)) return peer;
   let client = peer;
   if (proxies.has(peer.remoteAddress)) {
     const chain = itemsOf(headers['x-forwarded-for']).map(addressIn);

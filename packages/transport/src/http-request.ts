@@ -9,10 +9,11 @@ export function httpRequestOf(request: IncomingMessage): HttpRequest {
   for (const [name, value = ''] of Object.entries(request.headers)) {
     headers[name] = Array.isArray(value) ? value.join(', ') : value;
   }
-  return { url: request.url ?? '', headers, cookies: cookiesOf(request.headers.cookie ?? '') };
+  return { url: request.url ?? '', headers, cookies: cookiesOf(request.headers.cookie) };
 }
 
-function cookiesOf(header: string): Record<string, string> {
+/** The percent-decoded values of a Cookie header, by name. */
+export function cookiesOf(header = ''): Record<string, string> {
   const cookies: Record<string, string> = Object.create(null);
   for (const pair of header.split(';')) {
     const equals = pair.indexOf('=');

@@ -2,7 +2,7 @@
  * The server's side of TLS: makes a secured socket of an accepted one. Which certificate it shows
  * follows the name that the client asks for, and can be exchanged while connections are open.
  */
-import { constants, X509Certificate } from 'node:crypto';
+import { constants, randomBytes, X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import {
   createSecureContext,
@@ -41,6 +41,12 @@ export interface TlsCredentials {
    * missing or has expired, its certificates are refused.
    */
   readonly crl?: readonly string[];
+  /**
+   * 80 secret random bytes that protect session tickets; new random ones by default. Listeners with
+   * equal keys resume each other's sessions without checking certificates again, so use new keys
+   * whenever the other credentials change.
+   */
+  readonly ticketKeys?: Uint8Array | undefined;
 }
 
 /** How a listener speaks TLS. */
@@ -222,9 +228,10 @@ export function requiresTrust(options: TlsServerOptions, hasCertificate: boolean
 /** The arguments of `createSecureContext` for each certificate of a listener. */
 export function secureContextOptions(
   options: TlsServerOptions,
-  { certificates, ca, crl }: TlsCredentials,
+  { certificates, ca, crl, ticketKeys = randomBytes(80) }: TlsCredentials,
 ): SecureContextOptions[] {
   const { minVersion = 'TLSv1.2', ciphers, curves } = options;
+  if (ticketKeys.length !== 80) throw new RangeError('ticketKeys: expected 80 bytes');
   return certificates.map(({ cert, key, passphrase }) => ({
     cert,
     key,
@@ -234,6 +241,8 @@ export function secureContextOptions(
     minVersion,
     ciphers,
     ecdhCurve: curves,
+    // Node's keys are shorter than OpenSSL's. Without any, a reload would keep the previous ones.
+    ticketKeys: Buffer.from(ticketKeys.subarray(0, 48)),
     // Renegotiation costs the server much more than the client, and MQTT does not need it.
     secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
     // OpenSSL needs this to resume sessions that have a client certificate.

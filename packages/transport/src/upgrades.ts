@@ -14,8 +14,9 @@ import { forwardedClient } from './forwarded-client.ts';
 import { httpRequestOf } from './http-request.ts';
 import { Networks } from './networks.ts';
 import { refuseUpgrade, type Upgrade } from './upgrade.ts';
+import { chooseSubprotocol, isForPath, noSubprotocol } from './web-socket-rules.ts';
 import { WebSocketStream } from './web-socket-stream.ts';
-import { mqttUpgrader, protocolFault } from './web-socket-upgrade.ts';
+import { mqttUpgrader } from './web-socket-upgrade.ts';
 
 /** Which requests become streams. */
 export interface UpgradeOptions {
@@ -54,7 +55,7 @@ export interface UpgradeRequest extends Upgrade {
 }
 
 export class Upgrades {
-  readonly #path: string;
+  readonly #path: string | undefined;
   readonly #allowsOrigin: UpgradeOptions['allowsOrigin'];
   readonly #proxies: Networks;
   readonly #messageBytesMax: number | undefined;
@@ -65,7 +66,7 @@ export class Upgrades {
     if (typeof (options.allowsOrigin ?? Boolean) !== 'function') {
       throw new RangeError('allowsOrigin: expected a function, such as origin => origin === ours');
     }
-    this.#path = options.path ?? '/mqtt';
+    this.#path = options.path;
     this.#allowsOrigin = options.allowsOrigin;
     this.#proxies = new Networks(options.forwardedFor ?? []);
     this.#messageBytesMax = options.messageBytesMax;
@@ -74,7 +75,7 @@ export class Upgrades {
 
   /** Whether a request is for the path. */
   isFor({ url = '' }: IncomingMessage): boolean {
-    return this.#path === '*' || url.split('?', 1)[0] === this.#path;
+    return isForPath(url, this.#path);
   }
 
   /** Answers the request. `onStream` gets the stream; a refusal is reported to the arrival. */
@@ -105,9 +106,8 @@ export class Upgrades {
 
   #upgrade(upgrade: UpgradeRequest, onStream: (stream: ByteStream) => void): void {
     const { request, socket, head, arrival } = upgrade;
-    const fault = protocolFault(request);
-    if (fault !== undefined) {
-      refuse(upgrade, 400, fault);
+    if (chooseSubprotocol(request.headers) === undefined) {
+      refuse(upgrade, 400, noSubprotocol);
       return;
     }
     this.#webSockets.handleUpgrade(request, socket, head, (webSocket: WebSocket) => {

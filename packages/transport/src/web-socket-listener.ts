@@ -9,14 +9,13 @@ import { connectionSocket } from './socket-stream.ts';
 import { TlsAcceptor, type TlsServerOptions } from './tls-acceptor.ts';
 import type { TlsListener } from './tls-listener.ts';
 import { type UpgradeOptions, Upgrades } from './upgrades.ts';
+import { headerBytesMax } from './web-socket-rules.ts';
 
 /** Options of {@link listenWebSocket}. */
 export interface ListenWebSocketOptions extends ListenPortOptions, UpgradeOptions {
   /** Speaks TLS first. */
   readonly tls?: TlsServerOptions;
 }
-
-const headerBytesMax = 16 * 1024;
 
 /** Implements `listenWebSocket`, which is documented in listen-on-demand.ts. */
 export async function listenWebSocket(

@@ -1,5 +1,6 @@
 /** How both sides set up the WebSockets that carry MQTT. */
 import type { WebSocket } from 'ws';
+import { closeMs } from './web-socket-rules.ts';
 
 interface WebSocketOptions {
   readonly maxPayload: number;
@@ -11,7 +12,6 @@ interface WebSocketOptions {
 }
 
 const messageBytesDefault = 16 * 1024 * 1024;
-const closeMs = 10_000;
 
 /** Each part costs some 200 bytes beside its own, so small ones make an expensive message. */
 const partsMin = 4_096;
@@ -29,7 +29,6 @@ export function webSocketOptions(messageBytesMax: number = messageBytesDefault):
     perMessageDeflate: false,
     // Text is refused whatever it says.
     skipUTF8Validation: true,
-    // How long the peer may take to answer Close.
     closeTimeout: closeMs,
   };
 }

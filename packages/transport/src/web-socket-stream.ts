@@ -12,12 +12,7 @@ import { peerCertificateOf } from './peer-certificate.ts';
 import { readToEnd } from './read-to-end.ts';
 import { probeIntervalMs } from './socket-stream.ts';
 import { setMessageLimit } from './web-socket-options.ts';
-
-/** Room for other packets that share a message with a packet of the largest size. */
-const sharedMessageBytes = 1024 * 1024;
-
-/** Larger blocks go as several frames, for a reader has to keep a frame until it is whole. */
-const frameBytesMax = 64 * 1024;
+import { frameBytesMax, sharedMessageBytes, tooLargeCause } from './web-socket-rules.ts';
 
 /** Status codes of RFC 6455, 7.4.1. */
 const statusNormal = 1000;
@@ -235,11 +230,7 @@ export class WebSocketStream implements ByteStream {
   #violated(error: NodeJS.ErrnoException): void {
     if (!this.#destroyed && !this.#ended && this.#error === null) {
       const isTooLarge = error.code === 'WS_ERR_UNSUPPORTED_MESSAGE_LENGTH';
-      const limit =
-        this.#messageBytesMax === undefined
-          ? 'the packet limit'
-          : `messageBytesMax (${this.#messageBytesMax} bytes)`;
-      const cause = isTooLarge ? `a message is larger than ${limit}` : error.message;
+      const cause = isTooLarge ? tooLargeCause(this.#messageBytesMax) : error.message;
       this.#handlers?.onViolation?.(`WebSocket: ${cause}`, isTooLarge);
     }
     this.#failed(error);

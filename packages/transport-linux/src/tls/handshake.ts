@@ -1,16 +1,15 @@
 /** One connection from being accepted until it is a TLS stream, or is refused. */
 import { X509Certificate } from 'node:crypto';
-import { callGuarded, systemClock, type Timer, timeoutAfter, warnOnce } from '@godwit/runtime';
-import type { ByteStream, PeerCertificate } from '@godwit/transport';
-import type { ListenTlsOptions } from '@godwit/transport/node';
+import type { PeerCertificate } from '@godwit/transport';
+import type { TlsServerOptions } from '@godwit/transport/node';
 import {
   describeCertificate,
-  handshakeMsDefault,
   handshakeRecord,
   isRecordWhole,
   requiresTrust,
 } from '@godwit/transport/tls-server';
 import { NativeStream } from '../native-stream.ts';
+import type { Newcomer } from '../newcomers.ts';
 import { type SocketOwner, type Sockets, Watch } from '../sockets.ts';
 import { systemError } from '../system-error.ts';
 import type { HandshakeQueue, HandshakeStep } from './handshake-queue.ts';
@@ -22,10 +21,9 @@ export interface HandshakeContext {
   readonly sockets: Sockets;
   readonly codec: TlsCodec;
   readonly queue: HandshakeQueue;
-  readonly options: ListenTlsOptions;
-  /** Oldest first. */
-  readonly unfinished: Set<Handshake>;
-  readonly onStream: (stream: ByteStream) => void;
+  readonly tls: TlsServerOptions;
+  /** Takes over the connection, and either finishes the newcomer or starts its next handshake. */
+  readonly onSecure: (stream: NativeStream, newcomer: Newcomer) => void;
   credentials: object;
 }
 
@@ -35,50 +33,31 @@ export class Handshake implements SocketOwner, HandshakeStep {
   readonly fd: number;
   readonly #context: HandshakeContext;
   readonly #socket: TlsSocket;
-  readonly #address: string;
-  readonly #port: number;
-  readonly #deadline: Timer;
+  readonly #newcomer: Newcomer;
   /** The input of the next or the running step. */
   #input = nothing;
   #isBegun = false;
 
-  constructor(context: HandshakeContext, fd: number, address: string, port: number) {
-    const { clock = systemClock, handshakeTimeoutMs: ms = handshakeMsDefault } = context.options;
+  constructor(context: HandshakeContext, fd: number, newcomer: Newcomer) {
     this.fd = fd;
     this.#context = context;
     this.#socket = new TlsSocket(context.sockets, context.codec, fd);
-    this.#address = address;
-    this.#port = port;
-    this.#deadline = timeoutAfter(clock, ms, () =>
-      this.refuse(new Error(`had not finished after ${ms} ms`)),
-    );
+    this.#newcomer = newcomer;
   }
 
   start(): void {
-    this.#context.unfinished.add(this);
+    this.#newcomer.closeSocket = () => {
+      this.#context.queue.remove(this);
+      this.#socket.close(this.fd);
+    };
     this.#socket.own(this.fd, this);
     this.#watch(Watch.read);
-  }
-
-  /** Closes the connection and calls `onHandshakeError`, unless the handshake is over. */
-  refuse(error: Error): void {
-    const { options, unfinished } = this.#context;
-    if (!unfinished.has(this)) return;
-    this.close();
-    callGuarded(
-      () => options.onHandshakeError?.(error, this.#address),
-      thrown => warnOnce(options, 'onHandshakeError', thrown),
-    );
-  }
-
-  close(): void {
-    if (this.#leave()) this.#socket.close(this.fd);
   }
 
   received(chunk: Uint8Array): void {
     this.#input = Buffer.concat([this.#input, chunk]);
     if (!this.#isBegun && this.#input[0] !== handshakeRecord) {
-      this.refuse(new Error('does not speak TLS'));
+      this.#newcomer.refuse(new Error('does not speak TLS'));
       return;
     }
     // OpenSSL gets no memory for a client that has not even sent its first record.
@@ -89,11 +68,11 @@ export class Handshake implements SocketOwner, HandshakeStep {
 
   peerEnded(): void {
     const missing = this.#isBegun ? 'its handshake was over' : 'its ClientHello was whole';
-    this.refuse(new Error(`closed before ${missing}`));
+    this.#newcomer.refuse(new Error(`closed before ${missing}`));
   }
 
   failed(code: number): void {
-    this.refuse(systemError(code, 'read'));
+    this.#newcomer.refuse(systemError(code, 'read'));
   }
 
   writable(): void {}
@@ -101,61 +80,60 @@ export class Handshake implements SocketOwner, HandshakeStep {
   settle(): void {}
 
   beforeStep(): void {
-    const { codec, credentials, unfinished } = this.#context;
-    if (!unfinished.has(this)) return;
+    const { codec, credentials } = this.#context;
+    if (this.#newcomer.isOver) return;
     try {
       if (!this.#isBegun) codec.native.create(this.fd, credentials);
       this.#isBegun = true;
       codec.native.feed(this.fd, this.#input);
     } catch (error) {
-      this.refuse(error as Error);
+      this.#newcomer.refuse(error as Error);
     }
   }
 
   afterStep(): void {
-    const { codec, unfinished } = this.#context;
+    const { codec } = this.#context;
     // After a close, the file descriptor may belong to another connection.
-    if (!unfinished.has(this)) return;
+    if (this.#newcomer.isOver) return;
     const input = this.#input;
     this.#input = nothing;
     try {
       const outcome = codec.native.takeOutcome(this.fd);
       const { failure, unreadBytes } = outcome;
       this.#socket.sendOutput();
-      if (failure !== undefined) this.refuse(new Error(`TLS handshake failed: ${failure}`));
+      if (failure !== undefined)
+        this.#newcomer.refuse(new Error(`TLS handshake failed: ${failure}`));
       else if (unreadBytes === undefined) this.#watch(Watch.read);
       else this.#admit(outcome, input.subarray(input.length - unreadBytes));
     } catch (error) {
-      this.refuse(error as Error);
+      this.#newcomer.refuse(error as Error);
     }
   }
 
   /** @throws Error if the client lacks a trusted certificate and needs one */
   #admit({ trustedCertificate, distrust }: HandshakeOutcome, early: Uint8Array): void {
-    const { options, onStream } = this.#context;
-    if (trustedCertificate === undefined && requiresTrust(options.tls, distrust !== undefined)) {
+    const { tls, onSecure } = this.#context;
+    if (trustedCertificate === undefined && requiresTrust(tls, distrust !== undefined)) {
       const why = distrust ?? 'UNABLE_TO_GET_ISSUER_CERT';
       throw new Error(`the certificate of the client is refused: ${why}`);
     }
     const certificate =
       trustedCertificate && describeCertificate(new X509Certificate(trustedCertificate));
-    if (!this.#leave()) return;
+    if (this.#newcomer.isOver) return;
     this.#socket.secure(early);
-    const stream = new TlsStream(this.#socket, this.fd, this.#address, this.#port);
+    const stream = new TlsStream(
+      this.#socket,
+      this.fd,
+      this.#newcomer.address,
+      this.#newcomer.port,
+    );
     stream.peerCertificate = certificate;
-    onStream(stream);
+    onSecure(stream, this.#newcomer);
   }
 
   #watch(what: number): void {
     const code = this.#socket.watch(this.fd, what);
     if (code < 0) this.failed(code);
-  }
-
-  /** @returns false if the handshake was already over */
-  #leave(): boolean {
-    this.#deadline.cancel();
-    this.#context.queue.remove(this);
-    return this.#context.unfinished.delete(this);
   }
 }
 

@@ -32,11 +32,17 @@ interface Identity {
   readonly context: SecureContext;
   /** Empty if there is none. */
   readonly ocspResponse: Uint8Array;
+  /** Empty for random keys. */
+  readonly ticketKeys: Uint8Array;
 }
 
 /** The caller chooses each session's `id`, a small integer. */
 interface NativeTls {
-  credentials(identities: readonly Identity[], requestsCertificate: boolean): object;
+  credentials(
+    identities: readonly Identity[],
+    requestsCertificate: boolean,
+    protocol: string,
+  ): object;
   create(id: number, credentials: object): void;
   /** Frees a session, if there is one. Allowed while its step runs in the pool. */
   release(id: number): void;

@@ -1,0 +1,51 @@
+/** Accepts WebSockets over the compiled sockets. Entry `@godwit/transport-linux/web-socket`. */
+import type { ByteStream } from '@godwit/transport';
+import {
+  guardOnStream,
+  Networks,
+  type TlsListener,
+  type TlsServerOptions,
+} from '@godwit/transport/node';
+import { loadSockets } from '../load-sockets.ts';
+import { NativeStream } from '../native-stream.ts';
+import { acceptNewcomers, type Newcomer } from '../newcomers.ts';
+import { acceptTls, type ListenNativeTlsOptions } from '../tls/accept-tls.ts';
+import { Upgrade, type UpgradeContext, type UpgradeRules } from './upgrade.ts';
+
+/** Options of {@link listenNativeWebSocket}. */
+export interface ListenNativeWebSocketOptions
+  extends Omit<ListenNativeTlsOptions, 'tls'>,
+    UpgradeRules {
+  /** Speaks TLS first. */
+  readonly tls?: TlsServerOptions | undefined;
+}
+
+/**
+ * Binds and listens, as `listenWebSocket` does.
+ *
+ * @param onStream gets each connection once it is upgraded; calls `open` on it, at once or later
+ * @throws Error of the system or of OpenSSL, or if nothing is compiled for this system
+ */
+export async function listenNativeWebSocket(
+  options: ListenNativeWebSocketOptions,
+  onStream: (stream: ByteStream) => void,
+): Promise<TlsListener> {
+  const { tls, forwardedFor = [] } = options;
+  const context: UpgradeContext = {
+    rules: options,
+    proxies: new Networks(forwardedFor),
+    onStream: guardOnStream(onStream),
+  };
+  const upgrade = (stream: NativeStream, newcomer: Newcomer): void =>
+    stream.open(new Upgrade(context, stream, newcomer));
+  if (tls !== undefined) return acceptTls({ ...options, tls }, 'http/1.1', upgrade);
+  const listener = await acceptNewcomers(options, (fd, newcomer) =>
+    upgrade(new NativeStream(loadSockets(), fd, newcomer.address, newcomer.port), newcomer),
+  );
+  return {
+    ...listener,
+    updateSecureContext() {
+      throw new TypeError('the listener does not use TLS');
+    },
+  };
+}
