@@ -1,11 +1,12 @@
 /** Binds the socket of a listener of any type. It reads no files, so any thread can call it. */
 import { resolve } from 'node:path';
 import type { ByteStream } from '@godwit/transport';
-import { listenUnix, listenWebSocket, type TlsServerOptions } from '@godwit/transport/node';
+import { listenUnix, type TlsServerOptions } from '@godwit/transport/node';
 import { defaultWebSocketPath, type ListenerConfig } from './config/config.ts';
 import type { Log } from './log/log.ts';
 import { openTcp } from './open-tcp.ts';
 import { openTls } from './open-tls.ts';
+import { openWebSocket } from './open-web-socket.ts';
 import { allowsOrigin } from './origins.ts';
 
 export interface BindOptions {
@@ -66,7 +67,7 @@ export async function bindListener(
           allowsOrigin(origins, origin, host, isProved),
         ...(tls && { tls }),
       };
-      const listener = await listenWebSocket(wishes, onStream);
+      const listener = await openWebSocket(config.driver, wishes, log, onStream);
       const url = `${type}://${listener.address}${path === '*' ? defaultWebSocketPath : path}`;
       return { ...listener, url };
     }

@@ -42,7 +42,7 @@ const typesOf: Readonly<Record<keyof ListenerConfig, readonly ListenerType[]>> =
   port: portTypes,
   ipv6Only: portTypes,
   fd: portTypes,
-  driver: ['mqtt', 'mqtts'],
+  driver: ['mqtt', 'mqtts', 'ws', 'wss'],
   path: ['ws', 'wss', 'unix'],
   mode: ['unix'],
   origins: webSocketTypes,

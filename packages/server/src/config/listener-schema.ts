@@ -132,7 +132,7 @@ export const listener: z.ZodType<ListenerConfig> = z
       .enum(tcpDrivers)
       .optional()
       .describe(
-        'For `mqtt` and `mqtts`: `native` costs less for each connection and message, and ' +
+        'For all types but `unix`: `native` costs less for each connection and message, and ' +
           'needs `@godwit/transport-linux` with a binary for this system; `node` works ' +
           'everywhere; `auto`, if not given, is `native` where that is possible.',
       ),
