@@ -138,12 +138,18 @@ describe('dead letters', () => {
     match((await world.dead()).join(), /^a1: .*newer value,b1: .*newer value$/);
   });
 
-  it('pause the flow after 100 refusals in a row, unless few keys cause them', async () => {
+  it('do not pause the flow for one bad device among many', async () => {
+    const world = await FlowWorld.start({ key: 'payload' });
+    await world.publish(numbers(10), {}, 1000);
+    world.remote.refuses = () => true;
+    await world.publish(new Array(110).fill('1'), {}, 1000);
+    equal(await world.run(world.flows.clearDeadLetters('f')), 110);
+    equal(world.status.state, 'flowing');
+  });
+
+  it('pause the flow after 100 refusals in a row, even if it has one key', async () => {
     const world = await FlowWorld.start({});
     world.remote.refuses = () => true;
-    await world.publish(numbers(110), {}, 1000);
-    equal(await world.run(world.flows.clearDeadLetters('f')), 110);
-    await world.reload({ key: 'payload' });
     await world.publish(numbers(150), {}, 1000);
     await world.restart();
     match(world.alarms, /is paused: the target refused 100 messages in a row: bad row/);
