@@ -1,4 +1,4 @@
-/** Handles PUBLISH from a client: validates, authorizes, distributes and acknowledges it. */
+/** Handles PUBLISH from a client: validates it, finds its route and authorizes it. */
 
 import { isUtf8 } from 'node:buffer';
 import {
@@ -6,49 +6,39 @@ import {
   PacketType,
   ProtocolError,
   PublishView,
-  type QoS,
   ReasonCode,
 } from '@godwit/protocol';
 import type { Connection } from '../connection/connection.ts';
-import { Phase } from '../connection/phase.ts';
-import { durableOf } from '../durable/durable-session.ts';
 import { checkUnreleased } from '../durable/unreleased-limit.ts';
 import { isPending, refusalOf } from '../hooks/answers.ts';
 import { hookClient, publishedMessage, publishRequest } from '../hooks/hook-arguments.ts';
-import type { HookRunner } from '../hooks/hook-runner.ts';
 import type { PublishAnswer, Refusal } from '../hooks/hook-types.ts';
-import type { AsyncHooks } from '../hooks/hooks.ts';
 import { type Turns, Work } from '../load/turns.ts';
 import { encodeMessage } from '../message/encode-message.ts';
 import { Message } from '../message/message.ts';
 import { publishHeader } from '../message/publish-header.ts';
 import { type DelayedMessages, splitDelay } from '../publishing/delayed-messages.ts';
-import {
-  type DistributeContext,
-  distribute,
-  needsStorage,
-  unstored,
-} from '../publishing/distribute.ts';
-import type { RefusalCause } from '../refusals/causes.ts';
 import { causeOf } from '../refusals/causes.ts';
 import type { Route } from '../routing/route.ts';
 import { rewriteTopic, type TopicRules } from '../routing/topic-rules.ts';
 import type { Session } from '../session/session.ts';
 import { accountName } from '../session/session-owner.ts';
 import { storedInflightMax } from '../session/session-store.ts';
-import type { AckLevel } from '../settings/ack-level.ts';
 import type { Features } from '../settings/features.ts';
 import type { Limits } from '../settings/limits.ts';
-import type { QueueFullPolicy } from '../settings/queue-full-policy.ts';
-import type { FastLane, LaneContext } from './fast-lane.ts';
+import type { FastLane } from './fast-lane.ts';
+import {
+  type AcceptanceContext,
+  acknowledge,
+  allowResend,
+  PublishAcceptance,
+  recordRefusal,
+} from './publish-acceptance.ts';
 
-export interface PublishContext extends DistributeContext, LaneContext {
+export interface PublishContext extends AcceptanceContext {
   readonly limits: Limits;
   readonly features: Features;
   readonly checkPayloadFormat: boolean;
-  readonly queueFullPolicy: QueueFullPolicy;
-  readonly hooks: AsyncHooks;
-  readonly hookRunner: HookRunner;
   readonly turns: Turns;
   readonly topicRules: TopicRules | null;
 }
@@ -69,6 +59,7 @@ const propertyBytesFew = 256;
 export class PublishHandler {
   readonly #context: PublishContext;
   readonly #lane: FastLane;
+  readonly #acceptance: PublishAcceptance;
   /** Reused for every PUBLISH, which is safe because routing is synchronous. */
   readonly #live: Message;
   /** Reused to parse every PUBLISH. */
@@ -83,6 +74,7 @@ export class PublishHandler {
     this.#delayed = delayed;
     this.#context = context;
     this.#lane = lane;
+    this.#acceptance = new PublishAcceptance(context, delayed);
     this.#live = new Message('live');
     this.#view = new PublishView();
     this.#undecided = new WeakMap();
@@ -162,11 +154,12 @@ export class PublishHandler {
     }
     // A Topic Alias that this packet sets still applies to later messages.
     const route = this.#route(connection, view);
-    if (!session!.inbound.received(qos, packetId)) void this.#answerAgain(connection, packetId);
+    if (!session!.inbound.received(qos, packetId))
+      void this.#acceptance.answerAgain(connection, packetId);
     else {
       const message = this.#message(connection, view, route);
       recordRefusal(connection, message, 'publish_rate');
-      this.#acknowledge(connection, message, packetId, ReasonCode.quotaExceeded);
+      acknowledge(connection, message, packetId, ReasonCode.quotaExceeded);
     }
   }
 
@@ -194,7 +187,7 @@ export class PublishHandler {
     }
     if (qos !== 0 && !connection.session!.inbound.received(qos, packetId)) {
       // Acknowledge a duplicate, but do not deliver it again. [MQTT-4.3.3-10]
-      return this.#answerAgain(connection, packetId);
+      return this.#acceptance.answerAgain(connection, packetId);
     }
     if (view.retain) this.#context.turns.add(Work.retain);
     const message = this.#message(connection, view, route);
@@ -267,7 +260,7 @@ export class PublishHandler {
     if (refusal === null && message.isExpired(clock.wallMs())) {
       // [MQTT-3.3.2-5]
       metrics.messagesDroppedExpired += 1;
-      this.#acknowledge(connection, message, packetId, ReasonCode.success);
+      acknowledge(connection, message, packetId, ReasonCode.success);
       return;
     }
     if (refusal === null && rulesVersion === hookRunner.rulesVersion) {
@@ -288,7 +281,7 @@ export class PublishHandler {
     metrics.payloadsInvalid += 1;
     recordRefusal(connection, message, 'payload_size');
     hookRunner.report(connection.client, ReasonCode.quotaExceeded, text);
-    this.#acknowledge(connection, message, packetId, ReasonCode.quotaExceeded);
+    acknowledge(connection, message, packetId, ReasonCode.quotaExceeded);
   }
 
   /** Refuses a payload that is not UTF-8. QoS 0 has no acknowledgement, so the connection ends. */
@@ -298,7 +291,7 @@ export class PublishHandler {
       throw new ProtocolError(ReasonCode.payloadFormatInvalid, 'payload is not UTF-8');
     }
     recordRefusal(connection, message, 'protocol');
-    this.#acknowledge(connection, message, packetId, ReasonCode.payloadFormatInvalid);
+    acknowledge(connection, message, packetId, ReasonCode.payloadFormatInvalid);
   }
 
   /** Whether the client may publish without asking: there is no hook, or its answer is cached. */
@@ -321,7 +314,7 @@ export class PublishHandler {
     }
     this.#context.metrics.publishesUnauthorized += 1;
     recordRefusal(connection, message, causeOf(refusal.reasonCode));
-    this.#acknowledge(connection, message, packetId, refusal.reasonCode, refusal);
+    acknowledge(connection, message, packetId, refusal.reasonCode, refusal);
     return undefined;
   }
 
@@ -332,182 +325,12 @@ export class PublishHandler {
     packetId: number,
   ): void | Promise<void> {
     const seconds = this.#context.topicRules === null ? undefined : this.#delays.get(connection);
-    if (seconds === undefined) return this.#accept(connection, message, route, packetId);
+    if (seconds === undefined) return this.#acceptance.accept(connection, message, route, packetId);
     const waiting = this.#delayed.wrap(message, seconds);
     const { accounts } = this.#context.retained;
     waiting.account = accounts.of(accountName(connection.session!, connection.client));
     const shelf = this.#checked(waiting.bytes, waiting.topicStart, waiting.topicEnd);
-    return this.#accept(connection, waiting, shelf, packetId);
-  }
-
-  /** Distributes an authorized message. A promise pauses the connection until there is room. */
-  #accept(
-    connection: Connection,
-    message: Message,
-    route: Route,
-    packetId: number,
-  ): void | Promise<void> {
-    const { metrics, received, hooks, durability, load } = this.#context;
-    if (durability?.isFull && needsStorage(message, route)) {
-      // Before 5.0 a PUBLISH cannot be refused, so the publisher has to wait.
-      if (!connection.withProperties && message.qos > 0) {
-        // If the client reconnects meanwhile, its resend must not pass for a duplicate.
-        if (message.qos === 2) connection.session!.inbound.release(packetId);
-        return this.#wait(durability.room(connection), connection, message.kept(), route, packetId);
-      }
-      metrics.messagesDroppedStorageFull += 1;
-      recordRefusal(connection, message, 'storage_full');
-      this.#acknowledge(connection, message, packetId, ReasonCode.quotaExceeded);
-      return undefined;
-    }
-    const { queueGate } = this.#context;
-    if (queueGate.rejects(message, route)) {
-      if (!connection.withProperties) {
-        if (message.qos === 2) connection.session!.inbound.release(packetId);
-        return this.#wait(queueGate.pause(), connection, message.kept(), route, packetId);
-      }
-      metrics.messagesDroppedQueueFull += 1;
-      recordRefusal(connection, message, 'queue_full');
-      this.#acknowledge(connection, message, packetId, ReasonCode.quotaExceeded);
-      return undefined;
-    }
-    metrics.messagesReceived += 1;
-    received.add(connection.version, message.qos, 1, message.payloadSize);
-    if (message.qos === 0 && load.isOverloaded) {
-      metrics.messagesDroppedOverload += 1;
-      recordRefusal(connection, message, 'busy');
-      return undefined;
-    }
-    if (hooks.onPublish !== undefined) this.#callOnPublish(connection, message, route, packetId);
-    const publisher = message.qos === 2 ? durableOf(connection.session!) : null;
-    const distributed = distribute(this.#context, message, route, publisher, packetId);
-    if (distributed === unstored) {
-      if (!connection.withProperties && message.qos > 0) {
-        return this.#storeLater(connection, message, route, packetId);
-      }
-      metrics.messagesDroppedStorageFull += 1;
-    }
-    const { reasonCode, isStored } = distributed;
-    if (reasonCode >= 0x80) {
-      recordRefusal(connection, message, distributed === unstored ? 'storage_full' : 'quota');
-    }
-    const isUntold = reasonCode >= 0x80 && message.qos > 0 && !connection.withProperties;
-    if (isUntold && this.#context.queueFullPolicy === 'reject') {
-      // A retained message above its quota. Before 5.0, any acknowledgement means success.
-      if (message.qos === 2) connection.session!.inbound.release(packetId);
-      connection.disconnect(reasonCode);
-      return undefined;
-    }
-    if (isStored && ackLevel(connection, route) !== 'memory') {
-      this.#answer(connection, message.qos, packetId, reasonCode);
-    } else this.#acknowledge(connection, message, packetId, reasonCode);
-    return undefined;
-  }
-
-  #callOnPublish(connection: Connection, message: Message, route: Route, packetId: number): void {
-    const { hooks, hookRunner, router } = this.#context;
-    const { client } = connection;
-    try {
-      const result = hooks.onPublish?.(hookClient(client), publishedMessage(message));
-      hookRunner.watch('onPublish', client, result);
-    } catch (error) {
-      allowResend(connection, message, packetId);
-      throw error;
-    }
-    // The hook may have ended a subscriber's session.
-    if (route.generation !== router.generation) router.refresh(route);
-  }
-
-  async #wait(
-    room: Promise<void>,
-    connection: Connection,
-    message: Message,
-    route: Route,
-    packetId: number,
-  ): Promise<void> {
-    connection.lookAhead();
-    await room;
-    if (connection.phase !== Phase.open) return;
-    if (message.qos === 2) connection.session!.inbound.received(2, packetId);
-    this.#context.router.refresh(route);
-    this.#delayed.expect(route.topic);
-    await this.#accept(connection, message, route, packetId);
-  }
-
-  /**
-   * Retries storing a message that the receivers in memory already have. Its publisher is older
-   * than 5.0 and cannot be refused, so the acknowledgement waits until the message is stored.
-   */
-  async #storeLater(
-    connection: Connection,
-    message: Message,
-    route: Route,
-    packetId: number,
-  ): Promise<void> {
-    connection.lookAhead();
-    const { late } = this.#context.durability!;
-    const kept = message.kept();
-    const { qos } = kept;
-    const publisher = qos === 2 ? durableOf(connection.session!) : null;
-    const isStored =
-      publisher === null
-        ? await late.store(kept, () => connection.phase === Phase.open)
-        : await late.storeOf(publisher, packetId, kept);
-    // A publisher that has left will resend the message.
-    if (!isStored || connection.phase !== Phase.open) return;
-    if (ackLevel(connection, route) !== 'memory') this.#answer(connection, qos, packetId, 0);
-    else this.#acknowledge(connection, kept, packetId, ReasonCode.success);
-  }
-
-  /**
-   * Acknowledges a QoS 2 duplicate once the original is durable. A full log pauses the connection.
-   */
-  #answerAgain(connection: Connection, packetId: number): void | Promise<void> {
-    const { durability } = this.#context;
-    if (durability === null) {
-      connection.acknowledge(PacketType.pubrec, packetId, 0);
-      return undefined;
-    }
-    const durable = durableOf(connection.session!);
-    const coming = durable === null ? undefined : durability.late.coming(durable, packetId);
-    if (coming !== undefined) {
-      connection.lookAhead();
-      return coming.then(() => {
-        if (connection.phase === Phase.open) void this.#answerAgain(connection, packetId);
-      });
-    }
-    durability.acceptor.acknowledge(connection, PacketType.pubrec, packetId, 0);
-    return undefined;
-  }
-
-  /** Acknowledges a stored message once it is durable. */
-  #answer(connection: Connection, qos: QoS, packetId: number, reasonCode: number): void {
-    if (qos === 0) return;
-    const type = qos === 1 ? PacketType.puback : PacketType.pubrec;
-    this.#context.durability!.acceptor.acknowledge(connection, type, packetId, reasonCode);
-  }
-
-  #acknowledge(
-    connection: Connection,
-    message: Message,
-    packetId: number,
-    reasonCode: number,
-    refusal: Refusal | null = null,
-  ): void {
-    const session = connection.session!;
-    // The client may have left while the hook was running.
-    const isHere = session.outlet === connection;
-    if (message.qos === 1 && isHere) {
-      session.inbound.acknowledge();
-      if (refusal !== null) connection.refusePublish(PacketType.puback, packetId, refusal);
-      else connection.acknowledge(PacketType.puback, packetId, reasonCode);
-    } else if (message.qos === 2) {
-      // [MQTT-4.3.3-9]
-      if (reasonCode >= 0x80 && connection.withProperties) session.inbound.release(packetId);
-      if (!isHere) return;
-      if (refusal !== null) connection.refusePublish(PacketType.pubrec, packetId, refusal);
-      else connection.acknowledge(PacketType.pubrec, packetId, reasonCode);
-    }
+    return this.#acceptance.accept(connection, waiting, shelf, packetId);
   }
 
   /** The route of the packet's topic or alias, checked and up to date. */
@@ -569,19 +392,6 @@ export class PublishHandler {
   }
 }
 
-function recordRefusal(
-  { context, client }: Connection,
-  { topic }: Message,
-  cause: RefusalCause,
-): void {
-  context.refusals.add('publish', cause, client, topic);
-}
-
-/** Forgets a QoS 2 identifier, so that a resend is handled as a new message, not as a duplicate. */
-function allowResend({ session }: Connection, { qos }: Message, packetId: number): void {
-  if (qos === 2) session!.inbound.release(packetId);
-}
-
 /** Lets the client repeat this topic, QoS and RETAIN flag without asking the hook again. */
 function cachePermission(connection: Connection, { qos, retain }: Message, route: Route): void {
   connection.allowedRoute = route;
@@ -591,9 +401,4 @@ function cachePermission(connection: Connection, { qos, retain }: Message, route
 /** Whether the payload is valid UTF-8. Unlike MQTT's own strings, it may contain U+0000. */
 function hasTextPayload({ bytes, payloadStart, payloadEnd }: PublishView): boolean {
   return isUtf8(bytes.subarray(payloadStart, payloadEnd));
-}
-
-/** The topic's acknowledgement level, or else the listener's. */
-function ackLevel(connection: Connection, route: Route): AckLevel {
-  return route.ackLevel ?? connection.ackLevel;
 }

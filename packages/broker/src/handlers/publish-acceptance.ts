@@ -1,0 +1,226 @@
+import { PacketType, type QoS, ReasonCode } from '@godwit/protocol';
+import type { Connection } from '../connection/connection.ts';
+import { Phase } from '../connection/phase.ts';
+import { durableOf } from '../durable/durable-session.ts';
+import { hookClient, publishedMessage } from '../hooks/hook-arguments.ts';
+import type { HookRunner } from '../hooks/hook-runner.ts';
+import type { Refusal } from '../hooks/hook-types.ts';
+import type { AsyncHooks } from '../hooks/hooks.ts';
+import type { Message } from '../message/message.ts';
+import type { DelayedMessages } from '../publishing/delayed-messages.ts';
+import {
+  type DistributeContext,
+  distribute,
+  needsStorage,
+  unstored,
+} from '../publishing/distribute.ts';
+import type { RefusalCause } from '../refusals/causes.ts';
+import type { Route } from '../routing/route.ts';
+import type { AckLevel } from '../settings/ack-level.ts';
+import type { QueueFullPolicy } from '../settings/queue-full-policy.ts';
+import type { LaneContext } from './fast-lane.ts';
+
+export interface AcceptanceContext extends DistributeContext, LaneContext {
+  readonly queueFullPolicy: QueueFullPolicy;
+  readonly hooks: AsyncHooks;
+  readonly hookRunner: HookRunner;
+}
+
+export class PublishAcceptance {
+  readonly #context: AcceptanceContext;
+  readonly #delayed: DelayedMessages;
+
+  constructor(context: AcceptanceContext, delayed: DelayedMessages) {
+    this.#context = context;
+    this.#delayed = delayed;
+  }
+
+  /** Distributes an authorized message. A promise pauses the connection until there is room. */
+  accept(
+    connection: Connection,
+    message: Message,
+    route: Route,
+    packetId: number,
+  ): void | Promise<void> {
+    const { metrics, received, hooks, durability, load } = this.#context;
+    if (durability?.isFull && needsStorage(message, route)) {
+      // Before 5.0 a PUBLISH cannot be refused, so the publisher has to wait.
+      if (!connection.withProperties && message.qos > 0) {
+        // If the client reconnects meanwhile, its resend must not pass for a duplicate.
+        if (message.qos === 2) connection.session!.inbound.release(packetId);
+        return this.#wait(durability.room(connection), connection, message.kept(), route, packetId);
+      }
+      metrics.messagesDroppedStorageFull += 1;
+      recordRefusal(connection, message, 'storage_full');
+      acknowledge(connection, message, packetId, ReasonCode.quotaExceeded);
+      return undefined;
+    }
+    const { queueGate } = this.#context;
+    if (queueGate.rejects(message, route)) {
+      if (!connection.withProperties) {
+        if (message.qos === 2) connection.session!.inbound.release(packetId);
+        return this.#wait(queueGate.pause(), connection, message.kept(), route, packetId);
+      }
+      metrics.messagesDroppedQueueFull += 1;
+      recordRefusal(connection, message, 'queue_full');
+      acknowledge(connection, message, packetId, ReasonCode.quotaExceeded);
+      return undefined;
+    }
+    metrics.messagesReceived += 1;
+    received.add(connection.version, message.qos, 1, message.payloadSize);
+    if (message.qos === 0 && load.isOverloaded) {
+      metrics.messagesDroppedOverload += 1;
+      recordRefusal(connection, message, 'busy');
+      return undefined;
+    }
+    if (hooks.onPublish !== undefined) this.#callOnPublish(connection, message, route, packetId);
+    const publisher = message.qos === 2 ? durableOf(connection.session!) : null;
+    const distributed = distribute(this.#context, message, route, publisher, packetId);
+    if (distributed === unstored) {
+      if (!connection.withProperties && message.qos > 0) {
+        return this.#storeLater(connection, message, route, packetId);
+      }
+      metrics.messagesDroppedStorageFull += 1;
+    }
+    const { reasonCode, isStored } = distributed;
+    if (reasonCode >= 0x80) {
+      recordRefusal(connection, message, distributed === unstored ? 'storage_full' : 'quota');
+    }
+    const isUntold = reasonCode >= 0x80 && message.qos > 0 && !connection.withProperties;
+    if (isUntold && this.#context.queueFullPolicy === 'reject') {
+      // A retained message above its quota. Before 5.0, any acknowledgement means success.
+      if (message.qos === 2) connection.session!.inbound.release(packetId);
+      connection.disconnect(reasonCode);
+      return undefined;
+    }
+    if (isStored && ackLevel(connection, route) !== 'memory') {
+      this.#answer(connection, message.qos, packetId, reasonCode);
+    } else acknowledge(connection, message, packetId, reasonCode);
+    return undefined;
+  }
+
+  #callOnPublish(connection: Connection, message: Message, route: Route, packetId: number): void {
+    const { hooks, hookRunner, router } = this.#context;
+    const { client } = connection;
+    try {
+      const result = hooks.onPublish?.(hookClient(client), publishedMessage(message));
+      hookRunner.watch('onPublish', client, result);
+    } catch (error) {
+      allowResend(connection, message, packetId);
+      throw error;
+    }
+    // The hook may have ended a subscriber's session.
+    if (route.generation !== router.generation) router.refresh(route);
+  }
+
+  async #wait(
+    room: Promise<void>,
+    connection: Connection,
+    message: Message,
+    route: Route,
+    packetId: number,
+  ): Promise<void> {
+    connection.lookAhead();
+    await room;
+    if (connection.phase !== Phase.open) return;
+    if (message.qos === 2) connection.session!.inbound.received(2, packetId);
+    this.#context.router.refresh(route);
+    this.#delayed.expect(route.topic);
+    await this.accept(connection, message, route, packetId);
+  }
+
+  /**
+   * Retries storing a message that the receivers in memory already have. Its publisher is older
+   * than 5.0 and cannot be refused, so the acknowledgement waits until the message is stored.
+   */
+  async #storeLater(
+    connection: Connection,
+    message: Message,
+    route: Route,
+    packetId: number,
+  ): Promise<void> {
+    connection.lookAhead();
+    const { late } = this.#context.durability!;
+    const kept = message.kept();
+    const { qos } = kept;
+    const publisher = qos === 2 ? durableOf(connection.session!) : null;
+    const isStored =
+      publisher === null
+        ? await late.store(kept, () => connection.phase === Phase.open)
+        : await late.storeOf(publisher, packetId, kept);
+    // A publisher that has left will resend the message.
+    if (!isStored || connection.phase !== Phase.open) return;
+    if (ackLevel(connection, route) !== 'memory') this.#answer(connection, qos, packetId, 0);
+    else acknowledge(connection, kept, packetId, ReasonCode.success);
+  }
+
+  /**
+   * Acknowledges a QoS 2 duplicate once the original is durable. A full log pauses the connection.
+   */
+  answerAgain(connection: Connection, packetId: number): void | Promise<void> {
+    const { durability } = this.#context;
+    if (durability === null) {
+      connection.acknowledge(PacketType.pubrec, packetId, 0);
+      return undefined;
+    }
+    const durable = durableOf(connection.session!);
+    const coming = durable === null ? undefined : durability.late.coming(durable, packetId);
+    if (coming !== undefined) {
+      connection.lookAhead();
+      return coming.then(() => {
+        if (connection.phase === Phase.open) void this.answerAgain(connection, packetId);
+      });
+    }
+    durability.acceptor.acknowledge(connection, PacketType.pubrec, packetId, 0);
+    return undefined;
+  }
+
+  /** Acknowledges a stored message once it is durable. */
+  #answer(connection: Connection, qos: QoS, packetId: number, reasonCode: number): void {
+    if (qos === 0) return;
+    const type = qos === 1 ? PacketType.puback : PacketType.pubrec;
+    this.#context.durability!.acceptor.acknowledge(connection, type, packetId, reasonCode);
+  }
+}
+
+/** Acknowledges or refuses a message at once. */
+export function acknowledge(
+  connection: Connection,
+  message: Message,
+  packetId: number,
+  reasonCode: number,
+  refusal: Refusal | null = null,
+): void {
+  const session = connection.session!;
+  // The client may have left while the hook was running.
+  const isHere = session.outlet === connection;
+  if (message.qos === 1 && isHere) {
+    session.inbound.acknowledge();
+    if (refusal !== null) connection.refusePublish(PacketType.puback, packetId, refusal);
+    else connection.acknowledge(PacketType.puback, packetId, reasonCode);
+  } else if (message.qos === 2) {
+    // [MQTT-4.3.3-9]
+    if (reasonCode >= 0x80 && connection.withProperties) session.inbound.release(packetId);
+    if (!isHere) return;
+    if (refusal !== null) connection.refusePublish(PacketType.pubrec, packetId, refusal);
+    else connection.acknowledge(PacketType.pubrec, packetId, reasonCode);
+  }
+}
+
+export function recordRefusal(
+  { context, client }: Connection,
+  { topic }: Message,
+  cause: RefusalCause,
+): void {
+  context.refusals.add('publish', cause, client, topic);
+}
+
+/** Forgets a QoS 2 identifier, so that a resend is handled as a new message, not as a duplicate. */
+export function allowResend({ session }: Connection, { qos }: Message, packetId: number): void {
+  if (qos === 2) session!.inbound.release(packetId);
+}
+
+/** The topic's acknowledgement level, or else the listener's. */
+function ackLevel(connection: Connection, route: Route): AckLevel {
+  return route.ackLevel ?? connection.ackLevel;
+}
