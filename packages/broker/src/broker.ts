@@ -18,6 +18,7 @@ import { ConnectionTable } from './lifecycle/connection-table.ts';
 import type { Drains } from './lifecycle/drains.ts';
 import { Lifecycle } from './lifecycle/lifecycle.ts';
 import type { Load } from './load/load-monitor.ts';
+import { Home } from './mesh/home.ts';
 import type { MessageInit } from './message/encode-message.ts';
 import type { Latencies } from './metrics/latencies.ts';
 import type { MessageCounts } from './metrics/message-counts.ts';
@@ -42,6 +43,7 @@ import { type AckLevel, checkAckLevel, checkQuorum } from './settings/ack-level.
 import type { ClientLimitRule } from './settings/client-limits.ts';
 import type { Features } from './settings/features.ts';
 import { fixedLimits, type Limits, resolveLimits } from './settings/limits.ts';
+import type { Mesh } from './shares/mesh-types.ts';
 import type { Tracer } from './trace/tracer.ts';
 
 /**
@@ -62,6 +64,8 @@ export class Broker {
   readonly inspector: Inspector;
   /** Shows the packets of connections. */
   readonly tracer: Tracer;
+  /** This broker's place among other homes; undefined without `BrokerOptions.mesh`. */
+  readonly mesh: Mesh | undefined;
   readonly #context: BrokerParts;
   readonly #readers: ReaderTable;
   readonly #publisher: LocalPublisher;
@@ -100,7 +104,19 @@ export class Broker {
     );
     this.#connections = new ConnectionTable(context, handlers, engine);
     this.#clients = new ClientControl(context, this.#connections.all);
-    this.#lifecycle = new Lifecycle(context, this.#connections, this.#readers);
+    const home =
+      options.mesh &&
+      new Home(context, options.mesh, {
+        publishWill: will => this.#publisher.publishWill(will),
+        onKept: topic => this.#delayed.expect(topic),
+        onGained: () => {
+          this.#delayed.start();
+          if (this.clientLimits.length > 0) this.#clients.limitOffline();
+        },
+      });
+    this.mesh = home;
+    context.homes = home?.others ?? null;
+    this.#lifecycle = new Lifecycle(context, this.#connections, this.#readers, home);
     this.tracer = this.#connections.tracer;
     this.inspector = new Inspector({
       context,
@@ -267,6 +283,7 @@ export class Broker {
    *   then
    */
   setAttributes(clientId: string, changes: AttributeChanges): Promise<Attributes | undefined> {
+    if (this.mesh?.serves(clientId) === false) return Promise.resolve(undefined);
     return this.#clients.setAttributes(clientId, changes);
   }
 
@@ -338,10 +355,10 @@ export class Broker {
    * Disconnects a client with 0x98 and deletes its session, including subscriptions and queued
    * messages. A pending will is published.
    *
-   * @returns false if there is no such session
+   * @returns false if there is no such session, or if it is moving to another home
    */
   endSession(clientId: string): boolean {
-    return this.#clients.endSession(clientId);
+    return this.mesh?.serves(clientId) !== false && this.#clients.endSession(clientId);
   }
 
   /**

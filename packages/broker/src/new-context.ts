@@ -25,6 +25,7 @@ import { OutboundBudget } from './output/outbound-budget.ts';
 import { SlabPool } from './output/slab-pool.ts';
 import { RefusalLog } from './refusals/refusal-log.ts';
 import { Retained } from './retained/retained.ts';
+import type { OtherHomes } from './routing/other-homes.ts';
 import { QueueGate } from './routing/queue-gate.ts';
 import { Router } from './routing/router.ts';
 import { sharedStrategy } from './routing/shared-strategy.ts';
@@ -82,6 +83,8 @@ export interface BrokerParts {
   readonly sessionTakeover: SessionTakeover;
   /** Null without a storage engine. */
   durability: Durability | null;
+  /** Null without a mesh. */
+  homes: OtherHomes | null;
 }
 
 /** Memory kept for output blocks that are not in use, in bytes. */
@@ -146,6 +149,7 @@ export function newContext(options: BrokerOptions): BrokerParts {
     queueGate: new QueueGate(clock, options.queueFullPolicy === 'reject'),
     ...policiesOf(options),
     durability: null,
+    homes: null,
   };
   configureRouter(parts);
   if (options.engine !== undefined) {

@@ -11,10 +11,12 @@ import { damage } from './log/segment-scan.ts';
 
 /** The format of a new data directory, and the oldest that this program reads. */
 export const DATA_FORMAT = 2;
-/** The newest format. It adds streams and arrival times; data gets it with its first flow. */
+/** This format adds streams and arrival times; data gets it with its first flow. */
 export const STREAMS_FORMAT = 3;
+/** This format adds queues for other homes; data gets it with its home's first peer. */
+const HOMES_FORMAT = 4;
 /** The highest format that this program reads and writes. */
-export const NEWEST_FORMAT: number = Math.max(DATA_FORMAT, STREAMS_FORMAT);
+export const NEWEST_FORMAT: number = Math.max(DATA_FORMAT, STREAMS_FORMAT, HOMES_FORMAT);
 
 const SUPERBLOCK = 'godwit.json';
 
@@ -101,14 +103,14 @@ export async function checkSuperblock(disk: Disk): Promise<number | null> {
   const [json, checksum] = (await readText(disk, SUPERBLOCK)).split('\n');
   if (Number(checksum) !== crc32(json)) throw damage(disk.name, SUPERBLOCK, 0, 'wrong checksum');
   const { format } = JSON.parse(json);
-  if (format === DATA_FORMAT || format === STREAMS_FORMAT) return format;
+  if ([DATA_FORMAT, STREAMS_FORMAT, HOMES_FORMAT].includes(format)) return format;
   const advice =
     format < DATA_FORMAT
       ? 'no release has written that: move it away and begin anew'
       : 'use the version of Godwit that wrote it, or a newer one';
   throw new EngineError(
     'version',
-    `${disk.name} has data of format ${format}, this program knows formats ${DATA_FORMAT} and ${STREAMS_FORMAT}: ${advice}`,
+    `${disk.name} has data of format ${format}, this program knows formats ${DATA_FORMAT} to ${NEWEST_FORMAT}: ${advice}`,
   );
 }
 

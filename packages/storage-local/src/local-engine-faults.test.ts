@@ -96,8 +96,8 @@ suite('damage and torn ends', () => {
   });
 
   for (const [format, advice] of [
-    [1, /format 1.*formats 2 and 3: no release has written that/],
-    [4, /format 4.*formats 2 and 3: use the version/],
+    [1, /format 1.*formats 2 to 4: no release has written that/],
+    [5, /format 5.*formats 2 to 4: use the version/],
   ] as const) {
     test(`data of format ${format} is refused`, async () => {
       const world = new World();

@@ -7,8 +7,14 @@ import type { PublishPacket } from '@godwit/protocol';
 import type { Engine } from '@godwit/storage';
 import { brokerMark, readBrokerMark } from '../format/broker-mark.ts';
 import { EntryView, publishOf } from '../format/entry-format.ts';
-import { isOver, noProgress, type ProgressMark, readProgress } from '../format/progress-mark.ts';
-import { readSession, readSubscription } from '../format/session-record.ts';
+import {
+  isOver,
+  lastHop,
+  noProgress,
+  type ProgressMark,
+  readProgress,
+} from '../format/progress-mark.ts';
+import { homeOwner, readSession, readSubscription } from '../format/session-record.ts';
 import { readWill } from '../format/will-record.ts';
 import { decodeIdentifiers } from '../message/subscription-identifiers.ts';
 import type {
@@ -114,6 +120,7 @@ class ArchiveReader {
         sentUpTo: mark.sentUpTo,
         received: mark.received,
         inbound: [...known].sort((a, b) => a - b),
+        ...(owner === homeOwner && { inbound: [], hopUpTo: lastHop(mark, inbound)[0] }),
         ...(attributes !== '' && { attributes }),
       };
     }
@@ -198,7 +205,7 @@ class ArchiveReader {
     if (view.retained) this.#toRetain.push(at);
     if (view.inbound !== 0) {
       view.readMessage();
-      this.#found.get(view.inbound)?.inbound.push([view.packetId, at]);
+      this.#found.get(view.inbound)?.inbound.push([view.hop || view.packetId, at]);
     }
     // Keep one holder: only a broker may release entries.
     return 1;

@@ -24,6 +24,8 @@ export interface ArchivedSession {
   readonly received: readonly number[];
   /** Packet identifiers of the client's own QoS 2 messages that wait for its PUBREL. */
   readonly inbound: readonly number[];
+  /** Only in the record of another home: the number of the last message received from it. */
+  readonly hopUpTo?: number | undefined;
   /** The client's attributes as JSON; absent if it has none. */
   readonly attributes?: string | undefined;
 }

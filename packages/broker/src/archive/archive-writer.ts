@@ -8,6 +8,8 @@ import { Attributes } from '../attributes/attributes.ts';
 import { brokerMark } from '../format/broker-mark.ts';
 import { EntryWriter, type TargetInit } from '../format/entry-format.ts';
 import {
+  homeOwner,
+  homesFormat,
   readerOwner,
   readersFormat,
   subscriptionKey,
@@ -84,6 +86,7 @@ export class ArchiveWriter {
         break;
       case 'session':
         if (record.owner === readerOwner) await this.#engine.useFormat?.(readersFormat);
+        if (record.owner === homeOwner) await this.#engine.useFormat?.(homesFormat);
         this.#session(record);
         break;
       case 'subscription':
@@ -123,6 +126,7 @@ export class ArchiveWriter {
     if (this.#sessions.has(clientId)) throw new RangeError('clientId: has a session already');
     checkInteger(expirySeconds, 1, 0xffffffff, 'expirySeconds');
     if (expiresAtMs !== null) checkInteger(expiresAtMs, 1, timeMaxMs, 'expiresAtMs');
+    checkInteger(record.hopUpTo ?? 0, 0, owner === homeOwner ? timeMaxMs : 0, 'hopUpTo');
     const number = this.#sessions.size + 1 + brokerMark;
     const progress = new ArchivedProgress(number, record);
     if (attributes !== '') checkAttributes(attributes);
@@ -172,7 +176,7 @@ export class ArchiveWriter {
     const progress = this.#progressOf(clientId);
     progress.check(number);
     for (const identifier of identifiers) checkInteger(identifier, 1, identifierMax, 'identifiers');
-    if (share !== null && (parseTopicFilter(share)?.share ?? null) === null) {
+    if (share !== null && !progress.isHome && (parseTopicFilter(share)?.share ?? null) === null) {
       throw new RangeError('share: is not a shared filter');
     }
     const encoded = encodeIdentifiers(identifiers);

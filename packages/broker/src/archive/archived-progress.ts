@@ -1,5 +1,7 @@
 /** Builds a session's progress mark while its messages are read from an archive. */
+
 import { writeProgress } from '../format/progress-mark.ts';
+import { homeOwner } from '../format/session-record.ts';
 import { storedInflightMax } from '../session/session-store.ts';
 import type { ArchivedSession } from './archive-record.ts';
 
@@ -9,6 +11,9 @@ const numberMax = 2 ** 48 - 1;
 export class ArchivedProgress {
   /** The session's number. */
   readonly number: number;
+  /** The record is that of another home. */
+  readonly isHome: boolean;
+  readonly #hopUpTo: number;
   readonly #sentUpTo: number;
   readonly #received: readonly number[];
   readonly #inbound: readonly number[];
@@ -17,7 +22,12 @@ export class ArchivedProgress {
   #lastNumber: number;
 
   /** @throws RangeError if the session's record is inconsistent */
-  constructor(number: number, { sentUpTo, received, inbound }: ArchivedSession) {
+  constructor(
+    number: number,
+    { sentUpTo, received, inbound, owner, hopUpTo = 0 }: ArchivedSession,
+  ) {
+    this.isHome = owner === homeOwner;
+    this.#hopUpTo = hopUpTo;
     this.number = number;
     this.#sentUpTo = sentUpTo;
     this.#received = received;
@@ -42,7 +52,7 @@ export class ArchivedProgress {
 
   /** The session has no progress to store. */
   get isFresh(): boolean {
-    return this.#sentUpTo === 0 && this.#inbound.length === 0;
+    return this.#sentUpTo === 0 && this.#inbound.length === 0 && this.#hopUpTo === 0;
   }
 
   /** @throws RangeError unless a message may have this number */
@@ -83,6 +93,7 @@ export class ArchivedProgress {
       received: this.#received,
       inboundAt: 0,
       inbound: this.#inbound,
+      hopUpTo: this.#hopUpTo,
     });
   }
 

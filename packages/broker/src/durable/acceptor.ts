@@ -123,7 +123,7 @@ export class Acceptor {
     if (this.#count === this.#targets.length) this.#targets.push(new Target());
     const target = this.#targets[this.#count];
     this.#count += 1;
-    if (durable.reader !== null) this.#hasReader = true;
+    if (durable.reader !== null && !durable.isHome) this.#hasReader = true;
     target.durable = durable;
     target.session = durable.number;
     // A session may get the message twice: by a shared subscription and by one of its own.
@@ -140,8 +140,8 @@ export class Acceptor {
    * Writes one entry for all receivers that were added since {@link begin}.
    *
    * @param retained the message becomes its topic's retained message
-   * @param publisher the durable session that published it with QoS 2, or null
-   * @param packetId the publisher's packet identifier
+   * @param publisher the durable session that published it with QoS 2, another home, or null
+   * @param packetId the publisher's packet identifier, or the other home's number for the message
    * @param willId the stored will that the entry publishes; 0 for none
    */
   commit(
@@ -158,7 +158,9 @@ export class Acceptor {
     const inbound = publisher === null ? 0 : publisher.number;
     const writer = this.#writer;
     const timeMs = this.#hasReader ? this.#context.clock.calendarMs() : 0;
-    const size = writer.write(message, targets, count, retained, inbound, packetId, willId, timeMs);
+    const hop = publisher?.isHome ? packetId : 0;
+    const id = hop === 0 ? packetId : 0;
+    const size = writer.write(message, targets, count, retained, inbound, id, willId, timeMs, hop);
     const holders = count + (retained ? 1 : 0) + (willId === 0 ? 0 : 1);
     const at = this.#log.offer(writer.bytes, 0, size, holders);
     if (at === 0) {
@@ -241,7 +243,8 @@ export class Acceptor {
     const view = this.#view;
     view.read(bytes);
     // Note the packet identifier before the entry is released: it may be the only record of it.
-    if (view.inbound !== 0) {
+    if (view.hop !== 0) this.sessions.get(view.inbound)?.hopAccepted(view.hop, at);
+    else if (view.inbound !== 0) {
       view.readMessage();
       this.sessions.get(view.inbound)?.inboundAccepted(view.packetId, at);
     }

@@ -2,6 +2,7 @@
  * Connects a broker to its storage engine: the accept log for messages, the records of sessions and
  * wills, and recovery at start.
  */
+
 import { ReasonCode } from '@godwit/protocol';
 import type { Engine, EngineHealth } from '@godwit/storage';
 import { brokerMark, writeBrokerMark } from '../format/broker-mark.ts';
@@ -9,6 +10,7 @@ import { EntryView } from '../format/entry-format.ts';
 import type { HookRunner } from '../hooks/hook-runner.ts';
 import type { AsyncHooks } from '../hooks/hooks.ts';
 import { machineBytes } from '../load/memory-use.ts';
+import type { Message } from '../message/message.ts';
 import type { Metrics } from '../metrics/metrics.ts';
 import type { Router } from '../routing/router.ts';
 import type { Subscription } from '../routing/subscription.ts';
@@ -49,6 +51,8 @@ export class Durability implements SessionStorage<Session> {
   #health: EngineHealth;
   /** Marks of ended sessions whose records are not removed yet. */
   readonly #ending: Map<number, Uint8Array>;
+  /** Numbers of the sessions whose shared messages must not go to other members. */
+  readonly #disowned = new Set<number>();
   readonly #scratch: Uint8Array;
   /** The callbacks that wait for room in the log, by waiter. */
   #waiting: Map<object, () => void>;
@@ -60,7 +64,9 @@ export class Durability implements SessionStorage<Session> {
     this.#retained = new RetainedSaver(accepts, retained, context.retained);
     const handlers: AcceptorHandlers = {
       onRetained: (at, { message }) => this.#retained.save(message, at),
-      onOrphan: view => this.#passOn(view, null),
+      onOrphan: view => {
+        if (!this.#disowned.has(view.session)) this.#passOn(view, null);
+      },
       onWill: (id, at) => this.wills.offered(id, at),
     };
     this.acceptor = new Acceptor(accepts, handlers, context);
@@ -102,10 +108,12 @@ export class Durability implements SessionStorage<Session> {
    * Starts the engine and loads its data. Rejects with `EngineError`.
    * @param publishWill publishes the restored wills
    * @param onRecovered runs when the data is loaded, before anything is published
+   * @param onReady runs when the wills are loaded too, before any is published
    */
   async start(
     publishWill: (will: PendingWill) => void,
     onRecovered: () => Promise<void>,
+    onReady: () => void,
   ): Promise<void> {
     await this.engine.start();
     const recovery = new Recovery(this.#context, this, this.#retained, publishWill);
@@ -115,6 +123,7 @@ export class Durability implements SessionStorage<Session> {
     // Entries offered before the start were refused, but not because the log is full.
     this.acceptor.isFull = false;
     this.#time.start();
+    onReady();
     recovery.resume();
   }
 
@@ -137,7 +146,8 @@ export class Durability implements SessionStorage<Session> {
 
   /** Tries one step of the search, which spares most subscriptions a second write. */
   #mayMatchRetained(filter: string): boolean {
-    const { retained, clock } = this.#context;
+    const { retained, clock, homes } = this.#context;
+    if (homes?.isAlone === false) return true;
     const [first] = retained.match(filter, clock);
     return first !== undefined;
   }
@@ -201,7 +211,10 @@ export class Durability implements SessionStorage<Session> {
     this.#ending.set(durable.number, this.#markOf(durable));
     const shared: [at: number, offset: number][] = [];
     this.acceptor.sessions.delete(durable.number);
-    durable.clear((at, offset) => shared.push([at, offset]));
+    durable.clear((at, offset) => {
+      if (this.#disowned.has(durable.number)) this.engine.accepts.release(at);
+      else shared.push([at, offset]);
+    });
     if (shared.length === 0) {
       this.#remove(session, filters, isReplaced);
       return;
@@ -212,6 +225,18 @@ export class Durability implements SessionStorage<Session> {
       const next = this.#context.sessions.get(session.clientId);
       this.#remove(session, filters, isReplaced || (next !== undefined && next.durable !== null));
     });
+  }
+
+  /** Call this right before ending a session whose messages are now another home's. */
+  disown(session: Session): void {
+    const { number } = session.durable!;
+    this.#disowned.add(number);
+    this.engine.accepts.settle(() => this.#disowned.delete(number));
+  }
+
+  /** Stores or removes a retained message without an entry in the accept log. */
+  writeRetained(topic: string, message: Message | null): Promise<void> {
+    return this.#retained.write(topic, message);
   }
 
   /** Removes the records of revoked subscriptions after the session's queue has emptied. */

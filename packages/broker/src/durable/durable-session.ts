@@ -4,13 +4,15 @@
  */
 import type { QoS } from '@godwit/protocol';
 import type { AcceptLog } from '@godwit/storage';
-import { type ProgressMark, writeProgress } from '../format/progress-mark.ts';
+import { isOver, lastHop, type ProgressMark, writeProgress } from '../format/progress-mark.ts';
+import { homeOwner } from '../format/session-record.ts';
 import type { Message } from '../message/message.ts';
-import type { StoredDelivery } from '../session/delivery.ts';
+import { StoredDelivery } from '../session/delivery.ts';
 import type { Session } from '../session/session.ts';
 import type { SessionStore } from '../session/session-store.ts';
 import type { QueueShares } from './queue-shares.ts';
 import type { SessionReader } from './session-reader.ts';
+import { placeOf } from './stored-delivery.ts';
 import { type QueueLedger, StoredQueue } from './stored-queue.ts';
 
 /** Collects the sessions that get a message, so that the message is stored once for all. */
@@ -42,6 +44,8 @@ export class DurableSession implements SessionStore, QueueLedger {
   isRecorded: boolean;
   /** The session has ended. */
   isOver: boolean;
+  /** In the record of another home: the number of its last message that is durable here. */
+  hopUpTo = 0;
   readonly #log: AcceptLog;
   readonly #collector: Collector;
   readonly #session: Session;
@@ -80,6 +84,11 @@ export class DurableSession implements SessionStore, QueueLedger {
   /** Keeps track of the session's messages in the accept log. */
   get consumer(): SessionReader | StoredQueue {
     return this.reader ?? this.queue;
+  }
+
+  /** This is the record of another home, not of a client. */
+  get isHome(): boolean {
+    return this.#session.owner === homeOwner;
   }
 
   get isSettled(): boolean {
@@ -142,6 +151,13 @@ export class DurableSession implements SessionStore, QueueLedger {
     this.#log.touch(this.number);
   }
 
+  /** Notes that a message from another home is durable, in the entry at `at` if that is not 0. */
+  hopAccepted(hop: number, at: number): void {
+    this.hopUpTo = hop;
+    if (at !== 0) this.#inboundAt = at;
+    this.#log.touch(this.number);
+  }
+
   releaseInbound(packetId: number, then: () => void): void {
     if (this.#inbound.delete(packetId)) this.#storeRelease(then);
     // Recovery takes identifiers from all entries after the mark, so the mark must follow the entry.
@@ -179,12 +195,38 @@ export class DurableSession implements SessionStore, QueueLedger {
 
   /** Writes the session's mark. @returns its length */
   writeMark(into: Uint8Array): number {
-    const inbound = { inboundAt: this.#inboundAt, inbound: [...this.#inbound] };
+    const inbound = {
+      inboundAt: this.#inboundAt,
+      inbound: [...this.#inbound],
+      hopUpTo: this.hopUpTo,
+    };
     return writeProgress(into, { ...this.consumer.progress(), ...inbound });
   }
 
+  /** Sorts the queue's deliveries into done, in flight and waiting, and continues their numbering. */
+  restore(
+    mark: ProgressMark,
+    lastNumber: number,
+    inbound: readonly (readonly [number, number])[],
+  ): void {
+    const { waiting } = this.queue;
+    const received = new Set(mark.received);
+    const flight = mark.received.map(number => new StoredDelivery(number, 0, placeOf(0, 2, false)));
+    while (waiting.length > 0 && waiting.number <= Math.max(mark.sentUpTo, mark.droppedUpTo)) {
+      const { number, at, place } = waiting;
+      waiting.shift();
+      if (isOver(mark, number) || received.has(number)) this.#log.release(at);
+      else flight.push(new StoredDelivery(number, at, place));
+    }
+    flight.sort((a, b) => a.number - b.number);
+    this.queue.restore(flight, mark, lastNumber);
+    this.restoredUpTo = mark.doneUpTo;
+    if (this.isHome) [this.hopUpTo, this.#inboundAt] = lastHop(mark, inbound);
+    else this.#restoreInbound(mark, inbound);
+  }
+
   /** Restores the inbound QoS 2 state from the mark and from newer log entries. */
-  restoreInbound(mark: ProgressMark, found: readonly (readonly [number, number])[]): void {
+  #restoreInbound(mark: ProgressMark, found: readonly (readonly [number, number])[]): void {
     this.#inboundAt = mark.inboundAt;
     for (const packetId of mark.inbound) this.#inbound.add(packetId);
     for (const [packetId, at] of found) {

@@ -21,6 +21,10 @@ export class HeldWills extends Deadline {
     this.#wheel = wheel;
   }
 
+  get isHolding(): boolean {
+    return this.#byClientId.size > 0;
+  }
+
   /** @returns false when the will is not held, because it would wait at least as long anyway */
   hold(clientId: string, will: HeldWill, sessionExpirySeconds: number): boolean {
     if (Math.min(will.delaySeconds, sessionExpirySeconds) * 1000 >= this.graceMs) return false;

@@ -2,8 +2,10 @@
  * Retries messages that found the log full after some receivers already had them. This is for
  * publishers that cannot be refused: clients before MQTT 5.0, and wills.
  */
+
 import type { Message } from '../message/message.ts';
 import type { Retained } from '../retained/retained.ts';
+import type { OtherHomes } from '../routing/other-homes.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import type { Acceptor } from './acceptor.ts';
 import type { DurableSession } from './durable-session.ts';
@@ -11,6 +13,7 @@ import type { DurableSession } from './durable-session.ts';
 interface LateContext {
   readonly clock: SteadyClock;
   readonly retained: Retained;
+  readonly homes: OtherHomes | null;
 }
 
 export class LateMessages {
@@ -64,12 +67,13 @@ export class LateMessages {
   ): Promise<boolean> {
     const { retained, clock } = this.#context;
     const kept = message.kept();
-    const offer = this.#acceptor.refused(kept, kept.retain, publisher, packetId);
+    const isRetained = kept.retain && !this.#context.homes?.keeps(kept.topic);
+    const offer = this.#acceptor.refused(kept, isRetained, publisher, packetId);
     do {
       await this.#room(kept);
       if (!isWanted()) return false;
     } while (!offer());
-    if (kept.retain) retained.put(kept, Math.floor(clock.calendarMs() / 1000));
+    if (isRetained) retained.put(kept, Math.floor(clock.calendarMs() / 1000));
     return true;
   }
 }

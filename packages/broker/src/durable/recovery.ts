@@ -8,12 +8,13 @@ import type { AttributeTable } from '../attributes/attribute-table.ts';
 import { Attributes } from '../attributes/attributes.ts';
 import { type BrokerMark, brokerMark, readBrokerMark } from '../format/broker-mark.ts';
 import { EntryView } from '../format/entry-format.ts';
-import { isOver, noProgress, type ProgressMark, readProgress } from '../format/progress-mark.ts';
+import { noProgress, type ProgressMark, readProgress } from '../format/progress-mark.ts';
 import { readSession, readSubscription, type SessionRecord } from '../format/session-record.ts';
 import type { ClientInfo } from '../hooks/hook-types.ts';
 import type { Retained } from '../retained/retained.ts';
+import type { OtherHomes } from '../routing/other-homes.ts';
 import type { Subscription } from '../routing/subscription.ts';
-import { StoredDelivery } from '../session/delivery.ts';
+import { retainedWalk } from '../session/retained-feed.ts';
 import type { Session } from '../session/session.ts';
 import type { SessionTable } from '../session/session-table.ts';
 import { PendingWill } from '../session/will.ts';
@@ -31,6 +32,7 @@ export interface RecoveryContext {
   readonly sessions: SessionTable;
   readonly attributes: AttributeTable<Session>;
   readonly retained: Retained;
+  readonly homes: OtherHomes | null;
   readonly admission: { readonly bans: { load(movedMs: number): Promise<void> } };
 }
 
@@ -45,7 +47,7 @@ interface RecoveryTarget {
 }
 
 /** Stands in for the client of a restored will. */
-const nobody: ClientInfo = {
+export const nobody: ClientInfo = {
   clientId: '',
   username: undefined,
   protocolVersion: 5,
@@ -139,12 +141,12 @@ export class Recovery {
 
   /** Starts expiry timers, publishes due wills and continues interrupted retained feeds. */
   resume(): void {
+    for (const [number, { durable }] of this.#found) if (durable.isOver) this.#found.delete(number);
     for (const { session, record } of this.#found.values()) this.#await(session, record);
     for (const will of this.#dueWills) will.publish();
-    const { retained, clock } = this.#context;
     for (const { session, feeds } of this.#found.values()) {
       for (const { subscription, queuedTopics } of feeds) {
-        session.feed(subscription, retained.match(subscription.filter, clock), queuedTopics);
+        session.feed(subscription, retainedWalk(session, subscription.filter), queuedTopics);
       }
     }
   }
@@ -158,6 +160,11 @@ export class Recovery {
       const found = sessions.get(clientId);
       const isOwn = origin === undefined || origin.session === found?.durable?.number;
       const session = isOwn && newest.get(clientId) === id ? found : undefined;
+      if (session !== undefined && this.#context.homes?.serves(clientId) === false) {
+        // The will has moved to another home with its session.
+        this.#durability.wills.remove(id);
+        continue;
+      }
       // A will that has outlived its session gets a stand-in.
       const owner = session ?? sessions.standIn(clientId);
       const pending = new PendingWill(owner, will, { ...nobody, clientId }, this.#publishWill);
@@ -247,7 +254,7 @@ export class Recovery {
     if (view.inbound !== 0) {
       view.readMessage();
       this.#seen(view.inbound);
-      this.#found.get(view.inbound)?.inbound.push([view.packetId, at]);
+      this.#found.get(view.inbound)?.inbound.push([view.hop || view.packetId, at]);
     }
     if (view.retained) {
       this.#toRetain.push(at);
@@ -274,24 +281,9 @@ export class Recovery {
     else this.#log.forget(key);
   }
 
-  /**
-   * Sorts a session's deliveries into done, in flight and queued, and continues their numbering.
-   */
   #restore({ durable, mark, inbound, isUnsorted, lastNumber }: Found): void {
-    const { waiting } = durable.queue;
-    if (isUnsorted) waiting.sort();
-    const received = new Set(mark.received);
-    const flight = mark.received.map(number => new StoredDelivery(number, 0, placeOf(0, 2, false)));
-    while (waiting.length > 0 && waiting.number <= Math.max(mark.sentUpTo, mark.droppedUpTo)) {
-      const { number, at, place } = waiting;
-      waiting.shift();
-      if (isOver(mark, number) || received.has(number)) this.#log.release(at);
-      else flight.push(new StoredDelivery(number, at, place));
-    }
-    flight.sort((a, b) => a.number - b.number);
-    durable.queue.restore(flight, mark, lastNumber);
-    durable.restoredUpTo = mark.doneUpTo;
-    durable.restoreInbound(mark, inbound);
+    if (isUnsorted) durable.queue.waiting.sort();
+    durable.restore(mark, lastNumber, inbound);
   }
 
   /** Starts a session's expiry. A session that was connected gets its full interval. */

@@ -35,7 +35,7 @@ export class RetainedSaver {
       waiting.push(at);
       return;
     }
-    this.#put(topic, message).then(
+    this.write(topic, message).then(
       () => this.#saved(at),
       () => this.#leave(topic, [at]),
     );
@@ -45,7 +45,7 @@ export class RetainedSaver {
   retry(): void {
     for (const [topic, ats] of this.#unsaved) {
       this.#unsaved.delete(topic);
-      this.#put(topic, this.#retained.get(topic) ?? null).then(
+      this.write(topic, this.#retained.get(topic) ?? null).then(
         () => {
           for (const at of ats) this.#saved(at);
         },
@@ -74,7 +74,8 @@ export class RetainedSaver {
     }
   }
 
-  #put(topic: string, message: Message | null): Promise<void> {
+  /** Writes a topic's message to the table, or removes it. */
+  write(topic: string, message: Message | null): Promise<void> {
     if (message === null || message.payloadSize === 0) return this.#table.put(topic, null);
     const length = this.#writer.write(message, [], 0, true, 0, 0);
     return this.#table.put(topic, this.#writer.bytes.subarray(0, length));

@@ -17,6 +17,7 @@ export class WillStore {
   /** The latest record of each will whose write is pending or was refused, by id. */
   readonly #unsaved = new Map<number, Required<WillRecord>>();
   #lastId = 0;
+  #lastPut: Promise<void> | undefined;
 
   constructor({ wills, accepts }: Pick<Engine, 'wills' | 'accepts'>) {
     this.#table = wills;
@@ -55,12 +56,18 @@ export class WillStore {
   put(record: Required<WillRecord>): void {
     const { id } = record.origin;
     this.#unsaved.set(id, record);
-    this.#table.put(this.#keys.get(id)!, writeWill(record)).then(
+    this.#lastPut = this.#table.put(this.#keys.get(id)!, writeWill(record)).then(
       () => {
         if (this.#unsaved.get(id) === record) this.#unsaved.delete(id);
       },
       () => {},
     );
+  }
+
+  /** Waits for the latest {@link put}. @returns whether the will's record is durable */
+  async saved(id: number): Promise<boolean> {
+    await this.#lastPut;
+    return !this.#unsaved.has(id);
   }
 
   /** Writes the records that found no room. */

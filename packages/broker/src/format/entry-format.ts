@@ -3,11 +3,14 @@
  * format of MQTT 5.0. Little-endian.
  *
  *     entry    flags u8, offset of PUBLISH u32, [expiresAtMs u48], [publisher's session u32],
- *              [arrivedAtMs u48], count u32, targets, [will u48], [account u16], PUBLISH
+ *              [arrivedAtMs u48], [hop u48], count u32, targets, [will u48], [account u16], PUBLISH
  *     target   session u32, number u48, flags u8, [length u16, identifiers], [length u16, share]
  *
  * `will` and `account` are found backwards from the PUBLISH, so version 0.1.0 skips them. A target
  * of QoS 0 is written as QoS 1 with a flag, so version 0.1.0 delivers it with QoS 1.
+ *
+ * Data format 4: a message from another home has that home's record as its publisher, and its number
+ * there as `hop`. A target that is another home has an envelope as `share`, perhaps with length u32.
  */
 import {
   copyBytes,
@@ -31,10 +34,25 @@ import {
   writeUint48,
 } from './numbers.ts';
 
-const EntryFlag = { expires: 1, retained: 2, inbound: 4, time: 8, will: 64, account: 128 } as const;
-const TargetFlag = { qos: 3, retain: 4, identifiers: 8, share: 16, qos0: 32 } as const;
+const EntryFlag = {
+  expires: 1,
+  retained: 2,
+  inbound: 4,
+  time: 8,
+  hop: 16,
+  will: 64,
+  account: 128,
+} as const;
+const TargetFlag = {
+  qos: 3,
+  retain: 4,
+  identifiers: 8,
+  share: 16,
+  qos0: 32,
+  longShare: 64,
+} as const;
 
-const entryHeadBytesMax = 1 + 4 + 6 + 4 + 6 + 4 + 6 + 2;
+const entryHeadBytesMax = 1 + 4 + 6 + 4 + 6 + 6 + 4 + 6 + 2;
 const targetBytes = 4 + 6 + 1;
 const scratchBytes = 65_536;
 /** A scratch buffer above this size is dropped at the next small message. */
@@ -75,6 +93,7 @@ export class EntryWriter {
    * @param packetId the publisher's packet identifier; 0 for none
    * @param willId the stored will that the entry publishes; 0 for none
    * @param arrivedAtMs the arrival time, which only readers need (data format 3); 0 for none
+   * @param hop the message's number in the queue of the home `inbound`; 0 for none
    * @returns the entry's length
    */
   write(
@@ -86,6 +105,7 @@ export class EntryWriter {
     packetId: number,
     willId = 0,
     arrivedAtMs = 0,
+    hop = 0,
   ): number {
     const id = message.qos === 0 ? 0 : packetId || anyPacketId;
     const frameBytes = publishFrameSize(message, true, id !== 0, 0);
@@ -96,11 +116,13 @@ export class EntryWriter {
       (expires ? EntryFlag.expires : 0) |
       (retained ? EntryFlag.retained : 0) |
       (inbound !== 0 ? EntryFlag.inbound : 0) |
-      (arrivedAtMs !== 0 ? EntryFlag.time : 0);
+      (arrivedAtMs !== 0 ? EntryFlag.time : 0) |
+      (hop !== 0 ? EntryFlag.hop : 0);
     let at = 1 + 4;
     if (expires) at = writeUint48(into, at, message.expiresAtMs);
     if (inbound !== 0) at = writeUint32(into, at, inbound);
     if (arrivedAtMs !== 0) at = writeUint48(into, at, arrivedAtMs);
+    if (hop !== 0) at = writeUint48(into, at, hop);
     at = writeUint32(into, at, count);
     for (let i = 0; i < count; i += 1) at = writeTarget(into, at, targets[i]);
     if (willId !== 0) {
@@ -135,7 +157,7 @@ function targetsBytes(targets: readonly TargetInit[], count: number): number {
     const { identifiers, share } = targets[i];
     bytes += targetBytes;
     if (identifiers !== null) bytes += 2 + identifiers.length;
-    if (share !== null) bytes += 2 + utf8Length(share);
+    if (share !== null) bytes += 4 + utf8Length(share);
   }
   return bytes;
 }
@@ -157,7 +179,9 @@ function writeTarget(into: Uint8Array, start: number, target: TargetInit): numbe
   }
   if (share !== null) {
     const length = utf8Length(share);
-    at = writeUint16(into, at, length);
+    const isLong = length > 0xffff;
+    if (isLong) into[start + targetBytes - 1] |= TargetFlag.longShare;
+    at = isLong ? writeUint32(into, at, length) : writeUint16(into, at, length);
     writeUtf8(into, at, share);
     at += length;
   }
@@ -190,6 +214,8 @@ export class EntryView {
   packetId: number;
   /** The wall time of the message's arrival; 0 unless a reader is among the targets. */
   arrivedAtMs: number;
+  /** The message's number in the queue of the home `inbound`; 0 if a client published it here. */
+  hop = 0;
   targetCount: number;
   /**
    * The current target's session. {@link nextTarget} and {@link targetAt} set the target fields.
@@ -274,6 +300,11 @@ export class EntryView {
       this.arrivedAtMs = readUint48(bytes, at);
       at += 6;
     }
+    this.hop = 0;
+    if ((flags & EntryFlag.hop) !== 0) {
+      this.hop = readUint48(bytes, at);
+      at += 6;
+    }
     this.retained = (flags & EntryFlag.retained) !== 0;
     this.message.expiresAtMs = expiresAtMs;
     this.targetCount = readUint32(bytes, at);
@@ -309,8 +340,9 @@ export class EntryView {
       at = end;
     }
     if ((flags & TargetFlag.share) !== 0) {
-      const end = at + 2 + readUint16(bytes, at);
-      this.#shareStart = at + 2;
+      const isLong = (flags & TargetFlag.longShare) !== 0;
+      this.#shareStart = at + (isLong ? 4 : 2);
+      const end = this.#shareStart + (isLong ? readUint32(bytes, at) : readUint16(bytes, at));
       this.#shareEnd = end;
       at = end;
     }

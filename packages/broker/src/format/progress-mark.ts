@@ -3,7 +3,8 @@
  * Little-endian.
  *
  *     mark     doneUpTo u48, sentUpTo u48, droppedUpTo u48, inboundAt u48,
- *              count u16, done {from u32, to u32}, count u16, received u32, count u16, inbound u16
+ *              count u16, done {from u32, to u32}, count u16, received u32, count u16, inbound u16,
+ *              [hopUpTo u48]
  *
  * - All deliveries up to `doneUpTo` are done.
  * - From there to `sentUpTo`, the ranges in `done` are done.
@@ -11,6 +12,8 @@
  * - `received` lists deliveries for which the client has sent PUBREC and awaits PUBREL.
  * - `inbound` lists the client's packet identifiers that await PUBREL, up to log position
  *   `inboundAt`.
+ * - In the record of another home, `hopUpTo` is the number of the last message from that home, up
+ *   to log position `inboundAt`.
  *
  * Numbers in `done` and `received` are relative to `doneUpTo`.
  */
@@ -36,6 +39,7 @@ export interface OutboundProgress {
 export interface ProgressMark extends OutboundProgress {
   readonly inboundAt: number;
   readonly inbound: readonly number[];
+  readonly hopUpTo?: number | undefined;
 }
 
 /** The progress of a session that has no mark yet. */
@@ -65,7 +69,7 @@ export function writeProgress(into: Uint8Array, mark: ProgressMark): number {
   for (const number of received) at = writeUint32(into, at, number - doneUpTo);
   at = writeUint16(into, at, inbound.length);
   for (const packetId of inbound) at = writeUint16(into, at, packetId);
-  return at;
+  return mark.hopUpTo ? writeUint48(into, at, mark.hopUpTo) : at;
 }
 
 export function readProgress(bytes: Uint8Array): ProgressMark {
@@ -80,7 +84,7 @@ export function readProgress(bytes: Uint8Array): ProgressMark {
     return [from, doneUpTo + readUint32(bytes, at + 4)] as const;
   });
   const [received, receivedEnd] = list(doneEnd, 4, at => doneUpTo + readUint32(bytes, at));
-  const [inbound] = list(receivedEnd, 2, at => readUint16(bytes, at));
+  const [inbound, end] = list(receivedEnd, 2, at => readUint16(bytes, at));
   return {
     doneUpTo,
     sentUpTo: readUint48(bytes, 6),
@@ -89,6 +93,7 @@ export function readProgress(bytes: Uint8Array): ProgressMark {
     done,
     received,
     inbound,
+    ...(end < bytes.length && { hopUpTo: readUint48(bytes, end) }),
   };
 }
 
@@ -97,4 +102,14 @@ export function isOver(mark: OutboundProgress, number: number): boolean {
   if (number <= mark.doneUpTo) return true;
   if (number > mark.sentUpTo) return number <= mark.droppedUpTo;
   return mark.done.some(([from, to]) => number >= from && number <= to);
+}
+
+/** The number of the last message from another home, given its mark and its entries in the log. */
+export function lastHop(
+  mark: ProgressMark,
+  found: readonly (readonly [hop: number, at: number])[],
+): [hop: number, at: number] {
+  let last: [number, number] = [mark.hopUpTo ?? 0, mark.inboundAt];
+  for (const [hop, at] of found) if (at > last[1]) last = [hop, at];
+  return last;
 }

@@ -25,6 +25,12 @@ export const readersFormat = 3;
 /** The owner on record of a reader's session. No user name can contain U+0000. */
 export const readerOwner = '\0reader';
 
+/** The data format that has queues for other homes. */
+export const homesFormat = 4;
+
+/** The owner of the records that a home keeps about its mesh. */
+export const homeOwner = '\0home';
+
 export interface SessionRecord {
   readonly number: number;
   readonly expirySeconds: number;

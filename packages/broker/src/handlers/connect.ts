@@ -1,4 +1,5 @@
 /** Handles CONNECT: authenticates the client, finds its session and negotiates the limits. */
+
 import {
   type ConnackPacket,
   type ConnackProperties,
@@ -27,6 +28,7 @@ import {
 } from '../hooks/hook-arguments.ts';
 import type { AuthenticateAnswer, ConnectRefusal, Welcome } from '../hooks/hook-types.ts';
 import type { Latencies } from '../metrics/latencies.ts';
+import type { OtherHomes } from '../routing/other-homes.ts';
 import { neverExpires, type Session } from '../session/session.ts';
 import { mayTakeOver, provedName } from '../session/session-owner.ts';
 import { PendingWill } from '../session/will.ts';
@@ -40,6 +42,7 @@ import { type WillRules, willRefusal } from './will-refusal.ts';
 export interface ConnectContext extends ChecksContext, WillRules {
   readonly clock: SteadyClock;
   readonly random: Random;
+  readonly homes: OtherHomes | null;
   readonly admission: Admission;
   readonly latencies: Latencies;
   readonly httpRequests: WeakMap<object, HttpRequest>;
@@ -330,6 +333,13 @@ export class ConnectHandler {
   #mayHaveSession(connection: Connection, owner: string | null, expirySeconds: number): boolean {
     const { sessions, sessionTakeover, metrics } = this.#context;
     const { clientId } = connection.client;
+    if (this.#context.homes?.serves(clientId) === false) {
+      // No CONNACK, because some clients never reconnect after a refusal.
+      connection.reasonCode = ReasonCode.serverUnavailable;
+      connection.explainEnd('unavailable', 'the session is on another home, or is moving');
+      connection.terminate();
+      return false;
+    }
     if (
       sessions.reserved.has(clientId) ||
       !mayTakeOver(sessions.get(clientId), owner, sessionTakeover)
@@ -444,7 +454,11 @@ export class ConnectHandler {
   }
 
   #newClientId(prefix = 'godwit-'): string {
-    const bytes = this.#context.random.bytes(assignedIdBytes);
-    return `${prefix}${Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('')}`;
+    const { random, homes } = this.#context;
+    const anyId = (): string => {
+      const bytes = random.bytes(assignedIdBytes);
+      return `${prefix}${Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('')}`;
+    };
+    return homes?.ownKey(anyId) ?? anyId();
   }
 }

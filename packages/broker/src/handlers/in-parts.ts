@@ -12,20 +12,19 @@ export function inParts<Item>(
   connection: Connection,
   items: readonly Item[],
   handle: (part: readonly Item[]) => void | Promise<void>,
-  done: () => void,
+  done: () => void | Promise<void>,
 ): void | Promise<void> {
   if (items.length > itemsAtOnce) return oneByOne(connection, items, handle, done);
   const handled = handle(items);
   if (handled !== undefined) return handled.then(done);
-  done();
-  return undefined;
+  return done();
 }
 
 async function oneByOne<Item>(
   connection: Connection,
   items: readonly Item[],
   handle: (part: readonly Item[]) => void | Promise<void>,
-  done: () => void,
+  done: () => void | Promise<void>,
 ): Promise<void> {
   const { turns } = connection.context;
   for (let at = 0; at < items.length; at += itemsAtOnce) {
@@ -34,5 +33,5 @@ async function oneByOne<Item>(
     turns.begin(connection, 0);
     await handle(items.slice(at, at + itemsAtOnce));
   }
-  done();
+  await done();
 }

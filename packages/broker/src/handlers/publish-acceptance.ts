@@ -1,3 +1,5 @@
+/** Distributes and acknowledges a client's authorized message, or makes it wait for room. */
+
 import { PacketType, type QoS, ReasonCode } from '@godwit/protocol';
 import type { Connection } from '../connection/connection.ts';
 import { Phase } from '../connection/phase.ts';
@@ -15,6 +17,7 @@ import {
   unstored,
 } from '../publishing/distribute.ts';
 import type { RefusalCause } from '../refusals/causes.ts';
+import type { OtherHomes, Verdict } from '../routing/other-homes.ts';
 import type { Route } from '../routing/route.ts';
 import type { AckLevel } from '../settings/ack-level.ts';
 import type { QueueFullPolicy } from '../settings/queue-full-policy.ts';
@@ -42,7 +45,14 @@ export class PublishAcceptance {
     route: Route,
     packetId: number,
   ): void | Promise<void> {
-    const { metrics, received, hooks, durability, load } = this.#context;
+    const { metrics, durability, homes } = this.#context;
+    const verdict = homes === null ? 'go' : verdictOf(homes, connection, message, route);
+    if (verdict === 'wait') {
+      allowResend(connection, message, packetId);
+      // A pause is short. Reading ahead could find the connection's end and lose the message.
+      const looksAhead = !homes!.isHeld(message);
+      return this.#wait(homes!.changed(), connection, message.kept(), route, packetId, looksAhead);
+    }
     if (durability?.isFull && needsStorage(message, route)) {
       // Before 5.0 a PUBLISH cannot be refused, so the publisher has to wait.
       if (!connection.withProperties && message.qos > 0) {
@@ -56,8 +66,8 @@ export class PublishAcceptance {
       return undefined;
     }
     const { queueGate } = this.#context;
-    if (queueGate.rejects(message, route)) {
-      if (!connection.withProperties) {
+    if (verdict === 'refuse' || queueGate.rejects(message, route)) {
+      if (!connection.withProperties && message.qos > 0) {
         if (message.qos === 2) connection.session!.inbound.release(packetId);
         return this.#wait(queueGate.pause(), connection, message.kept(), route, packetId);
       }
@@ -66,6 +76,16 @@ export class PublishAcceptance {
       acknowledge(connection, message, packetId, ReasonCode.quotaExceeded);
       return undefined;
     }
+    return this.#distribute(connection, message, route, packetId);
+  }
+
+  #distribute(
+    connection: Connection,
+    message: Message,
+    route: Route,
+    packetId: number,
+  ): void | Promise<void> {
+    const { metrics, received, hooks, load } = this.#context;
     metrics.messagesReceived += 1;
     received.add(connection.version, message.qos, 1, message.payloadSize);
     if (message.qos === 0 && load.isOverloaded) {
@@ -93,6 +113,9 @@ export class PublishAcceptance {
       connection.disconnect(reasonCode);
       return undefined;
     }
+    const isRetained = message.retain && reasonCode < 0x80;
+    if (isRetained && this.answerOnceKept(connection, route, message.qos, packetId, reasonCode))
+      return undefined;
     if (isStored && ackLevel(connection, route) !== 'memory') {
       this.#answer(connection, message.qos, packetId, reasonCode);
     } else acknowledge(connection, message, packetId, reasonCode);
@@ -119,8 +142,9 @@ export class PublishAcceptance {
     message: Message,
     route: Route,
     packetId: number,
+    looksAhead = true,
   ): Promise<void> {
-    connection.lookAhead();
+    if (looksAhead) connection.lookAhead();
     await room;
     if (connection.phase !== Phase.open) return;
     if (message.qos === 2) connection.session!.inbound.received(2, packetId);
@@ -150,6 +174,7 @@ export class PublishAcceptance {
         : await late.storeOf(publisher, packetId, kept);
     // A publisher that has left will resend the message.
     if (!isStored || connection.phase !== Phase.open) return;
+    if (kept.retain && this.answerOnceKept(connection, route, qos, packetId, 0)) return;
     if (ackLevel(connection, route) !== 'memory') this.#answer(connection, qos, packetId, 0);
     else acknowledge(connection, kept, packetId, ReasonCode.success);
   }
@@ -175,12 +200,45 @@ export class PublishAcceptance {
     return undefined;
   }
 
+  /**
+   * Acknowledges a retained message once its home has stored it, so that any later subscriber finds it.
+   * @returns false, and does nothing, unless another home keeps the topic
+   */
+  answerOnceKept(
+    connection: Connection,
+    { topic }: Route,
+    qos: QoS,
+    packetId: number,
+    reasonCode: number,
+  ): boolean {
+    const { homes, durability } = this.#context;
+    if (qos === 0 || !homes?.keeps(topic)) return false;
+    const durable = durableOf(connection.session!);
+    // The original of a duplicate may still wait for room in the log.
+    if (durable !== null && durability!.late.coming(durable, packetId) !== undefined) return false;
+    const type = qos === 1 ? PacketType.puback : PacketType.pubrec;
+    connection.deferAnswer();
+    homes.afterKept(topic, () => connection.answerDeferred(type, packetId, reasonCode));
+    return true;
+  }
+
   /** Acknowledges a stored message once it is durable. */
   #answer(connection: Connection, qos: QoS, packetId: number, reasonCode: number): void {
     if (qos === 0) return;
     const type = qos === 1 ? PacketType.puback : PacketType.pubrec;
     this.#context.durability!.acceptor.acknowledge(connection, type, packetId, reasonCode);
   }
+}
+
+function verdictOf(
+  homes: OtherHomes,
+  { phase, client }: Connection,
+  message: Message,
+  route: Route,
+): Verdict {
+  // A hook has answered after the session moved away. The client resends the message there.
+  const isStale = phase !== Phase.open && message.qos > 0 && !homes.serves(client.clientId);
+  return isStale ? 'wait' : homes.verdict(message, route);
 }
 
 /** Acknowledges or refuses a message at once. */

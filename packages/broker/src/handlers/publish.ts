@@ -129,9 +129,10 @@ export class PublishHandler {
 
   /** Whether a QoS 1 or 2 message may use the fast lane: it is new and cannot be refused. */
   #isNumberedPlain({ reader, session }: Connection, { qos, packetId }: PublishView): boolean {
-    const { limits, queueFullPolicy } = this.#context;
+    const { limits, queueFullPolicy, homes } = this.#context;
     const { inbound } = session!;
     if (qos > limits.maximumQoS || queueFullPolicy === 'reject') return false;
+    if (homes?.takesRuns() === false) return false;
     if (reader.end - reader.start > numberedBytesMax || !inbound.hasRoom) return false;
     // QoS 1 is acknowledged before any other packet, so it needs no slot in the window. For a QoS 2
     // duplicate, the general path can safely call `received` again.
@@ -187,6 +188,8 @@ export class PublishHandler {
     }
     if (qos !== 0 && !connection.session!.inbound.received(qos, packetId)) {
       // Acknowledge a duplicate, but do not deliver it again. [MQTT-4.3.3-10]
+      if (view.retain && this.#acceptance.answerOnceKept(connection, route, 2, packetId, 0))
+        return undefined;
       return this.#acceptance.answerAgain(connection, packetId);
     }
     if (view.retain) this.#context.turns.add(Work.retain);

@@ -27,18 +27,18 @@ import type { Metrics } from '../metrics/metrics.ts';
 import { causeOf } from '../refusals/causes.ts';
 import type { Retained } from '../retained/retained.ts';
 import { mountFilter } from '../routing/mount-point.ts';
+import type { OtherHomes, RemoteWalk } from '../routing/other-homes.ts';
 import type { Router } from '../routing/router.ts';
 import { splitFilter } from '../routing/split-filter.ts';
 import type { Subscription, SubscriptionOptions } from '../routing/subscription.ts';
 import { autoSubscriptions, rewriteFilter, type TopicRules } from '../routing/topic-rules.ts';
+import { retainedWalk } from '../session/retained-feed.ts';
 import type { Session } from '../session/session.ts';
 import type { Features } from '../settings/features.ts';
 import type { Limits } from '../settings/limits.ts';
-import type { SteadyClock } from '../time/steady-clock.ts';
 import { inParts } from './in-parts.ts';
 
 export interface SubscribeContext {
-  readonly clock: SteadyClock;
   readonly limits: Limits;
   readonly features: Features;
   readonly metrics: Metrics;
@@ -48,11 +48,15 @@ export interface SubscribeContext {
   readonly router: Router;
   readonly topicRules: TopicRules | null;
   readonly retained: Retained;
+  readonly homes: OtherHomes | null;
   readonly durability: Durability | null;
 }
 
 /** The reason code for a hook that times out. */
 const noAnswer = ReasonCode.implementationSpecificError;
+
+/** The filters of one SUBSCRIBE whose retained messages are fetched from other homes ahead. */
+const prefetchedMax = 16;
 
 /** A filter of a SUBSCRIBE that was granted. */
 interface Granted {
@@ -61,6 +65,8 @@ interface Granted {
   readonly parsed: ParsedFilter;
   /** The subscription's previous options; null if it is new. */
   readonly before: SubscriptionOptions | null;
+  /** The search for retained messages on all homes, if it began before SUBACK and has no feed yet. */
+  search?: RemoteWalk | null;
 }
 
 /** The results for the filters of a SUBSCRIBE that were handled so far. */
@@ -89,13 +95,40 @@ export function onSubscribe(
   requireRoom(connection, { type: PacketType.suback, packetId, reasonCodes: wanted });
   const identifier = packet.properties?.subscriptionIdentifiers?.[0] ?? 0;
   const answers: Answers = { reasonCodes: [], granted: [] };
-  return inParts(
-    connection,
-    subscriptions,
-    requests =>
-      handle(context, connection, rewritten(context, connection, requests), identifier, answers),
-    () => confirm(context, connection, packetId, answers),
-  );
+  const { homes } = context;
+  const answer = (): void => confirm(context, connection, packetId, answers);
+  const run = (): void | Promise<void> =>
+    inParts(
+      connection,
+      subscriptions,
+      requests =>
+        handle(context, connection, rewritten(context, connection, requests), identifier, answers),
+      homes === null || homes.isAlone ? answer : () => answerInMesh(homes, answers, answer),
+    );
+  // A new subscription must not get the messages that waited for this home while it was down.
+  return homes?.catchingUp ? homes.catchingUp.then(run) : run();
+}
+
+/** Answers once all homes know the filters and the first retained messages can follow at once. */
+async function answerInMesh(
+  homes: OtherHomes,
+  { granted }: Answers,
+  answer: () => void,
+): Promise<void> {
+  const first = granted
+    .filter(one => one !== null)
+    .filter(wantsRetained)
+    .slice(0, prefetchedMax);
+  for (const one of first) {
+    const { receiver, filter } = one.subscription;
+    one.search = homes.searchRetained(filter, () => receiver.advanceRetained());
+  }
+  try {
+    await Promise.all([homes.filtersKnown(), ...first.map(({ search }) => search?.prefetch())]);
+    answer();
+  } finally {
+    for (const { search } of first) search?.return();
+  }
 }
 
 function rewritten(
@@ -414,9 +447,12 @@ function wantsRetained({ request, parsed, before }: Granted): boolean {
 function sendRetained(context: SubscribeContext, session: Session, granted: Granted): void {
   if (!wantsRetained(granted)) return;
   const { request, subscription, parsed } = granted;
-  const { retained, clock } = context;
+  const { retained, homes } = context;
   // A stored session always needs the feed, which marks its subscription as served on disk.
-  if (session.durable === null && !retained.mayMatch(parsed.filter, parsed.hasWildcard)) return;
+  const isLocal = session.durable === null && homes === null;
+  if (isLocal && !retained.mayMatch(parsed.filter, parsed.hasWildcard)) return;
   if (session.subscriptions.get(request.filter) !== subscription) return;
-  session.feed(subscription, retained.match(parsed.filter, clock));
+  const walk = granted.search ?? retainedWalk(session, parsed.filter);
+  granted.search = null;
+  session.feed(subscription, walk);
 }

@@ -1,8 +1,12 @@
 /** Starts and stops the parts of a broker in the right order. */
+import { EngineError } from '@godwit/storage';
 import type { Durability } from '../durable/durability.ts';
+import { homeOwner } from '../format/session-record.ts';
 import type { HookRunner } from '../hooks/hook-runner.ts';
+import type { Home } from '../mesh/home.ts';
 import type { CloseOptions } from '../options/broker-options.ts';
 import type { ReaderTable } from '../reader/reader-table.ts';
+import type { SessionTable } from '../session/session-table.ts';
 import type { PendingWill } from '../session/will.ts';
 import type { Limits } from '../settings/limits.ts';
 import type { TimerWheel } from '../time/timer-wheel.ts';
@@ -14,6 +18,7 @@ export type BrokerPhase = 'starting' | 'running' | 'closing';
 interface LifecycleContext {
   readonly limits: Limits;
   readonly wheel: TimerWheel;
+  readonly sessions: SessionTable;
   readonly hookRunner: HookRunner;
   readonly durability: Durability | null;
 }
@@ -22,16 +27,23 @@ export class Lifecycle {
   readonly #context: LifecycleContext;
   readonly #connections: ConnectionTable;
   readonly #readers: ReaderTable;
+  readonly #home: Home | undefined;
   /** Set by the first {@link close}, or by {@link fail}. */
   #closing: Promise<void> | null = null;
   /** The stored data is loaded, or there is no engine. */
   #isReady: boolean;
 
-  constructor(context: LifecycleContext, connections: ConnectionTable, readers: ReaderTable) {
+  constructor(
+    context: LifecycleContext,
+    connections: ConnectionTable,
+    readers: ReaderTable,
+    home: Home | undefined,
+  ) {
+    this.#home = home;
     this.#context = context;
     this.#connections = connections;
     this.#readers = readers;
-    this.#isReady = context.durability === null;
+    this.#isReady = context.durability === null && home === undefined;
     context.wheel.start();
   }
 
@@ -42,8 +54,28 @@ export class Lifecycle {
 
   /** Loads the stored data. Rejects with `EngineError`. */
   async start(publishWill: (will: PendingWill) => void): Promise<void> {
-    await this.#context.durability?.start(publishWill, () => this.#readers.restore());
+    const { durability } = this.#context;
+    const home = this.#home;
+    if (durability !== null)
+      await durability.start(
+        publishWill,
+        () => this.#restore(),
+        () => home?.start(),
+      );
+    else if (home !== undefined) await home.restore().then(() => home.start());
     this.#isReady = true;
+  }
+
+  async #restore(): Promise<void> {
+    for (const { owner } of this.#home === undefined ? this.#context.sessions.values() : []) {
+      if (owner !== homeOwner) continue;
+      throw new EngineError(
+        'version',
+        'this data is one of several homes; start them all, and reduce their number while they run',
+      );
+    }
+    await this.#readers.restore();
+    await this.#home?.restore();
   }
 
   close(options: CloseOptions): Promise<void> {
@@ -56,6 +88,7 @@ export class Lifecycle {
   fail(onStopped: () => unknown): void {
     const { wheel, hookRunner } = this.#context;
     this.#closing ??= Promise.resolve();
+    this.#home?.stop();
     this.#connections.terminate();
     wheel.stop();
     hookRunner.stop();
@@ -65,6 +98,7 @@ export class Lifecycle {
   async #close(options: CloseOptions): Promise<void> {
     const { wheel, hookRunner, durability, limits } = this.#context;
     await this.#connections.close(options);
+    if (this.#home !== undefined) await this.#home.close();
     wheel.stop();
     hookRunner.stop();
     this.#readers.close();

@@ -227,6 +227,12 @@ export class Message implements PublishParts {
     return Math.min(seconds, readUint32(this.bytes, this.messageExpiryAt));
   }
 
+  /** How much of its Message Expiry Interval has passed. The message must have an expiry. */
+  ageMs(wallMs: number): number {
+    const intervalMs = readUint32(this.bytes, this.messageExpiryAt) * 1000;
+    return Math.max(0, wallMs + intervalMs - this.expiresAtMs);
+  }
+
   /** A lasting copy of the message. All callers get the same copy. */
   kept(): Message {
     if (!this.#isPassing) return this;

@@ -87,12 +87,16 @@ export class DelayedMessages {
     const header: Header = { topic, retain, messageExpiryInterval };
     const nowMs = this.#context.clock.wallMs();
     const second = Math.ceil(nowMs / 1000) + delaySeconds;
-    this.#lastId = Math.max(this.#lastId + 1, Math.floor(nowMs) * 1000);
+    const nextKey = (): string => {
+      this.#lastId = Math.max(this.#lastId + 1, Math.floor(nowMs) * 1000);
+      return `${delayedPrefix}${second}/${`${this.#lastId}`.padStart(16, '0')}`;
+    };
     this.#seconds.add(second);
     this.#schedule();
     return encodeMessage(
       {
-        topic: `${delayedPrefix}${second}/${`${this.#lastId}`.padStart(16, '0')}`,
+        // Each home takes keys from its own shares, so no two homes choose the same.
+        topic: this.#context.homes?.ownKey(nextKey) ?? nextKey(),
         payload: Buffer.concat([Buffer.from(`${JSON.stringify(header)}\n`), payload]),
         qos,
         retain: true,
@@ -141,6 +145,8 @@ export class DelayedMessages {
     const client = { clientId: waiting.publisher };
     const message = unwrap(waiting);
     const removal: MessageInit = { topic: key, payload: new Uint8Array(0), qos: 1, retain: true };
+    if (context.homes !== null && (!context.homes.serves(key) || context.homes.isHeld(removal)))
+      return;
     const { fault } = await publishDurably(
       context,
       message === null ? [removal] : [message, removal],

@@ -2,6 +2,7 @@
  * Distributes one message: directly to receivers in memory, through the accept log to durable
  * receivers, and to the retained store.
  */
+
 import { ReasonCode } from '@godwit/protocol';
 import { Accepted } from '../durable/acceptor.ts';
 import type { Durability } from '../durable/durability.ts';
@@ -9,6 +10,7 @@ import type { DurableSession } from '../durable/durable-session.ts';
 import type { Message } from '../message/message.ts';
 import type { Metrics } from '../metrics/metrics.ts';
 import type { Retained } from '../retained/retained.ts';
+import type { OtherHomes } from '../routing/other-homes.ts';
 import type { QueueGate } from '../routing/queue-gate.ts';
 import type { Route } from '../routing/route.ts';
 import type { Router } from '../routing/router.ts';
@@ -20,6 +22,7 @@ export interface DistributeContext {
   readonly router: Router;
   readonly retained: Retained;
   readonly queueGate: QueueGate;
+  readonly homes: OtherHomes | null;
   readonly durability: Durability | null;
 }
 
@@ -53,24 +56,36 @@ export function distribute(
   publisher: DurableSession | null,
   packetId: number,
 ): Distributed {
-  const { durability, retained, router, metrics, clock } = context;
+  const { durability, retained, router, metrics, clock, homes } = context;
+  const isRetained = message.retain && !homes?.keeps(route.topic);
   // A message that cannot be retained is not delivered either.
-  if (message.retain && !retained.admits(message)) {
+  if (message.retain && !(isRetained ? retained.admits(message) : homes!.admitsRetained(message))) {
     context.queueGate.reset();
     return refused;
   }
   durability?.acceptor.begin(message);
-  const isWanted = router.deliver(message, route);
+  let isWanted = router.deliver(message, route);
+  if (homes?.forward(message, route)) isWanted = true;
   context.queueGate.reset();
   if (!isWanted) metrics.messagesUnrouted += 1;
   const accepted =
     durability === null
       ? Accepted.notNeeded
-      : durability.acceptor.commit(message, message.retain, publisher, packetId);
+      : durability.acceptor.commit(message, isRetained, publisher, packetId);
   if (accepted === Accepted.refused) return unstored;
-  if (message.retain) retained.put(message, Math.floor(clock.calendarMs() / 1000));
+  if (isRetained) retained.put(message, Math.floor(clock.calendarMs() / 1000));
   if (accepted === Accepted.offered) return isWanted ? stored : retainedOnly;
   return isWanted ? delivered : unrouted;
+}
+
+/** Whether a full queue here or on another home, or a move, keeps a message from being published. */
+export function isBlocked(
+  { homes, queueGate }: DistributeContext,
+  message: Message,
+  route: Route,
+): boolean {
+  if (homes !== null && homes.verdict(message, route) !== 'go') return true;
+  return queueGate.rejects(message, route);
 }
 
 /** Predicts whether the message has to be stored. */

@@ -8,7 +8,7 @@ import type { PermissionContext } from '../permissions/permission-context.ts';
 import { isStillAllowed } from '../permissions/reauthorize.ts';
 import type { QueueTotal } from '../session/delivery.ts';
 import type { PendingWill } from '../session/will.ts';
-import { type DistributeContext, distribute, unstored } from './distribute.ts';
+import { type DistributeContext, distribute, isBlocked, unstored } from './distribute.ts';
 
 interface LocalContext extends DistributeContext, PermissionContext {
   readonly queued: QueueTotal;
@@ -23,7 +23,25 @@ export class LocalPublisher {
 
   /** @returns false if nobody has subscribed, or a limit refuses the message */
   publish(init: MessageInit): boolean {
-    return this.#publish(init, null);
+    return this.#context.homes?.isHeld(init) ? this.#hold(init) : this.#publish(init, null);
+  }
+
+  /** Keeps a message until the pause of a move is over, within the memory limits of queues. */
+  #hold(init: MessageInit): boolean {
+    const { queued, homes, hookRunner, metrics, router } = this.#context;
+    const message = encodeMessage(init, '');
+    // This throws for an invalid topic while the caller can still see it.
+    router.route(message.bytes, message.topicStart, message.topicEnd);
+    if (!queued.hasRoomFor(message.size)) {
+      metrics.messagesDroppedQueueFull += 1;
+      return false;
+    }
+    queued.add(message);
+    homes!.afterPause(() => {
+      queued.remove(message);
+      hookRunner.notify('onPublish', null, () => this.#publish(publishedMessage(message), null));
+    });
+    return true;
   }
 
   /** Publishes a will, unless its client has lost the permission since it disconnected. */
@@ -50,7 +68,7 @@ export class LocalPublisher {
     message.account = retained.accounts.of(will?.account ?? '');
     message.willId = will?.id ?? 0;
     const route = router.route(message.bytes, message.topicStart, message.topicEnd);
-    if (will === null && this.#context.queueGate.rejects(message, route)) {
+    if (will === null && isBlocked(this.#context, message, route)) {
       this.#context.metrics.messagesDroppedQueueFull += 1;
       return false;
     }
@@ -68,9 +86,13 @@ export class LocalPublisher {
 
   #finishWill(pending: PendingWill, isAllowed: boolean): void {
     const { will, client } = pending;
-    const { durability, hookRunner } = this.#context;
+    const { durability, hookRunner, homes } = this.#context;
     // The will stays on record for the next start.
     if (hookRunner.isStopped) return;
+    if (homes?.isHeld(will)) {
+      homes.afterPause(() => this.#finishWill(pending, isAllowed));
+      return;
+    }
     let isLate = false;
     if (isAllowed) {
       this.#context.metrics.willsPublished += 1;

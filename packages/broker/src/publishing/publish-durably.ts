@@ -6,7 +6,13 @@ import type { AsyncHooks } from '../hooks/hooks.ts';
 import { encodeMessage, type MessageInit } from '../message/encode-message.ts';
 import type { Features } from '../settings/features.ts';
 import type { Limits } from '../settings/limits.ts';
-import { type DistributeContext, distribute, needsStorage, unstored } from './distribute.ts';
+import {
+  type DistributeContext,
+  distribute,
+  isBlocked,
+  needsStorage,
+  unstored,
+} from './distribute.ts';
 
 export interface DurablePublishContext extends DistributeContext {
   readonly limits: Limits;
@@ -53,7 +59,7 @@ function publish(context: DurablePublishContext, init: MessageInit): boolean {
     throw new RangeError('the topic is above limits.topicBytesMax or limits.topicLevelsMax');
   }
   if (durability?.isFull && needsStorage(message, route)) return false;
-  if (context.queueGate.rejects(message, route)) return false;
+  if (isBlocked(context, message, route)) return false;
   message.startExpiry(clock.wallMs());
   message.account = retained.accounts.of('');
   if (hooks.onPublish !== undefined) {

@@ -38,6 +38,10 @@ export interface RetainedBelow {
 }
 
 export class Retained {
+  /** Gets the topic of each message that is put or removed by a publisher. */
+  onPut: ((topic: string) => void) | null = null;
+  /** Stored messages are loaded above the limits too, because {@link force} may have put them. */
+  restoresAll = false;
   readonly #nodes: TopicNodes;
   readonly #records: RetainedRecords;
   /** Large messages by node. */
@@ -71,7 +75,22 @@ export class Retained {
 
   /** Whether the limits allow {@link put} for `message`. A refusal is counted. */
   admits(message: Message): boolean {
-    return message.payloadSize === 0 || this.#hasRoomFor(message, this.#nodeOf(message));
+    const fits = this.fits(message);
+    if (!fits) this.#metrics.retainedRefused += 1;
+    return fits;
+  }
+
+  /** Like {@link admits}, but counts nothing. */
+  fits(message: Message): boolean {
+    return (
+      message.payloadSize === 0 ||
+      this.#hasRoomFor(message.size, this.#nodeOf(message), message.account)
+    );
+  }
+
+  /** Whether an account may add a topic with a message of this size. */
+  hasRoomForNew(account: number, size: number): boolean {
+    return this.#hasRoomFor(size, root, account);
   }
 
   /**
@@ -86,17 +105,34 @@ export class Retained {
 
   /** Takes over a stored message. It counts against its publisher's quota, but may exceed it. */
   restore(message: Message): void {
-    this.#put(message, 0, uncounted);
+    this.#put(message, 0, this.restoresAll ? null : uncounted);
   }
 
-  /** @param account the account whose quota must have room */
-  #put(message: Message, atSeconds: number, account: number): boolean {
+  /** Like {@link put} for a message that another home has acknowledged. It may exceed the limits. */
+  force(message: Message, atSeconds: number): boolean {
+    return this.#put(message, atSeconds, null);
+  }
+
+  delete(topic: string): void {
+    this.#remove(this.#find(topic));
+  }
+
+  /** @param account the account whose quota must have room; null ignores all limits */
+  #put(message: Message, atSeconds: number, account: number | null): boolean {
+    this.onPut?.(message.topic);
     const found = this.#nodeOf(message);
     if (message.payloadSize === 0) {
       this.#remove(found);
       return true;
     }
-    if (!this.#hasRoomFor(message, found, account)) return false;
+    if (
+      !(account === null
+        ? this.#nodes.table.hasRoom
+        : this.#hasRoomFor(message.size, found, account))
+    ) {
+      this.#metrics.retainedRefused += 1;
+      return false;
+    }
     const { bytes, topicStart, topicEnd, size } = message;
     const nodes = this.#nodes;
     const node = found === root ? nodes.reach(bytes, topicStart, topicEnd) : found;
@@ -158,10 +194,14 @@ export class Retained {
    * requested. It yields null after many steps without a match. Close the generator if you stop
    * early. Expired messages are removed instead of yielded. [MQTT-3.3.2-5]
    */
-  *match(filter: string, clock: Clock): Generator<Message | null, void, undefined> {
+  *match(
+    filter: string,
+    clock: Clock,
+    hidesDollar = true,
+  ): Generator<Message | null, void, undefined> {
     const passing = this.#passing.pop() ?? new Message('passing', this.#arena);
     const hasWildcard = filter.includes('+') || filter.includes('#');
-    const walk = hasWildcard ? new TopicWalk(this.#nodes, filter) : null;
+    const walk = hasWildcard ? new TopicWalk(this.#nodes, filter, hidesDollar) : null;
     try {
       if (walk === null) {
         const message = this.#currentAt(this.#find(filter), passing, clock);
@@ -181,22 +221,26 @@ export class Retained {
     }
   }
 
-  #hasRoomFor(message: Message, node: number, account: number = message.account): boolean {
+  /** Like {@link match} for all topics, including those that begin with `$`. */
+  all(clock: Clock): Generator<Message | null, void, undefined> {
+    return this.match('#', clock, false);
+  }
+
+  #hasRoomFor(size: number, node: number, account: number): boolean {
     const { retainedMessages, retainedBytes } = this.#metrics;
     const { retainedMessagesMax, retainedBytesMax } = this.#limits;
     const isNew = this.#nodes.held(node) === 0;
-    const growth = message.size - this.#sizeAt(node);
+    const growth = size - this.#sizeAt(node);
     const messagesLeft = retainedMessagesMax - retainedMessages;
     const bytesLeft = retainedBytesMax - retainedBytes;
-    const isWithin =
+    return (
       (isNew
         ? messagesLeft > 0 && this.accounts.mayAdd(account, messagesLeft)
         : messagesLeft >= 0) &&
       growth <= bytesLeft &&
       (growth <= 0 || this.accounts.mayGrow(account, bytesLeft)) &&
-      this.#nodes.table.hasRoom;
-    if (!isWithin) this.#metrics.retainedRefused += 1;
-    return isWithin;
+      this.#nodes.table.hasRoom
+    );
   }
 
   #nodeOf({ bytes, topicStart, topicEnd }: Message): number {

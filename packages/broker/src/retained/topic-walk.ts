@@ -27,9 +27,11 @@ export class TopicWalk {
   #depth: number;
   /** The current node begins with '$', which a leading wildcard does not match. [MQTT-4.7.2-1] */
   #isHidden: boolean;
+  readonly #hidesDollar: boolean;
 
   /** @param filter a valid filter without `$share/…/` */
-  constructor(nodes: TopicNodes, filter: string) {
+  constructor(nodes: TopicNodes, filter: string, hidesDollar = true) {
+    this.#hidesDollar = hidesDollar;
     const bytes = new Uint8Array(utf8Length(filter));
     writeUtf8(bytes, 0, filter);
     const starts = [0];
@@ -85,7 +87,8 @@ export class TopicWalk {
     this.node = next;
     this.#depth = depth;
     if (next === root) return false;
-    this.#isHidden = depth === 1 && this.#isWildcard(0) && this.#beginsWithDollar(next);
+    this.#isHidden =
+      depth === 1 && this.#hidesDollar && this.#isWildcard(0) && this.#beginsWithDollar(next);
     return true;
   }
 

@@ -15,8 +15,10 @@ const retryMs = 100;
 export class QueueGate {
   /** True if any reader refuses new messages while its queue is full. */
   hasRefusingReader = false;
+  /** Another home has acknowledged the current message, so every queue has to take it. */
+  isForced = false;
+  readonly isOn: boolean;
   readonly #clock: Clock;
-  readonly #isOn: boolean;
   /** Sessions that had room for the message that is being delivered. */
   readonly #admitted = new Set<Receiver>();
   #pause: Promise<void> | null = null;
@@ -24,13 +26,13 @@ export class QueueGate {
   /** @param isOn whether the policy is `reject` */
   constructor(clock: Clock, isOn: boolean) {
     this.#clock = clock;
-    this.#isOn = isOn;
+    this.isOn = isOn;
   }
 
   /** Whether the message must be refused because a receiver's queue is full. */
   rejects(message: Message, route: Route): boolean {
     if (this.hasRefusingReader && exceedsReader(message, route)) return true;
-    if (!this.#isOn || message.qos === 0) return false;
+    if (!this.isOn || message.qos === 0) return false;
     const full = this.#firstFull(message, route);
     if (full === undefined) return false;
     this.reset();
@@ -43,12 +45,18 @@ export class QueueGate {
    * subscriptions ask for, even if the first copy fills its queue.
    */
   hasAdmitted(receiver: Receiver): boolean {
-    return this.#admitted.has(receiver);
+    return (this.isForced && this.isOn) || this.#admitted.has(receiver);
+  }
+
+  /** Whether a receiver is so full that publishers of QoS 1 and 2 must be refused. */
+  isRefusing(receiver: Receiver, size: number): boolean {
+    if (this.hasRefusingReader && receiver.refuses?.(size)) return true;
+    return this.isOn && receiver.hasRoomFor?.(size) === false;
   }
 
   /** Ends the promises for the current message. */
   reset(): void {
-    if (this.#isOn) this.#admitted.clear();
+    if (this.isOn) this.#admitted.clear();
   }
 
   /** Resolves when a waiting publisher should try again. All publishers share one timer. */

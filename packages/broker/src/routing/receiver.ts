@@ -18,6 +18,8 @@ export interface Receiver {
   readonly clientId: string;
   /** QoS 1 and 2 messages are stored for this receiver, so they never come as a run. */
   readonly isDurable: boolean;
+  /** The receiver stands for subscribers on another home. */
+  readonly isRemote?: boolean;
   /** Sends, queues or drops a message. Call `message.kept()` to hold it beyond this call. */
   offer(message: Message, terms: DeliveryTerms): void;
   /** Takes all messages of a run or none. @returns false to get them through {@link offer} */

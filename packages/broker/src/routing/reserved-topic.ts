@@ -11,3 +11,8 @@ export function isReserved(topic: string): boolean {
   if (!topic.startsWith('$SYS')) return false;
   return (topic.length === 4 || topic[4] === '/') && !bridgeState.test(topic);
 }
+
+/** Whether a topic or filter stays within one home of a mesh. Each home has its own `$SYS`. */
+export function isLocalTopic(topic: string): boolean {
+  return topic.startsWith('$SYS') && (topic.length === 4 || topic[4] === '/');
+}

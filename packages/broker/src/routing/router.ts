@@ -27,7 +27,16 @@ const none: readonly never[] = [];
 /** Estimated memory of a merged subscription. */
 const mergedBytes = 250;
 
+/** Connects a router to the other homes of a mesh. */
+export interface RouterObserver {
+  /** A subscription has been added (1) or is about to be removed (-1). */
+  count(subscription: Subscription, change: 1 | -1): void;
+  /** Takes the place of `Router.redeliver`, because the next member may be on another home. */
+  redeliver(message: Message, share: string, from: Receiver | null): void;
+}
+
 export class Router {
+  observer: RouterObserver | null = null;
   /** Grows with every subscription change. A route of an older generation needs {@link refresh}. */
   generation: number;
   /** The shared subscriptions that have members, by filter with `$share/name/`. */
@@ -77,6 +86,7 @@ export class Router {
       this.#filters.set(filter, interest);
     }
     interest.add(subscription, share, this.#newStrategy);
+    this.observer?.count(subscription, 1);
     if (share !== null) this.groups.set(subscription.filter, interest.groups!.get(share)!);
     this.#changed(filter);
   }
@@ -85,6 +95,7 @@ export class Router {
     const { filter, share } = splitFilter(subscription.filter);
     const interest = this.#filters.get(filter);
     if (interest === undefined) return;
+    if (subscription.position >= 0) this.observer?.count(subscription, -1);
     interest.remove(subscription, share);
     if (share !== null && !interest.groups?.has(share)) this.groups.delete(subscription.filter);
     if (interest.isEmpty) this.#filters.delete(filter);
@@ -96,9 +107,13 @@ export class Router {
     const { filter, share } = splitFilter(subscription.filter);
     // An interest counts plain members by their options. A group reads them at each delivery.
     const interest = share === null ? this.#filters.get(filter) : undefined;
+    // A subscription that has ended must not return to the router.
+    if (subscription.position < 0) return;
+    this.observer?.count(subscription, -1);
     interest?.remove(subscription, null);
     subscription.replace(options);
     interest?.add(subscription, null);
+    this.observer?.count(subscription, 1);
     this.#changed(filter);
   }
 
@@ -158,7 +173,7 @@ export class Router {
     if (route.groups.length > 0) {
       for (const group of route.groups) {
         if (!group.deliver(message, route.hash, null)) {
-          this.#dropShared(group.name, message);
+          this.dropShared(group.name, message);
         }
       }
       delivered = true;
@@ -178,15 +193,20 @@ export class Router {
       this.onSharedDrop?.('expired', share.split('/')[1], message.topic);
       return;
     }
+    if (this.observer !== null) {
+      this.observer.redeliver(message, share, from);
+      return;
+    }
     const { filter, share: name } = splitFilter(share);
     const group = this.#filters.get(filter)?.groups?.get(name!);
     const { bytes, topicStart, topicEnd } = message;
     const topicHash = hashBytes(bytes, topicStart, topicEnd);
     if (group?.deliver(message, topicHash, from)) metrics.messagesReassigned += 1;
-    else this.#dropShared(name!, message);
+    else this.dropShared(name!, message);
   }
 
-  #dropShared(shareName: string, { topic }: Message): void {
+  /** Counts and reports a message that no member of a group takes. */
+  dropShared(shareName: string, { topic }: Message): void {
     this.#metrics.messagesDroppedNoMember += 1;
     this.onSharedDrop?.('no_member', shareName, topic);
   }
@@ -202,6 +222,8 @@ export class Router {
       if (plainQoS < route.plainQoS) route.plainQoS = plainQoS;
       if (groups !== null) route.groups = [...route.groups, ...groups.values()];
     }
+    // The fast lane cannot choose a member on another home.
+    if (this.observer !== null && route.groups.length > 0) route.plainQoS = -1;
     route.listBytes = 8 * route.groups.length;
     if (found.length === 1) route.subscriptions = found[0].members;
     else if (found.length === 0) route.subscriptions = none;

@@ -3,12 +3,14 @@
  * so that other clients get their turn. A session in memory gets them as fast as its client reads.
  * A stored session gets them through its queue, ahead of its client, so that they survive a restart.
  */
+
 import type { QoS } from '@godwit/protocol';
 import type { Clock } from '@godwit/runtime';
 import { type Turns, Work } from '../load/turns.ts';
 import type { Message } from '../message/message.ts';
 import type { Metrics } from '../metrics/metrics.ts';
 import type { Retained } from '../retained/retained.ts';
+import type { OtherHomes, RetainedWalk, WalkStep } from '../routing/other-homes.ts';
 import type { Subscription } from '../routing/subscription.ts';
 import { Outcome } from './outcome.ts';
 import type { Outlet } from './outlet.ts';
@@ -29,6 +31,7 @@ export interface FeedContext {
   readonly metrics: Metrics;
   readonly retained: Retained;
   readonly turns: Turns;
+  readonly homes: OtherHomes | null;
   readonly durability: FeedStorage | null;
 }
 
@@ -46,8 +49,13 @@ interface FeedOwner {
   advanceRetained(): void;
 }
 
-/** Yields retained messages, and null after many steps without a match. */
-export type RetainedWalk = Generator<Message | null, void, undefined>;
+/** Begins the search for the retained messages that a session's filter matches, on all homes. */
+export function retainedWalk(session: FeedOwner, filter: string): RetainedWalk {
+  const { homes, retained, clock } = session.context;
+  return (
+    homes?.searchRetained(filter, () => session.advanceRetained()) ?? retained.match(filter, clock)
+  );
+}
 
 /**
  * Lookups before other clients get their turn. A stretch without a match counts as `missSteps`.
@@ -89,6 +97,10 @@ export class RetainedFeed {
     return this.#walks.size === 0;
   }
 
+  has(subscription: Subscription): boolean {
+    return this.#walks.has(subscription);
+  }
+
   /** Starts the feed of a subscription, or restarts it if it is running. */
   add(
     subscription: Subscription,
@@ -106,6 +118,7 @@ export class RetainedFeed {
     const { subscriptions } = this.#session;
     let steps = 0;
     for (const [subscription, cursor] of this.#walks) {
+      let isBlocked = false;
       // Stop if the subscription has ended. [MQTT-3.10.4-2]
       while (subscriptions.get(subscription.filter) === subscription) {
         if (!this.#takesMore(subscription, cursor)) return;
@@ -114,12 +127,15 @@ export class RetainedFeed {
           return;
         }
         const message = this.#next(cursor);
-        if (message === undefined) break;
+        if (message === 'loading') return;
+        isBlocked = message === 'blocked';
+        if (message === undefined || message === 'blocked') break;
         steps += message === null ? missSteps : 1;
         if (message === null || this.#offer(message, subscription, cursor)) continue;
         cursor.postponed = message.topic;
         return;
       }
+      if (isBlocked) continue;
       cursor.complete?.();
       this.#drop(subscription);
     }
@@ -138,13 +154,14 @@ export class RetainedFeed {
   }
 
   /** @returns undefined at the end, and null if this step found nothing */
-  #next(cursor: Cursor): Message | null | undefined {
+  #next(cursor: Cursor): WalkStep | undefined {
     const { walk, postponed } = cursor;
     if (postponed === null) {
       const next = walk.next();
       return next.done ? undefined : next.value;
     }
     cursor.postponed = null;
+    if (walk.again !== undefined) return walk.again();
     const { retained, clock } = this.#session.context;
     const message = retained.get(postponed);
     return message === undefined || message.isExpired(clock.wallMs()) ? null : message;

@@ -16,6 +16,7 @@ import type { Message } from '../message/message.ts';
 import { publishHeader } from '../message/publish-header.ts';
 import { type PublishRun, runPacketsMax } from '../message/publish-run.ts';
 import type { RefusalCause } from '../refusals/causes.ts';
+import type { RetainedWalk } from '../routing/other-homes.ts';
 import type { DeliveryTerms, SharedReceiver } from '../routing/receiver.ts';
 import { Subscription, type SubscriptionOptions } from '../routing/subscription.ts';
 import type { OwnLimits } from '../settings/client-limits.ts';
@@ -24,7 +25,7 @@ import type { Delivery, StoredDelivery } from './delivery.ts';
 import { MemoryQueue } from './memory-queue.ts';
 import { countDrop, Outcome } from './outcome.ts';
 import type { Outlet } from './outlet.ts';
-import { RetainedFeed, type RetainedWalk } from './retained-feed.ts';
+import { RetainedFeed } from './retained-feed.ts';
 import type { SessionContext } from './session-context.ts';
 import type { QueueOwner, SessionQueue } from './session-queue.ts';
 import { type SessionStore, storedInflightMax } from './session-store.ts';
@@ -208,6 +209,11 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
 
   /** The session's expiry interval has passed since its connection ended. */
   onDeadline(): void {
+    if (this.context.homes?.serves(this.clientId) === false) {
+      // The session is moving. It expires on whichever home has it afterwards.
+      this.context.wheel.set(this, 0);
+      return;
+    }
     this.context.metrics.sessionsExpired += 1;
     this.context.sessions.end(this);
   }
@@ -308,7 +314,9 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
 
   /** Whether QoS 0 is queued now: while offline, and then until it would overtake nothing. */
   #queuesQos0(): boolean {
-    if (this.outlet === null) return this.context.queueQos0;
+    const { queueQos0, homes } = this.context;
+    // Two homes have a moving session, and QoS 0 does not pause, so it could be queued twice.
+    if (this.outlet === null) return queueQos0 && homes?.serves(this.clientId) !== false;
     if (this.load === 0) this.#isCatchingUp = false;
     return this.#isCatchingUp;
   }
@@ -368,6 +376,10 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.#retained ??= new RetainedFeed(this);
     this.#retained.add(subscription, walk, queuedTopics);
     this.advanceRetained();
+  }
+
+  isOwedRetained(subscription: Subscription): boolean {
+    return this.#retained?.has(subscription) === true;
   }
 
   /** Sends or queues more of the retained messages that new subscriptions are owed. */

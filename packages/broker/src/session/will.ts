@@ -1,8 +1,10 @@
 /** A will is kept while its client is connected, and published unless the client ends normally. */
+
 import type { Will } from '@godwit/protocol';
 import type { Clock } from '@godwit/runtime';
 import type { ClientInfo } from '../hooks/hook-types.ts';
 import type { AccessHooks } from '../hooks/hooks.ts';
+import type { OtherHomes } from '../routing/other-homes.ts';
 import { Deadline, type TimerWheel } from '../time/timer-wheel.ts';
 import { accountName, type Owned } from './session-owner.ts';
 import type { SessionStore } from './session-store.ts';
@@ -36,6 +38,7 @@ export interface WillStorage {
 export interface WillContext {
   readonly clock: Clock;
   readonly wheel: TimerWheel;
+  readonly homes: OtherHomes | null;
   readonly durability: WillStorage | null;
 }
 
@@ -117,7 +120,10 @@ export class PendingWill extends Deadline {
   }
 
   onDeadline(): void {
-    this.publish();
+    const { context, clientId } = this.#session;
+    // While its share moves, two homes have the will.
+    if (context.homes?.serves(clientId) === false) context.wheel.set(this, 0);
+    else this.publish();
   }
 
   #drop(): void {

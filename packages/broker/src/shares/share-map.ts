@@ -33,7 +33,7 @@ export interface ShareMap {
 
 /** Keeps the map for all homes. Either method may reject; the homes try again. */
 export interface ShareStore {
-  /** The current map. It is never older than a `replace` that has succeeded before the call. */
+  /** The current map. It may lag, except at a home's start and after that home's `replace`. */
   read(): Promise<ShareMap>;
   /** Stores `next` durably if the stored version is `next.version - 1`. @returns whether it did */
   replace(next: ShareMap): Promise<boolean>;
@@ -41,6 +41,8 @@ export interface ShareStore {
 
 /** The share of a client identifier or retained topic. Stored data depends on this hash. */
 export function shareOf(key: string): number {
+  // The dashboard's clients connect straight to the first home, which keeps share 0.
+  if (key.startsWith('admin/')) return 0;
   let hash = 0x811c9dc5;
   for (let i = 0; i < key.length; i += 1) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193);
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);

@@ -1,0 +1,24 @@
+/** The rows in which a home tells its peers about its subscriptions. */
+
+/** The flags of a filter or group member. A row without `present` removes it. */
+export const Flag = {
+  present: 1,
+  /** QoS 1 and 2 messages must be stored on their way. */
+  stored: 2,
+  /** A queue is full. For a filter this means that publishers must be refused. */
+  full: 4,
+  connected: 8,
+  ready: 16,
+} as const;
+
+export type FilterRow = [filter: string, flags: number];
+
+/** Filter, client identifier and QoS come only when the member is new or has subscribed again. */
+export type MemberRow = [
+  member: number,
+  flags: number,
+  load: number,
+  filter?: string,
+  clientId?: string,
+  qos?: number,
+];

@@ -1,0 +1,107 @@
+/** Round trips to all peers that a new subscription waits for. Callers in one turn share a round. */
+import type { LocalInterest } from './local-interest.ts';
+import type { Peer } from './peer.ts';
+import type { PeerTable } from './peer-table.ts';
+import { noBytes, type Requests } from './requests.ts';
+
+/** A peer's lease is taken to last this much longer, in case its clock runs slower. */
+const leaseMargin = 1.1;
+
+export class Barriers {
+  /** Resolves when the peers have delivered what they kept while this home was down; then null. */
+  catchingUp: Promise<void> | null = null;
+  readonly #table: PeerTable;
+  readonly #local: LocalInterest;
+  readonly #requests: Requests;
+  /** The latest round for filters, and the additions that it covers. */
+  #filters: { readonly additions: number; readonly done: Promise<unknown> } | null = null;
+
+  constructor(table: PeerTable, local: LocalInterest, requests: Requests) {
+    this.#table = table;
+    this.#local = local;
+    this.#requests = requests;
+    requests.serve('$echo', () => noBytes);
+    requests.serve('$drain', (_, from) =>
+      table.peers
+        .get(from)!
+        .queue.drained()
+        .then(() => noBytes),
+    );
+    requests.serve('$flush', () => this.#flushQueues().then(() => noBytes));
+  }
+
+  start(): void {
+    const { peers, context } = this.#table;
+    // An earlier run of this home may have given leases just now.
+    for (const peer of peers.values()) peer.grantedAtMs = context.clock.monotonicMs();
+    this.catchingUp = this.#askAll('$drain').then(() => {
+      this.catchingUp = null;
+    });
+  }
+
+  /** Resolves when each peer has this home's filters or, lacking a lease, keeps every message. */
+  readonly filtersKnown: () => Promise<unknown> = this.#oncePerTurn(() => {
+    const { additions } = this.#local;
+    if (this.#filters?.additions !== additions) {
+      this.#filters = { additions, done: this.#askAll('$echo') };
+    }
+    return this.#filters.done;
+  });
+
+  /**
+   * Resolves when the retained messages that were routed without this home's newest filters have
+   * reached their homes. It does not wait long for a slow home.
+   */
+  readonly retainedArrived: () => Promise<unknown> = this.#oncePerTurn(() => {
+    const timeoutMs = this.#table.settings.leaseMs / 3;
+    const asked = this.#known().map(({ name }) =>
+      this.#requests.ask(name, '$flush', noBytes, timeoutMs),
+    );
+    return Promise.allSettled([...asked, this.#flushQueues(), this.catchingUp]);
+  });
+
+  #oncePerTurn(round: () => Promise<unknown>): () => Promise<unknown> {
+    let next: Promise<unknown> | null = null;
+    return () => {
+      next ??= new Promise(resolve =>
+        this.#table.context.clock.defer(() => {
+          next = null;
+          this.#local.flush();
+          resolve(round());
+        }),
+      );
+      return next;
+    };
+  }
+
+  #known(): Peer[] {
+    return [...this.#table.peers.values()].filter(({ isKnown }) => isKnown);
+  }
+
+  async #flushQueues(): Promise<void> {
+    const { timers, settings } = this.#table;
+    const busy = this.#known().filter(({ queue }) => queue.length > 0);
+    if (busy.length === 0) return;
+    await timers.atMost(
+      settings.leaseMs / 6,
+      Promise.all(busy.map(({ queue }) => queue.drained())),
+    );
+  }
+
+  #askAll(service: string): Promise<unknown> {
+    return Promise.all(this.#table.peers.values().map(peer => this.#ask(peer, service)));
+  }
+
+  /** Resolves when the peer has answered, or when the lease that it holds now has ended. */
+  async #ask(peer: Peer, service: string): Promise<void> {
+    const { context, settings, timers, changed } = this.#table;
+    const endMs = peer.grantedAtMs + leaseMargin * settings.leaseMs;
+    const leftMs = (): number => endMs - context.clock.monotonicMs();
+    while (leftMs() > 0 && !timers.isStopped) {
+      const change = changed.next();
+      const answer = peer.link && this.#requests.ask(peer.name, service, noBytes, leftMs());
+      if (await answer?.catch(() => null)) return;
+      await timers.atMost(leftMs(), change);
+    }
+  }
+}

@@ -1,0 +1,38 @@
+/** Carries stored messages between homes, as entries in the format of the accept log. */
+import { EntryView, EntryWriter, type TargetInit } from '../format/entry-format.ts';
+import type { Message } from '../message/message.ts';
+
+let writer: EntryWriter | undefined;
+
+/** Encodes a queued message with its one target, or a retained message. */
+export function entryOf(message: Message, target?: TargetInit): Uint8Array {
+  writer ??= new EntryWriter();
+  const targets = target === undefined ? [] : [target];
+  const size = writer.write(message, targets, targets.length, target === undefined, 0, 0);
+  return Buffer.from(writer.bytes.subarray(0, size));
+}
+
+/**
+ * Decodes an entry and its target. The message is a view of `entry`.
+ * @param leadMs how far this home's steady time is ahead of the sender's
+ */
+export function viewOf(entry: Uint8Array, leadMs: number): EntryView {
+  const view = new EntryView();
+  view.read(entry);
+  view.nextTarget();
+  view.readMessage();
+  if (view.message.expiresAtMs !== 0) view.message.expiresAtMs += leadMs;
+  return view;
+}
+
+/** The current target of an entry. */
+export function targetOf({
+  number,
+  qos,
+  isQos0,
+  retain,
+  identifiers,
+  share,
+}: EntryView): TargetInit {
+  return { session: 0, number, qos: isQos0 ? 0 : qos, retain, identifiers, share };
+}

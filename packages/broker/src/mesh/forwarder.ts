@@ -1,0 +1,124 @@
+/** Decides which homes get a message that was published here, and passes on messages of groups. */
+import { Accepted } from '../durable/acceptor.ts';
+import type { Message } from '../message/message.ts';
+import { hashBytes } from '../routing/hash-bytes.ts';
+import type { Verdict } from '../routing/other-homes.ts';
+import type { Receiver } from '../routing/receiver.ts';
+import { isLocalTopic } from '../routing/reserved-topic.ts';
+import type { Route } from '../routing/route.ts';
+import { Peer } from './peer.ts';
+import type { PeerTable } from './peer-table.ts';
+import { fullQueue, RemoteMember } from './remote-interest.ts';
+
+/** After this many hops, a home prefers its own members even if they are offline. */
+const settlingHops = 2;
+/** After this many hops, a message that no member takes is dropped. */
+const hopsMax = 16;
+
+export class Forwarder {
+  readonly #table: PeerTable;
+
+  constructor(table: PeerTable) {
+    this.#table = table;
+  }
+
+  /** Whether a move holds the message back. */
+  isHeld({ qos, retain, topic }: Pick<Message, 'qos' | 'retain' | 'topic'>): boolean {
+    return this.#table.isPaused && (qos > 0 || retain) && !isLocalTopic(topic);
+  }
+
+  verdict(message: Message, route: Route): Verdict {
+    const table = this.#table;
+    if (message.qos === 0 && !message.retain) return 'go';
+    if (table.isPaused && this.isHeld(message)) return 'wait';
+    if (message.qos > 0 && route.subscriptions.some(isFullQueue)) return 'refuse';
+    const isDiskFull = table.context.durability?.isFull === true;
+    if ((!table.hasFullQueue && !isDiskFull) || isLocalTopic(route.topic)) return 'go';
+    if (isDiskFull && table.unknown.length > 0) return 'refuse';
+    const full = this.#receiversOf(message, route).filter(({ queue }) => queue.isFull);
+    if (full.length === 0) return 'go';
+    return full.every(({ isKnown }) => isKnown) ? 'wait' : 'refuse';
+  }
+
+  /** The peers whose queues may get a message. */
+  #receiversOf({ qos, retain }: Message, { topic, subscriptions, groups }: Route): Peer[] {
+    const { unknown, undecided } = this.#table;
+    const found: (Receiver | null | undefined)[] = retain ? [this.#table.keeperOf(topic)] : [];
+    if (qos > 0) {
+      if (unknown.length > 0) found.push(undecided, ...unknown);
+      for (const { receiver } of subscriptions.concat(groups.flatMap(({ members }) => members))) {
+        found.push(receiver instanceof RemoteMember ? receiver.peer : receiver);
+      }
+    }
+    return found.filter(receiver => receiver instanceof Peer);
+  }
+
+  /** Sends a message that the router has delivered. @returns whether an unknown peer may want it */
+  forward(message: Message, { topic, groups, isReserved }: Route): boolean {
+    const table = this.#table;
+    if (message.retain) table.keeperOf(topic)?.addressRetained();
+    if (message.qos > 0) table.checkLeases();
+    const isGuess =
+      message.qos > 0 && table.unknown.length > 0 && !isReserved && !isLocalTopic(topic);
+    if (isGuess) {
+      for (const peer of table.unknown) peer.addressPlain(true);
+      const except = groups.map(({ members }) => members[0].filter);
+      table.undecided!.enqueue(message, { except }, true);
+    }
+    this.dispatch(message, 0);
+    return isGuess;
+  }
+
+  /** Sends a message to the peers that were addressed while it was routed. */
+  dispatch(message: Message, hops: number): void {
+    const { addressed } = this.#table.routing;
+    while (addressed.length > 0) addressed.pop()!.dispatch(message, hops);
+  }
+
+  /** Passes on a message that a member of a group cannot deliver. */
+  redeliver(message: Message, filter: string, from: Receiver | null): void {
+    const { durability, metrics } = this.#table.context;
+    durability?.acceptor.begin(message);
+    if (this.place(message, filter, from, 0)) metrics.messagesReassigned += 1;
+    this.dispatch(message, 0);
+    if (durability?.acceptor.commit(message, false, null, 0, 0) === Accepted.refused) {
+      metrics.messagesDroppedStorageFull += 1;
+    }
+  }
+
+  /** Finds a member of a group on any home. {@link dispatch} follows. @returns false for a drop */
+  place(message: Message, filter: string, except: Receiver | null, hops: number): boolean {
+    const table = this.#table;
+    const { queueGate, router, load } = table.context;
+    const mustWait = table.isQuiet && message.qos > 0;
+    if (!mustWait) {
+      if (this.#offer(message, filter, except, hops)) return true;
+      queueGate.isForced = except === null && !load.isOverloaded;
+      const isTaken = this.#offer(message, filter, except, Math.max(hops, settlingHops));
+      queueGate.isForced = false;
+      if (isTaken) return true;
+    }
+    table.checkLeases();
+    if (mustWait || (message.qos > 0 && table.unknown.length > 0)) {
+      table.undecided!.addressGroup(filter, 0, true);
+      return true;
+    }
+    router.dropShared(filter.split('/')[1], message);
+    return false;
+  }
+
+  #offer(message: Message, filter: string, except: Receiver | null, hops: number): boolean {
+    const { routing, context } = this.#table;
+    const group = context.router.groups.get(filter);
+    if (group === undefined) return false;
+    const hash = hashBytes(message.bytes, message.topicStart, message.topicEnd);
+    routing.isLocalOnly = true;
+    const isTaken = hops >= settlingHops && group.deliver(message, hash, except);
+    routing.isLocalOnly = false;
+    return isTaken || (hops < hopsMax && group.deliver(message, hash, except));
+  }
+}
+
+function isFullQueue({ receiver }: { readonly receiver: Receiver }): boolean {
+  return receiver === fullQueue;
+}

@@ -1,0 +1,207 @@
+/** Sends and receives frames on one stream. All frames of a turn go out in one write. */
+import { copyBytes } from '@godwit/protocol';
+import { errorText } from '@godwit/runtime';
+import type { ByteStream } from '@godwit/transport';
+import { readUint32, writeUint32, writeUint48 } from '../format/numbers.ts';
+import type { Message } from '../message/message.ts';
+import type { PublishRun } from '../message/publish-run.ts';
+import type { Flusher } from '../output/flusher.ts';
+import {
+  type Crossing,
+  crossingHeadBytes,
+  demand,
+  Kind,
+  type Position,
+  packetSize,
+  writeCrossing,
+  writePacket,
+  writeParcel,
+} from './frames.ts';
+
+export interface FrameHandlers {
+  /** `body` is valid only during the call. An exception closes the stream. */
+  onFrame(kind: number, body: Uint8Array): void;
+  onClose(cause: string): void;
+}
+
+const headBytes = 5;
+const blockBytes = 128 * 1024;
+/** Room for the largest MQTT packet and its envelope. */
+const bodyBytesMax = 320 * 1024 * 1024;
+/** Unsent bytes at which QoS 0 messages are dropped. */
+const unsentBytesMax = 32 * 1024 * 1024;
+const empty = Buffer.alloc(0);
+
+export class FrameStream {
+  counters: { bytesSent: number; bytesReceived: number } = { bytesSent: 0, bytesReceived: 0 };
+  /** The owner counts this up. Any input sets it to 0. */
+  silentTicks = 0;
+  readonly #stream: ByteStream;
+  readonly #flusher: Flusher;
+  readonly #handlers: FrameHandlers;
+  #block: Buffer = empty;
+  /** The bytes of the block from `#sent` to `#filled` wait for the next flush. */
+  #sent = 0;
+  #filled = 0;
+  /** Offset of the last frame that is not flushed yet; -1 for none. */
+  #lastFrame = -1;
+  #pendingWrites = 0;
+  /** The beginning of a frame that is not complete yet. */
+  #partial: Uint8Array = empty;
+  #partialBytes = 0;
+  #isClosed = false;
+
+  constructor(stream: ByteStream, flusher: Flusher, handlers: FrameHandlers) {
+    this.#stream = stream;
+    this.#flusher = flusher;
+    this.#handlers = handlers;
+  }
+
+  open(): void {
+    this.#stream.open({
+      onData: chunk => {
+        this.silentTicks = 0;
+        this.counters.bytesReceived += chunk.length;
+        try {
+          this.#read(chunk);
+        } catch (error) {
+          this.close(errorText(error));
+        }
+      },
+      onEnd: () => this.close(''),
+      onDrain: () => {},
+      onClose: error => this.close(error === null ? '' : errorText(error)),
+    });
+  }
+
+  get isFull(): boolean {
+    return this.#stream.bufferedBytes > unsentBytesMax;
+  }
+
+  send(kind: Kind, head: unknown, blocks?: readonly Uint8Array[]): void {
+    const parcel = writeParcel(head, blocks);
+    const at = this.#frame(kind, parcel.length);
+    this.#block.set(parcel, at);
+  }
+
+  sendRun({ withProperties, bytes, start, end }: PublishRun): void {
+    const at = this.#extend(withProperties ? Kind.direct5 : Kind.direct4, end - start);
+    copyBytes(bytes, start, end, this.#block, at);
+  }
+
+  sendDirect(message: Message): void {
+    const at = this.#extend(Kind.direct5, packetSize(message));
+    writePacket(this.#block, at, message);
+  }
+
+  sendCrossing(crossing: Crossing): void {
+    const { envelope, packets } = crossing;
+    const envelopeBytes = envelope === null ? 0 : Buffer.byteLength(envelope);
+    const at = this.#frame(Kind.crossing, crossingHeadBytes + envelopeBytes + packets.length);
+    writeCrossing(this.#block, at, crossing);
+  }
+
+  confirm({ stored, memory }: Position): void {
+    const at = this.#frame(Kind.confirm, 12);
+    writeUint48(this.#block, writeUint48(this.#block, at, stored), memory);
+  }
+
+  flush(): void {
+    if (this.#lastFrame < 0) return;
+    const bytes = this.#block.subarray(this.#sent, this.#filled);
+    this.#sent = this.#filled;
+    this.#lastFrame = -1;
+    this.counters.bytesSent += bytes.length;
+    this.#pendingWrites += 1;
+    this.#stream.write(bytes, this.#written);
+  }
+
+  readonly #written = (): void => {
+    this.#pendingWrites -= 1;
+    if (this.#pendingWrites > 0 || this.#lastFrame >= 0) return;
+    this.#sent = 0;
+    this.#filled = 0;
+    if (this.#block.length > blockBytes) this.#block = empty;
+  };
+
+  /** @param cause '' for an orderly end */
+  close(cause: string): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.flush();
+    this.#stream.destroy();
+    this.#handlers.onClose(cause);
+  }
+
+  /** Begins a frame, perhaps in a new block. @returns the offset of its body */
+  #frame(kind: Kind, size: number): number {
+    if (this.#filled + headBytes + size > this.#block.length) this.#makeRoom(headBytes + size);
+    if (this.#lastFrame < 0) this.#flusher.add(this);
+    const at = this.#filled;
+    this.#block[writeUint32(this.#block, at, size)] = kind;
+    this.#lastFrame = at;
+    this.#filled = at + headBytes + size;
+    return at + headBytes;
+  }
+
+  /** Blocks start small, because a mesh of many homes has many idle links. */
+  #makeRoom(size: number): void {
+    this.flush();
+    const { length } = this.#block;
+    if (length === blockBytes && this.#filled + size <= length) return;
+    this.#block = Buffer.allocUnsafe(Math.max(size, Math.min(blockBytes, 2 * length + 4096)));
+    this.#sent = 0;
+    this.#filled = 0;
+  }
+
+  /** Adds room to the last frame if that has the same kind, and otherwise begins a frame. */
+  #extend(kind: Kind, size: number): number {
+    const block = this.#block;
+    const last = this.#lastFrame;
+    const at = this.#filled;
+    if (last < 0 || block[last + 4] !== kind || at + size > block.length) {
+      return this.#frame(kind, size);
+    }
+    this.#filled = at + size;
+    writeUint32(block, last, at + size - last - headBytes);
+    return at;
+  }
+
+  #read(chunk: Uint8Array): void {
+    let at = 0;
+    while (at < chunk.length && !this.#isClosed) {
+      const hasHead = this.#partialBytes === 0 && at + headBytes <= chunk.length;
+      const end = hasHead ? at + headBytes + readUint32(chunk, at) : chunk.length + 1;
+      if (end > chunk.length) at += this.#collect(chunk.subarray(at));
+      else {
+        this.#handlers.onFrame(chunk[at + 4], chunk.subarray(at + headBytes, end));
+        at = end;
+      }
+    }
+  }
+
+  /** Adds to the incomplete frame and handles it once it is whole. @returns the bytes taken */
+  #collect(bytes: Uint8Array): number {
+    const taken = Math.min(bytes.length, this.#partialSize() - this.#partialBytes);
+    const length = this.#partialBytes + taken;
+    if (length > this.#partial.length) {
+      const grown = Buffer.allocUnsafe(2 * length);
+      grown.set(this.#partial.subarray(0, this.#partialBytes));
+      this.#partial = grown;
+    }
+    const frame = this.#partial;
+    frame.set(bytes.subarray(0, taken), this.#partialBytes);
+    this.#partialBytes = length;
+    if (length < this.#partialSize()) return taken;
+    this.#partialBytes = 0;
+    if (frame.length > 2 * blockBytes) this.#partial = empty;
+    this.#handlers.onFrame(frame[4], frame.subarray(headBytes, length));
+    return taken;
+  }
+
+  #partialSize(): number {
+    const size = this.#partialBytes < headBytes ? 0 : readUint32(this.#partial, 0);
+    demand(size <= bodyBytesMax, 'length');
+    return headBytes + size;
+  }
+}

@@ -1,0 +1,112 @@
+/** Answers the questions that a broker's handlers have about the other homes. */
+import type { Message } from '../message/message.ts';
+import type { OtherHomes, RemoteWalk, Verdict } from '../routing/other-homes.ts';
+import { isLocalTopic } from '../routing/reserved-topic.ts';
+import type { Route } from '../routing/route.ts';
+import { sharesOf } from '../shares/share-map.ts';
+import type { Barriers } from './barriers.ts';
+import type { Forwarder } from './forwarder.ts';
+import type { PeerTable } from './peer-table.ts';
+import type { RetainedSearches } from './retained-search.ts';
+
+/** Enough to find a key in one share of 1,024, unless all candidates have the same share. */
+const attemptsMax = 32_768;
+
+export class HomeRouting implements OtherHomes {
+  readonly #table: PeerTable;
+  readonly #forwarder: Forwarder;
+  readonly #barriers: Barriers;
+  readonly #searches: RetainedSearches;
+  readonly #held: (() => void)[] = [];
+
+  constructor(
+    table: PeerTable,
+    forwarder: Forwarder,
+    barriers: Barriers,
+    searches: RetainedSearches,
+  ) {
+    this.#table = table;
+    this.#forwarder = forwarder;
+    this.#barriers = barriers;
+    this.#searches = searches;
+  }
+
+  get isAlone(): boolean {
+    return this.#table.peers.size === 0;
+  }
+
+  get catchingUp(): Promise<void> | null {
+    return this.#barriers.catchingUp;
+  }
+
+  serves(key: string): boolean {
+    return this.#table.serves(key);
+  }
+
+  ownKey(candidate: () => string): string {
+    const { map, settings } = this.#table;
+    for (let attempt = 1; ; attempt += 1) {
+      const key = candidate();
+      if (this.serves(key)) return key;
+      const isHopeless =
+        attempt === 64 &&
+        sharesOf(map, settings.self).every(share => map.move?.shares.includes(share));
+      if (isHopeless || attempt === attemptsMax) return key;
+    }
+  }
+
+  takesRuns(): boolean {
+    const table = this.#table;
+    table.checkLeases();
+    return !table.isPaused && !table.hasFullQueue && table.unknown.length === 0;
+  }
+
+  verdict(message: Message, route: Route): Verdict {
+    return this.#forwarder.verdict(message, route);
+  }
+
+  changed(): Promise<void> {
+    return this.#table.changed.next();
+  }
+
+  isHeld(message: Pick<Message, 'qos' | 'retain' | 'topic'>): boolean {
+    return this.#forwarder.isHeld(message);
+  }
+
+  afterPause(publish: () => void): void {
+    this.#held.push(publish);
+  }
+
+  /** Publishes the held messages if the pause is over. They go before those of waiting clients. */
+  releaseHeld(): void {
+    if (!this.#table.isPaused) for (const publish of this.#held.splice(0)) publish();
+  }
+
+  forward(message: Message, route: Route): boolean {
+    if (message.retain) this.#searches.onLive(message);
+    return this.#forwarder.forward(message, route);
+  }
+
+  keeps(topic: string): boolean {
+    return this.#table.keeperOf(topic) !== undefined;
+  }
+
+  admitsRetained({ topic, account, payloadSize }: Message): boolean {
+    if (payloadSize === 0 || !this.#table.keeperOf(topic)!.fullAccounts.includes(account))
+      return true;
+    this.#table.context.metrics.retainedRefused += 1;
+    return false;
+  }
+
+  afterKept(topic: string, call: () => void): void {
+    this.#table.keeperOf(topic)!.queue.afterConfirmed(call);
+  }
+
+  filtersKnown(): Promise<unknown> {
+    return this.#barriers.filtersKnown();
+  }
+
+  searchRetained(filter: string, onProgress: () => void): RemoteWalk | null {
+    return isLocalTopic(filter) || this.isAlone ? null : this.#searches.open(filter, onProgress);
+  }
+}

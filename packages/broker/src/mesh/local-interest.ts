@@ -1,0 +1,225 @@
+/** Tells the peers about this home's filters, group members and full queues. */
+
+import { isLocalTopic } from '../routing/reserved-topic.ts';
+import { splitFilter } from '../routing/split-filter.ts';
+import type { Member, Subscription } from '../routing/subscription.ts';
+import { type FilterRow, Flag, type MemberRow } from './announcements.ts';
+import type { FrameStream } from './frame-stream.ts';
+import { Kind } from './frames.ts';
+import type { PeerTable } from './peer-table.ts';
+
+interface FilterState {
+  subscriptions: number;
+  /** The subscriptions whose messages must be stored on their way. */
+  stored: number;
+  /** The subscriptions whose full queue refuses publishers. */
+  full: number;
+  /** The flags that the peers have. */
+  told: number;
+}
+
+interface MemberState {
+  readonly number: number;
+  /** The flags and the load that the peers have. The load is -1 if they may have different ones. */
+  flags: number;
+  load: number;
+}
+
+/** How often group members and full queues are looked at. */
+const pollMs = 50;
+const rowsPerFrame = 1000;
+
+export class LocalInterest {
+  /** Counts the announcements that a SUBACK has to wait for. */
+  additions = 0;
+  readonly #table: PeerTable;
+  readonly #filters = new Map<string, FilterState>();
+  readonly #changedFilters = new Set<string>();
+  readonly #members = new Map<Member, MemberState>();
+  readonly #byNumber = new Map<number, Member>();
+  readonly #changedMembers = new Set<Member>();
+  /** The size of the message that did not fit, by subscription and by retained account. */
+  readonly #full = new Map<Subscription, number>();
+  readonly #fullAccounts = new Map<number, number>();
+  #lastNumber = 0;
+  #isScheduled = false;
+  #isPolling = false;
+
+  constructor(table: PeerTable) {
+    this.#table = table;
+  }
+
+  /** Notes that a subscription has entered (1) or left (-1) the router. */
+  count(subscription: Subscription, change: 1 | -1): void {
+    if (subscription.receiver.isRemote) return;
+    const { filter, share } = splitFilter(subscription.filter);
+    if (isLocalTopic(filter)) return;
+    this.#schedule();
+    if (share !== null) {
+      this.#changedMembers.add(subscription as Member);
+      return;
+    }
+    const state = this.#change(filter);
+    state.subscriptions += change;
+    if (this.#isStored(subscription)) state.stored += change;
+  }
+
+  /** The member that a peer has chosen for a message, if it still exists. */
+  chosen(filter: string, number: number): Member | undefined {
+    const member = this.#byNumber.get(number);
+    if (member?.filter !== filter || member.position < 0) return undefined;
+    this.#members.get(member)!.load = -1;
+    return member;
+  }
+
+  /** Has the peers refuse publishers until the subscription's queue has room for `size` bytes. */
+  reportFull(merged: Subscription, size: number): void {
+    for (const subscription of merged.parts ?? [merged]) {
+      if (subscription.qos === 0 || this.#full.has(subscription)) continue;
+      this.#full.set(subscription, size);
+      this.#change(subscription.filter).full += 1;
+      this.#schedule();
+    }
+  }
+
+  /** Has the peers refuse an account's retained messages until there is room for `size` bytes. */
+  reportFullAccount(account: number, size: number): void {
+    if (this.#fullAccounts.has(account)) return;
+    this.#fullAccounts.set(account, size);
+    this.#table.broadcast(Kind.retainedFull, [...this.#fullAccounts.keys()]);
+    this.#schedule();
+  }
+
+  /** Sends the whole state on a new link. */
+  sendAll(link: FrameStream): void {
+    this.flush();
+    const filters = this.#filters.entries().map(([filter, { told }]): FilterRow => [filter, told]);
+    const members = this.#members.entries().map(([member, state]) => wholeRow(member, state));
+    inFrames(filters, rows => link.send(Kind.filters, rows));
+    inFrames(members, rows => link.send(Kind.members, rows));
+    link.send(Kind.retainedFull, [...this.#fullAccounts.keys()]);
+  }
+
+  /** Sends the changes that the peers do not have yet. */
+  flush(): void {
+    if (!this.#isScheduled) return;
+    this.#isScheduled = false;
+    inFrames(this.#filterRows(), rows => this.#table.broadcast(Kind.filters, rows));
+    inFrames(this.#memberRows(), rows => this.#table.broadcast(Kind.members, rows));
+    this.#keepPolling();
+  }
+
+  *#filterRows(): Generator<FilterRow> {
+    for (const filter of this.#changedFilters) {
+      const state = this.#filters.get(filter)!;
+      const { subscriptions, stored, full, told } = state;
+      state.told = (subscriptions && Flag.present) | (stored && Flag.stored) | (full && Flag.full);
+      if (state.told === 0) this.#filters.delete(filter);
+      if ((state.told & ~told) !== 0) this.additions += 1;
+      if (state.told !== told) yield [filter, state.told];
+    }
+    this.#changedFilters.clear();
+  }
+
+  *#memberRows(): Generator<MemberRow> {
+    for (const member of this.#changedMembers) {
+      if (!this.#members.has(member)) this.#lastNumber += 1;
+      const number = this.#members.get(member)?.number ?? this.#lastNumber;
+      if (member.position < 0) {
+        this.#members.delete(member);
+        this.#byNumber.delete(number);
+        yield [number, 0, 0];
+        continue;
+      }
+      const state = { number, flags: this.#flagsOf(member), load: member.receiver.load };
+      this.#members.set(member, state);
+      this.#byNumber.set(number, member);
+      this.additions += 1;
+      yield wholeRow(member, state);
+    }
+    this.#changedMembers.clear();
+  }
+
+  *#loadRows(): Generator<MemberRow> {
+    for (const [member, state] of this.#members) {
+      if (member.position < 0) continue;
+      const flags = this.#flagsOf(member);
+      const { load } = member.receiver;
+      if (flags === state.flags && load === state.load) continue;
+      state.flags = flags;
+      state.load = load;
+      yield [state.number, flags, load];
+    }
+  }
+
+  #keepPolling(): void {
+    const watched = this.#members.size + this.#full.size + this.#fullAccounts.size;
+    if (this.#isPolling || watched === 0) return;
+    this.#isPolling = true;
+    // Looking at very many members must not take a noticeable part of the time.
+    this.#table.timers.after(Math.max(pollMs, watched / 100), () => {
+      this.#isPolling = false;
+      inFrames(this.#loadRows(), rows => this.#table.broadcast(Kind.members, rows));
+      this.#reportRoom();
+      this.#keepPolling();
+    });
+  }
+
+  #reportRoom(): void {
+    const { queueGate, retained } = this.#table.context;
+    for (const [subscription, size] of this.#full) {
+      if (subscription.position >= 0 && queueGate.isRefusing(subscription.receiver, size)) continue;
+      this.#full.delete(subscription);
+      this.#change(subscription.filter).full -= 1;
+      this.#schedule();
+    }
+    const accounts = this.#fullAccounts;
+    const before = accounts.size;
+    for (const [account, size] of accounts) {
+      if (retained.hasRoomForNew(account, size)) accounts.delete(account);
+    }
+    if (accounts.size < before) this.#table.broadcast(Kind.retainedFull, [...accounts.keys()]);
+  }
+
+  #flagsOf(member: Member): number {
+    const { receiver } = member;
+    const isFull = this.#table.context.queueGate.isRefusing(receiver, 1);
+    return (
+      Flag.present |
+      (this.#isStored(member) ? Flag.stored : 0) |
+      (isFull ? Flag.full : 0) |
+      (receiver.isConnected ? Flag.connected : 0) |
+      (receiver.isReady ? Flag.ready : 0)
+    );
+  }
+
+  /** Even a session in memory outlives the publisher's home, unless the homes die together. */
+  #isStored({ isStored, qos }: Subscription): boolean {
+    return this.#table.settings.diesTogether ? isStored : qos > 0;
+  }
+
+  #change(filter: string): FilterState {
+    const state = this.#filters.get(filter) ?? { subscriptions: 0, stored: 0, full: 0, told: 0 };
+    this.#filters.set(filter, state);
+    this.#changedFilters.add(filter);
+    return state;
+  }
+
+  #schedule(): void {
+    if (!this.#isScheduled) this.#table.context.flusher.add(this);
+    this.#isScheduled = true;
+  }
+}
+
+function wholeRow(
+  { filter, receiver, qos }: Member,
+  { number, flags, load }: MemberState,
+): MemberRow {
+  return [number, flags, Math.max(0, load), filter, receiver.clientId, qos];
+}
+
+function inFrames<Row>(all: Iterable<Row>, send: (rows: Row[]) => void): void {
+  const rows: Row[] = [];
+  for (const row of all) if (rows.push(row) === rowsPerFrame) send(rows.splice(0));
+  if (rows.length > 0) send(rows);
+}

@@ -1,0 +1,171 @@
+/**
+ * Moves this home's surplus shares to other homes, one step at a time. A step changes the map three
+ * times: to begin, to pause all homes, and to complete. Any other change of the map calls it off.
+ */
+import { ReasonCode } from '@godwit/protocol';
+import { errorText } from '@godwit/runtime';
+import {
+  afterMove,
+  type PlannedMove,
+  plannedMoves,
+  type ShareMap,
+  type ShareMove,
+  shareCount,
+  shareOf,
+  withMove,
+} from '../shares/share-map.ts';
+import { writeParcel } from './frames.ts';
+import type { PeerTable } from './peer-table.ts';
+import { noBytes, type Requests } from './requests.ts';
+import { ShareExport } from './share-export.ts';
+import type { ShareTransit } from './share-transit.ts';
+
+/** A step takes no more shares once it has this many sessions. That keeps its pause short. */
+const sessionsPerMove = 1000;
+/** The least time between two steps, in which the publishers catch up. */
+const restMs = 20;
+/** The delay after a failed step doubles up to this bound, because each attempt cuts clients. */
+const retryMaxMs = 30_000;
+
+export class Mover {
+  completed = 0;
+  aborted = 0;
+  readonly #table: PeerTable;
+  readonly #requests: Requests;
+  readonly #transit: ShareTransit;
+  readonly #replace: (next: ShareMap) => Promise<boolean>;
+  #plan: { readonly map: ShareMap; readonly moves: PlannedMove[] } | null = null;
+  #isBusy = false;
+  #notBeforeMs = 0;
+  #retryMs = 0;
+  #lastWarning = '';
+
+  /** @param replace stores a map, and has this home adopt whichever map is then current */
+  constructor(
+    table: PeerTable,
+    requests: Requests,
+    transit: ShareTransit,
+    replace: (next: ShareMap) => Promise<boolean>,
+  ) {
+    this.#table = table;
+    this.#requests = requests;
+    this.#transit = transit;
+    this.#replace = replace;
+  }
+
+  get plan(): readonly PlannedMove[] {
+    const { map } = this.#table;
+    if (this.#plan?.map !== map) this.#plan = { map, moves: plannedMoves(map) };
+    return this.#plan.moves;
+  }
+
+  /** Begins a step if it is this home's turn, or calls off a move whose home does not drive it. */
+  check(): void {
+    const { map, peers, settings, context, timers } = this.#table;
+    if (this.#isBusy || timers.isStopped) return;
+    if (map.move !== null) {
+      if (!peers.get(map.move.from)?.isKnown)
+        void this.#run(() => this.#replace(withMove(map, null)));
+      return;
+    }
+    const [next] = this.plan;
+    if (next?.from !== settings.self || !this.#table.isComplete) return;
+    // A will in its grace period has to see its client come back.
+    if (context.durability?.heldWills.isHolding) return;
+    if (context.clock.monotonicMs() >= this.#notBeforeMs)
+      void this.#run(() => this.#step(map, next));
+  }
+
+  async #run(work: () => Promise<unknown>): Promise<void> {
+    const { settings, timers } = this.#table;
+    let delayMs = restMs;
+    this.#isBusy = true;
+    try {
+      await work();
+    } catch (error) {
+      const warning = `shares cannot move for now: ${errorText(error)}`;
+      if (warning !== this.#lastWarning && !timers.isStopped) settings.onWarning(warning);
+      this.#lastWarning = warning;
+      delayMs = 10 * restMs;
+    }
+    timers.after(delayMs, () => {
+      this.#isBusy = false;
+      this.check();
+    });
+  }
+
+  async #step(map: ShareMap, planned: PlannedMove): Promise<void> {
+    const { retained, clock } = this.#table.context;
+    await this.#askAll('$move-ready', noBytes);
+    const shares = this.#portion(planned.shares);
+    const move: ShareMove = { ...planned, shares, id: map.version + 1, isPaused: false };
+    if (!(await this.#replace(withMove(map, move)))) return;
+    try {
+      await this.#carryOut(move);
+      this.completed += 1;
+      this.#retryMs = 0;
+      this.#lastWarning = '';
+    } catch (error) {
+      this.aborted += 1;
+      this.#retryMs = Math.min(retryMaxMs, 2 * this.#retryMs + 500);
+      this.#notBeforeMs = clock.monotonicMs() + this.#retryMs;
+      throw error;
+    } finally {
+      retained.onPut = null;
+    }
+  }
+
+  async #carryOut(move: ShareMove): Promise<void> {
+    const table = this.#table;
+    const { context, settings } = table;
+    const askNextHome = async (service: string, body: Uint8Array): Promise<void> => {
+      await this.#requests.ask(move.to, service, body, 5 * settings.leaseMs);
+      this.#transit.moveOf(move.id);
+    };
+    const copy = new ShareExport(context, move, batch => askNextHome('$move-batch', batch));
+    if (move.shares.length > 0) await this.#transit.begin(this.#transit.moveOf(move.id), copy);
+    for (const { outlet } of copy.sessions()) outlet?.disconnect(ReasonCode.serverBusy);
+    context.retained.onPut = topic => copy.noteTopic(topic);
+    await copy.firstPass();
+    await this.#advance(move, map => withMove(map, { ...move, isPaused: true }));
+    const pausedAtMs = context.clock.monotonicMs();
+    await this.#askAll('$move-quiet', writeParcel(move.id));
+    await copy.lastPass();
+    await askNextHome('$move-announce', noBytes);
+    if (move.shares.length === 0 && table.undecided!.queue.length > 0) {
+      throw new Error(`home ${settings.self} still has messages for groups`);
+    }
+    await this.#advance(move, map => afterMove(map, move));
+    // Publishers run for at least as long as they were paused.
+    const pausedMs = context.clock.monotonicMs() - pausedAtMs;
+    this.#notBeforeMs = context.clock.monotonicMs() + pausedMs;
+    table.timers.after(pausedMs + restMs, () => this.check());
+  }
+
+  async #advance({ id }: ShareMove, change: (map: ShareMap) => ShareMap): Promise<void> {
+    this.#transit.moveOf(id);
+    if (!(await this.#replace(change(this.#table.map)))) throw new Error('the move was called off');
+  }
+
+  #askAll(service: string, body: Uint8Array): Promise<unknown> {
+    const { map, settings } = this.#table;
+    return Promise.all(
+      map.homes.map(home => this.#requests.ask(home, service, body, settings.leaseMs)),
+    );
+  }
+
+  /** The shares for one step. */
+  #portion(shares: readonly number[]): number[] {
+    const { context, settings } = this.#table;
+    const counts = new Uint32Array(shareCount);
+    for (const { clientId } of context.sessions.values()) counts[shareOf(clientId)] += 1;
+    const portion: number[] = [];
+    let sessions = 0;
+    for (const share of shares.slice(0, settings.sharesPerMove)) {
+      if (sessions >= sessionsPerMove) break;
+      portion.push(share);
+      sessions += counts[share];
+    }
+    return portion;
+  }
+}

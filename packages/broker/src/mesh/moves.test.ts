@@ -1,0 +1,115 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { PacketType } from '@godwit/protocol';
+import { Broker } from '../broker.ts';
+import {
+  afterMove,
+  firstShareMap,
+  memoryShareStore,
+  plannedMoves,
+  setHomes,
+  shareOf,
+  sharesOf,
+} from '../shares/share-map.ts';
+import { numbers, published, textsAt } from '../testing/mesh-clients.ts';
+import { MeshWorld, meshWorld } from '../testing/mesh-world.ts';
+import { publishOf, subscribe } from '../testing/test-broker.ts';
+
+test('the plan moves only the shares of the home that comes or goes', async () => {
+  for (const count of [1, 2, 3, 7, 49]) {
+    const store = memoryShareStore(firstShareMap(numbers(count)));
+    const grown = await setHomes(store, numbers(count + 1));
+    assert.ok(plannedMoves(grown).every(({ to }) => to === `${count}`));
+    const map = plannedMoves(grown).reduce(afterMove, grown);
+    assert.equal(sharesOf(map, `${count}`).length, Math.floor(1024 / (count + 1)));
+    assert.deepEqual([plannedMoves(map), map.owners[0]], [[], 0]);
+    const shrunk = await setHomes(memoryShareStore(map), numbers(count));
+    assert.ok(plannedMoves(shrunk).every(({ from }) => from === `${count}`));
+    assert.deepEqual(plannedMoves(shrunk).reduce(afterMove, shrunk).homes, numbers(count));
+  }
+});
+
+test('the hash of shares never changes', () => {
+  assert.deepEqual(['', 'meter-7', 'ü/😀', 'admin/x'].map(shareOf), [11, 872, 389, 0]);
+});
+
+for (const victim of ['nobody', 'a', 'b']) {
+  for (const change of victim === 'nobody' ? [0] : [1, 2, 3]) {
+    test(`a share moves whole when ${victim} crashes at change ${change} of the map`, async () => {
+      const world = await meshWorld(['a', 'b'], {
+        mesh: { sharesPerMove: 512 },
+        broker: { topics: { delayMaxSeconds: 99 } },
+      });
+      const [id, watcherId, topic] = [
+        world.keyOn('b', 'c'),
+        world.keyOn('a', 'w'),
+        world.keyOn('b', '$r/'),
+      ];
+      const watcher = await world.lasting(watcherId);
+      await subscribe(watcher, 'out', { qos: 1 });
+      const will = publishOf('out', 'will', { qos: 1 });
+      await world.lasting(world.keyOn('b', 'mortal'), {
+        will: { ...will, properties: { willDelayInterval: 20 } },
+      });
+      let client = await world.lasting(id);
+      await subscribe(client, 'in');
+      await published(client, topic, 'retained', { retain: true });
+      await published(client, '$delayed/40/out', 'delayed');
+      client.send(publishOf('out', 'once', { qos: 2, packetId: 9 }));
+      await client.expect({ type: PacketType.pubrec });
+      for (const text of numbers(2)) world.brokers.get('a')!.publish('in', text, { qos: 2 });
+      assert.deepEqual(await textsAt(client), numbers(2));
+      client.send({ type: PacketType.pubrec, packetId: 1, reasonCode: 0 });
+      await client.expect({ type: PacketType.pubrel });
+      world.brokers.get('a')!.disconnect(watcherId);
+      world.onMap = ({ version }) => version === 2 + change && world.crash(victim);
+      await world.resize(['a']);
+
+      client = await world.lasting(id);
+      await client.expect({ type: PacketType.pubrel, packetId: 1 });
+      await client.expect({ ...publishOf('in', '1', { qos: 2, packetId: 2, dup: true }) });
+      client.send(publishOf('out', 'once', { qos: 2, packetId: 9, dup: true }));
+      await client.expect({ type: PacketType.pubrec });
+      await subscribe(client, topic);
+      assert.deepEqual(await textsAt(client), ['retained']);
+      await world.clock.advance(45_000);
+      assert.deepEqual(await textsAt(await world.lasting(watcherId)), ['once', 'will', 'delayed']);
+      const { sessions, subscriptions, retained, wills, accepts } = world.engines.get('b')!;
+      assert.deepEqual(
+        [sessions, subscriptions, retained, wills].map(({ values }) => values.size),
+        [0, 0, 0, 0],
+      );
+      assert.equal(accepts.held.size, 0);
+    });
+  }
+}
+
+test('one home grows and shrinks, cuts only moving clients, and opens alone again', async () => {
+  const world = await meshWorld(['a']);
+  assert.equal(world.engines.get('a')!.sessions.values.size, 0);
+  for (const id of numbers(30)) await world.lasting(id);
+  await world.resize(['a', 'b', 'c']);
+  const { mesh, metrics } = world.brokers.get('a')!;
+  await world.clock.advance(10_000);
+  assert.equal(metrics.connectionsOpen, numbers(30).filter(id => mesh!.serves(id)).length);
+  const alone = (): Broker => {
+    world.crash('a');
+    return new Broker({ engine: world.engines.get('a')!.crash(), clock: world.clock });
+  };
+  await assert.rejects(alone().start(), /one of several homes/);
+  world.crash('a');
+  await world.resize(['a']);
+  const broker = alone();
+  await broker.start();
+  assert.equal(broker.metrics.sessions, 30);
+});
+
+test('a home refuses a map that does not fit its data, and deletes nothing', async () => {
+  const world = await meshWorld(['a']);
+  for (const id of numbers(10)) await world.lasting(id);
+  world.crash('a');
+  const wrong = new MeshWorld(['a', 'b']);
+  wrong.engines.set('a', world.engines.get('a')!);
+  await assert.rejects(wrong.start('a'), /the share map does not belong to this data/);
+  assert.equal(wrong.engines.get('a')!.sessions.values.size, 10);
+});

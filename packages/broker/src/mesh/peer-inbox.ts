@@ -1,0 +1,90 @@
+/**
+ * The receiving end of a peer's queue. It skips the crossings that it has seen, and confirms the
+ * others once everything that they caused is durable.
+ */
+import type { DurableSession } from '../durable/durable-session.ts';
+import { type Crossing, Lane, type Position } from './frames.ts';
+import type { MeshContext } from './mesh-context.ts';
+
+export interface CrossingSource {
+  confirm(position: Position): void;
+  /** Asks the sender to resume with its first unconfirmed crossing. */
+  rewind(): void;
+}
+
+/** Delivers a crossing. It returns a promise if it has to wait for room on the disk. */
+export type Deliver = (crossing: Crossing) => Promise<void> | undefined;
+
+export class PeerInbox {
+  readonly #context: MeshContext;
+  readonly #durable: DurableSession | null;
+  readonly #deliver: Deliver;
+  readonly #handled: Position;
+  /** Null while crossings are ignored, because the sender will repeat them after it resumes. */
+  #source: CrossingSource | null = null;
+  /** The crossing that waits for the disk; null for none. */
+  #stalled: Promise<void> | null = null;
+  #isScheduled = false;
+
+  constructor(context: MeshContext, durable: DurableSession | null, deliver: Deliver) {
+    this.#context = context;
+    this.#durable = durable;
+    this.#deliver = deliver;
+    this.#handled = { stored: durable?.hopUpTo ?? 0, memory: 0 };
+  }
+
+  /** @param sent the highest numbers that the sender has used; lower if it has started afresh */
+  resume(source: CrossingSource, sent: Position): void {
+    if (this.#stalled !== null) {
+      void this.#stalled.then(() => source.rewind());
+      return;
+    }
+    const handled = this.#handled;
+    if (sent.stored < handled.stored) this.#durable?.hopAccepted(sent.stored, 0);
+    handled.stored = Math.min(handled.stored, sent.stored);
+    handled.memory = Math.min(handled.memory, sent.memory);
+    this.#source = source;
+  }
+
+  receive(crossing: Crossing): void {
+    const { lane, number } = crossing;
+    const source = this.#source;
+    if (lane === Lane.none) void this.#deliver(crossing);
+    if (lane === Lane.none || source === null) return;
+    const handled = this.#handled;
+    if (!this.#isScheduled) this.#context.flusher.add(this);
+    this.#isScheduled = true;
+    if (number <= (lane === Lane.stored ? handled.stored : handled.memory)) return;
+    const waiting = this.#deliver(crossing);
+    if (lane === Lane.stored) handled.stored = number;
+    else handled.memory = number;
+    if (waiting === undefined) return;
+    this.#source = null;
+    this.#stalled = waiting.then(() => {
+      this.#stalled = null;
+      source.rewind();
+    });
+  }
+
+  /** Confirms the crossings of this turn. */
+  flush(): void {
+    this.#isScheduled = false;
+    const source = this.#source;
+    if (source === null) return;
+    const { durability } = this.#context;
+    const position = { ...this.#handled };
+    const confirm = (): void => {
+      if (source !== this.#source) return;
+      const durable = this.#durable;
+      if (durable !== null && position.stored > durable.hopUpTo)
+        durable.hopAccepted(position.stored, 0);
+      source.confirm(position);
+    };
+    if (durability?.acceptor.isPending) durability.engine.accepts.settle(confirm);
+    else confirm();
+  }
+
+  suspend(): void {
+    this.#source = null;
+  }
+}

@@ -1,0 +1,195 @@
+/** A home's view of its mesh: the share map, the peers, and which of them it knows the filters of. */
+import { isLocalTopic } from '../routing/reserved-topic.ts';
+import { homeOf, type ShareMap, shareOf } from '../shares/share-map.ts';
+import { type Crossing, Kind } from './frames.ts';
+import { HomeRecords } from './home-records.ts';
+import type { MeshContext, MeshSettings } from './mesh-context.ts';
+import { Peer, type Routing } from './peer.ts';
+import { PeerInbox } from './peer-inbox.ts';
+import { PeerQueue } from './peer-queue.ts';
+import { Signal, Timers } from './waiting.ts';
+
+export interface TableHandlers {
+  deliver(from: Peer, crossing: Crossing): Promise<void> | undefined;
+  onAdded(peer: Peer): void;
+  onRemoved(peer: Peer): void;
+  /** A lease has begun or ended. */
+  onLease(): void;
+}
+
+const recordPrefix = 'home/';
+
+export class PeerTable {
+  readonly context: MeshContext;
+  readonly settings: MeshSettings;
+  readonly timers: Timers;
+  readonly records: HomeRecords;
+  /** Fires when the map, a link, a lease or the room in a queue changes. */
+  readonly changed: Signal = new Signal();
+  readonly routing: Routing = { addressed: [], isLocalOnly: false };
+  readonly peers: Map<string, Peer> = new Map();
+  /** The groups that peers have announced while this home had no lease from them. */
+  readonly lateGroups: Set<string> = new Set();
+  /** Version 0 stands in until the store is read. */
+  map: ShareMap = { version: 0, homes: [], leaving: [], owners: [], move: null };
+  /** Counts the changes of `map.owners`. */
+  ownerChanges = 0;
+  /** This home's queue to itself, for messages whose group it cannot choose yet; null if alone. */
+  undecided: Peer | null = null;
+  /** The peers that have shares and may have filters that this home lacks. */
+  unknown: readonly Peer[] = [];
+  hasFullQueue = false;
+  /** QoS 1, QoS 2 and retained messages must wait. */
+  isPaused = true;
+  /** This home has promised to queue nothing for its peers until the current move ends. */
+  isQuiet = false;
+  readonly #handlers: TableHandlers;
+  #owning: ReadonlySet<string> = new Set();
+  #firstLeaseEndMs = Number.POSITIVE_INFINITY;
+  #isDeciding = false;
+  #isOpen = false;
+  #reconciled: Promise<void> = Promise.resolve();
+
+  constructor(context: MeshContext, settings: MeshSettings, handlers: TableHandlers) {
+    this.context = context;
+    this.settings = settings;
+    this.timers = new Timers(context.clock);
+    this.records = new HomeRecords(context);
+    this.#handlers = handlers;
+  }
+
+  owns(key: string): boolean {
+    return homeOf(this.map, key) === this.settings.self;
+  }
+
+  serves(clientId: string): boolean {
+    return this.owns(clientId) && !this.map.move?.shares.includes(shareOf(clientId));
+  }
+
+  /** The peer that keeps a topic's retained message; undefined if this home does. */
+  keeperOf(topic: string): Peer | undefined {
+    return isLocalTopic(topic) ? undefined : this.peers.get(homeOf(this.map, topic));
+  }
+
+  /** This home has a lease from every other home. */
+  get isComplete(): boolean {
+    const { self } = this.settings;
+    return this.map.homes.every(name => name === self || this.peers.get(name)?.isKnown);
+  }
+
+  /** Takes over a newer map. Each peer gets it before any frame that depends on it. */
+  setMap(map: ShareMap): void {
+    if (map.owners.some((owner, share) => owner !== this.map.owners[share])) this.ownerChanges += 1;
+    this.map = map;
+    this.#owning = new Set(map.owners.map(index => map.homes[index]));
+    this.isPaused =
+      !this.#isOpen || map.move?.isPaused === true || !map.homes.includes(this.settings.self);
+    this.isQuiet = false;
+    this.broadcast(Kind.map, map.version, [Buffer.from(JSON.stringify(map))]);
+    this.update();
+  }
+
+  /** Lets messages flow, once the recovered data matches the map. */
+  open(): void {
+    this.#isOpen = true;
+    this.setMap(this.map);
+  }
+
+  broadcast(kind: Kind, head: unknown, blocks?: readonly Uint8Array[]): void {
+    for (const { link } of this.peers.values()) link?.send(kind, head, blocks);
+  }
+
+  /** Reads the clock instead of trusting a timer, because the process may have been frozen. */
+  checkLeases(): void {
+    if (this.context.clock.monotonicMs() >= this.#firstLeaseEndMs) this.update();
+  }
+
+  /** Recomputes everything that depends on leases and queues. */
+  update(): void {
+    const nowMs = this.context.clock.monotonicMs();
+    const peers = [...this.peers.values()];
+    this.#firstLeaseEndMs = Number.POSITIVE_INFINITY;
+    for (const peer of peers) {
+      const isKnown = nowMs < peer.leaseUntilMs;
+      if (isKnown !== peer.isKnown) this.#handlers.onLease();
+      peer.isKnown = isKnown;
+      if (isKnown) this.#firstLeaseEndMs = Math.min(this.#firstLeaseEndMs, peer.leaseUntilMs);
+    }
+    this.unknown = peers.filter(({ isKnown, name }) => !isKnown && this.#owning.has(name));
+    this.hasFullQueue = [...peers, this.undecided].some(peer => peer?.queue.isFull);
+    this.#decide(
+      this.#isOpen && this.unknown.length === 0 && !this.isQuiet && !this.timers.isStopped,
+    );
+    this.changed.fire();
+  }
+
+  /** Starts or stops feeding the undecided messages back into this home. */
+  #decide(isPossible: boolean): void {
+    if (this.undecided === null) return;
+    const { queue, inbox } = this.undecided;
+    if (isPossible && queue.length === 0) this.lateGroups.clear();
+    if (isPossible === this.#isDeciding) return;
+    this.#isDeciding = isPossible;
+    const rewind = (): void => {
+      if (!this.#isDeciding) return;
+      const sent = queue.resume({ sendCrossing: crossing => inbox.receive(crossing), flush() {} });
+      inbox.resume({ confirm: position => queue.confirm(position), rewind }, sent);
+    };
+    if (isPossible) rewind();
+    else queue.suspend();
+  }
+
+  /** Adds and removes peers until they match the map. Rejects with `EngineError`. */
+  reconcile(): Promise<void> {
+    const done = this.#reconciled.then(() => this.#reconcile());
+    this.#reconciled = done.catch(() => {});
+    return done;
+  }
+
+  async #reconcile(): Promise<void> {
+    if (this.timers.isStopped) return;
+    const { self } = this.settings;
+    const { homes } = this.map;
+    const others = homes.includes(self) ? homes.filter(name => name !== self) : [];
+    const stored = this.records.names(recordPrefix).map(name => name.slice(recordPrefix.length));
+    const missing = others.filter(name => !this.peers.has(name));
+    const needsOwnQueue = others.length > 0 || stored.includes(self);
+    const undecided = this.undecided ?? (needsOwnQueue ? await this.#open(self) : null);
+    const added = await Promise.all(missing.map(name => this.#open(name)));
+    this.undecided = undecided;
+    for (const peer of added) {
+      this.peers.set(peer.name, peer);
+      this.#handlers.onAdded(peer);
+    }
+    for (const name of new Set([...this.peers.keys(), ...stored])) {
+      if (name !== self && !others.includes(name)) this.#remove(name);
+    }
+    if (others.length === 0 && undecided?.queue.length === 0) {
+      this.#decide(false);
+      this.undecided = null;
+      this.records.remove(recordPrefix + self);
+    }
+    this.update();
+  }
+
+  async #open(name: string): Promise<Peer> {
+    const { context, routing, settings } = this;
+    const durable = await this.records.open(recordPrefix + name);
+    const queue = new PeerQueue(context, durable, settings.queueBytesMax, () => this.update());
+    const inbox = new PeerInbox(context, durable, crossing =>
+      this.#handlers.deliver(peer, crossing),
+    );
+    const peer: Peer = new Peer(context, { name, durable, queue, inbox, routing });
+    return peer;
+  }
+
+  #remove(name: string): void {
+    const peer = this.peers.get(name);
+    if (peer !== undefined) {
+      this.peers.delete(name);
+      this.#handlers.onRemoved(peer);
+      peer.queue.discard();
+    }
+    this.records.remove(recordPrefix + name);
+  }
+}

@@ -1,0 +1,164 @@
+/** Another home, as a receiver in this home's router. */
+import type { DurableSession } from '../durable/durable-session.ts';
+import type { Message } from '../message/message.ts';
+import type { PublishRun } from '../message/publish-run.ts';
+import type { DeliveryTerms, Receiver } from '../routing/receiver.ts';
+import type { FrameStream } from './frame-stream.ts';
+import { type Envelope, Lane, packetOf } from './frames.ts';
+import type { MeshContext } from './mesh-context.ts';
+import type { PeerInbox } from './peer-inbox.ts';
+import type { PeerQueue } from './peer-queue.ts';
+
+/** The state of the message that is being routed. All peers of a home share one. */
+export interface Routing {
+  /** The peers that get the message. */
+  readonly addressed: Peer[];
+  /** Group members on other homes must decline the message. */
+  isLocalOnly: boolean;
+}
+
+export class PeerCounters {
+  messagesSent = 0;
+  messagesReceived = 0;
+  messagesDropped = 0;
+  bytesSent = 0;
+  bytesReceived = 0;
+  linksLost = 0;
+}
+
+export interface PeerParts {
+  readonly name: string;
+  readonly durable: DurableSession | null;
+  readonly queue: PeerQueue;
+  readonly inbox: PeerInbox;
+  readonly routing: Routing;
+}
+
+export class Peer implements Receiver {
+  readonly name: string;
+  readonly clientId: string;
+  readonly isRemote: boolean = true;
+  readonly isDurable: boolean;
+  readonly durable: DurableSession | null;
+  readonly queue: PeerQueue;
+  readonly inbox: PeerInbox;
+  readonly routing: Routing;
+  readonly counters: PeerCounters = new PeerCounters();
+  link: FrameStream | null = null;
+  /** Until this monotonic time, the peer sends no SUBACK for a filter that this home lacks. */
+  leaseUntilMs: number = Number.NEGATIVE_INFINITY;
+  /** The lease from the peer was valid at the last check. */
+  isKnown = false;
+  /** The monotonic time at which this home last gave the peer a lease. */
+  grantedAtMs: number = Number.NEGATIVE_INFINITY;
+  /** The accounts for which the peer has no room for retained messages. */
+  fullAccounts: readonly number[] = [];
+  readonly #context: MeshContext;
+  /** The remaining fields describe what the peer gets of the message that is being routed. */
+  #isAddressed = false;
+  #isPlain = false;
+  #isStored = false;
+  #groups: Envelope['groups'] = undefined;
+  #keeps = false;
+
+  constructor(context: MeshContext, { name, durable, queue, inbox, routing }: PeerParts) {
+    this.#context = context;
+    this.name = name;
+    this.clientId = `\0${name}`;
+    this.isDurable = durable !== null;
+    this.durable = durable;
+    this.queue = queue;
+    this.inbox = inbox;
+    this.routing = routing;
+  }
+
+  /** A peer's subscription has QoS 1 if its messages must be stored on their way, otherwise 0. */
+  offer(_: Message, { qos }: DeliveryTerms): void {
+    this.addressPlain(qos > 0);
+  }
+
+  offerRun(run: PublishRun): boolean {
+    if (run.qos === 0) this.#linkFor(run.count)?.sendRun(run);
+    else {
+      this.counters.messagesSent += run.count;
+      this.queue.addRun(run);
+    }
+    return true;
+  }
+
+  addressPlain(isStored: boolean): void {
+    this.#isPlain = true;
+    this.#address(isStored);
+  }
+
+  addressGroup(filter: string, member: number, isStored: boolean): void {
+    this.#groups ??= [];
+    this.#groups.push([filter, member]);
+    this.#address(isStored);
+  }
+
+  addressRetained(): void {
+    this.#keeps = true;
+    this.#address(true);
+  }
+
+  #address(isStored: boolean): void {
+    this.#isStored ||= isStored;
+    if (!this.#isAddressed) this.routing.addressed.push(this);
+    this.#isAddressed = true;
+  }
+
+  /** Sends the message once for all purposes that it was addressed for. */
+  dispatch(message: Message, hops: number): void {
+    const plain = this.#isPlain;
+    const groups = this.#groups;
+    const keep = this.#keeps ? message.account : undefined;
+    const { publisher } = message;
+    if (message.qos > 0) {
+      const isSimple = groups === undefined && keep === undefined;
+      this.enqueue(
+        message,
+        isSimple ? null : { plain, groups, keep, hops, publisher },
+        this.#isStored,
+      );
+    } else {
+      // Subscribers get QoS 0 in order, so only the copy to be retained waits for the disk.
+      if (groups !== undefined) this.#sendOnce(message, { plain, groups, hops, publisher });
+      else if (plain) this.#linkFor(1)?.sendDirect(message);
+      if (keep !== undefined) this.enqueue(message, { keep, publisher }, true);
+    }
+    this.#isAddressed = false;
+    this.#isPlain = false;
+    this.#isStored = false;
+    this.#groups = undefined;
+    this.#keeps = false;
+  }
+
+  enqueue(message: Message, envelope: Envelope | null, isStored: boolean): void {
+    this.counters.messagesSent += 1;
+    this.queue.add(message, envelope === null ? null : JSON.stringify(envelope), isStored);
+  }
+
+  #sendOnce(message: Message, envelope: Envelope): void {
+    this.#linkFor(1)?.sendCrossing({
+      lane: Lane.none,
+      number: 0,
+      ageMs: 0,
+      envelope: JSON.stringify(envelope),
+      withProperties: true,
+      packets: packetOf(message),
+    });
+  }
+
+  /** Counts QoS 0 messages as sent or dropped. @returns null if they are dropped */
+  #linkFor(count: number): FrameStream | null {
+    const { link, counters } = this;
+    if (link !== null && !link.isFull) {
+      counters.messagesSent += count;
+      return link;
+    }
+    counters.messagesDropped += count;
+    this.#context.metrics.messagesDroppedSlowClient += count;
+    return null;
+  }
+}

@@ -1,0 +1,100 @@
+/** Searches the retained messages of one home for a subscriber on any home, a page at a time. */
+import { parseTopicFilter } from '@godwit/protocol';
+import type { Message } from '../message/message.ts';
+import type { Barriers } from './barriers.ts';
+import { entryOf, viewOf } from './carried-entry.ts';
+import { demand, readParcel, writeParcel } from './frames.ts';
+import type { PeerTable } from './peer-table.ts';
+import { noBytes, type Requests } from './requests.ts';
+
+export interface Page {
+  readonly messages: Message[];
+  /** Names the search when its next page is asked for; 0 after the last page. */
+  readonly cursor: number;
+}
+
+type Walk = Generator<Message | null, void, undefined>;
+
+export const pageBytes = 32_768;
+const pageSteps = 1024;
+/** A stretch of the search without a match counts as this many steps. */
+const missSteps = 64;
+/** Upper bound on open searches. The oldest is closed, and its subscriber's home starts it again. */
+const cursorsMax = 65_536;
+
+export class RetainedPages {
+  readonly #table: PeerTable;
+  readonly #requests: Requests;
+  readonly #cursors = new Map<number, { readonly key: string; readonly walk: Walk }>();
+  #lastCursor: number;
+
+  constructor(table: PeerTable, requests: Requests, barriers: Barriers) {
+    this.#table = table;
+    this.#requests = requests;
+    // A peer may still hold a cursor of this home's previous run.
+    this.#lastCursor = table.context.clock.wallMs() * 1000;
+    requests.serve('$retained', async (body, from) => {
+      await barriers.catchingUp;
+      return this.#page(from, ...readParcel<[string, number]>(body)[0]);
+    });
+    requests.serve('$retained-end', body => {
+      this.#close(readParcel<number>(body)[0]);
+      return noBytes;
+    });
+  }
+
+  /** @param cursor 0 for the first page */
+  async fetch(home: string, filter: string, cursor: number): Promise<Page> {
+    const { settings, context } = this.#table;
+    const answer = await this.#requests.ask(
+      home,
+      '$retained',
+      writeParcel([filter, cursor]),
+      settings.leaseMs,
+    );
+    const [[next, nowMs], entries] = readParcel<[number, number]>(answer);
+    const leadMs = context.clock.wallMs() - nowMs;
+    return { cursor: next, messages: entries.map(entry => viewOf(entry, leadMs).message) };
+  }
+
+  /** Ends a search before its last page. */
+  abandon(home: string, cursor: number): void {
+    if (cursor === 0) return;
+    const { leaseMs } = this.#table.settings;
+    this.#requests.ask(home, '$retained-end', writeParcel(cursor), leaseMs).catch(() => {});
+  }
+
+  onUnlinked(home: string): void {
+    for (const [cursor, { key }] of this.#cursors)
+      if (key.startsWith(`${home}/`)) this.#close(cursor);
+  }
+
+  #page(from: string, filter: string, cursor: number): Uint8Array {
+    const { retained, clock } = this.#table.context;
+    demand(parseTopicFilter(filter)?.share === null, 'filter');
+    const key = `${from}/${filter}`;
+    const open = this.#cursors.get(cursor);
+    demand(cursor === 0 || open?.key === key, 'cursor');
+    this.#cursors.delete(cursor);
+    const walk = open?.walk ?? retained.match(filter, clock);
+    const entries: Uint8Array[] = [];
+    for (let steps = 0, bytes = 0; steps < pageSteps && bytes < pageBytes; ) {
+      const { done, value: message } = walk.next();
+      if (done) return writeParcel([0, clock.wallMs()], entries);
+      steps += message === null ? missSteps : 1;
+      // The copies of a share that is still moving here do not count yet.
+      if (message === null || !this.#table.owns(message.topic)) continue;
+      entries.push(entryOf(message));
+      bytes += message.size;
+    }
+    if (this.#cursors.size >= cursorsMax) this.#close(this.#cursors.keys().next().value!);
+    this.#lastCursor += 1;
+    this.#cursors.set(this.#lastCursor, { key, walk });
+    return writeParcel([this.#lastCursor, clock.wallMs()], entries);
+  }
+
+  #close(cursor: number): void {
+    this.#cursors.get(cursor)?.walk.return();
+    this.#cursors.delete(cursor);
+  }
+}

@@ -1,0 +1,217 @@
+/**
+ * Collects the retained messages for a new subscription from all homes. A page may be older than a
+ * message that the subscriber has got meanwhile, so such live messages override the pages.
+ */
+import { FilterTree } from '@godwit/protocol';
+import type { Message } from '../message/message.ts';
+import type { RemoteWalk, WalkStep } from '../routing/other-homes.ts';
+import { homeOf } from '../shares/share-map.ts';
+import type { Barriers } from './barriers.ts';
+import { Fifo } from './fifo.ts';
+import type { PeerTable } from './peer-table.ts';
+import { pageBytes, type RetainedPages } from './retained-pages.ts';
+import { Signal } from './waiting.ts';
+
+/** Homes that one search asks at a time. */
+const fetchesMax = 8;
+/** Memory of a remembered topic, beside its text. */
+const topicBytes = 100;
+/** Upper bounds on the memory for remembered topics: in one search, and in all. */
+const searchBytesMax = 32 * 1024 * 1024;
+const totalBytesMax = 128 * 1024 * 1024;
+
+/** The open searches of a home. */
+export class RetainedSearches {
+  readonly table: PeerTable;
+  readonly pages: RetainedPages;
+  readonly barriers: Barriers;
+  rememberedBytes = 0;
+  readonly #open: FilterTree<Set<Search>>;
+
+  constructor(table: PeerTable, pages: RetainedPages, barriers: Barriers) {
+    this.table = table;
+    this.pages = pages;
+    this.barriers = barriers;
+    this.#open = new FilterTree(table.context.retained.accounts.seed);
+  }
+
+  open(filter: string, onProgress: () => void): RemoteWalk {
+    const search = new Search(this, filter, onProgress);
+    this.#open.set(filter, (this.#open.get(filter) ?? new Set<Search>()).add(search));
+    return search;
+  }
+
+  close(filter: string, search: RemoteWalk): void {
+    const searches = this.#open.get(filter)!;
+    searches.delete(search as Search);
+    if (searches.size === 0) this.#open.delete(filter);
+  }
+
+  /** Notes a message with the RETAIN flag that this home's subscribers get. */
+  onLive(message: Message): void {
+    const found: Set<Search>[] = [];
+    this.#open.match(message.topic, found);
+    for (const searches of found) for (const search of searches) search.onLive(message);
+  }
+}
+
+/** One home that has not sent its last page. */
+interface Source {
+  cursor: number;
+  state: 'idle' | 'fetching' | 'failed';
+}
+
+class Search implements RemoteWalk {
+  readonly #all: RetainedSearches;
+  readonly #filter: string;
+  readonly #onProgress: () => void;
+  readonly #progress = new Signal();
+  /** Null until the retained messages that are on their way have arrived. */
+  #sources: Map<string, Source> | null = null;
+  #ownerChanges = -1;
+  readonly #fetched = new Fifo<Message>();
+  #fetchedBytes = 0;
+  #fetches = 0;
+  /** By topic: a live message to send in place of the fetched one, or null to send none. */
+  readonly #overrides = new Map<string, Message | null>();
+  #rememberedBytes = 0;
+  #last: Message | null = null;
+  #isWatching = false;
+  #isClosed = false;
+
+  constructor(all: RetainedSearches, filter: string, onProgress: () => void) {
+    this.#all = all;
+    this.#filter = filter;
+    this.#onProgress = onProgress;
+    void all.barriers.retainedArrived().then(() => {
+      this.#sources = new Map();
+      this.#wake();
+    });
+  }
+
+  async prefetch(): Promise<void> {
+    const { timers, settings } = this.#all.table;
+    const fill = async (): Promise<void> => {
+      while (this.#fetchedBytes < pageBytes && this.#fetch() === 'loading')
+        await this.#progress.next();
+    };
+    await timers.atMost(settings.leaseMs / 3, fill());
+  }
+
+  next(): IteratorResult<WalkStep, void> {
+    if (this.#fetched.length === 0) {
+      const state = this.#fetch();
+      return state === 'done' ? { done: true, value: undefined } : { done: false, value: state };
+    }
+    const fetched = this.#fetched.shift();
+    const { topic, size } = fetched;
+    this.#fetchedBytes -= size;
+    const override = this.#overrides.get(topic);
+    // A copy, because a queued message must not keep its whole page alive.
+    this.#last = override === undefined ? fetched.copy() : override;
+    // The search may have to start again, and must not send the topic twice then.
+    if (override !== undefined || this.#reserve(topicBytes + topic.length, 0.5))
+      this.#overrides.set(topic, null);
+    return { done: false, value: this.again() };
+  }
+
+  again(): Message | null {
+    const last = this.#last;
+    const nowMs = this.#all.table.context.clock.wallMs();
+    return last === null || last.payloadSize === 0 || last.isExpired(nowMs) ? null : last;
+  }
+
+  return(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#abandon();
+    this.#all.rememberedBytes -= this.#rememberedBytes;
+    this.#all.close(this.#filter, this);
+  }
+
+  onLive(message: Message): void {
+    const { topic, size } = message;
+    if (this.#last?.topic === topic) this.#last = message.kept();
+    const known = this.#overrides.get(topic);
+    if (known === null || (!known && !this.#reserve(topicBytes + topic.length, 1))) return;
+    const fits = this.#reserve(known ? size - known.size : size + 3 * topicBytes, 0.5);
+    this.#overrides.set(topic, fits ? message.kept() : null);
+  }
+
+  /** Takes memory from `fraction` of the bounds. The rest is for keeping stale values out. */
+  #reserve(bytes: number, fraction: number): boolean {
+    if (this.#rememberedBytes + bytes > fraction * searchBytesMax) return false;
+    if (this.#all.rememberedBytes + bytes > fraction * totalBytesMax) return false;
+    this.#rememberedBytes += bytes;
+    this.#all.rememberedBytes += bytes;
+    return true;
+  }
+
+  /** Asks the reachable homes for more. */
+  #fetch(): 'loading' | 'blocked' | 'done' {
+    const sources = this.#sources;
+    if (this.#isClosed) return 'done';
+    if (sources === null) return 'loading';
+    const { peers, settings, ownerChanges } = this.#all.table;
+    if (this.#ownerChanges !== ownerChanges) this.#restart(sources);
+    for (const [home, source] of sources) {
+      if (this.#fetches >= fetchesMax) break;
+      const isReachable = home === settings.self || peers.get(home)?.isKnown;
+      if (source.state === 'idle' && isReachable) void this.#fetchFrom(sources, home, source);
+    }
+    if (this.#fetches > 0) return 'loading';
+    if (sources.size === 0) return 'done';
+    this.#watch(sources);
+    return 'blocked';
+  }
+
+  #restart(sources: Map<string, Source>): void {
+    const { map, ownerChanges } = this.#all.table;
+    this.#ownerChanges = ownerChanges;
+    this.#abandon();
+    const homes = /[+#]/.test(this.#filter) ? map.homes : [homeOf(map, this.#filter)];
+    for (const home of homes) sources.set(home, { cursor: 0, state: 'idle' });
+  }
+
+  async #fetchFrom(sources: Map<string, Source>, home: string, source: Source): Promise<void> {
+    const { pages, table } = this.#all;
+    source.state = 'fetching';
+    this.#fetches += 1;
+    const page = await pages.fetch(home, this.#filter, source.cursor).catch(() => null);
+    // A page of this home comes without any input, so other work needs its turn.
+    if (home === table.settings.self) await new Promise<void>(go => table.context.clock.defer(go));
+    this.#fetches -= 1;
+    source.state = page === null ? 'failed' : 'idle';
+    source.cursor = page?.cursor ?? 0;
+    if (sources.get(home) !== source) pages.abandon(home, source.cursor);
+    else if (page !== null) {
+      if (page.cursor === 0) sources.delete(home);
+      for (const message of page.messages) {
+        this.#fetched.push(message);
+        this.#fetchedBytes += message.size;
+      }
+    }
+    this.#wake();
+  }
+
+  /** Tries the remaining homes again at the next change, which comes with each tick at the latest. */
+  #watch(sources: Map<string, Source>): void {
+    if (this.#isWatching) return;
+    this.#isWatching = true;
+    void this.#all.table.changed.next().then(() => {
+      this.#isWatching = false;
+      for (const source of sources.values()) if (source.state === 'failed') source.state = 'idle';
+      if (this.#fetched.length > 0 || this.#fetch() === 'done') this.#wake();
+    });
+  }
+
+  #abandon(): void {
+    for (const [home, { cursor }] of this.#sources ?? []) this.#all.pages.abandon(home, cursor);
+    this.#sources?.clear();
+  }
+
+  #wake(): void {
+    this.#progress.fire();
+    if (!this.#isClosed && !this.#all.table.timers.isStopped) this.#onProgress();
+  }
+}

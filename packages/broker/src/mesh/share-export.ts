@@ -1,0 +1,229 @@
+/**
+ * Copies the sessions and retained messages of moving shares to their next home. The first pass runs
+ * while messages still arrive. The second runs while all homes are paused, and sends the rest.
+ */
+import { durableOf } from '../durable/durable-session.ts';
+import { offsetOf } from '../durable/stored-delivery.ts';
+import { EntryView } from '../format/entry-format.ts';
+import type { ProgressMark } from '../format/progress-mark.ts';
+import { writeWill } from '../format/will-record.ts';
+import { encodeMessage } from '../message/encode-message.ts';
+import { isLocalTopic } from '../routing/reserved-topic.ts';
+import type { SubscriptionOptions } from '../routing/subscription.ts';
+import type { StoredDelivery } from '../session/delivery.ts';
+import type { Session } from '../session/session.ts';
+import { type ShareMove, shareOf } from '../shares/share-map.ts';
+import { type Deadline, tickMs } from '../time/timer-wheel.ts';
+import { entryOf, targetOf } from './carried-entry.ts';
+import { writeParcel } from './frames.ts';
+import { type MeshContext, settled } from './mesh-context.ts';
+import { noBytes } from './requests.ts';
+
+export interface MovedSubscription extends SubscriptionOptions {
+  readonly filter: string;
+  readonly isOwedRetained: boolean;
+}
+
+/** The state of a session, apart from its messages. Its block is the will's record, or empty. */
+export interface MovedSession {
+  readonly kind: 'session';
+  readonly clientId: string;
+  readonly owner: string | null;
+  readonly expirySeconds: number;
+  /** Time until the session expires; 0 if it never does. */
+  readonly leftMs: number;
+  /** Time until the will is due; 0 if it waits for the end of the session. */
+  readonly willLeftMs: number;
+  readonly attributes: string;
+  readonly subscriptions: readonly MovedSubscription[];
+  readonly withdrawn: readonly string[];
+  readonly mark: ProgressMark;
+  readonly lastNumber: number;
+}
+
+/** Describes one block of a batch. */
+export type MovedItem =
+  | MovedSession
+  | { readonly kind: 'message'; readonly clientId: string }
+  | { readonly kind: 'retained' };
+
+export interface MovedBatch {
+  readonly move: number;
+  /** The sender's steady time. */
+  readonly nowMs: number;
+  readonly items: readonly MovedItem[];
+}
+
+const batchBytes = 1024 * 1024;
+const itemBytes = 256;
+/** Retained topics that are looked at before other work gets a turn. */
+const topicsAtOnce = 4096;
+
+export class ShareExport {
+  /** The retained topics of the shares. */
+  readonly topics: Set<string> = new Set();
+  readonly #context: MeshContext;
+  readonly #move: ShareMove;
+  readonly #shares: ReadonlySet<number>;
+  readonly #send: (batch: Uint8Array) => Promise<unknown>;
+  readonly #unsentTopics = new Set<string>();
+  /** The number of the last message that was copied, for each session. */
+  readonly #copiedUpTo = new Map<Session, number>();
+  readonly #view = new EntryView();
+  #items: MovedItem[] = [];
+  #blocks: Uint8Array[] = [];
+  #bytes = 0;
+
+  /** @param send resolves when the next home has stored the batch */
+  constructor(
+    context: MeshContext,
+    move: ShareMove,
+    send: (batch: Uint8Array) => Promise<unknown>,
+  ) {
+    this.#context = context;
+    this.#move = move;
+    this.#shares = new Set(move.shares);
+    this.#send = send;
+  }
+
+  /** Notes that a topic's retained message exists or has changed. */
+  noteTopic(topic: string): void {
+    if (!this.#shares.has(shareOf(topic)) || isLocalTopic(topic)) return;
+    this.topics.add(topic);
+    this.#unsentTopics.add(topic);
+  }
+
+  /** The sessions of the shares. */
+  sessions(): Session[] {
+    return [...this.#context.sessions.values()].filter(({ clientId }) =>
+      this.#shares.has(shareOf(clientId)),
+    );
+  }
+
+  /** The clients must have been disconnected. */
+  async firstPass(): Promise<void> {
+    const { retained, clock } = this.#context;
+    for (const session of this.sessions()) this.#copiedUpTo.set(session, 0);
+    let seen = 0;
+    for (const message of retained.all(clock)) {
+      if (message !== null) this.noteTopic(message.topic);
+      seen += 1;
+      if (seen % topicsAtOnce === 0) await new Promise<void>(go => clock.defer(go));
+    }
+    await this.#copyMessages();
+  }
+
+  async lastPass(): Promise<void> {
+    // Feeds are noted before the queues are read, so that no retained message falls in between.
+    const sessions = Array.from(this.#copiedUpTo.keys(), session => ({
+      session,
+      subscriptions: subscriptionsOf(session),
+    }));
+    await settled(this.#context.durability!);
+    await this.#copyMessages();
+    for (const { session, subscriptions } of sessions) {
+      if (durableOf(session)!.isOver) throw new Error('a session has ended while it was moving');
+      const item = this.#describe(session, subscriptions);
+      this.#bytes += JSON.stringify(item).length;
+      await this.#add(item, willOf(session));
+    }
+    await this.#flush();
+  }
+
+  async #copyMessages(): Promise<void> {
+    for (const topic of [...this.#unsentTopics]) {
+      this.#unsentTopics.delete(topic);
+      const message =
+        this.#context.retained.get(topic) ??
+        encodeMessage({ topic, payload: noBytes, qos: 0, retain: true }, '');
+      await this.#add({ kind: 'retained' }, entryOf(message));
+    }
+    for (const [session, after] of this.#copiedUpTo) await this.#copyQueue(session, after);
+    await this.#flush();
+  }
+
+  async #copyQueue(session: Session, after: number): Promise<void> {
+    if (session.load === 0) return;
+    const { waiting } = durableOf(session)!.queue;
+    const cells: number[] = [];
+    const note = (number: number, at: number, place: number): void => {
+      if (number > after && at !== 0) cells.push(number, at, place);
+    };
+    const inFlight: StoredDelivery[] = [];
+    session.outbound.inOrder(
+      (_id, _state, delivery) => void inFlight.push(delivery as StoredDelivery),
+    );
+    for (const { number, at, place } of inFlight.sort((a, b) => a.number - b.number))
+      note(number, at, place);
+    const firstWaiting = cells.length;
+    waiting.forEach(note);
+    const view = this.#view;
+    for (let i = 0; i < cells.length; i += 3) {
+      const [number, at, place] = cells.slice(i, i + 3);
+      const isDropped = i >= firstWaiting && (waiting.length === 0 || number < waiting.number);
+      if (isDropped) continue;
+      view.read(await this.#context.durability!.engine.accepts.read(at));
+      view.targetAt(offsetOf(place));
+      view.readMessage();
+      this.#copiedUpTo.set(session, number);
+      await this.#add(
+        { kind: 'message', clientId: session.clientId },
+        entryOf(view.message, targetOf(view)),
+      );
+    }
+  }
+
+  #describe(session: Session, subscriptions: readonly MovedSubscription[]): MovedSession {
+    const { clientId, owner, expirySeconds, will } = session;
+    const { queue } = durableOf(session)!;
+    return {
+      kind: 'session',
+      clientId,
+      owner,
+      expirySeconds,
+      leftMs: this.#leftMs(session),
+      willLeftMs: will === null ? 0 : this.#leftMs(will),
+      attributes: this.#context.attributes.of(session)?.toString() ?? '',
+      subscriptions,
+      withdrawn: [...session.withdrawn],
+      mark: { ...queue.progress(), inboundAt: 0, inbound: [...session.inbound.ids()] },
+      lastNumber: queue.nextNumber - 1,
+    };
+  }
+
+  #leftMs({ dueTick }: Deadline): number {
+    return dueTick === 0 ? 0 : Math.max(1, (dueTick - this.#context.wheel.tick) * tickMs);
+  }
+
+  async #add(item: MovedItem, block: Uint8Array): Promise<void> {
+    this.#items.push(item);
+    this.#blocks.push(block);
+    this.#bytes += itemBytes + block.length + (item.kind === 'message' ? item.clientId.length : 0);
+    if (this.#bytes >= batchBytes) await this.#flush();
+  }
+
+  async #flush(): Promise<void> {
+    if (this.#items.length === 0) return;
+    const nowMs = this.#context.clock.wallMs();
+    const head: MovedBatch = { move: this.#move.id, nowMs, items: this.#items };
+    const batch = writeParcel(head, this.#blocks);
+    this.#items = [];
+    this.#blocks = [];
+    this.#bytes = 0;
+    await this.#send(batch);
+  }
+}
+
+function subscriptionsOf(session: Session): MovedSubscription[] {
+  return Array.from(session.subscriptions.values(), subscription => {
+    const { filter, qos, noLocal, retainAsPublished, identifier } = subscription;
+    const isOwedRetained = session.isOwedRetained(subscription);
+    return { filter, qos, noLocal, retainAsPublished, identifier, isOwedRetained };
+  });
+}
+
+function willOf({ clientId, will: pending }: Session): Uint8Array {
+  if (pending === null) return noBytes;
+  const { will, account } = pending;
+  return writeWill({ clientId, dueAtMs: 0, will, origin: { id: 0, session: 0, account } });
+}

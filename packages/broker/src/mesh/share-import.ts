@@ -1,0 +1,140 @@
+/** Stores the sessions and retained messages of shares that are moving to this home. */
+import { Attributes } from '../attributes/attributes.ts';
+import type { Durability } from '../durable/durability.ts';
+import { durableOf } from '../durable/durable-session.ts';
+import { nobody } from '../durable/recovery.ts';
+import type { EntryView } from '../format/entry-format.ts';
+import { readWill } from '../format/will-record.ts';
+import type { Message } from '../message/message.ts';
+import { Subscription } from '../routing/subscription.ts';
+import { retainedWalk } from '../session/retained-feed.ts';
+import { neverExpires, type Session } from '../session/session.ts';
+import { PendingWill } from '../session/will.ts';
+import { type ShareMove, shareOf } from '../shares/share-map.ts';
+import { targetOf, viewOf } from './carried-entry.ts';
+import { demand } from './frames.ts';
+import { type MeshContext, settled } from './mesh-context.ts';
+import type { MovedBatch, MovedSession } from './share-export.ts';
+
+const anyOptions = { qos: 0, noLocal: false, retainAsPublished: false, identifier: 0 } as const;
+
+export class ShareImport {
+  /** The retained topics that have arrived. */
+  readonly topics: Set<string> = new Set();
+  readonly #context: MeshContext;
+  readonly #durability: Durability;
+  readonly #shares: ReadonlySet<number>;
+  readonly #publishWill: (will: PendingWill) => void;
+  /** The sessions that have arrived, each with the topics of its queued retained messages. */
+  readonly #sessions = new Map<Session, Set<string>>();
+  /** The subscriptions that are still owed retained messages. */
+  readonly #feeds: Subscription<Session>[] = [];
+
+  constructor(context: MeshContext, move: ShareMove, publishWill: (will: PendingWill) => void) {
+    this.#context = context;
+    this.#durability = context.durability!;
+    this.#shares = new Set(move.shares);
+    this.#publishWill = publishWill;
+  }
+
+  sessions(): Session[] {
+    return [...this.#sessions.keys()];
+  }
+
+  /** Resolves when the batch is durable. Rejects if there is no room. */
+  async add({ nowMs, items }: MovedBatch, blocks: readonly Uint8Array[]): Promise<void> {
+    const leadMs = this.#context.clock.wallMs() - nowMs;
+    const writes = items.map(async (item, i) => {
+      if (item.kind === 'session') await this.#addState(item, blocks[i]);
+      else if (item.kind === 'retained') await this.#addRetained(viewOf(blocks[i], leadMs).message);
+      else this.#addMessage(this.#session(item.clientId), viewOf(blocks[i], leadMs));
+    });
+    await Promise.all([...writes, settled(this.#durability)]);
+  }
+
+  /** Continues the interrupted feeds of retained messages, now that the shares are this home's. */
+  activate(): void {
+    for (const subscription of this.#feeds) {
+      const { receiver: session, filter } = subscription;
+      session.feed(subscription, retainedWalk(session, filter), this.#sessions.get(session));
+    }
+  }
+
+  #session(clientId: string): Session {
+    const { sessions } = this.#context;
+    demand(this.#shares.has(shareOf(clientId)), 'client identifier');
+    if (sessions.reserved.has(clientId))
+      throw new Error(`a reader here has the identifier ${clientId}`);
+    let session = sessions.get(clientId);
+    if (session === undefined) {
+      session = sessions.create(clientId, neverExpires);
+      this.#durability.begin(session);
+      this.#sessions.set(session, new Set());
+    }
+    return session;
+  }
+
+  #addRetained(message: Message): Promise<void> {
+    const { topic } = message;
+    demand(this.#shares.has(shareOf(topic)), 'topic');
+    this.topics.add(topic);
+    requireRoom(this.#context.retained.force(message.copy(), 0));
+    return this.#durability.writeRetained(topic, message);
+  }
+
+  /** A message keeps its number, and with it the packet identifier that its client may know. */
+  #addMessage(session: Session, entry: EntryView): void {
+    const { message } = entry;
+    const { number, qos, retain, identifiers, share } = targetOf(entry);
+    const durable = durableOf(session)!;
+    durable.queue.nextNumber = number;
+    requireRoom(durable.store(message, qos, retain, identifiers, share));
+    if (retain) this.#sessions.get(session)!.add(message.topic);
+  }
+
+  async #addState(moved: MovedSession, will: Uint8Array): Promise<void> {
+    const { sessions, attributes } = this.#context;
+    const { records } = this.#durability;
+    const session = this.#session(moved.clientId);
+    const durable = durableOf(session)!;
+    session.expirySeconds = moved.expirySeconds;
+    sessions.give(session, moved.owner);
+    sessions.waitForExpiry(session, Math.max(1, moved.leftMs));
+    if (moved.attributes !== '') attributes.set(session, Attributes.parse(moved.attributes));
+    durable.restore(moved.mark, moved.lastNumber, []);
+    durable.progressed();
+    const writes = [records.putSession(session)];
+    for (const { filter, isOwedRetained, ...options } of moved.subscriptions) {
+      const subscription = session.subscribe(filter, options);
+      if (isOwedRetained) {
+        this.#feeds.push(subscription);
+        records.oweFeed(subscription, 0);
+      }
+      writes.push(records.putSubscription(subscription).then(requireRoom));
+    }
+    for (const filter of moved.withdrawn) {
+      session.withdraw(filter);
+      writes.push(
+        records.withdrawSubscription(new Subscription(session, filter, anyOptions, null), true),
+      );
+    }
+    await Promise.all(writes);
+    requireRoom(durable.isRecorded && !durable.isOver);
+    // The will comes last: after a crash, a will without its session would be published.
+    if (will.length > 0) await this.#addWill(session, new Uint8Array(will), moved.willLeftMs);
+  }
+
+  async #addWill(session: Session, record: Uint8Array, leftMs: number): Promise<void> {
+    const { will, origin, clientId } = readWill(record);
+    const pending = new PendingWill(session, will, { ...nobody, clientId }, this.#publishWill);
+    pending.storedAccount = origin!.account;
+    session.will = pending;
+    if (leftMs > 0) pending.publishIn(leftMs);
+    else pending.record(0);
+    requireRoom(await this.#durability.wills.saved(pending.id));
+  }
+}
+
+function requireRoom(hasRoom: boolean): void {
+  if (!hasRoom) throw new Error('the next home has no room for the shares');
+}

@@ -1,0 +1,184 @@
+/**
+ * A home's part in a move. While shares move, two homes have their data, and the share map alone
+ * says whose copy counts. Each of the two first stores a note with the shares, which allows it to
+ * delete the losing copy, even after a crash. Data that no note covers is never deleted.
+ */
+import { EngineError } from '@godwit/storage';
+import { isLocalTopic } from '../routing/reserved-topic.ts';
+import type { Session } from '../session/session.ts';
+import type { PendingWill } from '../session/will.ts';
+import { homeOf, type ShareMove, shareOf } from '../shares/share-map.ts';
+import { readParcel } from './frames.ts';
+import { settled } from './mesh-context.ts';
+import type { PeerTable } from './peer-table.ts';
+import { noBytes, type Requests } from './requests.ts';
+import type { MovedBatch } from './share-export.ts';
+import { ShareImport } from './share-import.ts';
+
+/** This home's copy of the moving shares. */
+interface Copy {
+  readonly topics: Iterable<string>;
+  sessions(): Session[];
+}
+
+export interface TransitHandlers {
+  publishWill(will: PendingWill): void;
+  /** This home has got more sessions and retained messages. */
+  onGained(): void;
+}
+
+const notePrefix = 'moving/';
+/** A move does not begin while a queue is longer, because the pause lasts until all are empty. */
+const queuedMax = 50_000;
+
+export class ShareTransit {
+  /** Resolves when the losing copies and the notes of past moves are gone. */
+  cleaned: Promise<unknown> = Promise.resolve();
+  readonly #table: PeerTable;
+  readonly #handlers: TransitHandlers;
+  #current: { readonly move: ShareMove; readonly copy: Copy } | null = null;
+
+  constructor(
+    table: PeerTable,
+    requests: Requests,
+    filtersKnown: () => Promise<unknown>,
+    handlers: TransitHandlers,
+  ) {
+    this.#table = table;
+    this.#handlers = handlers;
+    const serve = (service: string, run: (body: Uint8Array) => unknown): void =>
+      requests.serve(service, async body => {
+        await run(body);
+        return noBytes;
+      });
+    serve('$move-ready', () => this.#checkReady());
+    serve('$move-quiet', body => this.#becomeQuiet(readParcel<number>(body)[0]));
+    serve('$move-batch', body => this.#import(...readParcel<MovedBatch>(body)));
+    serve('$move-announce', filtersKnown);
+  }
+
+  /** @throws Error unless the move is still the map's */
+  moveOf(id: number): ShareMove {
+    const { map, timers } = this.#table;
+    if (map.move?.id !== id || timers.isStopped) throw new Error('the move was called off');
+    return map.move;
+  }
+
+  /** Stores the note for a move. `copy` is deleted if the move ends in the other home's favour. */
+  async begin(move: ShareMove, copy: Copy): Promise<void> {
+    const { records, map } = this.#table;
+    await records.open(noteOf(move));
+    if (this.#table.map.move?.id !== map.move?.id) records.remove(noteOf(move));
+    this.#current = { move: this.moveOf(move.id), copy };
+  }
+
+  /** Keeps or deletes this home's copy if the new map has ended the move. */
+  onMap(): void {
+    const { map, settings } = this.#table;
+    if (this.#current === null || this.#current.move.id === map.move?.id) return;
+    const { move, copy } = this.#current;
+    this.#current = null;
+    const isOurs = map.homes[map.owners[move.shares[0]]] === settings.self;
+    if (isOurs) this.#table.records.remove(noteOf(move));
+    else this.#discard(copy, [noteOf(move)]);
+    if (isOurs && copy instanceof ShareImport) {
+      copy.activate();
+      this.#handlers.onGained();
+    }
+  }
+
+  /**
+   * Finds the recovered data that belongs to other homes.
+   * @returns a function that deletes it
+   * @throws EngineError if no interrupted move explains the data
+   */
+  findLeftovers(): () => void {
+    const table = this.#table;
+    const { sessions, retained, clock } = table.context;
+    const notes = table.records.names(notePrefix);
+    const noted = new Set(notes.flatMap(note => note.split('/')[2].split(',').map(Number)));
+    const foreign = [...sessions.values()].filter(({ clientId }) => !table.owns(clientId));
+    const topics: string[] = [];
+    for (const message of table.map.homes.length > 1 ? retained.all(clock) : []) {
+      if (message && !table.owns(message.topic) && !isLocalTopic(message.topic))
+        topics.push(message.topic);
+    }
+    const keys = [...foreign.map(({ clientId }) => clientId), ...topics];
+    const stray = keys.find(key => !noted.has(shareOf(key)));
+    if (stray !== undefined) {
+      throw new EngineError(
+        'version',
+        `the share map does not belong to this data: home ${table.settings.self} stores ` +
+          `${JSON.stringify(stray)}, which the map gives to home ${homeOf(table.map, stray)}`,
+      );
+    }
+    return () => {
+      if (notes.length > 0) this.#discard({ topics, sessions: () => foreign }, notes);
+    };
+  }
+
+  #discard(copy: Copy, notes: readonly string[]): void {
+    const { records, context } = this.#table;
+    const durability = context.durability!;
+    for (const session of copy.sessions()) {
+      session.will?.discard();
+      durability.disown(session);
+      context.sessions.end(session);
+    }
+    const removals = Array.from(copy.topics, topic => {
+      context.retained.delete(topic);
+      return durability.writeRetained(topic, null);
+    });
+    // The accept log could bring a retained message back until the broker's mark is durable.
+    this.cleaned = Promise.all([this.cleaned, ...removals])
+      .then(() => settled(durability))
+      .then(() => {
+        for (const note of notes) records.remove(note);
+      })
+      // Only a failed engine refuses a removal. The next start finds the note.
+      .catch(() => {});
+  }
+
+  async #import(batch: MovedBatch, blocks: readonly Uint8Array[]): Promise<void> {
+    const move = this.moveOf(batch.move);
+    if (this.#current === null) {
+      await this.begin(
+        move,
+        new ShareImport(this.#table.context, move, this.#handlers.publishWill),
+      );
+      this.moveOf(batch.move);
+    }
+    await (this.#current!.copy as ShareImport).add(batch, blocks);
+  }
+
+  #checkReady(): void {
+    const { context, settings, peers, undecided, isComplete } = this.#table;
+    const check = (isMet: boolean, fault: string): void => {
+      if (!isMet) throw new Error(`home ${settings.self} ${fault}`);
+    };
+    check(context.durability !== null, 'has no storage engine');
+    check(!context.durability!.isFull, 'has a full disk');
+    check(isComplete, 'does not reach all homes');
+    check(
+      [...peers.values(), undecided!].every(({ queue }) => queue.length <= queuedMax),
+      'has a backlog',
+    );
+  }
+
+  /** Resolves when everything that this home has accepted is stored by its receivers' homes. */
+  async #becomeQuiet(id: number): Promise<void> {
+    const table = this.#table;
+    const queues = [...table.peers.values(), table.undecided!].map(({ queue }) => queue);
+    do await Promise.all(queues.map(queue => queue.drained()));
+    while (this.moveOf(id).isPaused && queues.some(({ length }) => length > 0));
+    this.#checkReady();
+    table.isQuiet = true;
+    table.update();
+    // A crash must not bring back a confirmed message, which would reach the moved sessions again.
+    await settled(table.context.durability!);
+  }
+}
+
+function noteOf({ id, shares }: ShareMove): string {
+  return `${notePrefix}${id}/${shares}`;
+}

@@ -1,0 +1,59 @@
+/** Ways to wait for events and for time, which all end when a home stops. */
+import type { Clock, Timer } from '@godwit/runtime';
+
+/** An event that happens again and again. */
+export class Signal {
+  #next: PromiseWithResolvers<void> | null = null;
+
+  next(): Promise<void> {
+    this.#next ??= Promise.withResolvers();
+    return this.#next.promise;
+  }
+
+  fire(): void {
+    this.#next?.resolve();
+    this.#next = null;
+  }
+}
+
+export class Timers {
+  isStopped = false;
+  readonly #clock: Clock;
+  readonly #pending = new Set<Timer>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Like `Clock.after`, but nothing is called after {@link stop}. @returns a function that cancels */
+  after(delayMs: number, call: () => void): () => void {
+    if (this.isStopped) return () => {};
+    const timer = this.#clock.after(Math.max(0, Math.ceil(delayMs)), () => {
+      this.#pending.delete(timer);
+      call();
+    });
+    this.#pending.add(timer);
+    return () => {
+      this.#pending.delete(timer);
+      timer.cancel();
+    };
+  }
+
+  /** Resolves when `event` has settled or `delayMs` have passed. */
+  atMost(delayMs: number, event: Promise<unknown>): Promise<void> {
+    return new Promise(resolve => {
+      const cancel = this.after(delayMs, resolve);
+      const end = (): void => {
+        cancel();
+        resolve();
+      };
+      event.then(end, end);
+    });
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    for (const timer of this.#pending) timer.cancel();
+    this.#pending.clear();
+  }
+}

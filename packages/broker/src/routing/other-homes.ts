@@ -1,0 +1,57 @@
+/** The rest of a mesh, as the handlers of one broker see it. A broker without a mesh has none. */
+import type { Message } from '../message/message.ts';
+import type { Route } from './route.ts';
+
+/** `wait`: ask again after the next change. `refuse`: a queue is full and may stay so. */
+export type Verdict = 'go' | 'wait' | 'refuse';
+
+/**
+ * One step of a search for retained messages. Null: no match yet. `loading`: a home will answer
+ * soon. `blocked`: the remaining homes cannot be reached.
+ */
+export type WalkStep = Message | null | 'loading' | 'blocked';
+
+/** A search for retained messages. Call `return` when it is no longer needed. */
+export interface RetainedWalk {
+  next(): IteratorResult<WalkStep, void>;
+  return(): unknown;
+  /** The current message of the topic that `next` has found last. Absent in a local search. */
+  again?(): Message | null;
+}
+
+export interface RemoteWalk extends RetainedWalk {
+  /** Resolves when the first messages are at hand, or after a short time. */
+  prefetch(): Promise<void>;
+}
+
+export interface OtherHomes {
+  readonly isAlone: boolean;
+  /** Resolves when this home has the messages that it missed before its start; null afterwards. */
+  readonly catchingUp: Promise<void> | null;
+  /** Whether the share of a client identifier or topic is this home's and is not moving. */
+  serves(key: string): boolean;
+  /** The first candidate that this home serves; any candidate if it serves no share. */
+  ownKey(candidate: () => string): string;
+  /** Whether QoS 1 and 2 messages may use the fast lane, which asks for no verdict. */
+  takesRuns(): boolean;
+  verdict(message: Message, route: Route): Verdict;
+  changed(): Promise<void>;
+  /** Whether the pause of a move holds the message back. */
+  isHeld(message: Pick<Message, 'qos' | 'retain' | 'topic'>): boolean;
+  afterPause(publish: () => void): void;
+  /**
+   * Sends a message to the homes that need it. Call it between `Router.deliver` and the commit.
+   * @returns whether a home gets it whose filters are not known
+   */
+  forward(message: Message, route: Route): boolean;
+  /** Whether another home keeps the retained message of this topic. */
+  keeps(topic: string): boolean;
+  /** Whether the other home that keeps the topic has room. A refusal is counted. */
+  admitsRetained(message: Message): boolean;
+  /** Calls `call` once the other home that keeps the topic has stored all messages so far. */
+  afterKept(topic: string, call: () => void): void;
+  /** Resolves when all homes keep messages for this home's present subscriptions. */
+  filtersKnown(): Promise<unknown>;
+  /** Null if only this home can have matching messages. */
+  searchRetained(filter: string, onProgress: () => void): RemoteWalk | null;
+}
