@@ -20,7 +20,8 @@ export interface MemberInfo {
   readonly inflightMessages: number;
 }
 
-export function groupInfo(filter: string, { members }: SharedGroup): GroupInfo {
+export function groupInfo(filter: string, group: SharedGroup): GroupInfo {
+  const members = group.members.filter(({ receiver }) => !receiver.isRemote);
   let membersConnected = 0;
   let load = 0;
   for (const { receiver } of members) {
@@ -32,6 +33,7 @@ export function groupInfo(filter: string, { members }: SharedGroup): GroupInfo {
 
 export function* membersOf({ members }: SharedGroup): Generator<MemberInfo, void, undefined> {
   for (const { receiver, qos } of members) {
+    if (receiver.isRemote) continue;
     const { clientId, isConnected, isReady, load, inflightMessages } = receiver;
     yield {
       clientId,

@@ -112,7 +112,8 @@ export class Inspector {
   /** Shared subscriptions that have members. */
   *groups(): Generator<GroupInfo, void, undefined> {
     for (const [filter, group] of this.#context.router.groups) {
-      yield groupInfo(filter, group);
+      const info = groupInfo(filter, group);
+      if (info.members > 0) yield info;
     }
   }
 

@@ -15,6 +15,7 @@ import type { AckLevel, AckRule } from '../settings/ack-level.ts';
 import type { Features } from '../settings/features.ts';
 import type { Limits } from '../settings/limits.ts';
 import type { QueueFullPolicy } from '../settings/queue-full-policy.ts';
+import type { MeshOptions } from '../shares/mesh-types.ts';
 
 export interface BrokerOptions {
   /** Topic rewriting, automatic subscriptions and delayed publishing. Default: none. */
@@ -52,6 +53,8 @@ export interface BrokerOptions {
    * with an engine needs `Broker.start`. Without an engine nothing survives a restart.
    */
   readonly engine?: Engine;
+  /** Makes the broker one of several homes that act as one. It then needs `Broker.start`. */
+  readonly mesh?: MeshOptions | undefined;
   /** Durable queues for the embedding program, by name; see `Broker.reader`. They need an engine. */
   readonly readers?: Readonly<Record<string, ReaderOptions>>;
   /** Bans that apply from the start, in addition to the stored ones. They are not stored. */

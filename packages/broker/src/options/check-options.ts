@@ -18,6 +18,7 @@ const optionNames = Object.keys({
   sessionTakeover: true,
   memoryBytes: true,
   engine: true,
+  mesh: true,
   readers: true,
   bans: true,
   topics: true,

@@ -63,6 +63,7 @@ const recordSchema: z.ZodType<LineRecord> = z.discriminatedUnion('kind', [
     sentUpTo: z.int().default(0),
     received: z.array(z.int()).default([]),
     inbound: z.array(z.int()).default([]),
+    hopUpTo: z.int().optional(),
     attributes: z.string().optional(),
   }),
   z.strictObject({
