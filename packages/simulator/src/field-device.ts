@@ -28,7 +28,7 @@ export class FieldDevice {
     this.#world = world;
     this.#version = random.pick([3, 4, 4, 5]);
     this.#keepAliveMs = random.pick([1_000, 2_000, 5_000]);
-    this.#client = new RawClient(world.straight(), { clock, version: this.#version });
+    this.#client = new RawClient(world.straight('device'), { clock, version: this.#version });
   }
 
   /** @throws AssertionError if an answer is missing or the connection ends */

@@ -3,6 +3,7 @@
  * has its own random numbers, so it does not use up those of the script.
  */
 import { SeededRandom } from '@godwit/testkit';
+import type { Machine } from './world/machine.ts';
 import type { World } from './world/world.ts';
 
 const jumpsMs = [2000, 60_000, 86_400_000];
@@ -24,33 +25,32 @@ export class Operator {
   async step(): Promise<void> {
     if (this.#random.chance(0.01)) await this.#setCalendar();
     if (!this.#random.chance(0.007)) return;
-    for (let left = this.#random.int(1, 3); left > 0 && this.#world.isReady; left -= 1) {
-      await this.#restart();
+    const machine = this.#world.someMachine(this.#random);
+    for (let left = this.#random.int(1, 3); left > 0 && machine.isReady; left -= 1) {
+      await this.#restart(machine);
     }
   }
 
   async #setCalendar(): Promise<void> {
-    const { clock, calendar, trace, model, isReady, isDiskHealthy } = this.#world;
+    const { calendar, trace, machines } = this.#world;
     // After a crash, no broker can tell a jump that it could not store from downtime.
-    if (!isReady || !isDiskHealthy) return;
+    if (!machines.every(({ isHealthy }) => isHealthy)) return;
     calendar.errorMs += this.#random.pick(jumpsMs) * this.#random.pick([1, -1]);
     trace.add(`calendar is off by ${calendar.errorMs} ms`);
-    await clock.advance(noticeMs);
-    model.tick();
+    await this.#world.advance(noticeMs);
   }
 
-  async #restart(): Promise<void> {
+  async #restart(machine: Machine): Promise<void> {
     const world = this.#world;
-    world.stop();
-    for (let ms = 0; ms < stopMsMax && world.isRunning; ms += pollMs) {
+    machine.stop();
+    for (let ms = 0; ms < stopMsMax && machine.isRunning; ms += pollMs) {
       await world.clock.advance(pollMs);
     }
-    if (world.isRunning) {
+    if (machine.isRunning) {
       world.model.ledger.fail('the broker did not stop');
       return;
     }
-    world.boot();
-    await world.clock.advance(this.#random.pick([0, 1000, 5000]));
-    world.model.tick();
+    if (world.machines.includes(machine)) machine.boot();
+    await world.advance(this.#random.pick([0, 1000, 5000]));
   }
 }

@@ -50,11 +50,13 @@ export class Script {
 
   /** Runs one random action, then advances time. */
   async step(): Promise<void> {
-    const { random, clock, model } = this.#world;
-    if (!this.#world.isRunning) {
-      // A reboot takes time, sometimes a lot.
+    const { random, clock, backbone } = this.#world;
+    for (const machine of this.#world.machines) {
+      if (machine.isRunning) continue;
+      // A reboot takes time, sometimes a lot. Other homes go on serving meanwhile.
+      if (backbone !== null && random.chance(0.85)) continue;
       if (random.chance(0.3)) await clock.advance(random.pick([0, 100, 1000, 20_000]));
-      this.#world.boot();
+      if (this.#world.machines.includes(machine)) machine.boot();
     }
     let at = random.int(0, this.#weights - 1);
     for (const [weight, run] of this.#steps) {
@@ -63,40 +65,21 @@ export class Script {
       run();
       break;
     }
-    await clock.advance(this.#pause());
-    model.tick();
+    await this.#world.advance(this.#pause());
   }
 
   /** Clears all faults, drains the traffic and checks the final state. */
   async finish(): Promise<void> {
     const world = this.#world;
-    const { disk, clock, model, network } = world;
     world.trace.add('finish');
-    disk.failingCall = Number.POSITIVE_INFINITY;
-    disk.crashingCall = Number.POSITIVE_INFINITY;
-    this.#room(true);
-    for (const link of network.links) {
-      link.thaw('toCaller');
-      link.thaw('toListener');
-    }
-    // A disk call that is under way may still fail.
-    await clock.advance(1000);
-    for (let tries = 0; tries < 5 && !world.isReady; tries += 1) {
-      if (!world.isRunning) world.boot();
-      await clock.advance(5000);
-    }
-    if (!world.isReady) model.ledger.fail('the broker did not come up on a good disk');
-    await clock.advance(3000);
-    // A client that was not reading notices only in the first round that it was disconnected.
-    for (let round = 0; round < 2; round += 1) {
-      model.tick();
-      for (const client of world.clients) {
-        if (client.isBusy) client.behave();
-        else this.#return(client);
-      }
-      await clock.advance(10_000);
-    }
-    model.finish();
+    await world.recover();
+    await world.advance(3000);
+    for (const client of world.clients) world.bringBack(client);
+    await world.advance(10_000);
+    // A client that was not reading has only now noticed that it was disconnected.
+    for (const client of world.clients) world.bringBack(client);
+    await world.clock.advance(10_000);
+    world.model.finish();
     await this.#probe();
   }
 
@@ -115,7 +98,7 @@ export class Script {
   }
 
   #connect(): void {
-    const { random, clients, network, trace } = this.#world;
+    const { random, clients, trace } = this.#world;
     const away = clients.filter(({ isBusy }) => !isBusy);
     // Sometimes a connected client connects a second time.
     const client =
@@ -124,7 +107,7 @@ export class Script {
     const connect = this.#connectPacket(client);
     this.#setHabits(client);
     trace.add(`${client.clientId} > connect ${connect.cleanStart}`);
-    client.connect(network.connect('broker'), connect);
+    client.connect(this.#world.connect(client.clientId), connect);
   }
 
   #connectPacket({ clientId, version }: Client): ConnectPacket {
@@ -262,54 +245,36 @@ export class Script {
   }
 
   #crash(): void {
-    const { random, disk, trace } = this.#world;
-    if (!this.#world.isRunning) return;
-    if (random.chance(0.5)) this.#world.crash(random.chance(0.7));
+    const { random } = this.#world;
+    const machine = this.#world.someMachine();
+    const { disk, trace } = machine;
+    if (!machine.isRunning) return;
+    if (random.chance(0.5)) machine.crash(random.chance(0.7));
     else {
       disk.crashingCall = disk.calls + random.int(1, 20);
-      trace.add(`crash at call ${disk.crashingCall}`);
+      trace(`crash at call ${disk.crashingCall}`);
     }
   }
 
   #disk(): void {
-    const { random, disk, trace } = this.#world;
+    const world = this.#world;
+    const { random } = world;
+    const machine = world.machines.find(({ hasRoom }) => !hasRoom) ?? world.someMachine();
+    const { disk, trace } = machine;
     const act = random.int(0, 4);
     if (act === 0) {
       disk.failingCall = disk.calls + random.int(1, 10);
-      trace.add(`failure at call ${disk.failingCall}`);
-    } else this.#room(act > 2 || disk.bytesMax < Number.POSITIVE_INFINITY);
-  }
-
-  #room(hasRoom: boolean): void {
-    const { disk, model, trace, random } = this.#world;
-    trace.add(`room ${hasRoom}`);
-    disk.bytesMax = hasRoom
-      ? Number.POSITIVE_INFINITY
-      : disk.bytesUsed + random.pick([0, 1000, 20_000]);
-    model.troubled(!hasRoom);
-  }
-
-  /** Reconnects a client to collect what its session has queued. */
-  #return(client: Client): void {
-    client.habits.ackDelayMsMax = 0;
-    client.habits.neverChance = 0;
-    const { version, clientId } = client;
-    client.connect(this.#world.straight(), {
-      type: PacketType.connect,
-      protocolVersion: version,
-      cleanStart: false,
-      keepAlive: 0,
-      clientId,
-      properties: version === 5 ? { sessionExpiryInterval: endless } : undefined,
-    });
+      trace(`failure at call ${disk.failingCall}`);
+    } else if (act > 2 || !machine.hasRoom) world.setRoom(machine, Number.POSITIVE_INFINITY);
+    else world.setRoom(machine, random.pick([0, 1000, 20_000]));
   }
 
   /** A new client asks for all that is retained. */
   async #probe(): Promise<void> {
-    const { clock, model } = this.#world;
+    const { clock, model, backbone } = this.#world;
     this.#probes += 1;
     const probe = this.#world.stranger(`probe${this.#probes}`);
-    probe.connect(this.#world.straight(), {
+    probe.connect(this.#world.straight(probe.clientId), {
       type: PacketType.connect,
       protocolVersion: 5,
       cleanStart: true,
@@ -323,7 +288,7 @@ export class Script {
       packetId,
       subscriptions: [{ ...all, retainHandling: 0 }],
     }));
-    await clock.settle();
+    await clock.advance(backbone === null ? 0 : 3000);
     model.probed(probe.clientId);
     probe.disconnect(0, undefined);
     await clock.settle();

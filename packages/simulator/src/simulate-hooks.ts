@@ -14,7 +14,7 @@ import { EdgeStream } from './world/edge-stream.ts';
 import { Life } from './world/life.ts';
 import { Trace } from './world/trace.ts';
 
-export interface SimulateHooksOptions extends Omit<SimulateOptions, 'fault'> {
+export interface SimulateHooksOptions extends Omit<SimulateOptions, 'fault' | 'homes'> {
   /** A deliberate fault between the broker and its hooks, which the checks have to find. */
   readonly fault?: (hooks: AsyncHooks) => AsyncHooks;
 }

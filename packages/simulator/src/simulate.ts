@@ -1,5 +1,6 @@
 /** One simulation from its seed to its verdict. */
 import { FieldDevice } from './field-device.ts';
+import { HomesScript } from './homes-script.ts';
 import { Operator } from './operator.ts';
 import { Script } from './script.ts';
 import type { Fault } from './world/life.ts';
@@ -11,6 +12,8 @@ export interface SimulateOptions {
   readonly seed: number;
   /** Random steps before the end. */
   readonly steps: number;
+  /** The number of homes at the start. Default: 1, a single broker. */
+  readonly homes?: number;
   /** A deliberate fault that the model has to find; none by default. */
   readonly fault?: Fault;
   /** Gets every event as a line of text. */
@@ -27,19 +30,29 @@ export interface Verdict {
 }
 
 /** Runs until something is wrong, or to the end. */
-export async function simulate({ seed, steps, fault, print }: SimulateOptions): Promise<Verdict> {
+export async function simulate({
+  seed,
+  steps,
+  homes = 1,
+  fault,
+  print,
+}: SimulateOptions): Promise<Verdict> {
   const trace = new Trace(print ?? null);
-  const world = new World(seed, trace, fault ?? {});
+  const world = new World(seed, homes, trace, fault ?? {});
   const script = new Script(world);
   const operator = new Operator(world);
-  const { model } = world;
+  const { model, backbone } = world;
+  const homesScript = backbone && new HomesScript(world, backbone);
   let step = 0;
   try {
+    await homesScript?.start();
     while (step < steps && model.faults.length === 0) {
       step += 1;
       await script.step();
       await operator.step();
+      await homesScript?.step();
     }
+    if (model.faults.length === 0) await homesScript?.finish();
     if (model.faults.length === 0) await script.finish();
     if (model.faults.length === 0) await new FieldDevice(world).run();
   } catch (error) {

@@ -156,10 +156,12 @@ export class ConnectionModel implements EdgeObserver {
     this.#ledger.now += 1;
     this.isClosed = true;
     this.#ledger.note(`  ${this.connect?.clientId} ${this.number} closed`);
-    for (const write of this.#silent) write.overAt = Math.min(write.overAt, this.#ledger.now);
-    for (const { write } of this.#publishes.values()) {
-      if (write !== null) write.overAt = Math.min(write.overAt, this.#ledger.now);
-    }
+    this.#ledger.transit.after(() => {
+      for (const write of this.#silent) write.overAt = Math.min(write.overAt, this.#ledger.now);
+      for (const { write } of this.#publishes.values()) {
+        if (write !== null) write.overAt = Math.min(write.overAt, this.#ledger.now);
+      }
+    });
     this.#events.closed(this);
   }
 
@@ -286,8 +288,11 @@ export class ConnectionModel implements EdgeObserver {
       else if (message !== null) retained.confirm(message, now);
     }
     if (message === null) return;
-    message.doneAt = now;
-    this.#events.acknowledged(message, isAgain);
+    const { lastIn } = message;
+    this.#ledger.transit.after(() => {
+      if (message.lastIn === lastIn) message.doneAt = this.#ledger.now;
+      this.#events.acknowledged(message, isAgain || this.#ledger.now > now);
+    });
   }
 
   #completed(packetId: number): void {

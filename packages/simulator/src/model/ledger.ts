@@ -1,6 +1,7 @@
 /** State shared by all connection checks: event order, time, published messages and violations. */
 import type { PublishPacket, QoS } from '@godwit/protocol';
 import { never, type Published, RetainedBook } from './published.ts';
+import { Transit } from './transit.ts';
 
 /** Upper bound on the headers and properties of any simulated PUBLISH. */
 const frameBytesMax = 60;
@@ -14,12 +15,14 @@ export class Ledger {
   reassignments: number;
   readonly retained: RetainedBook;
   readonly published: Map<string, Published>;
+  readonly transit: Transit;
   readonly faults: string[];
   readonly wallMs: () => number;
   /** Gets a line for each packet that passes. */
   readonly note: (line: string) => void;
 
-  constructor(wallMs: () => number, note: (line: string) => void) {
+  constructor(wallMs: () => number, note: (line: string) => void, hasHops: boolean) {
+    this.transit = new Transit(wallMs, hasHops);
     this.now = 0;
     this.crashes = 0;
     this.reassignments = 0;

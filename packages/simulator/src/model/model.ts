@@ -4,6 +4,7 @@
  */
 import type { ConnackPacket, ConnectPacket } from '@godwit/protocol';
 import { type ConnectionEvents, ConnectionModel } from './connection-model.ts';
+import { checkGroup } from './group-check.ts';
 import { Ledger } from './ledger.ts';
 import { never, type Published } from './published.ts';
 import { SessionModel } from './session-model.ts';
@@ -34,6 +35,8 @@ export interface ModelOptions {
   readonly mayDrop: boolean;
   /** The policy is `reject`: a full queue drops no acknowledged message. */
   readonly rejects: boolean;
+  /** There are several homes, so an acknowledged message may still be on its way. */
+  readonly hasHops: boolean;
 }
 
 export class Model implements ConnectionEvents {
@@ -42,18 +45,16 @@ export class Model implements ConnectionEvents {
   readonly #rejects: boolean;
   readonly #clients: Map<string, ClientModel>;
   #connections: number;
-  #isUp: boolean;
   /** Whether the disk currently refuses writes. */
   #isTroubled: boolean;
   #troubleEndedMs: number;
 
-  constructor({ wallMs, note, mayDrop, rejects }: ModelOptions) {
-    this.ledger = new Ledger(wallMs, note);
+  constructor({ wallMs, note, mayDrop, rejects, hasHops }: ModelOptions) {
+    this.ledger = new Ledger(wallMs, note, hasHops);
     this.#mayDrop = mayDrop;
     this.#rejects = rejects;
     this.#clients = new Map();
     this.#connections = 0;
-    this.#isUp = false;
     this.#isTroubled = false;
     this.#troubleEndedMs = 0;
   }
@@ -136,15 +137,15 @@ export class Model implements ConnectionEvents {
     if (client?.connection === connection) this.#over(client, connection);
   }
 
-  /** The broker's process is gone. */
-  crashed(): void {
+  /** A broker's process is gone. */
+  crashed(isHomeOf: (clientId: string) => boolean): void {
     const { ledger } = this;
     ledger.now += 1;
     ledger.crashes += 1;
     ledger.reassignments += 1;
-    this.#isUp = false;
     const nowMs = ledger.wallMs();
     for (const client of this.#clients.values()) {
+      if (!isHomeOf(client.clientId)) continue;
       const { session, connection } = client;
       client.connection = null;
       if (!this.#isSettled(client.endedMs)) client.isVague = true;
@@ -169,10 +170,10 @@ export class Model implements ConnectionEvents {
   }
 
   /** Records that the broker accepts clients again. */
-  ready(): void {
-    this.#isUp = true;
+  ready(isHomeOf: (clientId: string) => boolean): void {
     const nowMs = this.ledger.wallMs();
-    for (const { session, wills } of this.#clients.values()) {
+    for (const { clientId, session, wills } of this.#clients.values()) {
+      if (!isHomeOf(clientId)) continue;
       if (session !== null && session.endsFromMs !== Number.POSITIVE_INFINITY) {
         if (session.endsByMs === Number.POSITIVE_INFINITY) {
           session.endsByMs = nowMs + session.expirySeconds * 1000;
@@ -185,15 +186,15 @@ export class Model implements ConnectionEvents {
     }
   }
 
-  /** Runs the time-based checks. */
+  /** Runs the time-based checks. All brokers must be ready. */
   tick(): void {
-    if (!this.#isUp || this.#isTroubled || this.#mayDrop) return;
+    if (this.#isTroubled || this.#mayDrop) return;
     const nowMs = this.ledger.wallMs();
     for (const client of this.#clients.values()) {
       for (const will of client.wills) {
         if (will.isOver || nowMs < will.dueMs + settledMs) continue;
         will.isOver = true;
-        for (const other of this.#clients.values()) this.#owe(other, will.message, true);
+        this.ledger.transit.after(() => this.acknowledged(will.message, true));
       }
       // Drop old wills that are finished.
       const settled = client.wills.findIndex(will => !will.isOver);
@@ -203,6 +204,9 @@ export class Model implements ConnectionEvents {
 
   /** Runs the final checks, after all messages have had time to arrive and be read. */
   finish(): void {
+    this.ledger.transit.finish();
+    const sessions = [...this.#clients.values()].flatMap(({ session }) => session ?? []);
+    checkGroup(this.ledger, sessions, this.#mayDrop && !this.#rejects);
     const nowMs = this.ledger.wallMs();
     for (const { clientId, session, connection } of this.#clients.values()) {
       if (connection !== null && connection.unanswered.length > 0) {

@@ -14,7 +14,7 @@ export class EdgeStream implements ByteStream {
   /** Whether either side has closed the stream. */
   isClosed = false;
   readonly #stream: ByteStream;
-  readonly #observer: EdgeObserver;
+  readonly #observer: EdgeObserver | null;
   readonly #inbound: PacketLane;
   readonly #outbound: PacketLane;
   readonly #wallMs: () => number;
@@ -27,7 +27,8 @@ export class EdgeStream implements ByteStream {
   /** True right after the earlier writes have completed. */
   #isNext = false;
 
-  constructor(stream: ByteStream, observer: EdgeObserver, wallMs: () => number) {
+  /** @param observer null for a link between homes, which does not carry MQTT */
+  constructor(stream: ByteStream, observer: EdgeObserver | null, wallMs: () => number) {
     this.#wallMs = wallMs;
     this.#stream = stream;
     this.#observer = observer;
@@ -48,7 +49,7 @@ export class EdgeStream implements ByteStream {
             this.#inbound.version = packet.protocolVersion;
             this.#outbound.version = packet.protocolVersion;
           }
-          this.#observer.received(packet);
+          this.#observer?.received(packet);
         });
         handlers.onData(chunk);
       },
@@ -77,7 +78,7 @@ export class EdgeStream implements ByteStream {
     }
     this.#writing += 1;
     this.#look(this.#outbound, bytes, (packet, frame) => {
-      this.#observer.sent(packet, frame.length, nowMs - this.#sinceMs);
+      this.#observer?.sent(packet, frame.length, nowMs - this.#sinceMs);
     });
     this.#stream.write(bytes, () => {
       this.#writing -= 1;
@@ -127,7 +128,7 @@ export class EdgeStream implements ByteStream {
     chunk: Uint8Array,
     visit: (packet: Packet, frame: Uint8Array) => void,
   ): void {
-    if (this.isClosed) return;
+    if (this.isClosed || this.#observer === null) return;
     try {
       lane.push(chunk, visit);
     } catch (error) {
@@ -139,6 +140,6 @@ export class EdgeStream implements ByteStream {
   #closed(): void {
     if (this.isClosed) return;
     this.isClosed = true;
-    this.#observer.closed();
+    this.#observer?.closed();
   }
 }

@@ -1,11 +1,11 @@
 /** One simulated broker process, from start to exit. None of its work runs after the exit. */
-import { Broker, type BrokerOptions } from '@godwit/broker';
+import { Broker, type BrokerOptions, type Mesh, type MeshOptions } from '@godwit/broker';
 import type { Clock } from '@godwit/runtime';
 import type { Engine } from '@godwit/storage';
 import { DataDirectory, type Disk, LocalEngine, type LocalLimits } from '@godwit/storage-local';
 import type { SeededRandom } from '@godwit/testkit';
 import type { ByteStream } from '@godwit/transport';
-import type { EdgeStream } from './edge-stream.ts';
+import { EdgeStream } from './edge-stream.ts';
 import { type Calendar, LifeClock } from './life-clock.ts';
 
 /** Deliberate faults, as wrappers around the broker's disk, engine and streams. */
@@ -24,6 +24,8 @@ export interface LifeOptions {
   readonly broker: Pick<BrokerOptions, 'hooks' | 'limits' | 'queueFullPolicy' | 'sharedStrategy'>;
   readonly engineLimits: Partial<LocalLimits>;
   readonly fault: Fault;
+  /** Makes the broker one of several homes. It gets the process's own clock. */
+  readonly mesh?: (clock: Clock) => MeshOptions | undefined;
   readonly onReady: () => void;
   /** Called when the disk has failed. The broker must have stopped by then. */
   readonly onFailure: () => void;
@@ -36,6 +38,7 @@ export class Life {
   readonly #clock: LifeClock;
   readonly #options: LifeOptions;
   readonly #streams: Set<EdgeStream>;
+  readonly #links: EdgeStream[] = [];
   #broker: Broker | null;
   #isOver: boolean;
 
@@ -56,6 +59,14 @@ export class Life {
     return [...this.#streams].filter(({ isClosed }) => !isClosed).length;
   }
 
+  get mesh(): Mesh | undefined {
+    return this.#broker?.mesh;
+  }
+
+  acceptPeer(stream: ByteStream): void {
+    this.mesh!.accept(this.#link(stream));
+  }
+
   /** Serves a client. */
   accept(stream: EdgeStream): void {
     const { fault } = this.#options;
@@ -74,7 +85,15 @@ export class Life {
     this.#isOver = true;
     this.isReady = false;
     this.#clock.end();
-    for (const stream of this.#streams) stream.kill();
+    for (const stream of [...this.#streams, ...this.#links]) stream.kill();
+  }
+
+  /** Ties a stream to another home to this process. */
+  #link(stream: ByteStream): ByteStream {
+    const link = new EdgeStream(stream, null, this.#clock.wallMs);
+    this.#links.push(link);
+    if (this.#isOver) link.kill();
+    return link;
   }
 
   async #start(): Promise<void> {
@@ -83,8 +102,10 @@ export class Life {
     const data = await DataDirectory.open(fault.disk?.(disk) ?? disk);
     const local = new LocalEngine({ clock, data, random, limits: engineLimits });
     const engine = fault.engine?.(local) ?? local;
+    const mesh = this.#options.mesh?.(clock);
     this.#broker = new Broker({
       ...broker,
+      ...(mesh && { mesh: { ...mesh, dial: async home => this.#link(await mesh.dial(home)) } }),
       clock,
       random,
       engine,

@@ -1,0 +1,38 @@
+/**
+ * With many homes, a message meets a subscription when it arrives at the subscriber's home. This is
+ * the model's only concession to a cluster: it draws its conclusions once the message must be there.
+ */
+
+/** After this long without a fault between the homes, every earlier message has arrived. */
+const crossingMs = 3000;
+
+export class Transit {
+  readonly #wallMs: () => number;
+  readonly #hasHops: boolean;
+  #disturbedMs = 0;
+  readonly #waiting: { sinceMs: number; conclude: () => void }[] = [];
+
+  constructor(wallMs: () => number, hasHops: boolean) {
+    this.#wallMs = wallMs;
+    this.#hasHops = hasHops;
+  }
+
+  /** Calls `conclude` when all messages so far have arrived; at once for a single broker. */
+  after(conclude: () => void): void {
+    if (this.#hasHops) this.#waiting.push({ sinceMs: this.#wallMs(), conclude });
+    else conclude();
+  }
+
+  /** @param isQuiet whether messages could cross freely since the last call */
+  observe(isQuiet: boolean): void {
+    if (!isQuiet) this.#disturbedMs = this.#wallMs();
+    const limitMs = this.#wallMs() - crossingMs;
+    if (this.#disturbedMs > limitMs) return;
+    while (this.#waiting[0]?.sinceMs <= limitMs) this.#waiting.shift()!.conclude();
+  }
+
+  /** At the end of a run everything must have arrived, whatever the homes say about their links. */
+  finish(): void {
+    for (const { conclude } of this.#waiting.splice(0)) conclude();
+  }
+}

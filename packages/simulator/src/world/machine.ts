@@ -1,0 +1,149 @@
+/** One simulated machine: a disk, and the broker processes that run on it one after another. */
+import type { Mesh } from '@godwit/broker';
+import type { SimulatedDisk } from '@godwit/storage-local/simulated-disk';
+import { SeededRandom } from '@godwit/testkit';
+import type { ByteStream } from '@godwit/transport';
+import type { Model } from '../model/model.ts';
+import { EdgeStream } from './edge-stream.ts';
+import { Life, type LifeOptions } from './life.ts';
+
+/** Small segments, so that a log has many, and a small quota, so that it is often full. */
+const engineLimits = {
+  segmentBytes: 8192,
+  entryBytesMax: 4096,
+  acceptBytesMax: 256 * 1024,
+  cacheBytesMax: 64 * 1024 * 1024,
+};
+
+export interface MachineOptions
+  extends Pick<LifeOptions, 'clock' | 'calendar' | 'broker' | 'fault' | 'mesh'> {
+  readonly disk: SimulatedDisk;
+  readonly model: Model;
+  /** Gives each process its own random numbers. */
+  readonly nextSeed: () => number;
+  /** Whether the client's session belongs to this machine. */
+  readonly isHomeOf: (clientId: string) => boolean;
+  readonly trace: (line: string) => void;
+}
+
+export class Machine {
+  readonly disk: SimulatedDisk;
+  readonly trace: (line: string) => void;
+  readonly #options: MachineOptions;
+  #life: Life | null = null;
+  /** A broker has started on the disk before. */
+  #hasData = false;
+
+  constructor(options: MachineOptions) {
+    this.#options = options;
+    this.trace = options.trace;
+    this.disk = options.disk;
+    this.disk.onCrash = () => this.#died('in the middle of a call of the disk');
+  }
+
+  /** Whether the broker accepts clients. */
+  get isReady(): boolean {
+    return this.#life?.isReady ?? false;
+  }
+
+  /** There is a process, ready or not. */
+  get isRunning(): boolean {
+    return this.#life !== null;
+  }
+
+  get hasRoom(): boolean {
+    return !Number.isFinite(this.disk.bytesMax);
+  }
+
+  /** The broker is ready, the disk has room, and no failure or crash is planned. */
+  get isHealthy(): boolean {
+    const { calls, failingCall, crashingCall } = this.disk;
+    const isPlanned = (call: number): boolean => Number.isFinite(call) && call >= calls;
+    return this.isReady && this.hasRoom && !isPlanned(failingCall) && !isPlanned(crashingCall);
+  }
+
+  get mesh(): Mesh | undefined {
+    return this.#life?.mesh;
+  }
+
+  acceptClient(stream: ByteStream): void {
+    const { model, clock } = this.#options;
+    if (this.#life?.isReady) this.#life.accept(new EdgeStream(stream, model.watch(), clock.wallMs));
+    else stream.destroy();
+  }
+
+  acceptPeer(stream: ByteStream): void {
+    if (this.#life?.isReady) this.#life.acceptPeer(stream);
+    else stream.destroy();
+  }
+
+  /** Stops the ready broker in order; its process ends some time later. */
+  stop(): void {
+    const life = this.#life!;
+    this.trace('stop');
+    void life.stop().then(() => {
+      if (this.#life !== life) return;
+      // Releases the lock, as the end of a process does.
+      this.disk.crash();
+      this.#died('stopped');
+    });
+  }
+
+  /** Starts the broker; it is ready some time later. */
+  boot(): void {
+    const { model, nextSeed, isHomeOf } = this.#options;
+    this.trace('boot');
+    const life = new Life({
+      ...this.#options,
+      random: new SeededRandom(nextSeed()),
+      engineLimits,
+      onReady: () => {
+        this.trace('ready');
+        this.#hasData = true;
+        model.ready(isHomeOf);
+      },
+      onFailure: () => this.#failed(life),
+      onRefused: error => {
+        // A failing disk may keep the broker from starting; a full disk only the first time.
+        const { code } = error as { code?: unknown };
+        if (code !== 'io' && (code !== 'full' || this.#hasData)) {
+          model.ledger.fail(`did not start: ${error}`);
+        }
+        this.disk.crash();
+        if (this.#life === life) this.#died(`start refused: ${code}`);
+      },
+    });
+    this.#life = life;
+  }
+
+  /** Kills the broker's process. With `isPowerCut`, the disk also loses unsynced writes. */
+  crash(isPowerCut: boolean): void {
+    if (isPowerCut) this.disk.powerCut();
+    else this.disk.crash();
+    this.#died(isPowerCut ? 'power cut' : 'killed');
+  }
+
+  /** Ends the process without telling the model. */
+  end(): void {
+    this.#life?.end();
+    this.#life = null;
+  }
+
+  /** The engine has stopped for good: the broker must have, too. */
+  #failed(life: Life): void {
+    this.trace('failed');
+    if (life.openStreams > 0) {
+      this.#options.model.ledger.fail('the disk failed, and connections are still open');
+    }
+    // What a failed sync left behind shows after the next power cut.
+    this.disk.powerCut();
+    this.#died('the disk failed');
+  }
+
+  #died(how: string): void {
+    this.trace(`died: ${how}`);
+    if (this.#life === null) return;
+    this.end();
+    this.#options.model.crashed(this.#options.isHomeOf);
+  }
+}
