@@ -1,4 +1,4 @@
-/** The tokens and users of the admin listener, kept up to date with their files. */
+/** The tokens and users of the admin listener, kept up to date with their files and settings. */
 import { isDeepStrictEqual } from 'node:util';
 import type { AdminOptions, AdminUser } from '@godwit/admin';
 import { Gate, userOf } from '@godwit/auth';
@@ -16,7 +16,7 @@ const revoked = '0'.repeat(64);
 export class AdminCredentials {
   tokens: AdminOptions['tokens'] = [];
   users: readonly (AdminUser & { readonly hash: string })[] = [];
-  readonly #config: AdminConfig;
+  #config: AdminConfig;
   readonly #gate = new Gate({ runningMax: checksMax, waitingMax: checksWaitingMax });
 
   /** @throws Error if a file cannot be used */
@@ -30,10 +30,12 @@ export class AdminCredentials {
   }
 
   /**
-   * Reads the files again. A secret whose file cannot be used stops working until it is fixed.
+   * Applies `config` and reads the files again. A secret whose file cannot be used stops working
+   * until it is fixed.
    * @returns whether a secret has changed
    */
-  reload(log: Log): boolean {
+  reload(config: AdminConfig, log: Log): boolean {
+    this.#config = config;
     const before = [this.tokens, this.users];
     this.#read((name, hash) => {
       try {
@@ -46,6 +48,10 @@ export class AdminCredentials {
         return revoked;
       }
     });
+    if (before.flat().length > 0 && this.tokens.length + this.users.length === 0) {
+      log.warn('no admin user or token is left; the admin API stays closed until a restart');
+      this.tokens = [{ name: '', sha256: revoked, scopes: [] }];
+    }
     return !isDeepStrictEqual(before, [this.tokens, this.users]);
   }
 
@@ -56,10 +62,12 @@ export class AdminCredentials {
       scopes: token.scopes,
       expiresAtMs: token.expires === undefined ? undefined : Date.parse(token.expires),
     }));
-    this.users = this.#config.users.map((config, at) => {
+    this.users = this.#config.users.map(config => {
       const { name, scopes } = config;
       const hash = attempt(name, () => userHash(config));
-      if (this.users[at]?.hash === hash) return this.users[at];
+      // An unchanged user keeps its object, and with it its logins.
+      const known = this.users.find(user => user.name === name);
+      if (known?.hash === hash && isDeepStrictEqual(known.scopes, scopes)) return known;
       const user = userOf(hash);
       const check = async (password: string): Promise<boolean> =>
         user !== null && (await this.#gate.run(() => user.check(Buffer.from(password))));

@@ -21,12 +21,16 @@ export class Rereads {
     return this.#last;
   }
 
-  /** Calls `read` when the files change and on {@link reloadTracked}, until the result is closed. */
-  track(files: readonly string[], read: () => void): { close(): void } {
-    const watch = this.watch(files, async () => read());
+  /**
+   * Calls `read` when the files change and on {@link reloadTracked}, until the result is closed.
+   * @param files is asked again after each `reloadTracked`
+   */
+  track(files: () => readonly string[], read: () => void): { close(): void } {
+    let watch = this.watch(files(), async () => read());
     const reload = (): void => {
-      watch?.look();
+      watch?.close();
       read();
+      watch = this.watch(files(), async () => read());
     };
     this.#tracked.add(reload);
     return {

@@ -36,6 +36,7 @@ export function hasSecurity({ acl, authenticators, listeners = [] }: Access): bo
 export function isLiveKey(path: string, inUse: Access): boolean {
   const [table, key] = path.split('.');
   if (table === 'limits') return !(fixedLimits as readonly string[]).includes(key);
+  if (table === 'admin') return key === 'users' || key === 'tokens';
   if (table === 'acl' || table === 'authenticators') return hasSecurity(inUse);
   return liveTables.has(table) || path === 'log.level';
 }
