@@ -347,6 +347,8 @@ export class Server {
     const { acl, authenticators } = this.#security === null ? inUse : config;
     await this.#access.use(config, this.#storage !== null);
     this.#config = { ...inUse, limits, log, listeners, bans, sys, shutdown, acl, authenticators };
+    const { tokens, users } = config.admin;
+    this.#config = { ...this.#config, admin: { ...inUse.admin, tokens, users } };
     this.#applyLimits();
     const { clientLimits } = config;
     if (clientLimits || inUse.clientLimits) this.#config = { ...this.#config, clientLimits };
