@@ -16,7 +16,7 @@ export interface AdminUser {
 export interface Login {
   readonly name: string;
   readonly scopes: readonly Scope[];
-  /** Wall time in milliseconds. */
+  /** The end of the login by today's calendar. Setting the clock does not change the time left. */
   readonly expiresAtMs: number;
   /** Called when the login ends, for any reason. */
   readonly onEnd: Set<() => void>;
@@ -94,8 +94,16 @@ export class Logins {
     this.#byName.takeBack(name);
     const secret = Buffer.from(systemRandom.bytes(secretBytes)).toString('base64url');
     const { scopes } = user;
-    const expiresAtMs = this.#clock.wallMs() + this.#lifetimeMs;
-    const login: Login = { name, scopes, expiresAtMs, onEnd: new Set() };
+    const clock = this.#clock;
+    const endMs = clock.monotonicMs() + this.#lifetimeMs;
+    const login: Login = {
+      name,
+      scopes,
+      get expiresAtMs() {
+        return clock.wallMs() + Math.floor(endMs - clock.monotonicMs());
+      },
+      onEnd: new Set(),
+    };
     const [oldest] = this.#open.values();
     if (this.#open.size >= loginsMax) this.end(oldest);
     this.#open.set(hashOf(secret), login);
