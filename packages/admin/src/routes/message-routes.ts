@@ -1,5 +1,5 @@
 /** Routes for retained messages and for publishing. */
-import type { Inspector, RetainedInfo, RetainedLevel } from '@godwit/broker';
+import type { Broker, Inspector, RetainedInfo, RetainedLevel } from '@godwit/broker';
 import { isValidTopicName, parseTopicFilter } from '@godwit/protocol';
 import { z } from 'zod';
 import { Problem } from '../http/problem.ts';
@@ -134,7 +134,8 @@ export const messageRoutes: readonly Route[] = [
   route({
     method: 'post',
     path: '/messages',
-    summary: 'Publishes a message in the name of the broker.',
+    summary:
+      'Publishes a message as the broker. With QoS 1 or 2, 200 promises what PUBACK does; 503 means that there is no room.',
     scope: 'write',
     body: z.strictObject({
       topic,
@@ -144,15 +145,18 @@ export const messageRoutes: readonly Route[] = [
       retain: z.boolean().default(false),
     }),
     answer: z.object({ isWanted: z.boolean().describe('Some session gets it.') }),
-    run({ body, note }, { broker }) {
+    async run({ body, note }, { broker }) {
       const { payload, payloadBase64, qos, retain } = body;
       note({ topic: body.topic, qos, retain });
       if (payload !== undefined && payloadBase64 !== undefined) {
         throw new Problem(400, 'expected either payload or payloadBase64');
       }
-      const bytes = payload ?? new Uint8Array(Buffer.from(payloadBase64 ?? '', 'base64'));
+      const bytes =
+        payload === undefined ? Buffer.from(payloadBase64 ?? '', 'base64') : Buffer.from(payload);
       if (retain && !broker.features.retain) throw new Problem(409, 'retain is switched off');
-      return { isWanted: broker.publish(checkedTopic(body.topic), bytes, { qos, retain }) };
+      const topic = checkedTopic(body.topic);
+      if (qos === 0) return { isWanted: broker.publish(topic, bytes, { retain }) };
+      return { isWanted: await publishDurably(broker, [{ topic, payload: bytes, qos, retain }]) };
     },
   }),
 ];
@@ -164,4 +168,23 @@ function onlyLeaf(inspector: Inspector, prefix: string | null, level: RetainedLe
   const [child] = inspector.retainedLevels(path, 0, 1);
   if (child === undefined) return null;
   return child.message === null ? onlyLeaf(inspector, path, child) : levelOf(child).message;
+}
+
+/** @returns whether the message has a subscriber */
+async function publishDurably(
+  broker: Broker,
+  messages: Parameters<Broker['publishDurably']>[0],
+): Promise<boolean> {
+  // The broker routes the message before the call returns, so no other message is counted.
+  const unrouted = broker.metrics.messagesUnrouted;
+  const publishing = broker.publishDurably(messages);
+  const isWanted = broker.metrics.messagesUnrouted === unrouted;
+  const { count, fault } = await publishing;
+  if (fault !== null) throw new Problem(409, fault);
+  if (count > 0) return isWanted;
+  throw new Problem(
+    503,
+    'not published: the storage or a queue is full, or the server is stopping',
+    1,
+  );
 }
