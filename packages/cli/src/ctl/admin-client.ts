@@ -1,6 +1,7 @@
 /** The command line's client for the admin HTTP API. */
 
 import { readFile } from 'node:fs/promises';
+import { systemClock } from '@godwit/runtime';
 import { decodeText } from '@godwit/runtime/text-file';
 import { promptedPassword } from '../password-prompt.ts';
 import { UsageError } from '../usage-error.ts';
@@ -25,6 +26,8 @@ export interface AdminAccess {
 export class AdminClient {
   readonly #url: URL;
   #credentials: Readonly<Record<string, string>>;
+  /** The homes that the last warning named. */
+  #missingHomes = '';
 
   /**
    * If a user is given, prompts for the password and signs in.
@@ -80,7 +83,12 @@ export class AdminClient {
     }
   }
 
-  async #fetch(method: string, path: string, request: Request = {}): Promise<Response> {
+  async #fetch(
+    method: string,
+    path: string,
+    request: Request = {},
+    retries = 3,
+  ): Promise<Response> {
     const { query = {}, body, signal } = request;
     const url = new URL(path, this.#url);
     for (const [name, value] of Object.entries(query)) {
@@ -97,8 +105,18 @@ export class AdminClient {
     }).catch(error => {
       throw new Error(`cannot reach ${this.#url.origin}: ${error.cause?.code ?? error.message}`);
     });
+    const missing = response.headers.get('godwit-missing-homes');
+    if (missing !== null && missing !== this.#missingHomes) {
+      this.#missingHomes = missing;
+      process.stderr.write(`warning: incomplete, no answer from home ${missing}\n`);
+    }
     if (response.ok) return response;
     const said = await response.text();
+    // Reading a long list can reach the limit on requests per second.
+    if (response.status === 429 && method === 'GET' && retries > 0) {
+      await new Promise<void>(resolve => systemClock.after(1000, resolve));
+      return this.#fetch(method, path, request, retries - 1);
+    }
     throw new Error(`${response.status}, ${detailOf(said)}`);
   }
 }

@@ -36,10 +36,11 @@ export function repeated(flags: string, summary: string): CtlOption {
 export const paging: readonly CtlOption[] = [
   option('--limit <count>', 'items at most; 100 by default'),
   option('--offset <count>', 'items to skip'),
+  option('--all', 'read to the end of the list, in pages of --limit (default 1,000)'),
 ];
 
 /** Options of every command. */
-const ours = ['url', 'tokenFile', 'user', 'json'];
+const ours = ['url', 'tokenFile', 'user', 'json', 'all'];
 
 /** Converts options to query parameters, leaving out those of `ctl` itself. */
 export function queryOf(values: CtlValues): Query {
@@ -52,6 +53,33 @@ export function queryOf(values: CtlValues): Query {
 export interface Page {
   readonly items: readonly Row[];
   readonly next?: number | null;
+  readonly cursor?: string | null;
+}
+
+/** The lists that the API pages by offset only, apart from sorted ones. */
+const withoutCursor = ['/refused', '/retained/tree'];
+
+/** Reads one page of a list, or with `--all` every page. */
+export async function readList(
+  api: AdminClient,
+  path: string,
+  query: Query,
+  { all }: CtlValues,
+): Promise<Page> {
+  if (all === undefined) return (await api.call('GET', path, query)) as Page;
+  const hasCursor = query.sort === undefined && !withoutCursor.includes(path);
+  const items: Row[] = [];
+  let position: Query = { cursor: hasCursor ? 'start' : undefined };
+  for (;;) {
+    const { cursor, ...page } = (await api.call('GET', path, {
+      limit: '1000',
+      ...query,
+      ...position,
+    })) as Page;
+    items.push(...page.items);
+    if (typeof page.next !== 'number') return { ...page, items };
+    position = cursor ? { cursor } : { offset: String(page.next) };
+  }
 }
 
 interface Listing {
@@ -79,12 +107,15 @@ export function listing(init: Listing): CtlCommand {
     async run(api, given, values) {
       const where = typeof path === 'string' ? path : path(given);
       const asked = argument === undefined ? {} : { [argument]: given[0] };
-      const answer = (await api.call('GET', where, { ...query(values), ...asked })) as Page;
+      const answer = await readList(api, where, { ...query(values), ...asked }, values);
       if (values.json !== undefined) {
         print(answer);
         return;
       }
-      process.stdout.write(table(answer.items.map(row), columns));
+      const hasHomes = answer.items.some(({ home }) => home !== undefined);
+      process.stdout.write(
+        table(answer.items.map(row), hasHomes ? [...new Set([...columns, 'home'])] : columns),
+      );
       if (typeof answer.next === 'number') {
         process.stderr.write(`there are more: --offset ${answer.next}\n`);
       }

@@ -9,10 +9,11 @@ import {
   paging,
   print,
   queryOf,
+  readList,
   say,
 } from './ctl-command.ts';
 
-function refusalText(entry: RefusalEntry): string {
+function refusalText(entry: RefusalEntry & { home?: number }): string {
   const { kind, clientId, username, address, topic, count, reason, detail, advice } = entry;
   const facts = [
     new Date(entry.lastAtMs).toISOString(),
@@ -21,6 +22,7 @@ function refusalText(entry: RefusalEntry): string {
     username && `user ${username}`,
     address && `from ${address}`,
     topic && `topic ${topic}`,
+    entry.home !== undefined && `home ${entry.home}`,
     count > 1 && `${count} times`,
   ];
   const lines = [
@@ -41,7 +43,12 @@ export const diagnosisCommands: readonly CtlCommand[] = [
       ...paging,
     ],
     async run(api, [search = ''], values) {
-      const page = (await api.call('GET', '/refused', { ...queryOf(values), search })) as {
+      const page = (await readList(
+        api,
+        '/refused',
+        { ...queryOf(values), search },
+        values,
+      )) as unknown as {
         items: RefusalEntry[];
         next: number | null;
       };

@@ -8,7 +8,9 @@ export function table(rows: readonly Row[], columns: readonly string[]): string 
     columns.map(name => name.toUpperCase()),
     ...rows.map(row => columns.map(name => plain(row[name]))),
   ];
-  const widths = columns.map((_, at) => Math.max(...lines.map(line => line[at].length)));
+  const widths = columns.map((_, at) =>
+    lines.reduce((width, line) => Math.max(width, line[at].length), 0),
+  );
   return lines
     .map(
       line =>
