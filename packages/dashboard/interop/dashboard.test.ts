@@ -330,6 +330,23 @@ suite('dashboard', { skip: chromiumMissing }, () => {
     await page.getByRole('cell', { name: '77', exact: true }).waitFor();
   });
 
+  test('a connected client gets its own limit, and loses it again', { timeout }, async () => {
+    await using visitor = await signedIn();
+    const { page } = visitor;
+    await using client = await connect(godwit.mqttUrl, { clientId: 'talker' });
+    await visitor.goTo('/client?id=talker');
+    await page.getByRole('link', { name: 'Limit', exact: true }).click();
+    await page.getByLabel('Payload bytes').fill('4');
+    await page.getByRole('button', { name: 'Save' }).click();
+    await page.getByRole('cell', { name: 'Payload bytes: 4' }).waitFor();
+    deepEqual(await visitor.barriers(), []);
+    await rejects(client.publish('talk', 'too long', { qos: 1 }), { name: 'PublishError' });
+    await page.getByRole('button', { name: 'Remove the limits of talker' }).click();
+    await page.getByText('No client, user or group has its own limits.').waitFor();
+    await client.publish('talk', 'too long', { qos: 1 });
+    deepEqual(visitor.complaints, []);
+  });
+
   test('a changed configuration is shown, and taken over', { timeout }, async () => {
     await using visitor = await signedIn();
     const { page } = visitor;

@@ -4,6 +4,8 @@ export interface Page<T> {
   readonly items: readonly T[];
   /** Offset of the next page; null after the last. */
   readonly next: number | null;
+  /** Continues the list once; present if the request had a cursor. */
+  readonly cursor?: string | null;
   /** The item count across all pages, if the broker counted it. */
   readonly total?: number;
 }

@@ -68,7 +68,7 @@ export function Bans() {
             list={String(changes.value)}
             columns={columns(lift)}
             keyOf={({ kind, value }) => `${kind} ${value}`}
-            load={(offset, limit, signal) => api.bans({ offset, limit }, signal)}
+            load={(offset, limit, signal, cursor) => api.bans({ offset, limit, cursor }, signal)}
             empty={
               <Empty title="Nobody is banned">
                 A ban ends the connections it is for, and refuses new ones with 0x8A.

@@ -61,6 +61,9 @@ function Actions({ client, changed }: ActionProps) {
           Disconnect
         </button>
       )}
+      <a class="button" href={linkTo('/client-limits', { kind: 'clientId', value: clientId })}>
+        Limit
+      </a>
       <a class="button" href={linkTo('/bans', { kind: 'clientId', value: clientId })}>
         Ban
       </a>

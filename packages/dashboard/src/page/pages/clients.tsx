@@ -120,7 +120,9 @@ export function Clients() {
         list={JSON.stringify(asked)}
         columns={columns}
         keyOf={({ clientId }) => clientId}
-        load={(offset, limit, signal) => api.clients({ ...asked, offset, limit }, signal)}
+        load={(offset, limit, signal, cursor) =>
+          api.clients({ ...asked, offset, limit, cursor: !sort && cursor }, signal)
+        }
         rowsMax={sort === undefined ? undefined : sortedMax}
         order={sort === undefined ? undefined : { sort, isDescending }}
         onOrder={({ sort: by, isDescending: descending }) => refine({ sort: by, descending })}

@@ -56,7 +56,9 @@ export function GroupPage() {
         list={filter}
         columns={columns}
         keyOf={({ clientId }) => clientId}
-        load={(offset, limit, signal) => api.members({ filter, offset, limit }, signal)}
+        load={(offset, limit, signal, cursor) =>
+          api.members({ filter, offset, limit, cursor }, signal)
+        }
         empty={<Empty title="It has no members any more" />}
       />
     </>

@@ -10,6 +10,7 @@ import { attempt } from '../parts/notices.tsx';
 import { useResource } from '../parts/resource.ts';
 import { textOf } from '../parts/side-form.tsx';
 import { SimpleTable } from '../parts/simple-table.tsx';
+import { linkTo } from '../router.ts';
 import { mayWrite } from '../session.ts';
 import './limits.css';
 
@@ -21,6 +22,9 @@ export function Limits() {
     <>
       <header class="head">
         <h1>Limits</h1>
+        <a class="button" href={linkTo('/client-limits')}>
+          Client limits
+        </a>
       </header>
       <Alarms />
       <Listed list={limits} none="There are none.">
@@ -55,7 +59,7 @@ export function Limits() {
                           format={value => amountOf({ ...limit, value })}
                         />
                       ) : (
-                        'any'
+                        'unlimited'
                       ),
                   },
                 ]}

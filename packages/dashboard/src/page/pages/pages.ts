@@ -5,6 +5,7 @@ import type { IconName } from '../parts/icon.tsx';
 import { Activity } from './activity.tsx';
 import { Bans } from './bans.tsx';
 import { ClientPage } from './client.tsx';
+import { ClientLimits } from './client-limits.tsx';
 import { Clients } from './clients.tsx';
 import { Cluster } from './cluster.tsx';
 import { Configuration } from './configuration.tsx';
@@ -63,6 +64,13 @@ export const pages: readonly PageEntry[] = [
   { path: '/bans', title: 'Bans', icon: 'bans', Component: Bans },
   { path: '/explain', title: 'Permissions', icon: 'access', Component: Explain },
   { path: '/limits', title: 'Limits', icon: 'limits', Component: Limits, isApart: true },
+  {
+    path: '/client-limits',
+    title: 'Client limits',
+    icon: 'limits',
+    Component: ClientLimits,
+    within: '/limits',
+  },
   { path: '/cluster', title: 'Cluster', icon: 'cluster', Component: Cluster },
   { path: '/activity', title: 'Activity', icon: 'activity', Component: Activity },
   {

@@ -97,7 +97,9 @@ export function Subscriptions() {
           list={filter}
           columns={columns}
           keyOf={({ clientId, filter: of }) => `${clientId} ${of}`}
-          load={(offset, limit, signal) => api.subscriptions({ filter, offset, limit }, signal)}
+          load={(offset, limit, signal, cursor) =>
+            api.subscriptions({ filter, offset, limit, cursor }, signal)
+          }
           empty={<Empty title="Nobody subscribes to this" />}
         />
       </section>

@@ -81,7 +81,9 @@ function KeptUsers() {
             chosen.value = user;
           })}
           keyOf={({ name }) => name}
-          load={(offset, limit, signal) => api.users({ search, offset, limit }, signal)}
+          load={(offset, limit, signal, cursor) =>
+            api.users({ search, offset, limit, cursor }, signal)
+          }
           empty={
             <Empty title={search === '' ? 'There are no users yet' : 'Nobody is called that'} />
           }

@@ -6,10 +6,9 @@ import { systemClock, type Timer } from '@godwit/runtime';
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren, RefObject } from 'preact';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
-import type { Page } from '../api/answers.ts';
 import { count, counted } from '../format/units.ts';
 import './long-list.css';
-import { PagedRows, rowsOfPage } from './paged-rows.ts';
+import { type LoadRows, PagedRows, rowsOfPage } from './paged-rows.ts';
 import { Failed } from './states.tsx';
 
 export interface Column<T> {
@@ -36,7 +35,7 @@ interface Props<T> {
   readonly columns: readonly Column<T>[];
   /** Identifies the list and its order. A new value resets the table. */
   readonly list: string;
-  readonly load: (offset: number, limit: number, signal: AbortSignal) => Promise<Page<T>>;
+  readonly load: LoadRows<T>;
   /** The most rows that the broker returns. */
   readonly rowsMax?: number;
   readonly keyOf: (row: T) => string;

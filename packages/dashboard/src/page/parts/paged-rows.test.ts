@@ -29,6 +29,23 @@ suite('PagedRows', () => {
     );
   });
 
+  test('follows cursors while scrolling down, and replaces an expired one', async () => {
+    const asked: string[] = [];
+    const rows = new PagedRows(async (offset, limit, _signal, cursor) => {
+      asked.push(`${offset} ${cursor ?? '-'}`);
+      if (cursor === 'to300') throw new Error('expired');
+      return {
+        items: [offset],
+        next: offset + limit,
+        cursor: cursor && `to${offset + limit}`,
+        total: 1000,
+      };
+    });
+    for (const from of [0, 100, 200, 300]) await rows.show(from, from + 1);
+    await rows.refresh();
+    deepEqual(asked, ['0 -', '100 start', '200 to200', '300 to300', '300 start', '300 -']);
+  });
+
   test('ends where the list does', async () => {
     const { rows, asked } = numbers(3);
     await rows.show(0, 40);

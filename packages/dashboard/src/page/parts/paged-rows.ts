@@ -8,7 +8,12 @@ const drawnMax = 300_000;
 /** Upper bound on cached pages. The least recently viewed is evicted first. */
 const pagesMax = 20;
 
-export type LoadRows<T> = (offset: number, limit: number, signal: AbortSignal) => Promise<Page<T>>;
+export type LoadRows<T> = (
+  offset: number,
+  limit: number,
+  signal: AbortSignal,
+  cursor?: string,
+) => Promise<Page<T>>;
 
 export class PagedRows<T> {
   readonly #load: LoadRows<T>;
@@ -23,6 +28,8 @@ export class PagedRows<T> {
   #total: number | undefined;
   #error: string | undefined;
   #inSight: readonly number[] = [0];
+  /** The cursor that the last new page came with, and the page that it leads to. */
+  #ahead: readonly [page: number, cursor: string] | undefined;
 
   /** @param rowsMax the most rows that the broker returns */
   constructor(load: LoadRows<T>, rowsMax = drawnMax) {
@@ -86,13 +93,26 @@ export class PagedRows<T> {
     this.#length = Math.min(this.#total ?? known, this.#rowsMax);
   }
 
+  /** Scrolling down follows cursors. The first page, jumps and refreshes go by offset. */
+  async #loadPage(at: number): Promise<Page<T>> {
+    const load = (cursor?: string): Promise<Page<T>> =>
+      this.#load(at * rowsOfPage, rowsOfPage, this.#request.signal, cursor);
+    if (this.#pages.has(at) || !this.#pages.has(at - 1)) return load();
+    // A cursor may have expired.
+    const page = await (this.#ahead?.[0] === at
+      ? load(this.#ahead[1]).catch(() => load('start'))
+      : load('start'));
+    this.#ahead = page.cursor ? [at + 1, page.cursor] : undefined;
+    return page;
+  }
+
   async #fetch(at: number): Promise<void> {
     const { signal: stopped } = this.#request;
     if (this.#loading.has(at) || stopped.aborted) return;
     this.#loading.add(at);
     try {
       const offset = at * rowsOfPage;
-      const { items, next, total } = await this.#load(offset, rowsOfPage, stopped);
+      const { items, next, total } = await this.#loadPage(at);
       this.#pages.delete(at);
       this.#pages.set(at, items);
       this.#count(offset + items.length, next, total);
