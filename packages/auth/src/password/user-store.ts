@@ -2,6 +2,7 @@
  * Users that are managed while the broker runs, with their password hashes and groups. All are held
  * in memory and stored in a durable table.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { Gate } from '../chain/gate.ts';
 import { argon2Hash } from './argon2-hash.ts';
 import { nameBytesMax, type User, userOf } from './user-file.ts';
@@ -36,6 +37,18 @@ interface UserRecord {
   readonly groups: readonly string[];
 }
 
+type RecordChange = readonly [name: string, record: UserRecord | null];
+
+/** The stored records by user name, for keeping one store equal to another. */
+interface UserRecords {
+  keys(): Iterable<string>;
+  read(name: string): UserRecord | null;
+  /** Stores the records that differ, in one batch. Null removes a user. */
+  write(changes: readonly RecordChange[]): Promise<void>;
+  /** Calls `listener` after each `put` and `remove`. */
+  watch(listener: (name: string) => void): void;
+}
+
 const usersMax = 1_000_000;
 const groupsMax = 1000;
 const groupLengthMax = 1024;
@@ -49,6 +62,21 @@ export class UserStore implements UserList {
   /** The last queued change. Changes run one at a time, so none builds on stale data. */
   #last: Promise<unknown>;
   #onChange: (username: string) => void;
+  readonly #watchers: ((name: string) => void)[] = [];
+
+  readonly records: UserRecords = {
+    keys: () => this.#users.keys(),
+    read: name => {
+      const user = this.find(name);
+      return user === undefined ? null : { hash: user.hash, groups: user.groups };
+    },
+    write: changes =>
+      this.#inTurn(async table => {
+        await Promise.all(changes.map(change => this.#copy(table, change)));
+        this.#decoys = decoysOf(this.#users);
+      }),
+    watch: listener => void this.#watchers.push(listener),
+  };
 
   /** @param gate bounds how many passwords are hashed at once */
   constructor(gate: Gate) {
@@ -73,7 +101,7 @@ export class UserStore implements UserList {
     for await (const { key, bytes } of table.load()) {
       const { hash, groups } = JSON.parse(new TextDecoder().decode(bytes)) as UserRecord;
       const user = userOf(hash, groups);
-      if (user === null) throw new Error(`user ${JSON.stringify(key)}: a hash of an unknown kind`);
+      if (user === null) throw unknownHash(key);
       this.#users.set(key, user);
     }
     this.#table = table;
@@ -146,7 +174,20 @@ export class UserStore implements UserList {
     return decoyOf(this.#decoys, username);
   }
 
+  async #copy(table: UserTable, [name, record]: RecordChange): Promise<void> {
+    const old = this.records.read(name);
+    if (isDeepStrictEqual(old, record)) return;
+    const user = record && userOf(record.hash, record.groups);
+    if (record !== null && user === null) throw unknownHash(name);
+    await table.put(name, record && new TextEncoder().encode(JSON.stringify(record)));
+    if (user === null) this.#users.delete(name);
+    else this.#users.set(name, user);
+    // A new user has no clients to check again.
+    if (old !== null) this.#onChange(name);
+  }
+
   #changed(name: string): void {
+    for (const watcher of this.#watchers) watcher(name);
     this.#decoys = decoysOf(this.#users);
     this.#onChange(name);
   }
@@ -161,6 +202,10 @@ export class UserStore implements UserList {
     if (this.#table === null) throw new Error('only a running server knows the users of its store');
     return this.#table;
   }
+}
+
+function unknownHash(name: string): Error {
+  return new Error(`user ${JSON.stringify(name)}: a hash of an unknown kind`);
 }
 
 function checkName(name: string): void {

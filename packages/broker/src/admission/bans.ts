@@ -30,6 +30,16 @@ export interface Ban {
   readonly reason: string;
 }
 
+/** The bans that `Broker.ban` has stored, or would have stored with an engine. */
+export interface StoredBans {
+  keys(): Iterable<string>;
+  has(ban: Ban): boolean;
+  /** A ban with its remaining seconds; null if it is lifted or over. */
+  read(key: string): BanRequest | null;
+  /** Calls `listener` whenever a ban is stored, or a stored ban is removed. */
+  watch(listener: (key: string) => void): void;
+}
+
 const secondsMax = 0xffffffff;
 const reasonLengthMax = 1024;
 const valueLengthMax = 65_535;
@@ -40,10 +50,24 @@ export class Bans {
   readonly #bans: Map<string, Ban>;
   /** Null without a storage engine. */
   readonly #table: Table | null;
-  /** Keys of the bans that are in the table. */
+  /** Keys of the bans that were stored or loaded. */
   readonly #stored: Set<string>;
   /** Number of network bans per address size and prefix length, with keys such as `32/24`. */
   readonly #prefixes: Map<string, number>;
+
+  readonly #watchers: ((key: string) => void)[] = [];
+
+  readonly stored: StoredBans = {
+    keys: () => this.#stored,
+    has: ({ kind, value }) => this.#stored.has(keyOf(kind, value)),
+    read: key => {
+      const nowMs = this.#clock.wallMs();
+      if (!this.#stored.has(key) || !this.#isInForce(key)) return null;
+      const { expiresAtMs, ...ban } = this.#bans.get(key)!;
+      return expiresAtMs === null ? ban : { ...ban, seconds: (expiresAtMs - nowMs) / 1000 };
+    },
+    watch: listener => void this.#watchers.push(listener),
+  };
 
   /** @param max upper bound on the number of bans */
   constructor(clock: Clock, max: number, table: Table | null = null) {
@@ -81,9 +105,10 @@ export class Bans {
 
   /** Stores a ban if there is an engine. Rejects with `EngineError`. */
   async store({ kind, value, expiresAtMs, reason }: Ban): Promise<void> {
-    if (this.#table === null) return;
     const key = keyOf(kind, value);
     this.#stored.add(key);
+    for (const watcher of this.#watchers) watcher(key);
+    if (this.#table === null) return;
     const record = JSON.stringify({ kind, value, expiresAtMs, reason });
     await this.#table.put(key, new TextEncoder().encode(record));
   }
@@ -173,7 +198,9 @@ export class Bans {
     this.#bans.delete(key);
     if (ban.kind === 'address') this.#countPrefix(ban.value, -1);
     if (!this.#stored.delete(key)) return null;
-    const removed = this.#table!.put(key, null);
+    for (const watcher of this.#watchers) watcher(key);
+    if (this.#table === null) return null;
+    const removed = this.#table.put(key, null);
     // Not every caller awaits the write. The engine reports its own failures.
     removed.catch(() => {});
     return removed;

@@ -1,4 +1,5 @@
 /** The parts of a broker that an inspector reads. */
+import type { Bans } from '../admission/bans.ts';
 import type { AttributeTable } from '../attributes/attribute-table.ts';
 import type { Durability } from '../durable/durability.ts';
 import type { Retained } from '../retained/retained.ts';
@@ -13,6 +14,7 @@ export interface InspectContext {
   readonly wheel: TimerWheel;
   readonly sessions: SessionTable;
   readonly attributes: AttributeTable<Session>;
+  readonly admission: { readonly bans: Bans };
   readonly router: Router;
   readonly retained: Retained;
   readonly durability: Durability | null;

@@ -3,6 +3,7 @@
  * inspector keeps no state and costs nothing while it is not used.
  */
 import type { EngineHealth } from '@godwit/storage';
+import type { StoredBans } from '../admission/bans.ts';
 import { Attributes } from '../attributes/attributes.ts';
 import type { Connection } from '../connection/connection.ts';
 import { connectionOf } from '../connection/connection.ts';
@@ -55,6 +56,11 @@ export class Inspector {
   /** The storage engine's health; undefined without an engine. */
   get storage(): EngineHealth | undefined {
     return this.#inspected.storage();
+  }
+
+  /** The bans apart from those of the options and those for flapping. */
+  get storedBans(): StoredBans {
+    return this.#context.admission.bans.stored;
   }
 
   /** Computes totals by visiting all connections and sessions. */
@@ -157,6 +163,16 @@ export class Inspector {
       const isThere = message !== undefined && !message.isExpired(clock.wallMs());
       return { name, message: isThere ? retainedInfo(message, clock) : null, below };
     });
+  }
+
+  /** The level `name` below `path`, whether it has retained messages or not. */
+  retainedLevel(path: string | null, name: string): RetainedLevel {
+    const topic = path === null ? name : `${path}/${name}`;
+    return {
+      name,
+      message: this.retainedMessage(topic) ?? null,
+      below: this.#context.retained.countBelow(topic),
+    };
   }
 
   retainedMessage(topic: string): RetainedInfo | undefined {

@@ -23,6 +23,9 @@ export interface DrainOptions {
   readonly notify?: boolean | undefined;
 }
 
+/** A drain in progress. Its number tells it from the drain that it has replaced. */
+type RunningDrain = DrainOptions & { readonly number: number };
+
 interface Eviction {
   pending: number;
   timer: Timer | null;
@@ -33,6 +36,8 @@ export class Drains {
   readonly #nodes: WeakMap<Connection, string>;
   readonly #clock: Clock;
   readonly #refusals = new Map<string, ConnectRefusal>();
+  readonly #running = new Map<string, RunningDrain>();
+  #started = 0;
   readonly #evictions = new Map<string, Eviction>();
 
   /** @param nodes the cluster node through which each connection came */
@@ -56,6 +61,8 @@ export class Drains {
     checkRange('percent', percent, 0, 100);
     this.evict(Math.ceil((this.clients(node) * percent) / 100), options, node);
     this.#refusals.set(node, refusalFor(options));
+    this.#started += 1;
+    this.#running.set(node, { ...options, number: this.#started });
     for (const connection of this.#inPhase(Phase.connecting, node)) connection.terminate();
   }
 
@@ -84,10 +91,28 @@ export class Drains {
     eviction.timer = this.#clock.after(stepMs, step);
   }
 
+  /** Gradually disconnects the clients that each of `nodes` has above their average. */
+  spread(nodes: readonly string[], rate: number, notify?: boolean): void {
+    const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
+    const counts = nodes.map(node => this.clients(node));
+    const average = Math.ceil(sum(counts) / nodes.length);
+    const excess = counts.map(count => Math.max(0, count - average));
+    for (const [at, node] of nodes.entries()) {
+      const nodeRate = Math.max(1, (rate * excess[at]) / Math.max(1, sum(excess)));
+      this.evict(excess[at], { rate: nodeRate, notify }, node);
+    }
+  }
+
+  /** The drains that keep new clients out, by node. */
+  get running(): ReadonlyMap<string, RunningDrain> {
+    return this.#running;
+  }
+
   /** Stops disconnecting clients, and admits new ones again. */
   stop(node = ''): void {
     this.#endEviction(node);
     this.#refusals.delete(node);
+    this.#running.delete(node);
   }
 
   /** Ends the drains of all nodes. */
