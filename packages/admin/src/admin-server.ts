@@ -5,6 +5,8 @@ import type { Listener } from '@godwit/transport';
 import { createAdaptorServer } from '@hono/node-server';
 import type { AdminSystem } from './admin-system.ts';
 import { adminApp } from './app/admin-app.ts';
+import { View } from './app/view.ts';
+import type { HomeAdmin } from './homes/home-admin.ts';
 import { Access, type AdminToken } from './http/access.ts';
 import { AuditLog } from './http/audit-log.ts';
 import { boundConnections } from './http/bound-connections.ts';
@@ -14,9 +16,7 @@ import { type AdminUser, Logins } from './http/logins.ts';
 import { MqttDoor } from './http/mqtt-door.ts';
 import { Pager } from './http/pager.ts';
 import { StreamServer } from './http/stream-server.ts';
-import { ProcessWatch } from './metrics/process-watch.ts';
 import { AlarmPublisher } from './stats/alarm-publisher.ts';
-import { Stats } from './stats/stats.ts';
 
 const connectionsMax = 256;
 const requestTimeoutMs = 10_000;
@@ -24,6 +24,8 @@ const loginSecondsDefault = 12 * 3600;
 
 export interface AdminOptions {
   readonly system: AdminSystem;
+  /** Makes the listener of the first home answer for all homes. */
+  readonly home?: HomeAdmin | undefined;
   readonly host: string;
   /** 0 lets the system choose. */
   readonly port: number;
@@ -49,7 +51,7 @@ export interface AdminOptions {
 type HandlerOptions = Omit<AdminOptions, 'host' | 'port'>;
 
 /** Who may use an admin listener, and how often. */
-export type AdminAccess = Omit<HandlerOptions, 'system' | 'pages'>;
+export type AdminAccess = Omit<HandlerOptions, 'system' | 'home' | 'pages'>;
 
 /** A task that runs until the listener closes. */
 interface Running {
@@ -115,8 +117,8 @@ function httpServer(options: HandlerOptions): { server: Server; running: readonl
   const logins = new Logins(users, loginSeconds, system.clock);
   const access = new Access(tokens, logins, requestsPerSecondMax, system.clock);
   const events = new EventStreams(system);
-  const watch = new ProcessWatch(system.clock);
-  const stats = new Stats(system, watch);
+  const view = new View(system, options.home);
+  const { process, stats } = view;
   const mqtt = new MqttDoor(system, access);
   const credentials = options.watchCredentials?.((newTokens, newUsers) => {
     access.replaceCredentials(newTokens, newUsers);
@@ -125,10 +127,10 @@ function httpServer(options: HandlerOptions): { server: Server; running: readonl
     mqtt.close();
   });
   const pager = new Pager(system.clock);
-  const running = [events, pager, mqtt, stats, watch, ...(credentials ? [credentials] : [])];
-  if (system.publishesAlarms) running.push(new AlarmPublisher(system, stats));
+  const running = [events, pager, mqtt, view, ...(credentials ? [credentials] : [])];
+  if (system.publishesAlarms) running.push(new AlarmPublisher(system, () => view.alarms()));
   const auditLog = new AuditLog(system);
-  const app = adminApp({ system, access, auditLog, events, pager, process: watch, stats, pages });
+  const app = adminApp({ system, access, auditLog, events, pager, process, stats, view, pages });
   const server = createAdaptorServer({
     fetch: app.fetch,
     // HAProxy's health check sends no Host header by default.

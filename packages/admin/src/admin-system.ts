@@ -7,12 +7,15 @@ import type { ClusterView } from './cluster-view.ts';
 import type { Configuration } from './configuration.ts';
 import type { Explanation, Question } from './explanation.ts';
 import type { FlowControl } from './flow-control.ts';
+import type { SharedTable } from './shared-table.ts';
 
 /** The broker hooks that report client activity. */
 export type Observer = Pick<Hooks, 'onConnect' | 'onDisconnect' | 'onSubscribe' | 'onUnsubscribe'>;
 
 /** The users that can be managed while the server runs. */
 export interface UserDirectory {
+  /** The users with their password hashes, for copies on other homes. */
+  readonly records?: SharedTable;
   list(): Generator<UserInfo, void, undefined>;
   get(name: string): UserInfo | undefined;
   /**

@@ -33,6 +33,11 @@ export interface Configuration {
    * an invalid change.
    */
   setLimits(changes: Readonly<Record<string, number>>): Promise<void>;
+  /** All limits, and the names of those that {@link setLimits} has changed since the last reload. */
+  limits?(): {
+    readonly values: Readonly<Record<string, number>>;
+    readonly changed: readonly string[];
+  };
   /** The configuration's sources; null if it was built in code and cannot be reloaded. */
   readonly sources: {
     /** Reports what a reload would change. */

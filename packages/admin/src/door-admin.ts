@@ -5,13 +5,15 @@ import { createAdaptorServer, type HttpBindings } from '@hono/node-server';
 import { Hono } from 'hono';
 import type { AdminAccess } from './admin-server.ts';
 import type { ClusterView } from './cluster-view.ts';
+import type { HomeAdmin } from './homes/home-admin.ts';
+import { labelledMetrics } from './homes/merged-metrics.ts';
 import { Access } from './http/access.ts';
 import { boundConnections } from './http/bound-connections.ts';
 import { Logins } from './http/logins.ts';
 import { Problem } from './http/problem.ts';
 import { apiPrefix } from './http/route.ts';
 import { StreamServer } from './http/stream-server.ts';
-import { metricText } from './metrics/metric.ts';
+import { type Measurement, metricsText } from './metrics/metric.ts';
 import { measuredStats } from './metrics/stat-metrics.ts';
 
 const connectionsMax = 256;
@@ -20,6 +22,8 @@ const noHome = 'this node has no way to a home (the active node of the cluster)'
 interface DoorAdminOptions extends AdminAccess {
   readonly clock: Clock;
   readonly cluster: ClusterView;
+  /** The homes that run on this node, if the cluster has several. */
+  readonly homes?: () => readonly HomeAdmin[];
   readonly isReady: () => boolean;
   readonly isDraining: () => boolean;
 }
@@ -42,16 +46,25 @@ export class DoorAdmin extends StreamServer {
   }
 }
 
-function httpServer({ cluster, isReady, isDraining }: DoorAdminOptions, access: Access): Server {
+/** The metrics of the node and of its own homes. */
+async function scrape({ cluster, homes }: DoorAdminOptions): Promise<Measurement[]> {
+  const ofNode = measuredStats(cluster.stats());
+  const names = new Set(ofNode.map(({ info }) => info.name));
+  const ofHomes = labelledMetrics(await Promise.all(homes?.().map(home => home.metrics()) ?? []));
+  return [...ofNode, ...ofHomes.filter(({ info }) => !names.has(info.name))];
+}
+
+function httpServer(options: DoorAdminOptions, access: Access): Server {
+  const { cluster, isReady, isDraining } = options;
   const app = new Hono<{ Bindings: HttpBindings }>();
   app.get('/livez', call => call.text('alive\n'));
   app.get('/readyz', call => {
     if (isDraining()) return call.text('not ready: draining\n', 503);
     return isReady() ? call.text('ready\n') : call.text(`not ready: ${noHome}\n`, 503);
   });
-  app.get('/metrics', call => {
+  app.get('/metrics', async call => {
     access.admit(call.env.incoming, 'metrics');
-    const text = measuredStats(cluster.stats()).map(metricText).join('');
+    const text = metricsText(await scrape(options));
     return call.body(text, 200, { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' });
   });
   app.get(`${apiPrefix}/cluster`, call => {

@@ -18,7 +18,8 @@ export {
   questionKinds,
 } from './explanation.ts';
 export type { FlowControl, FlowInfo } from './flow-control.ts';
+export { HomeAdmin } from './homes/home-admin.ts';
 export type { AdminToken } from './http/access.ts';
 export type { AdminUser } from './http/logins.ts';
 export type { Scope } from './http/scope.ts';
-export type { Sample } from './stats/stats.ts';
+export type { Sample } from './stats/sampler.ts';

@@ -5,6 +5,7 @@ import type {
   CertificateInfo,
   Configuration,
   FlowControl,
+  HomeAdmin,
 } from '@godwit/admin';
 import type { AclRule } from '@godwit/auth';
 import type { Limits } from '@godwit/broker';
@@ -19,9 +20,13 @@ import type { Observers } from './observers.ts';
 import type { ServerMetrics } from './server-metrics.ts';
 import { version } from './version.ts';
 
+const apiSource = 'the HTTP API';
+
 /** The members of `Server` that the admin listener uses. */
 export interface Administered extends Pick<AdminSystem, 'broker' | 'users' | 'explain'> {
   readonly log: Log;
+  /** Undefined unless the broker is part of a mesh. */
+  readonly homeAdmin?: HomeAdmin | undefined;
   readonly flows: FlowControl | null;
   readonly observers: Observers;
   readonly metrics: ServerMetrics;
@@ -74,7 +79,13 @@ function configurationOf(server: Administered): Configuration {
   return {
     shown: async () => shownConfig(server.config),
     values: async () => configValues(server),
-    setLimits: async changes => server.setLimits(changes, 'the HTTP API'),
+    setLimits: async changes => server.setLimits(changes, apiSource),
+    limits: () => ({
+      values: { ...server.config.limits },
+      changed: Object.keys(server.config.limits).filter(
+        name => server.places.get(`limits.${name}`) === apiSource,
+      ),
+    }),
     sources: server.loaded && {
       check,
       async reload() {

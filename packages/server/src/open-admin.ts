@@ -1,5 +1,12 @@
 /** Opens the admin listener from its configuration. */
-import { type AdminAccess, AdminHandler, AdminServer, type ClusterView } from '@godwit/admin';
+import {
+  type AdminAccess,
+  AdminHandler,
+  AdminServer,
+  type ClusterView,
+  HomeAdmin,
+} from '@godwit/admin';
+import type { Mesh } from '@godwit/broker';
 import { dashboardFolder } from '@godwit/dashboard';
 import { AdminCredentials } from './admin-credentials.ts';
 import { type Administered, adminSystem } from './admin-system.ts';
@@ -19,6 +26,7 @@ export async function openAdmin(
   return AdminServer.listen({
     ...adminAccess(config, front),
     system,
+    home: server.homeAdmin,
     host,
     port,
     pages: dashboardFolder(),
@@ -34,7 +42,16 @@ export function adminHandler(
 ): AdminHandler {
   const serverStats = (): Record<string, number> => ({ ...server.metrics, ...cluster.stats() });
   const system = Object.assign(adminSystem(server), { cluster, serverStats });
-  return new AdminHandler({ ...adminAccess(config, front), system, pages: dashboardFolder() });
+  return new AdminHandler({
+    ...adminAccess(config, front),
+    system,
+    home: server.homeAdmin,
+    pages: dashboardFolder(),
+  });
+}
+
+export function openHomeAdmin(server: Administered, mesh: Mesh): HomeAdmin {
+  return new HomeAdmin(adminSystem(server), mesh, server.config.cluster?.node ?? null);
 }
 
 /** @throws Error about a token's file */

@@ -2,7 +2,8 @@
  * Publishes broker statistics as retained messages under `$SYS/broker`. Uses Mosquitto's topic
  * names, for the values that Godwit tracks.
  */
-import { type Broker, type MessageCounts, messagesDropped, type Totals } from '@godwit/broker';
+import type { HomeAdmin } from '@godwit/admin';
+import { type Broker, type MessageCounts, messagesDropped } from '@godwit/broker';
 import type { Clock, Timer } from '@godwit/runtime';
 import { version } from './version.ts';
 
@@ -50,6 +51,10 @@ const counters: readonly Counter[] = [
 
 const averageMinutes = [1, 5, 15] as const;
 
+/** The numbers that can be summed over homes, by topic. Keys below `load/` hold counters. */
+type Reading = Record<string, number>;
+type Value = readonly [topic: string, value: string | number];
+
 export class SysTopics {
   readonly #broker: Broker;
   readonly #clock: Clock;
@@ -63,6 +68,10 @@ export class SysTopics {
   readonly #highest: Map<string, number>;
   /** Null while publishing is stopped. */
   #timer: Timer | null;
+  #read = (): Promise<Reading> => readingOf(this.#broker);
+  #publish = async (values: readonly Value[]): Promise<void> => {
+    for (const [name, value] of values) this.#say(name, String(value));
+  };
 
   constructor(broker: Broker, clock: Clock) {
     this.#broker = broker;
@@ -73,6 +82,31 @@ export class SysTopics {
     this.#before = new Map();
     this.#highest = new Map();
     this.#timer = null;
+  }
+
+  /** Call this on every home. The first home then sums all readings, and each home publishes them. */
+  join({ calls }: HomeAdmin): void {
+    const readAt = calls.define<null, Reading>('sysReading', this.#read);
+    const publishAt = calls.define('sysPublish', this.#publish);
+    const readings = new Map<number, Reading>();
+    this.#read = async () => {
+      // A home that does not answer keeps its last reading, or its counters would jump.
+      await calls.gather(home =>
+        readAt(home, null).then(
+          one => void readings.set(home, one),
+          () => {},
+        ),
+      );
+      const sum: Reading = {};
+      for (const home of calls.network.homes()) {
+        for (const [key, value] of Object.entries(readings.get(home) ?? {}))
+          sum[key] = (sum[key] ?? 0) + value;
+      }
+      return sum;
+    };
+    this.#publish = async values => {
+      await calls.gather(home => publishAt(home, values).catch(() => {}));
+    };
   }
 
   /** Publishes now and then every `intervalSeconds`; 0 stops publishing. */
@@ -89,46 +123,21 @@ export class SysTopics {
   async #tick(intervalSeconds: number): Promise<void> {
     const timer = this.#clock.after(intervalSeconds * 1000, () => void this.#tick(intervalSeconds));
     this.#timer = timer;
-    this.#average(intervalSeconds);
-    const totals = await this.#broker.inspector.totals();
+    const reading = await this.#read();
     // Publishing, and the broker, may have stopped in the meantime.
     if (this.#timer !== timer) return;
-    for (const [name, value] of this.#values(totals)) this.#say(name, String(value));
+    this.#average(reading, intervalSeconds);
+    await this.#publish([...this.#values(reading)]);
   }
 
-  *#values({
-    clients,
-    inflightMessages,
-    queuedMessages,
-    queuedBytes,
-  }: Totals): Generator<readonly [string, unknown]> {
-    const { metrics } = this.#broker;
-    const connected = clients[3] + clients[4] + clients[5];
+  *#values(reading: Reading): Generator<Value> {
     const heap = process.memoryUsage().heapUsed;
-    const stored = queuedMessages + metrics.retainedMessages;
     yield ['version', `godwit version ${version()}`];
     yield ['uptime', `${Math.floor((this.#clock.monotonicMs() - this.#startedMs) / 1000)} seconds`];
-    yield ['clients/connected', connected];
-    yield ['clients/active', connected];
-    yield ['clients/disconnected', metrics.sessions - connected];
-    yield ['clients/inactive', metrics.sessions - connected];
-    yield ['clients/expired', metrics.sessionsExpired];
-    yield ['clients/total', metrics.sessions];
-    yield ['clients/maximum', this.#highestOf('clients', connected)];
+    yield ['clients/maximum', this.#highestOf('clients', reading['clients/connected'])];
     yield ['heap/current', heap];
     yield ['heap/maximum', this.#highestOf('heap', heap)];
-    yield ['messages/inflight', inflightMessages];
-    yield ['messages/stored', stored];
-    yield ['store/messages/count', stored];
-    yield ['store/messages/bytes', queuedBytes + metrics.retainedBytes];
-    yield ['retained messages/count', metrics.retainedMessages];
-    yield ['subscriptions/count', metrics.subscriptions];
-    let shared = 0;
-    for (const { members } of this.#broker.inspector.groups()) shared += members;
-    yield ['shared_subscriptions/count', shared];
-    for (const { topic, read } of counters) {
-      if (topic !== undefined) yield [topic, read(this.#broker)];
-    }
+    yield* Object.entries(reading).filter(([topic]) => !topic.startsWith('load/'));
     for (const [topic, value] of this.#averages) yield [topic, value.toFixed(2)];
   }
 
@@ -140,12 +149,14 @@ export class SysTopics {
   }
 
   /** Updates the decaying averages, which work like Unix load averages. */
-  #average(intervalSeconds: number): void {
+  #average(reading: Reading, intervalSeconds: number): void {
     for (const counter of counters) {
-      const { load, read } = counter;
+      const { load } = counter;
       if (load === undefined) continue;
-      const now = read(this.#broker);
-      const perMinute = ((now - (this.#before.get(counter) ?? 0)) * 60) / intervalSeconds;
+      const now = reading[`load/${load}`];
+      // A sum falls when one of the homes restarts.
+      const perMinute =
+        (Math.max(0, now - (this.#before.get(counter) ?? 0)) * 60) / intervalSeconds;
       this.#before.set(counter, now);
       for (const minutes of averageMinutes) {
         const topic = `load/${load}/${minutes}min`;
@@ -162,6 +173,33 @@ export class SysTopics {
     const { retain } = this.#broker.features;
     this.#broker.publish(`$SYS/broker/${name}`, value, { retain });
   }
+}
+
+async function readingOf(broker: Broker): Promise<Reading> {
+  const { metrics, inspector } = broker;
+  const { clients, inflightMessages, queuedMessages, queuedBytes } = await inspector.totals();
+  const connected = clients[3] + clients[4] + clients[5];
+  const stored = queuedMessages + metrics.retainedMessages;
+  const reading: Reading = {
+    'clients/connected': connected,
+    'clients/active': connected,
+    'clients/disconnected': metrics.sessions - connected,
+    'clients/inactive': metrics.sessions - connected,
+    'clients/expired': metrics.sessionsExpired,
+    'clients/total': metrics.sessions,
+    'messages/inflight': inflightMessages,
+    'messages/stored': stored,
+    'store/messages/count': stored,
+    'store/messages/bytes': queuedBytes + metrics.retainedBytes,
+    'retained messages/count': metrics.retainedMessages,
+    'subscriptions/count': metrics.subscriptions,
+    'shared_subscriptions/count': inspector.groups().reduce((sum, one) => sum + one.members, 0),
+  };
+  for (const { topic, load, read } of counters) {
+    if (topic !== undefined) reading[topic] = read(broker);
+    if (load !== undefined) reading[`load/${load}`] = read(broker);
+  }
+  return reading;
 }
 
 function bytesOf(counts: MessageCounts): number {

@@ -7,39 +7,40 @@ import type { AdminApp, AppParts, Call } from '../http/app-parts.ts';
 import { addPages } from '../http/pages.ts';
 import { Problem } from '../http/problem.ts';
 import { apiPrefix, type Route, type RouteInput } from '../http/route.ts';
-import { measure } from '../metrics/measure.ts';
-import { metricText } from '../metrics/metric.ts';
+import { metricsText } from '../metrics/metric.ts';
 import { apiRoutes } from '../routes/api-routes.ts';
-import { clientEvents } from '../routes/client-events.ts';
 import { statsEvents } from '../routes/stats-routes.ts';
 import { type TraceQuery, traceEvents, traceQuery } from '../routes/trace-events.ts';
 import { openApi } from './open-api.ts';
+import type { View } from './view.ts';
 
 const bodyBytesMax = 1024 * 1024;
 const exposed = 'text/plain; version=0.0.4; charset=utf-8';
 
-export function adminApp(parts: AppParts): AdminApp {
-  const { system, events, access } = parts;
+type Parts = AppParts & { readonly view: View };
+
+export function adminApp(parts: Parts): AdminApp {
+  const { system, events, access, view } = parts;
   const app: AdminApp = new Hono();
-  addHealth(app, system);
+  addHealth(app, system, view);
   app.get('/metrics', async call => {
     access.admit(call.env.incoming, 'metrics');
-    const text = (await measure(system, parts.process)).map(metricText).join('');
+    const text = metricsText(await view.scrape());
     return call.body(text, 200, { 'content-type': exposed });
   });
   app.get(`${apiPrefix}/openapi.json`, call => call.json(openApi(system.version)));
-  app.get(`${apiPrefix}/events`, call => {
+  app.get(`${apiPrefix}/events`, async call => {
     access.admit(call.env.incoming, 'read');
-    return events.response(clientEvents(system));
+    return events.response(await view.events(null));
   });
   app.get(`${apiPrefix}/stats/live`, call => {
     access.admit(call.env.incoming, 'read');
     return events.response(statsEvents(parts.stats));
   });
-  app.get(`${apiPrefix}/trace`, call => {
+  app.get(`${apiPrefix}/trace`, async call => {
     const caller = access.admit(call.env.incoming, 'read');
     const query = checked(traceQuery, call.req.query(), 'query') as TraceQuery;
-    const source = traceEvents(system, query);
+    const source = await traceEvents(system, query, filter => view.events(filter));
     record(parts, call, caller, 200, { ...query });
     return events.response(source);
   });
@@ -63,7 +64,7 @@ export function adminApp(parts: AppParts): AdminApp {
 }
 
 /** Open to everybody who reaches the listener: they say nothing but yes or no. */
-function addHealth(app: AdminApp, { broker, cluster }: AdminSystem): void {
+function addHealth(app: AdminApp, { broker, cluster }: AdminSystem, view: View): void {
   app.get('/livez', call => call.text('alive\n'));
   app.get('/readyz', call => {
     const { phase, storage = 'ready' } = broker.inspector;
@@ -73,6 +74,7 @@ function addHealth(app: AdminApp, { broker, cluster }: AdminSystem): void {
       ...(broker.drains.refusal(cluster?.control?.node) ? ['draining'] : []),
       ...(storage === 'ready' ? [] : [`storage is ${storage}`]),
       ...(state === 'normal' ? [] : [`${state}, ${reasons.join(', ')}`]),
+      ...view.threadFaults(),
     ];
     if (faults.length === 0) return call.text('ready\n');
     return call.text(`not ready: ${faults.join('; ')}\n`, 503);
@@ -80,12 +82,7 @@ function addHealth(app: AdminApp, { broker, cluster }: AdminSystem): void {
 }
 
 /** What may change something is on record, whoever did it and however it went. */
-async function audited(
-  parts: AppParts,
-  route: Route,
-  call: Call,
-  caller: Caller,
-): Promise<Response> {
+async function audited(parts: Parts, route: Route, call: Call, caller: Caller): Promise<Response> {
   const details: Record<string, unknown> = { ...call.req.query() };
   try {
     const response = await answer(parts, route, call, caller, more => Object.assign(details, more));
@@ -109,7 +106,7 @@ function record(
 }
 
 async function answer(
-  parts: AppParts,
+  parts: Parts,
   route: Route,
   call: Call,
   caller: Caller,
@@ -123,7 +120,7 @@ async function answer(
   const query = checked(route.query, tables(call.req.query()), 'query');
   const body = route.body === undefined ? undefined : checked(route.body, await json(call), 'body');
   const input = { params: call.req.param(), query, body, caller, call, note };
-  const result = await route.run(input, system, parts);
+  const result = await parts.view.answer(route, input, parts);
   return route.answer === undefined ? call.body(null, 204) : call.json(result as object);
 }
 

@@ -23,6 +23,9 @@ with \`cursor=start\`, then repeat the request with each answer's \`cursor\` unt
 works once, for five minutes, and the server keeps the latest 64. After a 409, continue with
 \`cursor=start\` and the last \`next\` as \`offset\`.
 
+With [several homes](../operate/monitoring-homes.md), the API answers for all of them. Items have the field
+\`home\`, and an incomplete answer has \`missingHomes\`.
+
 \`GET ${apiPrefix}/events\` (scope \`read\`) is a stream of server-sent events: \`connected\`,
 \`disconnected\`, \`subscribed\`, \`unsubscribed\`, and \`missed\` with a count for a reader that is too
 slow.

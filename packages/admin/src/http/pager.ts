@@ -11,14 +11,14 @@ const itemsAtOnce = 5_000;
 const cursorsMax = 64;
 const cursorLifeMs = 300_000;
 
-interface PageQuery {
+export interface PageQuery {
   readonly limit: number;
   readonly offset: number;
   /** `start`, or the cursor of the previous page. */
   readonly cursor?: string | undefined;
 }
 
-interface List<T> {
+export interface List<T> {
   /** Tells this list from all others, so that a cursor cannot be used for another one. */
   readonly name: string;
   /** May yield null for an item that it has skipped. */
@@ -51,9 +51,12 @@ export class Pager {
   readonly #clock: Clock;
   /** By cursor, oldest first. */
   readonly #walks = new Map<string, Walk<unknown> & { readonly expiry: Timer }>();
+  readonly #countsAtEnd: boolean;
   #isClosed = false;
 
-  constructor(clock: Clock) {
+  /** @param countsAtEnd whether the last page of every list has a `total` */
+  constructor(clock: Clock, countsAtEnd = false) {
+    this.#countsAtEnd = countsAtEnd;
     this.#clock = clock;
   }
 
@@ -74,7 +77,9 @@ export class Pager {
     }
     const ahead = items.splice(limit);
     const next = ahead.length === 0 ? null : walk.offset + limit;
-    const page = { items, next, ...walk.counted };
+    const end = this.#countsAtEnd &&
+      next === null && { total: walk.offset - toSkip + items.length };
+    const page = { items, next, ...end, ...walk.counted };
     if (cursor === undefined) {
       walk.iterator.return?.();
       return page;

@@ -52,3 +52,8 @@ export function route<Q extends Shape = Shape, B extends Shape = Shape>(
   const { query, body, answer, run } = init;
   return { ...init, query, body, answer, run: run as Route['run'] };
 }
+
+/** Identifies a route, as in `get /clients`. */
+export function routeName({ method, path }: Route): string {
+  return `${method} ${path}`;
+}

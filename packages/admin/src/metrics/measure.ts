@@ -4,6 +4,7 @@ import { reasonCodeName } from '@godwit/protocol';
 import type { AdminSystem } from '../admin-system.ts';
 import { brokerMetrics } from './broker-metrics.ts';
 import { flowMetrics, measuredFlows } from './flow-metrics.ts';
+import { homeMetrics } from './home-metrics.ts';
 import { measuredMessages, messageMetrics, versionNames } from './message-metrics.ts';
 import {
   info,
@@ -118,6 +119,7 @@ export function metricInfos(): readonly MetricInfo[] {
     ...totalMetrics.map(([one]) => one),
     ...statInfos,
     ...flowMetrics,
+    ...homeMetrics,
     ...processMetrics.map(([one]) => one),
   ];
   return [...new Map(all.map(one => [one.name, one])).values()];

@@ -1,5 +1,5 @@
 /** Metric descriptions and their Prometheus text format. */
-import { Histogram } from '@godwit/broker';
+import type { Histogram } from '@godwit/broker';
 
 export interface MetricInfo {
   /** Ends with the unit, or with `_total` for a counter. */
@@ -20,21 +20,43 @@ export interface LabelledValue {
   readonly value: number;
 }
 
-export type MetricValues = readonly LabelledValue[] | Histogram;
+export type Buckets = Omit<Histogram, 'observe'>;
+
+export type MetricValues = readonly LabelledValue[] | Buckets;
 
 /** A metric with its current values. */
 export interface Measurement {
   readonly info: MetricInfo;
   readonly values: MetricValues;
+  /** Labels of all values, unless a value has its own label of that name. */
+  readonly labels?: Labels;
 }
 
-/** One metric in the text format 0.0.4. */
-export function metricText({ info: { name, type, help }, values }: Measurement): string {
-  const head = `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`;
-  if (values instanceof Histogram) return head + histogramText(name, values);
-  return (
-    head + values.map(({ labels, value }) => `${name}${labelText(labels)} ${value}\n`).join('')
-  );
+/** Formats measurements in the text format 0.0.4. Those with the same name become one metric. */
+export function metricsText(measurements: readonly Measurement[]): string {
+  const byName = Map.groupBy(measurements, one => one.info.name);
+  return Array.from(byName.values(), group => {
+    const { name, type, help } = group[0].info;
+    return `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${group.map(seriesText).join('')}`;
+  }).join('');
+}
+
+function seriesText({ info: { name }, values, labels }: Measurement): string {
+  const line = (suffix: string, value: number, own?: Labels): string =>
+    `${name}${suffix}${labelText({ ...labels, ...own })} ${value}\n`;
+  if (!('bounds' in values)) return values.map(one => line('', one.value, one.labels)).join('');
+  const { bounds, counts, count, sum } = values;
+  let below = 0;
+  const buckets = bounds.map((bound, at) => {
+    below += counts[at];
+    return line('_bucket', below, { le: `${bound}` });
+  });
+  return [
+    ...buckets,
+    line('_bucket', count, { le: '+Inf' }),
+    line('_sum', sum),
+    line('_count', count),
+  ].join('');
 }
 
 /** Formats labels as `{reason="expired"}`, or as an empty string if there are none. */
@@ -43,13 +65,4 @@ export function labelText(labels: Labels): string {
     ([name, value]) => `${name}="${value.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`,
   );
   return pairs.length === 0 ? '' : `{${pairs.join(',')}}`;
-}
-
-function histogramText(name: string, { bounds, counts, count, sum }: Histogram): string {
-  let below = 0;
-  const lines = bounds.map((bound, at) => {
-    below += counts[at];
-    return `${name}_bucket{le="${bound}"} ${below}\n`;
-  });
-  return `${lines.join('')}${name}_bucket{le="+Inf"} ${count}\n${name}_sum ${sum}\n${name}_count ${count}\n`;
 }

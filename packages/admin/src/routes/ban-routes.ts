@@ -1,9 +1,11 @@
 /** Routes for temporary and permanent bans. */
-import { type BanRequest, banKinds } from '@godwit/broker';
+import { type Ban, type BanRequest, banKinds } from '@godwit/broker';
 import { z } from 'zod';
+import type { List } from '../http/pager.ts';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
 import { done } from './done.ts';
+import { home } from './home-field.ts';
 import { pageOf, pageQuery } from './paging.ts';
 
 const banned = {
@@ -14,6 +16,12 @@ const banned = {
     .max(65_535)
     .describe('A client identifier, a user name, or an address or a network as `10.0.0.0/8`.'),
 };
+
+export function banList(bans: readonly Ban[], search = ''): List<Ban> {
+  const isWanted = ({ value, reason }: Ban): boolean =>
+    value.includes(search) || reason.includes(search);
+  return { name: 'bans', items: () => bans, isWanted };
+}
 
 export const banRoutes: readonly Route[] = [
   route({
@@ -28,16 +36,13 @@ export const banRoutes: readonly Route[] = [
     answer: pageOf(
       z.object({
         ...banned,
+        home,
         expiresAtMs: z.int().nullable().describe('Wall time; null: never.'),
         reason: z.string(),
       }),
     ),
-    run({ query }, { broker }, { pager }) {
-      const { search = '' } = query;
-      const isWanted = ({ value, reason }: { readonly value: string; readonly reason: string }) =>
-        value.includes(search) || reason.includes(search);
-      return pager.page({ name: 'bans', items: () => broker.bans, isWanted }, query);
-    },
+    run: ({ query }, { broker }, { pager }) =>
+      pager.page(banList(broker.bans, query.search), query),
   }),
   route({
     method: 'post',

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
 import { done } from './done.ts';
+import { home } from './home-field.ts';
 import { nextCursor, pageOf, pageQuery } from './paging.ts';
 
 const text = z.string().max(65_535);
@@ -11,6 +12,7 @@ const count = z.int().min(0);
 const qos = z.int().min(0).max(2);
 
 const session = z.object({
+  home,
   clientId: text,
   owner: text.nullable().describe('User name whose session it is; null: nobody’s.'),
   isConnected: z.boolean(),
@@ -39,6 +41,7 @@ const session = z.object({
 });
 
 const subscription = z.object({
+  home,
   clientId: text,
   filter: text,
   qos,

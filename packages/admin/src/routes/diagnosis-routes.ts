@@ -10,10 +10,11 @@ import { z } from 'zod';
 import { certificateState, certificateStates } from '../certificates.ts';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
+import { home } from './home-field.ts';
 import { pageOf, pageQuery } from './paging.ts';
 
 const name = z.string().max(65_535);
-const client = { clientId: z.string(), username: z.string().nullable(), address: z.string() };
+const client = { home, clientId: z.string(), username: z.string().nullable(), address: z.string() };
 const counts = z.object(Object.fromEntries(trafficCounters.map(key => [key, z.number()])));
 const rule = z.strictObject({
   kind: z.enum(clientLimitKinds),
@@ -113,6 +114,7 @@ export const diagnosisRoutes: readonly Route[] = [
     answer: z.object({
       items: z.array(
         z.object({
+          home,
           file: z.string(),
           names: z.string(),
           validFromMs: z.int(),

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
+import { home } from './home-field.ts';
 import { pageOf, pageQuery } from './paging.ts';
 
 const count = z.int().min(0);
@@ -33,6 +34,7 @@ export const groupRoutes: readonly Route[] = [
     query: z.strictObject({ ...pageQuery, filter }),
     answer: pageOf(
       z.object({
+        home,
         clientId: z.string(),
         isConnected: z.boolean(),
         isReady: z.boolean().describe('It can take a message now.'),

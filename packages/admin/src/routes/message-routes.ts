@@ -1,15 +1,24 @@
 /** Routes for retained messages and for publishing. */
-import type { Broker, Inspector, RetainedInfo, RetainedLevel } from '@godwit/broker';
+import {
+  type Broker,
+  homeOf,
+  type Inspector,
+  isReserved,
+  type RetainedInfo,
+  type RetainedLevel,
+} from '@godwit/broker';
 import { isValidTopicName, parseTopicFilter } from '@godwit/protocol';
 import { z } from 'zod';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
+import { home } from './home-field.ts';
 import { pageOf, pageQuery } from './paging.ts';
 
 const topic = z.string().min(1).max(65_535);
 const qos = z.int().min(0).max(2);
 
 const summary = z.object({
+  home,
   topic,
   qos,
   payloadBytes: z.int().min(0),
@@ -55,7 +64,8 @@ export const messageRoutes: readonly Route[] = [
     answer: pageOf(summary),
     async run({ query }, { broker }, { pager }) {
       const all = broker.inspector.retained(checkedFilter(query.filter));
-      const page = await pager.page({ name: 'retained', items: () => all }, query);
+      const isWanted = (message: RetainedInfo): boolean => isListedHere(broker, message.topic);
+      const page = await pager.page({ name: 'retained', items: () => all, isWanted }, query);
       return { ...page, items: page.items.map(summaryOf) };
     },
   }),
@@ -92,12 +102,8 @@ export const messageRoutes: readonly Route[] = [
       const { prefix = null, offset, limit } = query;
       const found = broker.inspector.retainedLevels(prefix, offset, limit + 1);
       const items = found.slice(0, limit).sort((a, b) => (a.name < b.name ? -1 : 1));
-      const withLeaf = (level: RetainedLevel): object => ({
-        ...levelOf(level),
-        only: onlyLeaf(broker.inspector, prefix, level),
-      });
       return {
-        items: items.map(query.leaves ? withLeaf : levelOf),
+        items: items.map(level => shownLevel(broker.inspector, prefix, level, query.leaves)),
         next: found.length > limit ? offset + limit : null,
       };
     },
@@ -160,6 +166,22 @@ export const messageRoutes: readonly Route[] = [
     },
   }),
 ];
+
+/** Every home has a copy of the `$SYS` topics, and two homes have a topic that is moving. */
+function isListedHere({ mesh, inspector }: Broker, topic: string): boolean {
+  if (mesh === undefined || inspector.phase === 'starting') return true;
+  return mesh.self === (isReserved(topic) ? mesh.map.homes[0] : homeOf(mesh.map, topic));
+}
+
+/** A level as `GET /retained/tree` reports it. */
+export function shownLevel(
+  inspector: Inspector,
+  prefix: string | null,
+  level: RetainedLevel,
+  hasLeaf = false,
+): object {
+  return { ...levelOf(level), ...(hasLeaf && { only: onlyLeaf(inspector, prefix, level) }) };
+}
 
 /** The retained message below `level` if there is exactly one, or else null. */
 function onlyLeaf(inspector: Inspector, prefix: string | null, level: RetainedLevel): unknown {

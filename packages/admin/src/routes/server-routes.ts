@@ -1,5 +1,4 @@
 /** Routes for the server's status, metrics and audit log. */
-import { Histogram } from '@godwit/broker';
 import { z } from 'zod';
 import { type Route, route } from '../http/route.ts';
 import { measure } from '../metrics/measure.ts';
@@ -24,9 +23,10 @@ const metric = z.object({
     .nullable(),
 });
 
-function shown({ info: { name, type, help }, values }: Measurement): z.infer<typeof metric> {
+/** A measurement as `GET /metrics` reports it. */
+export function shownMetric({ info: { name, type, help }, values }: Measurement): object {
   const info = { name, type, help };
-  if (!(values instanceof Histogram)) return { ...info, values: [...values], histogram: null };
+  if (!('bounds' in values)) return { ...info, values: [...values], histogram: null };
   const { count, sum, bounds, counts } = values;
   const buckets = bounds.map((upTo, at) => ({ upTo, count: counts[at] }));
   return { ...info, values: [], histogram: { count, sum, buckets } };
@@ -50,6 +50,7 @@ export const serverRoutes: readonly Route[] = [
       nativeTcp: z
         .boolean()
         .describe('Whether a listener has the driver `native`, by its configuration or by itself.'),
+      homes: z.int().optional().describe('The number of homes, if there are several.'),
       hasUsers: z.boolean().describe('Whether there is an authenticator `store`, for `/users`.'),
     }),
     run: (_, { broker, version, urls, isNative, users }) => ({
@@ -68,7 +69,9 @@ export const serverRoutes: readonly Route[] = [
     summary: 'All that is measured: what `/metrics` has for Prometheus, for other programs.',
     scope: 'read',
     answer: z.object({ items: z.array(metric) }),
-    run: async (_, system, { process }) => ({ items: (await measure(system, process)).map(shown) }),
+    run: async (_, system, { process }) => ({
+      items: (await measure(system, process)).map(shownMetric),
+    }),
   }),
   route({
     method: 'get',

@@ -4,6 +4,7 @@ import type { EventSource } from '../http/events.ts';
 import { type Route, route } from '../http/route.ts';
 import { alarmsOf } from '../stats/alarms.ts';
 import type { Stats } from '../stats/stats.ts';
+import { home } from './home-field.ts';
 
 const numbers = z.record(z.string(), z.number());
 const percentiles = z
@@ -44,12 +45,37 @@ export const statsRoutes: readonly Route[] = [
   }),
   route({
     method: 'get',
+    path: '/homes',
+    summary: 'The load of each home in the last second; empty unless there are several homes.',
+    scope: 'read',
+    answer: z.object({
+      items: z.array(
+        z.object({
+          home: z.int(),
+          isUp: z
+            .boolean()
+            .describe('False: the home does not answer, and the other fields are absent.'),
+          node: z.string().nullish().describe('Null for a thread.'),
+          shares: z.int().optional().describe('Out of 1,024.'),
+          peerBacklog: z
+            .int()
+            .optional()
+            .describe('Messages that other homes have not confirmed yet.'),
+          sample: sample.optional(),
+        }),
+      ),
+    }),
+    run: () => ({ items: [] }),
+  }),
+  route({
+    method: 'get',
     path: '/alarms',
     summary: 'Current alarms: limits hit in the last minute, storage, load, files.',
     scope: 'read',
     answer: z.object({
       items: z.array(
         z.object({
+          home,
           name: z.string(),
           severity: z.enum(['warning', 'critical']),
           message: z.string(),

@@ -23,19 +23,26 @@ export const traceQuery: z.ZodType<TraceQuery> = z.strictObject({
   seconds: z.coerce.number().int().min(1).max(3_600).default(60),
 });
 
+/** The matching packets of one broker, without an end. */
+export function packetEvents({ broker }: AdminSystem, filter: TraceFilter): EventSource {
+  return send => broker.tracer.start(filter, ({ direction, ...data }) => send(direction, data));
+}
+
 /** @throws Problem if the filter is empty or its topic filter is invalid */
-export function traceEvents(
-  { broker, clock }: AdminSystem,
+export async function traceEvents(
+  { clock }: AdminSystem,
   { packets, seconds, ...filter }: TraceQuery,
-): EventSource {
+  open: (filter: TraceFilter) => Promise<EventSource>,
+): Promise<EventSource> {
   checkFilter(filter);
+  const source = await open(filter);
   return (send, end) => {
     let left = packets;
-    const stop = broker.tracer.start(filter, ({ direction, ...data }) => {
-      left -= 1;
-      send(direction, data);
+    const stop = source((event, data) => {
+      if (event === 'sent' || event === 'received') left -= 1;
+      send(event, data);
       if (left === 0) end();
-    });
+    }, end);
     const timer = clock.after(seconds * 1000, end);
     return () => {
       timer.cancel();

@@ -1,21 +1,20 @@
 /** Publishes raised and cleared alarms to `$SYS/alarms`, where a flow or a client picks them up. */
 import type { Timer } from '@godwit/runtime';
 import type { AdminSystem } from '../admin-system.ts';
-import { type Alarm, alarmsOf } from './alarms.ts';
-import type { Stats } from './stats.ts';
+import type { Alarm } from './alarms.ts';
 
 const intervalMs = 2000;
 
 export class AlarmPublisher {
   readonly #system: AdminSystem;
-  readonly #stats: Stats;
+  readonly #read: () => readonly Alarm[];
   /** The published alarms by name. Messages contain changing numbers, so they are not compared. */
   readonly #raised = new Map<string, Alarm>();
   #timer: Timer;
 
-  constructor(system: AdminSystem, stats: Stats) {
+  constructor(system: AdminSystem, read: () => readonly Alarm[]) {
     this.#system = system;
-    this.#stats = stats;
+    this.#read = read;
     this.#timer = system.clock.after(intervalMs, () => this.#check());
   }
 
@@ -27,7 +26,7 @@ export class AlarmPublisher {
     const system = this.#system;
     this.#timer = system.clock.after(intervalMs, () => this.#check());
     if (!system.publishesAlarms?.() || system.broker.inspector.phase !== 'running') return;
-    const current = Map.groupBy(alarmsOf(system, this.#stats), ({ name }) => name);
+    const current = Map.groupBy(this.#read(), ({ name }) => name);
     for (const [name, alarms] of current) {
       const severity = alarms.some(one => one.severity === 'critical') ? 'critical' : 'warning';
       if (this.#raised.get(name)?.severity === severity) continue;

@@ -6,11 +6,13 @@ import { brokerMetrics } from '../metrics/broker-metrics.ts';
 import type { Stats } from './stats.ts';
 
 export interface Alarm {
-  /** `storage`, `load`, `file`, `flow`, `certificate`, `drain`, or the metric that counts a bound. */
+  /** `storage`, `load`, `file`, `flow`, `certificate`, `drain`, `home`, or a limit's counter. */
   readonly name: string;
   /** `critical`: clients are not served as they should be. */
   readonly severity: 'warning' | 'critical';
   readonly message: string;
+  /** With several homes: the home concerned, unless the alarm is about all. */
+  readonly home?: number;
 }
 
 /** How many one-second samples an alarm lasts after a limit was hit. */

@@ -1,4 +1,5 @@
 /** The `ctl` commands for the server's status, configuration and audit log. */
+import type { Sample } from '@godwit/admin';
 import { ExitCode } from '../exit-code.ts';
 import { UsageError } from '../usage-error.ts';
 import {
@@ -67,6 +68,33 @@ const shown = ({ value, ...row }: Row): Row => ({ ...row, value: JSON.stringify(
 
 export const serverCommands: readonly CtlCommand[] = [
   showing('status', 'server status', '/status'),
+  listing({
+    usage: 'homes',
+    summary: 'the load of each home, if there are several',
+    path: '/homes',
+    columns: [
+      'home',
+      'state',
+      'node',
+      'shares',
+      'connections',
+      'sessions',
+      'in/s',
+      'out/s',
+      'peerBacklog',
+    ],
+    row(item) {
+      const { now, perSecond } = (item.sample ?? {}) as Partial<Sample>;
+      return {
+        ...item,
+        state: item.isUp ? 'up' : 'no answer',
+        connections: now?.connectionsOpen,
+        sessions: now?.sessions,
+        'in/s': perSecond?.messagesReceived,
+        'out/s': perSecond?.messagesSent,
+      };
+    },
+  }),
   listing({
     usage: 'alarms',
     summary: 'current alarms',

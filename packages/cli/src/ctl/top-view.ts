@@ -52,7 +52,9 @@ const measures: readonly Measure[] = [
 
 /** The last values in one line, for files and pipes. */
 export function topLine(sample: Sample): string {
-  return `${measures.map(([label, of]) => `${label} ${of(sample)}`).join('  ')}\n`;
+  const values = measures.map(([label, of]) => `${label} ${of(sample)}`);
+  if (sample.missingHomes) values.push(`no answer from home ${sample.missingHomes.join(', ')}`);
+  return `${values.join('  ')}\n`;
 }
 
 /** Renders one row per statistic, then the alarms, then as many clients as fit. */
@@ -69,7 +71,8 @@ export function topScreen(title: string, { samples, alarms, clients }: Look, siz
   );
   const head = [styleText('bold', title), '', ...numbers, '', ...wrong];
   const room = size.rows - head.length - 2;
-  const rows = room < 1 ? [] : table(clients.slice(0, room), clientColumns).trimEnd().split('\n');
+  const columns = clients[0]?.home === undefined ? clientColumns : [...clientColumns, 'home'];
+  const rows = room < 1 ? [] : table(clients.slice(0, room), columns).trimEnd().split('\n');
   return `${[...head, ...rows.map(row => cut(row, size.columns))].join('\n')}\n`;
 }
 

@@ -6,7 +6,7 @@ export type Json = ReturnType<typeof JSON.parse>;
 
 /** @returns status and answer; undefined for no content */
 export async function callApi(
-  server: Server,
+  server: Pick<Server, 'adminUrl'>,
   method: string,
   path: string,
   body?: object,

@@ -1,0 +1,105 @@
+/**
+ * The first home's record of changed bans and users. Another home reads the changes since its last
+ * visit, or all entries if the record does not reach back so far.
+ */
+import { hash } from 'node:crypto';
+import { systemRandom } from '@godwit/runtime';
+import type { AdminSystem } from '../admin-system.ts';
+import { type Page, Pager } from '../http/pager.ts';
+import { type Settings, settingsOf } from './shared-settings.ts';
+import { sharedTables } from './shared-tables.ts';
+
+/** Upper bound on remembered changes, and on the entries of one answer. */
+const entriesMax = 1_000;
+
+export type Entry = readonly [table: string, key: string, value: unknown];
+
+/** How far a home has read. */
+export interface Position {
+  /** Differs after each start of the first home, and when a table comes or goes. */
+  readonly epoch: string;
+  readonly changes: number;
+  readonly settingsHash: string;
+}
+
+export interface Changes {
+  readonly position: Position;
+  readonly tables: readonly string[];
+  /** Null: the reader has to copy all entries. */
+  readonly entries: readonly Entry[] | null;
+  /** Null if they are unchanged. */
+  readonly settings: Settings | null;
+  /** Identifies the last reload that all homes should repeat; null if there was none. */
+  readonly reload: string | null;
+}
+
+export class ChangeLog {
+  readonly #system: AdminSystem;
+  readonly #pager: Pager;
+  readonly #run = randomId();
+  readonly #watched = new Set<string>();
+  readonly #recent: (readonly [table: string, key: string])[] = [];
+  #changes = 0;
+  #reload: string | null = null;
+
+  constructor(system: AdminSystem) {
+    this.#system = system;
+    this.#pager = new Pager(system.clock);
+  }
+
+  /** Has every home reload its configuration. */
+  addReload(): void {
+    this.#reload = randomId();
+  }
+
+  since(from: Position | null): Changes {
+    const tables = sharedTables(this.#system);
+    for (const [name, table] of tables) {
+      if (!this.#watched.has(name)) table.watch(key => this.#add(name, key));
+      this.#watched.add(name);
+    }
+    const epoch = [this.#run, ...tables.keys()].join();
+    const settings = settingsOf(this.#system);
+    const settingsHash = hash('sha256', JSON.stringify(settings));
+    const start = from?.epoch === epoch ? this.#recent.length - (this.#changes - from.changes) : -1;
+    return {
+      position: { epoch, changes: this.#changes, settingsHash },
+      tables: [...tables.keys()],
+      entries:
+        start < 0
+          ? null
+          : this.#recent
+              .slice(start)
+              .map(([name, key]) => [name, key, tables.get(name)?.read(key)]),
+      settings: settingsHash === from?.settingsHash ? null : settings,
+      reload: this.#reload,
+    };
+  }
+
+  /** One page of all entries. */
+  page(cursor: string): Promise<Page<Entry>> {
+    return this.#pager.page(
+      { name: 'entries', items: () => this.#entries() },
+      { cursor, offset: 0, limit: entriesMax },
+    );
+  }
+
+  close(): void {
+    this.#pager.close();
+  }
+
+  *#entries(): Generator<Entry> {
+    for (const [name, table] of sharedTables(this.#system)) {
+      for (const key of table.keys()) yield [name, key, table.read(key)];
+    }
+  }
+
+  #add(table: string, key: string): void {
+    this.#changes += 1;
+    if (this.#recent.push([table, key]) > entriesMax) this.#recent.shift();
+  }
+}
+
+function randomId(): string {
+  return Buffer.from(systemRandom.bytes(8)).toString('hex');
+}

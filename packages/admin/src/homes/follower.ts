@@ -1,0 +1,150 @@
+/**
+ * Keeps a home's bans, users and run-time settings equal to the first home's. It asks every two
+ * seconds, and at once when the first home reports a change.
+ */
+import type { BanRequest } from '@godwit/broker';
+import type { Timer } from '@godwit/runtime';
+import type { AdminSystem } from '../admin-system.ts';
+import type { ConfigReport } from '../configuration.ts';
+import type { Page } from '../http/pager.ts';
+import type { SharedTable } from '../shared-table.ts';
+import type { Changes, Entry, Position } from './change-log.ts';
+import { applySettings, type Settings } from './shared-settings.ts';
+import { sharedTables } from './shared-tables.ts';
+
+const intervalMs = 2_000;
+/** The interval until the first copy is made. */
+const retryMs = 100;
+/** How long a starting home waits for a first home that does not answer. */
+const patienceMs = 5_000;
+/** Upper bound on bans whose number of ended connections is remembered. */
+const banCountsMax = 1_000;
+
+type Tables = ReadonlyMap<string, SharedTable>;
+
+interface Source {
+  since(position: Position | null): Promise<Changes>;
+  page(cursor: string): Promise<Page<Entry>>;
+}
+
+export class Follower {
+  /** Why the last attempt has failed; null after a success. */
+  fault: string | null = null;
+  /** The result of the last reload that the first home asked for. */
+  reloaded: ConfigReport | null = null;
+  readonly #system: AdminSystem;
+  readonly #source: Source;
+  readonly #started = Promise.withResolvers<void>();
+  /** Connections that recent bans have ended, by kind and value. */
+  readonly #banCounts = new Map<string, number>();
+  #position: Position | null = null;
+  #tableCount = 0;
+  #settings: Settings | undefined;
+  /** The last reload that the first home has named; undefined before its first answer. */
+  #reload: string | null | undefined;
+  #running: Promise<void> = Promise.resolve();
+  #waiting: Promise<void> | null = null;
+  #timer: Timer | undefined;
+  #isClosed = false;
+
+  constructor(system: AdminSystem, source: Source) {
+    this.#system = system;
+    this.#source = source;
+    void this.#poll(system.clock.monotonicMs() + patienceMs);
+  }
+
+  /** Resolves after the first copy, or when the attempts of five seconds have failed. */
+  get started(): Promise<void> {
+    return this.#started.promise;
+  }
+
+  /** Copies all changes that were made before this call, or sets {@link fault}. */
+  catchUp(): Promise<void> {
+    this.#waiting ??= this.#running.then(async () => {
+      this.#waiting = null;
+      this.fault = await this.#copy().then(
+        () => null,
+        (error: Error) => error.message,
+      );
+    });
+    this.#running = this.#waiting;
+    return this.#running;
+  }
+
+  /** Returns and forgets the number of connections that a copied ban has ended. */
+  takeBanCount({ kind, value }: BanRequest): number {
+    const count = this.#banCounts.get(kind + value) ?? 0;
+    this.#banCounts.delete(kind + value);
+    return count;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    this.#started.resolve();
+  }
+
+  async #poll(deadlineMs: number): Promise<void> {
+    const { clock } = this.#system;
+    await this.catchUp();
+    if (this.#isClosed) return;
+    const isStarting = this.#position === null && clock.monotonicMs() < deadlineMs;
+    if (!isStarting) this.#started.resolve();
+    this.#timer = clock.after(isStarting ? retryMs : intervalMs, () => void this.#poll(deadlineMs));
+  }
+
+  async #copy(): Promise<void> {
+    const changes = await this.#source.since(this.#position);
+    if (this.#isClosed) return;
+    await this.#repeatReload(changes.reload);
+    const settings = changes.settings ?? this.#settings!;
+    await applySettings(this.#system, settings, this.#settings);
+    this.#settings = settings;
+    this.#position &&= { ...this.#position, settingsHash: changes.position.settingsHash };
+    const own = sharedTables(this.#system, (ban, count) => this.#countBan(ban, count));
+    const tables = new Map([...own].filter(([name]) => changes.tables.includes(name)));
+    if (changes.entries === null || tables.size !== this.#tableCount) await this.#copyAll(tables);
+    else await write(tables, changes.entries);
+    this.#tableCount = tables.size;
+    this.#position = changes.position;
+  }
+
+  async #repeatReload(reload: string | null): Promise<void> {
+    const isNew = reload !== null && this.#reload !== undefined && reload !== this.#reload;
+    this.#reload = reload;
+    if (isNew) this.reloaded = (await this.#system.configuration.sources?.reload()) ?? null;
+  }
+
+  async #copyAll(tables: Tables): Promise<void> {
+    const stale = new Map([...tables].map(([name, table]) => [name, new Set(table.keys())]));
+    let failure: Error | undefined;
+    for (let cursor: Page<Entry>['cursor'] = 'start'; cursor; ) {
+      const page: Page<Entry> = await this.#source.page(cursor);
+      for (const [name, key] of page.items) stale.get(name)?.delete(key);
+      // A full table must not prevent the removals, which make room for the next attempt.
+      await write(tables, page.items).catch(error => {
+        failure = error;
+      });
+      cursor = page.cursor;
+    }
+    for (const [name, keys] of stale)
+      await tables.get(name)?.write([...keys].map(key => [key, null]));
+    if (failure !== undefined) throw failure;
+  }
+
+  #countBan({ kind, value }: BanRequest, count: number): void {
+    const [oldest] = this.#banCounts.set(kind + value, count).keys();
+    if (this.#banCounts.size > banCountsMax) this.#banCounts.delete(oldest);
+  }
+}
+
+async function write(tables: Tables, entries: readonly Entry[]): Promise<void> {
+  await Promise.all(
+    [...tables].map(([name, table]) => {
+      const values = new Map(
+        entries.filter(([of]) => of === name).map(([, key, value]) => [key, value]),
+      );
+      return table.write([...values]);
+    }),
+  );
+}

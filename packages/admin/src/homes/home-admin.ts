@@ -1,0 +1,151 @@
+/**
+ * The part of the admin API that runs on each of several homes. It answers the first home, which has
+ * the admin listener, and copies that home's bans, users and run-time settings.
+ */
+import { threadId } from 'node:worker_threads';
+import type { Mesh, MeshStatus } from '@godwit/broker';
+import type { AdminSystem } from '../admin-system.ts';
+import type { AppParts } from '../http/app-parts.ts';
+import { Pager } from '../http/pager.ts';
+import type { RouteInput } from '../http/route.ts';
+import { measuredHome } from '../metrics/home-metrics.ts';
+import { measure } from '../metrics/measure.ts';
+import { ProcessWatch } from '../metrics/process-watch.ts';
+import { AlarmPublisher } from '../stats/alarm-publisher.ts';
+import { type Alarm, alarmsOf } from '../stats/alarms.ts';
+import { type Sample, Sampler } from '../stats/sampler.ts';
+import { Stats } from '../stats/stats.ts';
+import { EventTaps } from './event-taps.ts';
+import { firstHome, HomeCalls, type Outcome, outcomeOf, type Procedure } from './home-calls.ts';
+import { HomeNetwork } from './home-network.ts';
+import { homeRoute } from './home-routes.ts';
+import type { HomeMetrics } from './merged-metrics.ts';
+import { Replication } from './replication.ts';
+
+/** A request that the admin listener has already authorized and validated. */
+export interface RouteCall extends Pick<RouteInput, 'params' | 'query' | 'body' | 'caller'> {
+  /** Method and path, such as `get /clients`. */
+  readonly route: string;
+}
+
+/** What a home tells the first home each second. */
+export interface HomeReport extends Pick<MeshStatus, 'shares'> {
+  readonly node: string | null;
+  readonly sample: Sample;
+  readonly alarms: readonly Alarm[];
+  /** Messages that other homes have not confirmed yet. */
+  readonly peerBacklog: number;
+}
+
+interface ReportRequest {
+  readonly hasTotals: boolean;
+  /** The alarms of all homes, for this home's subscribers of `$SYS/alarms`. */
+  readonly alarms: readonly Alarm[];
+}
+
+interface Monitors {
+  readonly process: ProcessWatch;
+  /** This home's own history, from which its alarms come. */
+  readonly stats: Stats;
+  readonly sampler: Sampler;
+  readonly publisher: AlarmPublisher | null;
+}
+
+export class HomeAdmin {
+  readonly calls: HomeCalls;
+  readonly replication: Replication;
+  readonly taps: EventTaps;
+  readonly routeAt: Procedure<RouteCall, Outcome & { readonly notes: Record<string, unknown> }>;
+  readonly reportAt: Procedure<ReportRequest, HomeReport>;
+  readonly metricsAt: Procedure<null, HomeMetrics>;
+  /** The admin listener replaces this with its own system, which also knows the cluster. */
+  system: AdminSystem;
+  readonly #mesh: Mesh;
+  readonly #node: string | null;
+  readonly #pager: Pager;
+  #monitors: Monitors | undefined;
+  #allAlarms: readonly Alarm[] = [];
+  #isClosed = false;
+
+  /** @param node the cluster node that runs this home; null for a thread */
+  constructor(system: AdminSystem, mesh: Mesh, node: string | null) {
+    this.system = system;
+    this.#mesh = mesh;
+    this.#node = node;
+    this.#pager = new Pager(system.clock, true);
+    const calls = new HomeCalls(new HomeNetwork(mesh), system.clock);
+    this.calls = calls;
+    this.replication = new Replication(system, calls);
+    this.taps = new EventTaps(system, calls);
+    this.routeAt = calls.define('route', async ({ route, ...call }: RouteCall) => {
+      const notes = {};
+      // The routes that run on other homes use neither the HTTP request nor other parts.
+      const input = { ...call, note: more => void Object.assign(notes, more) } as RouteInput;
+      const parts = { pager: this.#pager } as AppParts;
+      return { ...(await outcomeOf(() => homeRoute(route)(input, this.system, parts))), notes };
+    });
+    this.reportAt = calls.define('report', (request: ReportRequest) => this.#report(request));
+    this.metricsAt = calls.define('metrics', () => this.metrics());
+  }
+
+  /** False while this is the only home. */
+  get hasPeers(): boolean {
+    return this.calls.network.homes().length > 1;
+  }
+
+  /** Starts on first use, so that a server without an admin listener runs no timers for it. */
+  get monitors(): Monitors {
+    if (this.#monitors !== undefined) return this.#monitors;
+    const { system } = this;
+    const process = new ProcessWatch(system.clock);
+    const isFirst = this.calls.network.self === firstHome;
+    this.#monitors = {
+      process,
+      stats: new Stats(system.clock, new Sampler(system, process).take),
+      sampler: new Sampler(system, process),
+      publisher: isFirst ? null : new AlarmPublisher(system, () => this.#allAlarms),
+    };
+    if (this.#isClosed) this.close();
+    return this.#monitors;
+  }
+
+  /** Call this once the broker has started and the stored users are loaded. */
+  start(): void {
+    this.calls.network.isStarted = true;
+    this.replication.start();
+  }
+
+  /** Resolves once bans and users are copied, or after five seconds without the first home. */
+  async caughtUp(): Promise<void> {
+    await this.replication.follower?.started;
+  }
+
+  async metrics(): Promise<HomeMetrics> {
+    const own = await measure(this.system, this.monitors.process);
+    const measurements = [...own, ...measuredHome(this.#mesh.status())];
+    return { home: this.calls.network.self, node: this.#node, thread: threadId, measurements };
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    const { process, stats, publisher } = this.#monitors ?? {};
+    for (const part of [this.replication, this.taps, this.#pager, process, stats, publisher])
+      part?.close();
+  }
+
+  async #report({ hasTotals, alarms: all }: ReportRequest): Promise<HomeReport> {
+    this.#allAlarms = all;
+    const { sampler, stats } = this.monitors;
+    const { shares, peers } = this.#mesh.status();
+    const alarms = [...alarmsOf(this.system, stats)];
+    const fault = this.replication.follower?.fault;
+    if (fault)
+      alarms.push({
+        name: 'home',
+        severity: 'warning',
+        message: `bans, users or limits may be out of date: ${fault}`,
+      });
+    const peerBacklog = peers.reduce((sum, peer) => sum + peer.queuedMessages, 0);
+    return { node: this.#node, shares, peerBacklog, alarms, sample: await sampler.take(hasTotals) };
+  }
+}

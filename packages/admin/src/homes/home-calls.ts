@@ -1,0 +1,129 @@
+/**
+ * Calls between homes, as JSON. A call ends within five seconds. Once a home has been silent for so
+ * long, calls to it fail at once until it answers again.
+ */
+import type { Clock } from '@godwit/runtime';
+import { Problem, type ProblemStatus } from '../http/problem.ts';
+import type { HomeNetwork } from './home-network.ts';
+
+/** The home that serves the admin listener and holds the original bans, users and limits. */
+export const firstHome = 0;
+
+const timeoutMs = 5_000;
+
+export class NoAnswer extends Problem {
+  constructor(home: number) {
+    super(503, `home ${home} does not answer`, 1);
+  }
+}
+
+export interface HomeAnswer<T> {
+  readonly home: number;
+  readonly value: T;
+}
+
+/** The result of a call, in a form that JSON can carry. */
+export interface Outcome {
+  readonly value?: unknown;
+  readonly problem?: readonly [ProblemStatus, string];
+}
+
+export async function outcomeOf(run: () => unknown): Promise<Outcome> {
+  try {
+    return { value: await run() };
+  } catch (error) {
+    return { problem: [error instanceof Problem ? error.status : 500, (error as Error).message] };
+  }
+}
+
+/** @throws Problem if the call has failed */
+export function resultOf<T>({ value, problem }: Outcome): T {
+  if (problem !== undefined) throw new Problem(...problem);
+  return value as T;
+}
+
+/** Runs a function at the given home. Rejects with `NoAnswer`, or with the function's `Problem`. */
+export type Procedure<Input, Output> = (home: number, input: Input) => Promise<Output>;
+
+export class HomeCalls {
+  readonly network: HomeNetwork;
+  readonly #clock: Clock;
+  readonly #handlers = new Map<string, (input: never) => unknown>([['ping', () => null]]);
+  /** The monotonic time of each home's last answer. */
+  readonly #answeredMs = new Map<number, number>();
+  readonly #silent = new Set<number>();
+  /** Silent homes with a ping in flight. */
+  readonly #pinged = new Set<number>();
+
+  constructor(network: HomeNetwork, clock: Clock) {
+    this.network = network;
+    this.#clock = clock;
+    network.serve(async request => {
+      const [name, input] = decode<[string, never]>(request);
+      const handler = this.#handlers.get(name);
+      if (handler === undefined) throw new Error(`this version has no admin call ${name}`);
+      return encode(await outcomeOf(() => handler(input)));
+    });
+  }
+
+  /** Lets other homes call `handler`. Every home defines the same procedures. */
+  define<Input, Output>(
+    name: string,
+    handler: (input: Input) => Output | Promise<Output>,
+  ): Procedure<Input, Output> {
+    this.#handlers.set(name, handler);
+    return async (home, input) => {
+      if (home === this.network.self) return handler(input);
+      if (!this.#silent.has(home)) return resultOf(await this.#send(home, name, input));
+      void this.#ping(home);
+      throw new NoAnswer(home);
+    };
+  }
+
+  /** Asks all homes at once. A home that does not answer is left out and added to `missing`. */
+  async gather<T>(
+    ask: (home: number) => Promise<T>,
+    missing?: Set<number>,
+  ): Promise<HomeAnswer<T>[]> {
+    const answers = this.network.homes().map(async home => {
+      try {
+        return [{ home, value: await ask(home) }];
+      } catch (error) {
+        if (!(error instanceof NoAnswer)) throw error;
+        missing?.add(home);
+        return [];
+      }
+    });
+    return (await Promise.all(answers)).flat();
+  }
+
+  async #ping(home: number): Promise<void> {
+    if (this.#pinged.has(home)) return;
+    this.#pinged.add(home);
+    await this.#send(home, 'ping', null).catch(() => {});
+    this.#pinged.delete(home);
+  }
+
+  async #send(home: number, name: string, input: unknown): Promise<Outcome> {
+    const sentMs = this.#clock.monotonicMs();
+    try {
+      const answer = await this.network.ask(home, encode([name, input]), timeoutMs);
+      this.#answeredMs.set(home, this.#clock.monotonicMs());
+      this.#silent.delete(home);
+      return decode(answer);
+    } catch {
+      // A broken link fails at once anyway, and one slow call does not make a home silent.
+      const quietMs = this.#clock.monotonicMs() - Math.max(sentMs, this.#answeredMs.get(home) ?? 0);
+      if (quietMs > timeoutMs * 0.9) this.#silent.add(home);
+      throw new NoAnswer(home);
+    }
+  }
+}
+
+function encode(value: unknown): Uint8Array {
+  return Buffer.from(JSON.stringify(value));
+}
+
+function decode<T>(bytes: Uint8Array): T {
+  return JSON.parse(new TextDecoder().decode(bytes));
+}

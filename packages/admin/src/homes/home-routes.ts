@@ -1,0 +1,44 @@
+/** What the first home can ask any home: the API's routes, and partial answers that only it needs. */
+import type { Broker } from '@godwit/broker';
+import { type Route, routeName } from '../http/route.ts';
+import { apiRoutes } from '../routes/api-routes.ts';
+import { shownLevel } from '../routes/message-routes.ts';
+
+function partial<Query>(run: (query: Query, broker: Broker) => unknown): Route['run'] {
+  return ({ query }, { broker }) => run(query as Query, broker);
+}
+
+interface LevelQuery {
+  readonly prefix: string | null;
+  readonly limit: number;
+  readonly names: readonly string[];
+  readonly leaves?: boolean;
+}
+
+const routes: Readonly<Record<string, Route['run']>> = {
+  ...Object.fromEntries(apiRoutes.map(route => [routeName(route), route.run])),
+  groups: partial((_, { inspector }) => [...inspector.groups()]),
+  unstoredBans: partial((_, { bans, inspector }) =>
+    bans.filter(ban => !inspector.storedBans.has(ban)),
+  ),
+  levelNames: partial(({ prefix, limit }: LevelQuery, { inspector }) =>
+    inspector.retainedLevels(prefix, 0, limit).map(({ name }) => name),
+  ),
+  levels: partial(({ prefix, names, leaves }: LevelQuery, { inspector }) =>
+    names.map(name => shownLevel(inspector, prefix, inspector.retainedLevel(prefix, name), leaves)),
+  ),
+  drainCounts: partial(({ nodes }: { nodes: readonly string[] }, { drains }) =>
+    nodes.map(node => ({ clients: drains.clients(node), pending: drains.pending(node) })),
+  ),
+  spread: partial(
+    (
+      { nodes, rate, notify }: { nodes: readonly string[]; rate: number; notify?: boolean },
+      { drains },
+    ) => drains.spread(nodes, rate, notify),
+  ),
+};
+
+export function homeRoute(name: string): Route['run'] {
+  if (Object.hasOwn(routes, name)) return routes[name];
+  throw new Error(`a home runs a version without "${name}"`);
+}

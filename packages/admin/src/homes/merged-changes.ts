@@ -1,0 +1,111 @@
+/** The changes that concern every home. Each is made on the first home and then copied. */
+import type { BanRequest } from '@godwit/broker';
+import type { ConfigReport } from '../configuration.ts';
+import { firstHome, type HomeAnswer } from './home-calls.ts';
+import { distinct, type HomeRequest, isNotFound, sumOf } from './home-request.ts';
+
+export async function replicated(request: HomeRequest): Promise<unknown> {
+  const answer = await request.here();
+  await request.replicate();
+  return answer;
+}
+
+export async function ban(request: HomeRequest<object, BanRequest>): Promise<object> {
+  const { disconnected } = await request.here<{ disconnected: number }>();
+  const others = await request.gather(home =>
+    request.admin.replication.catchUp(home, request.input.body),
+  );
+  return { disconnected: disconnected + sumOf(others, ({ value }) => value.disconnected) };
+}
+
+/** Goes to every home, because bans for flapping and bans of the configuration are not copied. */
+export async function unban(request: HomeRequest): Promise<void> {
+  const errors = await request.gather(home =>
+    request.at(home).catch(error => {
+      if (isNotFound(error)) return error;
+      throw error;
+    }),
+  );
+  if (errors.every(({ value }) => value !== undefined)) throw errors[0].value;
+}
+
+/** Threads share one configuration; each node of a cluster has its own files. */
+export async function checkConfig(request: HomeRequest): Promise<ConfigReport> {
+  if (request.parts.system.cluster === undefined) return request.here();
+  return mergedReport(await request.all());
+}
+
+export async function reload(request: HomeRequest): Promise<ConfigReport> {
+  const own = await request.here<ConfigReport>();
+  if (own.issues.length > 0) return own;
+  const { replication } = request.admin;
+  if (request.parts.system.cluster !== undefined) replication.log.addReload();
+  return mergedReport(
+    await request.gather(async home => (await replication.catchUp(home)).reloaded ?? own),
+  );
+}
+
+function mergedReport(reports: readonly HomeAnswer<ConfigReport>[]): ConfigReport {
+  const issues = distinct(reports.map(({ home, value }) => ({ home, value: value.issues })));
+  const changes = distinct(reports.map(({ home, value }) => ({ home, value: value.changes })));
+  return {
+    issues: issues.map(({ home, place, message }) => ({
+      place: home === undefined ? place : `home ${home}: ${place}`,
+      message,
+    })),
+    changes,
+  };
+}
+
+interface DrainList {
+  readonly items: readonly { readonly node: string | null; readonly isDraining: boolean }[];
+}
+
+type DrainRequest = HomeRequest<object, { readonly rate: number }>;
+
+export async function drainProgress(request: HomeRequest): Promise<object> {
+  return withAllClients(request, await request.here());
+}
+
+export async function drain(request: DrainRequest): Promise<object> {
+  const list = await request.here<DrainList>(withHomeRate(request));
+  request.input.note(request.input.body);
+  await request.replicate();
+  return withAllClients(request, list);
+}
+
+/** Each home spreads its own clients over the nodes. */
+export async function spread(request: DrainRequest): Promise<object> {
+  const body = withHomeRate(request);
+  const list = await request.here<DrainList>(body);
+  request.input.note(request.input.body);
+  const { cluster, broker } = request.parts.system;
+  const nodes = cluster
+    ?.status()
+    .nodes.filter(one => one.isServing && !broker.drains.refusal(one.name))
+    .map(({ name }) => name);
+  await request.gather(
+    async home => home === firstHome || request.at(home, { ...body, nodes }, 'spread'),
+  );
+  return withAllClients(request, list);
+}
+
+/** Divides the rate among the homes. A home disconnects at least one client per second. */
+function withHomeRate({ input: { body }, homes }: DrainRequest): { readonly rate: number } {
+  return { ...body, rate: Math.max(1, body.rate / homes.length) };
+}
+
+async function withAllClients(request: HomeRequest, { items }: DrainList): Promise<object> {
+  const nodes = items.map(({ node }) => node ?? '');
+  const counts = await request.all<{ clients: number; pending: number }[]>(
+    { nodes },
+    'drainCounts',
+  );
+  return {
+    items: items.map((item, at) => ({
+      ...item,
+      clients: sumOf(counts, ({ value }) => value[at].clients),
+      pending: sumOf(counts, ({ value }) => value[at].pending),
+    })),
+  };
+}

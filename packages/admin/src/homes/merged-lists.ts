@@ -1,0 +1,128 @@
+/** The lists whose items from several homes have to be sorted or combined. */
+import {
+  type Ban,
+  type ClientTraffic,
+  type GroupInfo,
+  isReserved,
+  type RefusalEntry,
+  type SessionInfo,
+  type SessionOrder,
+  type TrafficQuery,
+} from '@godwit/broker';
+import type { Page, PageQuery } from '../http/pager.ts';
+import { banList } from '../routes/ban-routes.ts';
+import { chainedPage } from './chained-page.ts';
+import { firstHome } from './home-calls.ts';
+import { distinct, type HomeRequest, itemsOf, sumOf } from './home-request.ts';
+
+/** Upper bound on `below` in the topic tree. */
+const belowMax = 1_000;
+
+/** Each home sends its items up to the end of the page; the page is cut from their merger. */
+async function sortedPage<T>(
+  request: HomeRequest<PageQuery>,
+  compare: (a: T, b: T) => number,
+): Promise<Page<T>> {
+  const { offset, limit } = request.input.query;
+  const end = offset + limit;
+  const answers = await request.all<Page<T>>({ offset: 0, limit: end });
+  const items = itemsOf(answers).sort(compare);
+  const hasMore = items.length > end || answers.some(({ value }) => value.next !== null);
+  const counted = answers[0].value.total !== undefined && {
+    total: sumOf(answers, ({ value }) => value.total ?? 0),
+  };
+  return { items: items.slice(offset, end), next: hasMore ? end : null, ...counted };
+}
+
+export function clients(
+  request: HomeRequest<PageQuery & { sort?: SessionOrder; descending?: boolean }>,
+): Promise<object> {
+  const { sort, descending } = request.input.query;
+  if (sort === undefined) return chainedPage(request, true);
+  return sortedPage<SessionInfo>(request, (one, other) => {
+    const a = sortKey(descending ? other : one, sort);
+    const b = sortKey(descending ? one : other, sort);
+    return Number(a > b) - Number(a < b);
+  });
+}
+
+function sortKey(session: SessionInfo, order: SessionOrder): string | number {
+  const { connection } = session;
+  if (order === 'username') return connection?.username ?? '';
+  if (order === 'connectedSeconds') return connection?.connectedSeconds ?? -1;
+  return order === 'outboundBytes' ? (connection?.outboundBytes ?? 0) : session[order];
+}
+
+export function refusals(request: HomeRequest<PageQuery>): Promise<object> {
+  return sortedPage<RefusalEntry>(request, (a, b) => b.lastAtMs - a.lastAtMs);
+}
+
+export async function traffic(request: HomeRequest<TrafficQuery>): Promise<object> {
+  const { sort, limit } = request.input.query;
+  const items = itemsOf(await request.all<Page<ClientTraffic>>());
+  items.sort((a, b) => b.perSecond[sort] - a.perSecond[sort] || b.total[sort] - a.total[sort]);
+  return { items: items.slice(0, limit) };
+}
+
+export async function groups(request: HomeRequest<PageQuery>): Promise<object> {
+  const { query } = request.input;
+  const answers = isContinued(query) ? [] : await request.all<GroupInfo[]>({}, 'groups');
+  const byFilter = Map.groupBy(
+    answers.flatMap(({ value }) => value),
+    ({ filter }) => filter,
+  );
+  const items = Array.from(byFilter, ([filter, parts]) => ({
+    filter,
+    members: sumOf(parts, one => one.members),
+    membersConnected: sumOf(parts, one => one.membersConnected),
+    load: sumOf(parts, one => one.load),
+  }));
+  return request.parts.pager.page({ name: 'groups', items: () => items }, query);
+}
+
+/** The first home's bans, and those that only another home has, such as bans for flapping. */
+export async function bans(request: HomeRequest<PageQuery & { search?: string }>): Promise<object> {
+  const { query } = request.input;
+  const { system, pager } = request.parts;
+  const answers = isContinued(query) ? [] : await request.all<readonly Ban[]>({}, 'unstoredBans');
+  const all = distinct(
+    [{ home: firstHome, value: system.broker.bans }, ...answers],
+    ban => ban.kind + ban.value,
+  );
+  return pager.page(banList(all, query.search), query);
+}
+
+function isContinued({ cursor = 'start' }: PageQuery): boolean {
+  return cursor !== 'start';
+}
+
+interface Level {
+  readonly message: object | null;
+  readonly below: number;
+  readonly only?: object | null;
+}
+
+/** Finds the names of the page first, then asks each home what it has below these names. */
+export async function topicTree(
+  request: HomeRequest<PageQuery & { prefix?: string; leaves?: boolean }>,
+): Promise<object> {
+  const { prefix = null, offset, limit, leaves } = request.input.query;
+  if (prefix !== null && isReserved(`${prefix}/`)) return request.here();
+  const end = offset + limit;
+  const lists = await request.all<string[]>({ prefix, limit: end + 1 }, 'levelNames');
+  const known = [...new Set(lists.flatMap(({ value }) => value))];
+  const names = known.slice(offset, end).sort();
+  const answers = await request.all<Level[]>({ prefix, names }, 'levels');
+  const items = names.map((name, at) => {
+    const isCopied = prefix === null && isReserved(`${name}/`);
+    const parts = answers.slice(0, isCopied ? 1 : undefined).map(({ value }) => value[at]);
+    const below = Math.min(
+      belowMax,
+      sumOf(parts, one => one.below),
+    );
+    const message = parts.find(one => one.message)?.message ?? null;
+    const only = below === 1 ? (parts.find(one => one.only)?.only ?? null) : null;
+    return { name, message, below, ...(leaves && { only }) };
+  });
+  return { items, next: known.length > end ? end : null };
+}

@@ -1,0 +1,118 @@
+/** How each route is answered when there are several homes. Other routes run on the first home. */
+import { isReserved } from '@godwit/broker';
+import type { Page, PageQuery } from '../http/pager.ts';
+import { shownMetric } from '../routes/server-routes.ts';
+import type { LimitUse } from '../stats/limit-uses.ts';
+import { chainedPage } from './chained-page.ts';
+import { firstHome } from './home-calls.ts';
+import type { HomeReports } from './home-reports.ts';
+import { distinct, type HomeRequest, sumOf } from './home-request.ts';
+import {
+  ban,
+  checkConfig,
+  drain,
+  drainProgress,
+  reload,
+  replicated,
+  spread,
+  unban,
+} from './merged-changes.ts';
+import { bans, clients, groups, refusals, topicTree, traffic } from './merged-lists.ts';
+import { summedMetrics } from './merged-metrics.ts';
+
+type Answer = (request: HomeRequest<never, never>, reports: HomeReports) => unknown;
+
+const chained = (request: HomeRequest<PageQuery>): unknown => chainedPage(request);
+
+const answers: Readonly<Record<string, Answer>> = {
+  'get /status': status,
+  'get /metrics': metrics,
+  'get /homes': async (_, reports) => ({ items: await reports.list() }),
+  'get /alarms': (_, reports) => ({ items: reports.alarms() }),
+  'get /limits': limits,
+  'get /certificates': certificates,
+  'get /config/check': checkConfig,
+  'get /drain': drainProgress,
+
+  'get /clients': clients,
+  'get /subscriptions': chained,
+  'get /groups': groups,
+  'get /groups/members': chained,
+  'get /retained': chained,
+  'get /retained/tree': topicTree,
+  'get /refused': refusals,
+  'get /traffic': traffic,
+  'get /bans': bans,
+
+  'get /retained/message': atHomeOfTopic,
+  'delete /retained/message': atHomeOfTopic,
+  'post /explain': (request: HomeRequest<object, { clientId: string }>) =>
+    atHomeOf(request, request.input.body.clientId),
+
+  'post /bans': ban,
+  'delete /bans': unban,
+  'post /users': replicated,
+  'patch /users/{name}': replicated,
+  'delete /users/{name}': replicated,
+  'patch /limits': replicated,
+  'put /client-limits': replicated,
+  'post /config/reload': reload,
+  'put /drain': drain,
+  'delete /drain': replicated,
+  'post /cluster/spread': spread,
+};
+
+/** @param name as in `get /clients`; undefined if the first home answers alone */
+export function mergedRoute(name: string): Answer | undefined {
+  if (name.includes('{clientId}'))
+    return request => atHomeOf(request, request.input.params.clientId);
+  return answers[name];
+}
+
+async function atHomeOf(request: HomeRequest, key: string): Promise<object> {
+  const home = request.admin.calls.network.homeOf(key);
+  return { ...(await request.at<object>(home)), home };
+}
+
+function atHomeOfTopic(request: HomeRequest<{ topic: string }>): Promise<object> {
+  const { topic } = request.input.query;
+  return isReserved(topic) ? request.at(firstHome) : atHomeOf(request, topic);
+}
+
+async function status(request: HomeRequest): Promise<object> {
+  const all = (await request.all<{ storage: string | null }>()).map(({ value }) => value);
+  const { storage } = all.find(one => one.storage !== 'ready') ?? all[0];
+  return { ...all[0], storage, homes: request.homes.length };
+}
+
+async function metrics(request: HomeRequest): Promise<object> {
+  const all = await request.gather(home => request.admin.metricsAt(home, null));
+  return { items: summedMetrics(all.map(({ value }) => value)).map(shownMetric) };
+}
+
+async function certificates(request: HomeRequest): Promise<object> {
+  const all = await request.all<Page<object>>();
+  return { items: distinct(all.map(({ home, value }) => ({ home, value: value.items }))) };
+}
+
+/** Threads divide a limit, so their use is summed. In a cluster, each home has the whole limit. */
+async function limits(request: HomeRequest): Promise<object> {
+  const all = await request.all<Page<LimitUse & { key: string }>>();
+  const byKey = Map.groupBy(
+    all.flatMap(({ value }) => value.items),
+    ({ key }) => key,
+  );
+  const items = Array.from(byKey, ([key, parts]) => {
+    const [first] = parts;
+    const isDivided = request.parts.system.cluster === undefined && key !== 'limits.bansMax';
+    const uses = parts.map(one => one.used ?? 0);
+    const used = isDivided ? sumOf(uses, use => use) : Math.max(...uses);
+    const hits = sumOf(parts, one => one.hits ?? 0);
+    return {
+      ...first,
+      used: first.used === null ? null : used,
+      hits: first.hits === null ? null : hits,
+    };
+  });
+  return { items };
+}

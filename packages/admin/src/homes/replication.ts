@@ -1,0 +1,70 @@
+/** Connects the first home's change log with the followers on the other homes. */
+import type { BanRequest } from '@godwit/broker';
+import type { AdminSystem } from '../admin-system.ts';
+import type { ConfigReport } from '../configuration.ts';
+import { Problem } from '../http/problem.ts';
+import { ChangeLog, type Position } from './change-log.ts';
+import { Follower } from './follower.ts';
+import { firstHome, type HomeCalls, NoAnswer, type Procedure } from './home-calls.ts';
+
+export interface CaughtUp {
+  /** Connections that the ban in question has ended at this home. */
+  readonly disconnected: number;
+  readonly reloaded: ConfigReport | null;
+}
+
+export class Replication {
+  readonly #system: AdminSystem;
+  readonly #isFirst: boolean;
+  readonly #newFollower: () => Follower;
+  readonly #catchUp: Procedure<BanRequest | null, CaughtUp | null>;
+  #log: ChangeLog | null = null;
+  #follower: Follower | null = null;
+
+  constructor(system: AdminSystem, calls: HomeCalls) {
+    this.#system = system;
+    this.#isFirst = calls.network.self === firstHome;
+    const since = calls.define('changes', (from: Position | null) => this.log.since(from));
+    const page = calls.define('entries', (cursor: string) => this.log.page(cursor));
+    this.#newFollower = () =>
+      new Follower(system, {
+        since: from => since(firstHome, from),
+        page: cursor => page(firstHome, cursor),
+      });
+    this.#catchUp = calls.define('catchUp', async (ban: BanRequest | null) => {
+      if (this.#isFirst) return { disconnected: 0, reloaded: null };
+      const follower = this.#follower;
+      await follower?.catchUp();
+      if (follower === null || follower.fault !== null) return null;
+      return { disconnected: ban ? follower.takeBanCount(ban) : 0, reloaded: follower.reloaded };
+    });
+  }
+
+  /** @throws Problem before {@link start}: a follower would copy tables that are still empty */
+  get log(): ChangeLog {
+    if (this.#log === null) throw new Problem(503, `home ${firstHome} is starting`);
+    return this.#log;
+  }
+
+  get follower(): Follower | null {
+    return this.#follower;
+  }
+
+  /** Call this once the stored bans and users are loaded. */
+  start(): void {
+    if (this.#isFirst) this.#log = new ChangeLog(this.#system);
+    else this.#follower = this.#newFollower();
+  }
+
+  /** Resolves when `home` has applied all changes so far. Rejects with `NoAnswer` if it has not. */
+  async catchUp(home: number, ban: BanRequest | null = null): Promise<CaughtUp> {
+    const result = await this.#catchUp(home, ban);
+    if (result === null) throw new NoAnswer(home);
+    return result;
+  }
+
+  close(): void {
+    this.#log?.close();
+    this.#follower?.close();
+  }
+}

@@ -1,0 +1,36 @@
+import { deepEqual, equal } from 'node:assert/strict';
+import { test } from 'node:test';
+import { PacketType } from '@godwit/protocol';
+import { adminBench, json, post } from '../testing/admin-bench.ts';
+
+test('POST /messages with QoS 1 waits for the storage, and reports a refusal', async t => {
+  const { broker, call, client, audit } = await adminBench(t);
+  const publish = (topic: string, retain = false): Promise<Response> =>
+    call('/api/v1/messages', post({ topic, payload: 'x', qos: 1, retain }));
+  const subscriber = await client('subscriber');
+  const subscription = {
+    filter: 'wanted',
+    qos: 1,
+    noLocal: false,
+    retainAsPublished: false,
+    retainHandling: 0,
+  } as const;
+  subscriber.send({ type: PacketType.subscribe, packetId: 1, subscriptions: [subscription] });
+  await subscriber.expect(PacketType.suback);
+
+  const synced = Promise.withResolvers<void>();
+  const publishDurably = broker.publishDurably.bind(broker);
+  broker.publishDurably = messages => publishDurably(messages).finally(() => synced.promise);
+  const answer = publish('wanted');
+  await subscriber.expect(PacketType.publish);
+  await call('/livez');
+  deepEqual(audit, [], 'the request has not been answered');
+  synced.resolve();
+  deepEqual(await json(await answer), { isWanted: true });
+
+  broker.setLimits({ retainedMessagesMax: 1 });
+  deepEqual(await json(await publish('first', true)), { isWanted: false });
+  equal((await publish('second', true)).status, 409);
+  await broker.close();
+  equal((await publish('late')).status, 503);
+});

@@ -1,0 +1,155 @@
+/** Several homes in one thread, each with a TCP listener. A test can stop, start and add homes. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { AdminServer } from '@godwit/admin';
+import { firstShareMap, homeOf, memoryShareStore, type ShareStore } from '@godwit/broker';
+import { PacketType } from '@godwit/protocol';
+import { systemClock } from '@godwit/runtime';
+import { SimulatedDisk } from '@godwit/storage-local/simulated-disk';
+import { RawClient, SeededRandom } from '@godwit/testkit';
+import { MemoryNetwork } from '@godwit/transport';
+import { connectTcp } from '@godwit/transport/node';
+import { readConfig } from '../config/load-config.ts';
+import { FrontEnd } from '../front-end.ts';
+import { Log } from '../log/log.ts';
+import { openAdmin } from '../open-admin.ts';
+import { Server } from '../server.ts';
+import { callApi, type Json } from './call-api.ts';
+
+const config = `
+[admin]
+port = 0
+requestsPerSecondMax = 10000
+[log]
+level = "silent"
+[limits]
+closeGraceMs = 0
+loopDelayMaxMs = 0
+[auth]
+allowAnonymous = "always"
+[[authenticators]]
+type = "store"
+[[listeners]]
+port = 0
+`;
+
+export class TestHomes implements AsyncDisposable {
+  readonly servers: Server[] = [];
+  readonly store: ShareStore = memoryShareStore(firstShareMap(['0', '1', '2']));
+  readonly #folder = mkdtempSync(join(tmpdir(), 'godwit-homes-'));
+  readonly #network = new MemoryNetwork(systemClock.defer);
+  readonly #fronts = new Map<number, FrontEnd>();
+  readonly #disks: SimulatedDisk[] = [];
+  #admin: AdminServer | undefined;
+
+  /** Starts three homes. */
+  static async start(): Promise<TestHomes> {
+    const homes = new TestHomes();
+    writeFileSync(join(homes.#folder, 'godwit.toml'), config);
+    for (const home of [0, 1, 2, 3]) {
+      homes.#network.listen(`${home}`, stream => {
+        if (homes.#fronts.has(home)) homes.servers[home].broker.mesh!.accept(stream);
+        else stream.destroy();
+      });
+    }
+    await Promise.all([0, 1, 2].map(home => homes.start(home)));
+    await homes.linked();
+    return homes;
+  }
+
+  get adminUrl(): string {
+    return this.#admin!.url;
+  }
+
+  async start(home: number): Promise<void> {
+    const set = [`storage.dataDir=${join(this.#folder, `${home}`)}`];
+    const loaded = await readConfig({ file: join(this.#folder, 'godwit.toml'), set });
+    const stream = { write: () => {} };
+    const front = new FrontEnd(new Log(loaded.config.log, stream), systemClock, {
+      entrance: listener => this.servers[home].entrance(listener),
+    });
+    const mesh = {
+      self: `${home}`,
+      store: this.store,
+      dial: (to: string) => this.#network.connect(to),
+    };
+    this.#disks[home] ??= new SimulatedDisk({ clock: systemClock, random: new SeededRandom(home) });
+    const server = await Server.start(loaded, stream, systemClock, {
+      front,
+      disk: this.#disks[home],
+      changeListeners: async () => {},
+      home: {
+        isFirst: home === 0,
+        brokerOptions: { mesh },
+        onCreated: async created => {
+          this.servers[home] = created as Server;
+          this.#fronts.set(home, front);
+        },
+      },
+    });
+    await front.listeners.open(loaded.config.listeners[0]);
+    if (home === 0) this.#admin = await openAdmin(loaded.config.admin, server, front);
+  }
+
+  async stop(home: number): Promise<void> {
+    const listening = this.#fronts.get(home)?.listeners.close();
+    this.#fronts.delete(home);
+    if (home === 0) await this.#admin?.close();
+    await this.servers[home].close();
+    await listening;
+  }
+
+  async linked(): Promise<void> {
+    await Promise.all(this.servers.map(({ broker }) => broker.mesh!.whenLinked()));
+  }
+
+  homeOf(key: string): number {
+    return Number(homeOf(this.servers[0].broker.mesh!.map, key));
+  }
+
+  /** A client identifier or topic that belongs to `home`. */
+  keyAt(home: number, prefix = 'key'): string {
+    for (let n = 0; ; n += 1) if (this.homeOf(prefix + n) === home) return prefix + n;
+  }
+
+  /** Opens a connection to the home of `clientId`, without sending CONNECT. */
+  async open(clientId: string): Promise<RawClient> {
+    const port = Number(new URL(this.servers[this.homeOf(clientId)].urls[0]).port);
+    return new RawClient(await connectTcp({ host: '127.0.0.1', port }), {
+      clock: systemClock,
+      version: 5,
+    });
+  }
+
+  async connect(clientId: string, filter?: string): Promise<RawClient> {
+    const client = await this.open(clientId);
+    await client.connect({ clientId });
+    if (filter === undefined) return client;
+    const subscription = {
+      filter,
+      qos: 0,
+      noLocal: false,
+      retainAsPublished: false,
+      retainHandling: 0,
+    } as const;
+    client.send({ type: PacketType.subscribe, packetId: 1, subscriptions: [subscription] });
+    await client.expect(PacketType.suback);
+    return client;
+  }
+
+  call(method: string, path: string, body?: object): ReturnType<typeof callApi> {
+    return callApi(this, method, path, body);
+  }
+
+  async get(path: string): Promise<Json> {
+    const [status, answer] = await this.call('GET', path);
+    if (status !== 200) throw new Error(`GET ${path}: ${status} ${answer.detail}`);
+    return answer;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all([...this.#fronts.keys()].map(home => this.stop(home)));
+    rmSync(this.#folder, { recursive: true });
+  }
+}
