@@ -5,6 +5,7 @@ import { alarms, useAlarms } from './live/alarms.ts';
 import { updates } from './live/updates.ts';
 import { pageAt, pages } from './pages/pages.ts';
 import { openPalette, Palette } from './palette.tsx';
+import { MissingHomes } from './parts/alarms.tsx';
 import { Godwit, Icon, type IconName } from './parts/icon.tsx';
 import { Notices } from './parts/notices.tsx';
 import { QuestionDialog } from './parts/question.tsx';
@@ -38,6 +39,7 @@ export function Shell() {
       </button>
       <Navigation current={page?.within ?? path} />
       <main id="main" tabIndex={-1} ref={main}>
+        <MissingHomes />
         {page === undefined ? (
           <>
             <h1>{title}</h1>

@@ -24,11 +24,15 @@ export interface Status {
   readonly storage: 'ready' | 'full' | 'stalled' | 'failed' | null;
   readonly uptimeSeconds: number;
   readonly listeners: readonly string[];
+  /** The number of homes, if there are several. */
+  readonly homes?: number;
   /** Whether the broker has a user store. */
   readonly hasUsers: boolean;
 }
 
 export interface Session {
+  /** Absent unless there are several homes. */
+  readonly home?: number;
   readonly clientId: string;
   readonly isConnected: boolean;
   readonly isDurable: boolean;
@@ -115,6 +119,8 @@ export interface Sample {
   readonly loopDelayMs: Percentiles | null;
   /** Bounds that were hit, and how often. */
   readonly bounds: Readonly<Record<string, number>>;
+  /** The homes that do not answer, if there are any. */
+  readonly missingHomes?: readonly number[];
   /** Null while nobody watches. */
   readonly totals: Readonly<Record<'queuedMessages' | 'inflightMessages', number>> | null;
 }

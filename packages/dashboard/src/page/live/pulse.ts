@@ -97,8 +97,10 @@ export class Pulse {
   }
 
   #tick(): void {
+    // The first seconds weigh more, or every rate would start far too low.
+    const weight = Math.max(freshness, 1 / Math.max(1, this.#version.peek()));
     for (const beat of this.#beats.values()) {
-      const rate = beat.rate * (1 - freshness) + beat.count * freshness;
+      const rate = beat.rate * (1 - weight) + beat.count * weight;
       beat.rate = rate < 0.01 ? 0 : rate;
       beat.count = 0;
     }

@@ -28,7 +28,7 @@ export function Activity() {
       </header>
       <Events />
       <section>
-        <h2>Changes by people and programs</h2>
+        <h2>Audit log</h2>
         <Listed list={changes} none="Nobody has changed anything through the admin listener.">
           {items => (
             <SimpleTable
@@ -96,8 +96,8 @@ function Events() {
       {events.value.length === 0 ? (
         <p class="quiet">
           {isOver.value
-            ? 'The broker tells no more.'
-            : 'Whoever comes or goes from now on is here.'}
+            ? 'The event stream has ended. Reload the page to continue.'
+            : 'New connections and subscriptions appear here.'}
         </p>
       ) : (
         <SimpleTable

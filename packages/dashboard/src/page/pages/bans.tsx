@@ -20,7 +20,7 @@ const columns = (lift: (ban: Ban) => Promise<void>): readonly Column<Ban>[] => [
   },
   {
     title: 'Kind',
-    width: 'minmax(6rem, 1fr)',
+    width: 'minmax(7.5rem, 1fr)',
     isMinor: true,
     cell: ({ kind }) => banKinds[kind],
   },
@@ -31,7 +31,7 @@ const columns = (lift: (ban: Ban) => Promise<void>): readonly Column<Ban>[] => [
     cell: ({ reason }) => reason || <span class="quiet">–</span>,
   },
   {
-    title: 'Still',
+    title: 'Time left',
     width: 'minmax(5rem, 1fr)',
     cell: ({ expiresAtMs }) =>
       expiresAtMs === null
@@ -132,7 +132,7 @@ function BanForm({ changed }: { readonly changed: () => void }) {
         label="Who"
         name="value"
         value={asked.get('value')}
-        placeholder="As press-7, or 10.0.0.0/8"
+        placeholder="press-7 or 10.0.0.0/8"
         isRequired
         isVerbatim
       />
@@ -146,7 +146,7 @@ function BanForm({ changed }: { readonly changed: () => void }) {
           ))}
         </select>
       </label>
-      <TextField label="Reason, for people" name="reason" />
+      <TextField label="Reason (clients do not see it)" name="reason" />
       <div class="actions">
         <button type="submit" class="danger">
           Ban

@@ -23,7 +23,7 @@ export function Certificates() {
       <SimpleTable
         label="Certificates"
         rows={data.items}
-        keyOf={row => row.file}
+        keyOf={JSON.stringify}
         columns={[
           { title: 'File', cell: row => <code>{row.file}</code> },
           { title: 'Names', isMinor: true, cell: row => row.names },

@@ -30,7 +30,7 @@ export function ClientAttributes({ id }: { readonly id: string }) {
   return (
     <section>
       <h2>Attributes</h2>
-      <Listed list={list} none="Nothing else is known of it.">
+      <Listed list={list} none="No attributes.">
         {items => (
           <SimpleTable
             label="Attributes"

@@ -93,7 +93,7 @@ function factsOf(client: Session): readonly Fact[] {
   return [
     ['Connected', connection === null ? 'no' : `for ${duration(connection.connectedSeconds)}`],
     ['Last packet', connection === null ? '–' : ago(connection.silentSeconds)],
-    ['May be silent for', silenceText(connection?.silentSecondsMax)],
+    ['Keep-alive timeout', silenceText(connection?.silentSecondsMax)],
     [
       'Address',
       connection === null ? '–' : `${connection.remoteAddress}, ${connection.remotePort}`,
@@ -106,12 +106,13 @@ function factsOf(client: Session): readonly Fact[] {
     ['Waiting', `${count(client.queuedMessages)}, ${bytes(client.queuedBytes)}`],
     ['In flight', count(client.inflightMessages)],
     ['Unread', bytes(connection?.outboundBytes ?? 0)],
+    ...(client.home === undefined ? [] : [['Home', String(client.home)] as const]),
   ];
 }
 
 function silenceText(secondsMax: number | null | undefined): string {
   if (secondsMax === undefined) return '–';
-  return secondsMax === null ? 'ever' : duration(secondsMax);
+  return secondsMax === null ? 'none' : duration(secondsMax);
 }
 
 function Subscriptions({ id }: { readonly id: string }) {
@@ -123,7 +124,7 @@ function Subscriptions({ id }: { readonly id: string }) {
   return (
     <section>
       <h2>Subscriptions</h2>
-      <Listed list={list} none="It subscribes to nothing.">
+      <Listed list={list} none="No subscriptions.">
         {items => (
           <SimpleTable
             label="Subscriptions"
@@ -168,7 +169,7 @@ function Waiting({ id }: { readonly id: string }) {
     <>
       <section>
         <h2>Waiting messages</h2>
-        <Listed list={queue} none="Nothing waits for it.">
+        <Listed list={queue} none="No queued messages.">
           {items => (
             <SimpleTable
               label="Waiting messages, the oldest first"
@@ -185,7 +186,7 @@ function Waiting({ id }: { readonly id: string }) {
       </section>
       <section>
         <h2>In flight</h2>
-        <Listed list={inflight} none="It has acknowledged everything.">
+        <Listed list={inflight} none="No unacknowledged messages.">
           {items => (
             <SimpleTable
               label="Sent, and not acknowledged"

@@ -94,7 +94,7 @@ export function Clients() {
       </header>
       <search class="filters">
         <label class="field wide">
-          Client identifier, or an attribute as site=north
+          Client identifier, or attribute=value
           <input
             type="search"
             value={search}
@@ -134,7 +134,7 @@ export function Clients() {
 
 function NoClients({ isFiltered }: { readonly isFiltered: boolean }) {
   if (isFiltered)
-    return <Empty title="No client is like that">Try fewer letters, or all states.</Empty>;
+    return <Empty title="No matching clients">Try fewer letters, or all states.</Empty>;
   return (
     <Empty title="No client has connected yet">
       Try <code>mosquitto_pub -t greetings -m Hello</code> on the machine of the broker.

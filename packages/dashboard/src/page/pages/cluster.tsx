@@ -11,6 +11,7 @@ import { Icon } from '../parts/icon.tsx';
 import { useResource } from '../parts/resource.ts';
 import { type SimpleColumn, SimpleTable } from '../parts/simple-table.tsx';
 import { Empty, Failed, Loading } from '../parts/states.tsx';
+import { Homes } from './homes.tsx';
 
 const refreshMs = 2_000;
 const none = '–';
@@ -58,9 +59,11 @@ export function Cluster() {
       {error !== undefined && <Failed why={error} retry={reload} />}
       {error === undefined && data === undefined && <Loading />}
       {data === null && (
-        <Empty title="This broker runs alone">
-          To see a cluster on your own machine, run <code>godwit cluster try</code>.
-        </Empty>
+        <Homes>
+          <Empty title="This broker runs alone">
+            To see a cluster on your own machine, run <code>godwit cluster try</code>.
+          </Empty>
+        </Homes>
       )}
       {data && <Members {...data} />}
     </>
@@ -82,6 +85,7 @@ function Members({ nodes, servers, problems }: ClusterStatus) {
           ))}
         </ul>
       )}
+      <Homes />
       <section>
         <h2>Nodes</h2>
         <SimpleTable label="Nodes" rows={nodes} keyOf={({ name }) => name} columns={nodeColumns} />

@@ -72,7 +72,7 @@ export function Configuration() {
 }
 
 function Values({ values }: { readonly values: readonly ConfigValue[] }) {
-  if (values.length === 0) return <p class="quiet">Nothing is like that.</p>;
+  if (values.length === 0) return <p class="quiet">No matches.</p>;
   return (
     <SimpleTable
       label="Configuration"
@@ -84,7 +84,7 @@ function Values({ values }: { readonly values: readonly ConfigValue[] }) {
           cell: ({ key, description, isLive }) => (
             <Explained
               name={key}
-              meaning={`${description} ${isLive ? 'Can change while the broker runs.' : 'Another value takes a restart.'}`}
+              meaning={`${description} ${isLive ? 'Can change while the broker runs.' : 'A change needs a restart.'}`}
             />
           ),
         },
@@ -104,7 +104,7 @@ function Report({ issues, changes }: ConfigReport) {
   if (issues.length > 0) {
     return (
       <section class="report bad" aria-label="Mistakes">
-        <h2>The configuration has mistakes now, and would not be taken over</h2>
+        <h2>The configuration has errors, so a reload would change nothing</h2>
         <ul>
           {issues.map(({ place, message }) => (
             <li key={place}>

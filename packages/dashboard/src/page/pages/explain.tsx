@@ -123,7 +123,7 @@ function Answer({ isAllowed, why, qosMax, steps }: Explanation) {
       </div>
       {steps.length > 0 && (
         <SimpleTable
-          label="Who was asked who the client is, in order"
+          label="Authenticators, in the order asked"
           rows={steps}
           keyOf={({ authenticator }) => authenticator}
           columns={[

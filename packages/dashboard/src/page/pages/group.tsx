@@ -22,7 +22,7 @@ const columns: readonly Column<Member>[] = [
     width: 'minmax(5rem, 1fr)',
     cell: ({ isConnected, isReady }) => {
       if (isReady) return 'ready';
-      return <span class="quiet">{isConnected ? 'has enough' : 'away'}</span>;
+      return <span class="quiet">{isConnected ? 'busy' : 'away'}</span>;
     },
   },
   {
@@ -59,7 +59,7 @@ export function GroupPage() {
         load={(offset, limit, signal, cursor) =>
           api.members({ filter, offset, limit, cursor }, signal)
         }
-        empty={<Empty title="It has no members any more" />}
+        empty={<Empty title="This group has no members" />}
       />
     </>
   );

@@ -22,9 +22,11 @@ export function Limits() {
     <>
       <header class="head">
         <h1>Limits</h1>
-        <a class="button" href={linkTo('/client-limits')}>
-          Client limits
-        </a>
+        <div class="actions">
+          <a class="button" href={linkTo('/client-limits')}>
+            Client limits
+          </a>
+        </div>
       </header>
       <Alarms />
       <Listed list={limits} none="There are none.">
@@ -32,14 +34,14 @@ export function Limits() {
           <>
             <Hits limits={items} />
             <section>
-              <h2>Bounds</h2>
+              <h2>All limits</h2>
               <SimpleTable
-                label="Bounds"
+                label="All limits"
                 rows={items.toSorted((a, b) => Number(a.used === null) - Number(b.used === null))}
                 keyOf={({ key }) => key}
                 columns={[
                   {
-                    title: 'Bound',
+                    title: 'Limit',
                     cell: limit => (
                       <Explained name={nameOf(limit)} meaning={limit.description}>
                         {limit.isLive && mayWrite.value && (
@@ -80,10 +82,10 @@ function Hits({ limits }: { readonly limits: readonly Limit[] }) {
     <section>
       <h2>Hit since the start</h2>
       {counters.length === 0 ? (
-        <p class="quiet">No bound has been hit.</p>
+        <p class="quiet">No limit has been hit.</p>
       ) : (
         <SimpleTable
-          label="Bounds that were hit"
+          label="Limits that were hit"
           rows={counters}
           keyOf={([counter]) => String(counter)}
           columns={[

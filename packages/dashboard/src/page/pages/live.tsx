@@ -49,7 +49,7 @@ export function Live() {
             )}
           </form>
           {filter === '' ? (
-            <Empty title="Nothing is followed">
+            <Empty title="No topic filter yet">
               Give a topic filter: <code>+</code> stands for one level, <code>#</code> for all that
               follow.
             </Empty>

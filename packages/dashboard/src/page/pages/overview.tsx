@@ -9,6 +9,7 @@ import { Choice } from '../parts/choice.tsx';
 import { useResource } from '../parts/resource.ts';
 import { type Line, Strip } from '../parts/strip.tsx';
 import { Certificates } from './certificates.tsx';
+import { Homes } from './homes.tsx';
 import { LatestRefusals } from './refused.tsx';
 
 const line = (name: string, colour: string, series: SeriesName): Line => ({ name, colour, series });
@@ -76,11 +77,12 @@ const spans = [
 function About() {
   const { data } = useResource('status', api.status, aboutMs);
   if (data === undefined) return <p class="about quiet">…</p>;
-  const { version, phase, storage, uptimeSeconds, listeners } = data;
+  const { version, phase, storage, uptimeSeconds, listeners, homes } = data;
   const facts = [
     `Godwit ${version}`,
     phase === 'running' ? `up ${duration(uptimeSeconds)}` : phase,
     storage === null ? 'in memory only' : `storage ${storage}`,
+    ...(homes ? [`${homes} homes`] : []),
     ...listeners,
   ];
   return <p class="about quiet">{facts.join(' · ')}</p>;
@@ -114,6 +116,7 @@ export function Overview() {
           span={span.value}
         />
       ))}
+      <Homes />
       <Certificates />
     </>
   );

@@ -42,7 +42,7 @@ function Properties() {
         pattern={['\\d+', 'A whole number']}
       />
       <label class="field">
-        User properties, one a line
+        User properties, one per line
         <textarea
           name="userProperties"
           class="mono"

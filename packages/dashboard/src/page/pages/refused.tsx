@@ -25,6 +25,7 @@ interface Refusal
   readonly username: string | null;
   readonly address: string;
   readonly topic: string;
+  readonly home?: number;
   readonly count: number;
   readonly lastAtMs: number;
 }
@@ -93,7 +94,7 @@ function Table({ rows }: { readonly rows: readonly Refusal[] }) {
       label="Refusals"
       rows={rows}
       keyOf={row =>
-        [row.kind, row.cause, row.clientId, row.username, row.address, row.topic].join()
+        [row.kind, row.cause, row.clientId, row.username, row.address, row.topic, row.home].join()
       }
       columns={[
         {

@@ -34,14 +34,14 @@ export function SlowClients() {
         <h1>Slow clients</h1>
       </header>
       <section>
-        <h2>Take less than they are sent</h2>
+        <h2>Reading too slowly</h2>
         <Listed list={slow} none="Every client keeps up.">
           {items => <Table label="Slow clients" clients={items} />}
         </Listed>
       </section>
       <section>
         <h2>Longest queues</h2>
-        <Listed list={queues} none="Nothing waits for anybody.">
+        <Listed list={queues} none="No queued messages.">
           {items => <Table label="Clients for which most messages wait" clients={items} />}
         </Listed>
       </section>

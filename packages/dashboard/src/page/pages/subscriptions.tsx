@@ -100,7 +100,7 @@ export function Subscriptions() {
           load={(offset, limit, signal, cursor) =>
             api.subscriptions({ filter, offset, limit, cursor }, signal)
           }
-          empty={<Empty title="Nobody subscribes to this" />}
+          empty={<Empty title="No matching subscriptions" />}
         />
       </section>
     </>

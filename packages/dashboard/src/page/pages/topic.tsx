@@ -32,7 +32,7 @@ function Details({ name }: { readonly name: string }) {
   }, [tail]);
   const retained = useResource(name, signal => api.retained(name, signal), refreshMs);
   const remove = async (): Promise<void> => {
-    const text = 'Whoever subscribes from now on does not get it.';
+    const text = 'New subscribers will no longer get it.';
     if (!(await ask('Delete the retained message?', text, 'Delete'))) return;
     await attempt('The retained message is gone', () => api.deleteRetained(name));
     await retained.reload();
@@ -63,7 +63,7 @@ function Details({ name }: { readonly name: string }) {
       <Facts facts={factsOf(message)} />
       <TopicNumbers tail={tail} />
       <section>
-        <h2>{counted(tail.count.value, 'message')} since you came</h2>
+        <h2>{counted(tail.count.value, 'message')} since the page was opened</h2>
         <MessageList messages={tail.messages.value} isOfOneTopic />
       </section>
     </>

@@ -33,12 +33,12 @@ export function Topics() {
     <>
       <header class="head">
         <h1>Topics</h1>
-        {isBusy && <p class="quiet">Too much goes on to count it here.</p>}
+        {isBusy && <p class="quiet">The message rate is too high to count here.</p>}
       </header>
       {error !== undefined && <Failed why={error} retry={() => tree.load('')} />}
       {rows === undefined && error === undefined && <Loading />}
       {rows?.length === 0 && (
-        <Empty title="Nothing is retained, and nothing goes on">
+        <Empty title="No retained messages and no traffic">
           A topic is here once something is published to it.
         </Empty>
       )}

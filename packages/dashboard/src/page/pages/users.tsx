@@ -84,9 +84,7 @@ function KeptUsers() {
           load={(offset, limit, signal, cursor) =>
             api.users({ search, offset, limit, cursor }, signal)
           }
-          empty={
-            <Empty title={search === '' ? 'There are no users yet' : 'Nobody is called that'} />
-          }
+          empty={<Empty title={search === '' ? 'There are no users yet' : 'No matching users'} />}
         />
       </section>
       {mayWrite.value && (

@@ -49,13 +49,14 @@ const spareRows = 8;
 const refreshMs = 4_000;
 
 export function LongList<T>(props: Props<T>) {
-  const { label, noun, columns, list, load, rowsMax, keyOf, empty } = props;
+  const { label, noun, list, load, rowsMax, keyOf, empty } = props;
   const rows = useMemo(() => new PagedRows(load, rowsMax), [list]);
   const { body, from, to } = useSight(rows);
   const { length, total, error } = rows;
   if (error !== undefined && length === undefined)
     return <Failed why={error} retry={rows.refresh} />;
   if (length === 0) return <>{empty}</>;
+  const columns = withHome(props.columns, rows.example);
   const major = columns.filter(({ isMinor }) => !isMinor);
   return (
     <>
@@ -67,7 +68,7 @@ export function LongList<T>(props: Props<T>) {
         aria-rowcount={total === undefined ? -1 : total + 1}
         style={{ '--count': length ?? 0, '--columns': widths(columns), '--major': widths(major) }}
       >
-        <Heads {...props} />
+        <Heads {...props} columns={columns} />
         <div class="rows" role="rowgroup" ref={body}>
           {rows.slice(from, to).map(([at, row]) => (
             <Row key={keyOf(row)} at={at} row={row} columns={columns} />
@@ -171,6 +172,25 @@ function Row<T>({ at, row, columns }: RowProps<T>) {
       ))}
     </div>
   );
+}
+
+const homeOf = (row: unknown): number | undefined => (row as { home?: number } | undefined)?.home;
+
+const homeColumn: Column<unknown> = {
+  title: 'Home',
+  width: '3.5rem',
+  isNumber: true,
+  isMinor: true,
+  cell: homeOf,
+};
+
+/** Adds the column "Home" if the rows name their homes, as `example` shows. */
+export function withHome<C extends { readonly title: string }>(
+  columns: readonly C[],
+  example: unknown,
+): readonly (C | Column<unknown>)[] {
+  const isWanted = homeOf(example) !== undefined && columns[0].title !== homeColumn.title;
+  return isWanted ? [...columns, homeColumn] : columns;
 }
 
 function widths<T>(columns: readonly Column<T>[]): string {

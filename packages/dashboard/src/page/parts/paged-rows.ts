@@ -52,6 +52,11 @@ export class PagedRows<T> {
     return this.#total;
   }
 
+  /** Any one of the loaded rows. */
+  get example(): T | undefined {
+    return [...this.#pages.values()][0]?.at(-1);
+  }
+
   /** The error of the last page request. */
   get error(): string | undefined {
     this.#version.value;

@@ -1,6 +1,6 @@
 /** A small table without paging. */
 import type { ComponentChildren } from 'preact';
-import { classOf } from './long-list.tsx';
+import { classOf, withHome } from './long-list.tsx';
 import './simple-table.css';
 
 export interface SimpleColumn<T> {
@@ -18,7 +18,8 @@ interface Props<T> {
   readonly keyOf: (row: T) => string | number;
 }
 
-export function SimpleTable<T>({ label, columns, rows, keyOf }: Props<T>) {
+export function SimpleTable<T>({ label, columns: given, rows, keyOf }: Props<T>) {
+  const columns = withHome(given, rows.at(-1));
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: wide tables are scrolled by keys, too
     <div class="table-frame" role="group" aria-label={label} tabIndex={0}>
