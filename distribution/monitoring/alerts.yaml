@@ -30,13 +30,13 @@ groups:
         annotations:
           summary: 'The storage is full.'
       - alert: GodwitDroppingMessages
-        expr: rate(godwit_messages_dropped_total{reason!~"expired|unauthorized"}[5m]) > 0
+        expr: sum without (home) (rate(godwit_messages_dropped_total{reason!~"expired|unauthorized"}[5m])) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: 'Messages are dropped ({{ $labels.reason }}). See godwit ctl refused.'
       - alert: GodwitRefusingClients
-        expr: rate(godwit_refusals_total{kind="connect"}[5m]) > 0.1
+        expr: sum without (home) (rate(godwit_refusals_total{kind="connect"}[5m])) > 0.1
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -53,3 +53,15 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'The cluster has no quorum.'
+      - alert: GodwitHomeUnreachable
+        expr: min by (job, peer) (godwit_peer_up) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Another home cannot reach home {{ $labels.peer }}. See godwit ctl homes.'
+      - alert: GodwitHomeDroppingMessages
+        expr: sum by (job, peer) (rate(godwit_peer_messages_dropped_total[5m])) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'QoS 0 messages for home {{ $labels.peer }} are dropped. See godwit ctl homes.'
