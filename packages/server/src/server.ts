@@ -4,7 +4,7 @@
  */
 
 import { resolve as absolutePath } from 'node:path';
-import type { AdminServer, CertificateInfo, Explanation, Question } from '@godwit/admin';
+import type { AdminServer, CertificateInfo, Explanation, HomeAdmin, Question } from '@godwit/admin';
 import type { AclRule, UserStore } from '@godwit/auth';
 import { Broker, type BrokerOptions, fixedLimits, type Limits } from '@godwit/broker';
 import type { Flows } from '@godwit/flows';
@@ -62,6 +62,7 @@ export class Server {
   readonly #storage: OpenStorage | null;
   readonly #sys: SysTopics;
   #flows: Flows | null = null;
+  #homeAdmin: HomeAdmin | undefined;
   /** Null if no admin listener is configured. */
   #admin: AdminServer | null;
   #stopTelemetry: () => Promise<void>;
@@ -117,11 +118,14 @@ export class Server {
       if (host === null && config.admin.port !== undefined) {
         await server.#administrate(config.admin);
       }
+      await server.#joinHomes();
       await host?.home?.onCreated?.(server);
       await server.#trace(config.telemetry);
       await server.#recover(config.storage);
       server.broker.setClientLimits(config.clientLimits ?? []);
+      server.#homeAdmin?.start();
       await host?.home?.onRecovered?.(server);
+      await server.#homeAdmin?.caughtUp();
       if (isFirst) server.#sys.start(config.sys.intervalSeconds);
       if (host === null) {
         for (const listener of config.listeners) await server.#listeners.open(listener);
@@ -202,6 +206,11 @@ export class Server {
   /** The certificates that the listeners use. */
   get certificates(): readonly CertificateInfo[] {
     return this.#listeners.certificates;
+  }
+
+  /** This home's part of the admin API; undefined unless the broker is part of a mesh. */
+  get homeAdmin(): HomeAdmin | undefined {
+    return this.#homeAdmin;
   }
 
   /** The running flows; null until there is one. */
@@ -393,6 +402,7 @@ export class Server {
     await this.#applying;
     this.#access.close();
     this.#sys.stop();
+    this.#homeAdmin?.close();
     const listening = this.#host === null ? this.#listeners.close() : undefined;
     await this.#flows?.close();
     await this.broker.close(this.#config.shutdown);
@@ -402,6 +412,13 @@ export class Server {
     await this.#admin?.close();
     this.#storage?.close();
     if (this.#host === null) this.log.info('stopped');
+  }
+
+  async #joinHomes(): Promise<void> {
+    if (this.broker.mesh === undefined) return;
+    const { openHomeAdmin } = await import('./open-admin.ts');
+    this.#homeAdmin = openHomeAdmin(this, this.broker.mesh);
+    this.#sys.join(this.#homeAdmin);
   }
 
   /** Opens the admin listener. Runs before the slow startup steps, so their progress is visible. */

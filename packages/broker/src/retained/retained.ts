@@ -189,6 +189,12 @@ export class Retained {
     return hasWildcard || this.#find(filter) !== root;
   }
 
+  /** The number of retained messages below `path`, counted up to 1,000. */
+  countBelow(path: string): number {
+    const node = this.#find(path);
+    return node === root ? 0 : this.#nodes.countBelow(node);
+  }
+
   /**
    * Yields the messages that match `filter`, which has no `$share`. Each is valid until the next is
    * requested. It yields null after many steps without a match. Close the generator if you stop
