@@ -44,6 +44,8 @@ export class Durability implements SessionStorage<Session> {
   readonly shares: QueueShares;
   readonly #time: TimeSaver;
   readonly heldWills: HeldWills;
+  /** Resolves when the sessions that have ended so far have passed on their shared messages. */
+  redelivered: Promise<void> = Promise.resolve();
   readonly #retained: RetainedSaver;
   readonly #context: DurabilityContext;
   /** The number for the next durable session. */
@@ -220,11 +222,12 @@ export class Durability implements SessionStorage<Session> {
       return;
     }
     // Keep the record until other members have the messages, so that a crash loses none.
-    void this.#redeliver(session, shared).then(isDone => {
+    const done = this.#redeliver(session, shared).then(isDone => {
       if (!isDone) return;
       const next = this.#context.sessions.get(session.clientId);
       this.#remove(session, filters, isReplaced || (next !== undefined && next.durable !== null));
     });
+    this.redelivered = this.redelivered.then(() => done);
   }
 
   /** Call this right before ending a session whose messages are now another home's. */

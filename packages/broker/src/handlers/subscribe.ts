@@ -449,7 +449,7 @@ function sendRetained(context: SubscribeContext, session: Session, granted: Gran
   const { request, subscription, parsed } = granted;
   const { retained, homes } = context;
   // A stored session always needs the feed, which marks its subscription as served on disk.
-  const isLocal = session.durable === null && homes === null;
+  const isLocal = session.durable === null && (homes === null || homes.isAlone);
   if (isLocal && !retained.mayMatch(parsed.filter, parsed.hasWildcard)) return;
   if (session.subscriptions.get(request.filter) !== subscription) return;
   const walk = granted.search ?? retainedWalk(session, parsed.filter);

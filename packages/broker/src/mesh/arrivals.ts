@@ -77,13 +77,14 @@ export class Arrivals {
     let route: Route | null = null;
     reader.push(crossing.packets);
     while (reader.next()) {
+      from.counters.messagesReceived += 1;
+      if (this.#runRoute !== null && this.#run.repeat(reader, packetBytesMax)) continue;
       const { bytes, header } = reader;
       demand(header >> 4 === PacketType.publish, 'packet');
       view.read(bytes, header, reader.bodyStart, reader.end, withProperties ? 5 : 4);
       const { topicStart, topicEnd, qos } = view;
       if (route?.isOf(bytes, topicStart, topicEnd)) router.refresh(route);
       else route = router.route(bytes, topicStart, topicEnd);
-      from.counters.messagesReceived += 1;
       const isUnchanged = envelope === plainOnly && !view.retain && view.messageExpiryAt < 0;
       if (isUnchanged && qos <= route.plainQoS && (qos === 0 || !queueGate.isOn)) {
         if (route === this.#runRoute && this.#run.extend(reader, view)) continue;

@@ -83,6 +83,19 @@ test('messages on the way survive crashes, an export and an import, and keep age
   await subscriber.expectNothing();
 });
 
+test('time in a stalled link counts against Message Expiry', async () => {
+  const { world, publisher, subscriber } = await pair();
+  world.silence();
+  for (const seconds of [2, 9]) {
+    await published(publisher, 't/1', `${seconds}`, {
+      properties: { messageExpiryInterval: seconds },
+    });
+  }
+  await world.clock.advance(4000);
+  world.endSilence();
+  assert.deepEqual(await textsAt(subscriber), ['9']);
+});
+
 test('SUBACK waits for the lease of a silent home, which then keeps every message', async () => {
   const { world, publisher, subscriber } = await pair();
   await world.clock.advance(1000);
@@ -124,6 +137,20 @@ test('a full disk on the receiving home makes publishers wait', async () => {
   world.engines.get('b')!.setFull(false);
   await publisher.expect({ type: PacketType.puback, reasonCode: 0 });
   assert.deepEqual(await textsAt(subscriber), numbers(5));
+});
+
+test('a home that waits for its disk notices that the sender has restarted', async () => {
+  const { world, publisher, subscriber } = await pair();
+  await subscribe(subscriber, 'light', { qos: 0 });
+  await published(publisher, 'light', 'first');
+  world.engines.get('b')!.setFull(true);
+  await published(publisher, 't/1', 'stored');
+  world.crash('a');
+  await world.heal();
+  world.brokers.get('a')!.publish('light', 'second', { qos: 1 });
+  await world.clock.settle();
+  world.engines.get('b')!.setFull(false);
+  assert.deepEqual(await textsAt(subscriber), ['first', 'stored', 'second']);
 });
 
 test('the policy reject refuses publishers on other homes, but only for the full queue', async () => {

@@ -1,8 +1,9 @@
 /** Sends and receives frames on one stream. All frames of a turn go out in one write. */
+
 import { copyBytes } from '@godwit/protocol';
-import { errorText } from '@godwit/runtime';
+import type { Clock } from '@godwit/runtime';
 import type { ByteStream } from '@godwit/transport';
-import { readUint32, writeUint32, writeUint48 } from '../format/numbers.ts';
+import { readUint32, readUint48, writeUint32, writeUint48 } from '../format/numbers.ts';
 import type { Message } from '../message/message.ts';
 import type { PublishRun } from '../message/publish-run.ts';
 import type { Flusher } from '../output/flusher.ts';
@@ -17,6 +18,7 @@ import {
   writePacket,
   writeParcel,
 } from './frames.ts';
+import { causeText } from './mesh-context.ts';
 
 export interface FrameHandlers {
   /** `body` is valid only during the call. An exception closes the stream. */
@@ -25,6 +27,9 @@ export interface FrameHandlers {
 }
 
 const headBytes = 5;
+const timeFrameBytes = headBytes + 6;
+/** The difference in the speed of two clocks that is not taken for a delay. */
+const drift = 0.001;
 const blockBytes = 128 * 1024;
 /** Room for the largest MQTT packet and its envelope. */
 const bodyBytesMax = 320 * 1024 * 1024;
@@ -36,6 +41,12 @@ export class FrameStream {
   counters: { bytesSent: number; bytesReceived: number } = { bytesSent: 0, bytesReceived: 0 };
   /** The owner counts this up. Any input sets it to 0. */
   silentTicks = 0;
+  /** How much longer than the fastest frames the current frame has been on its way. */
+  delayMs = 0;
+  /** This home's time minus the peer's, as the fastest frames show it, and when it was measured. */
+  #leadMs = Number.POSITIVE_INFINITY;
+  #leadAtMs = 0;
+  readonly #clock: Clock;
   readonly #stream: ByteStream;
   readonly #flusher: Flusher;
   readonly #handlers: FrameHandlers;
@@ -51,7 +62,8 @@ export class FrameStream {
   #partialBytes = 0;
   #isClosed = false;
 
-  constructor(stream: ByteStream, flusher: Flusher, handlers: FrameHandlers) {
+  constructor(stream: ByteStream, clock: Clock, flusher: Flusher, handlers: FrameHandlers) {
+    this.#clock = clock;
     this.#stream = stream;
     this.#flusher = flusher;
     this.#handlers = handlers;
@@ -65,12 +77,12 @@ export class FrameStream {
         try {
           this.#read(chunk);
         } catch (error) {
-          this.close(errorText(error));
+          this.close(causeText(error));
         }
       },
       onEnd: () => this.close(''),
       onDrain: () => {},
-      onClose: error => this.close(error === null ? '' : errorText(error)),
+      onClose: error => this.close(error === null ? '' : causeText(error)),
     });
   }
 
@@ -135,8 +147,16 @@ export class FrameStream {
 
   /** Begins a frame, perhaps in a new block. @returns the offset of its body */
   #frame(kind: Kind, size: number): number {
-    if (this.#filled + headBytes + size > this.#block.length) this.#makeRoom(headBytes + size);
-    if (this.#lastFrame < 0) this.#flusher.add(this);
+    const needed = timeFrameBytes + headBytes + size;
+    if (this.#filled + needed > this.#block.length) this.#makeRoom(needed);
+    if (this.#lastFrame < 0) {
+      this.#flusher.add(this);
+      writeUint48(this.#block, this.#head(Kind.time, 6), Math.floor(this.#clock.monotonicMs()));
+    }
+    return this.#head(kind, size);
+  }
+
+  #head(kind: Kind, size: number): number {
     const at = this.#filled;
     this.#block[writeUint32(this.#block, at, size)] = kind;
     this.#lastFrame = at;
@@ -174,10 +194,22 @@ export class FrameStream {
       const end = hasHead ? at + headBytes + readUint32(chunk, at) : chunk.length + 1;
       if (end > chunk.length) at += this.#collect(chunk.subarray(at));
       else {
-        this.#handlers.onFrame(chunk[at + 4], chunk.subarray(at + headBytes, end));
+        this.#handle(chunk[at + 4], chunk.subarray(at + headBytes, end));
         at = end;
       }
     }
+  }
+
+  #handle(kind: number, body: Uint8Array): void {
+    if (kind === Kind.time) this.#measureDelay(readUint48(body, 0));
+    else this.#handlers.onFrame(kind, body);
+  }
+
+  #measureDelay(sentAtMs: number): void {
+    const nowMs = this.#clock.monotonicMs();
+    this.#leadMs = Math.min(nowMs - sentAtMs, this.#leadMs + drift * (nowMs - this.#leadAtMs));
+    this.#leadAtMs = nowMs;
+    this.delayMs = Math.floor(nowMs - sentAtMs - this.#leadMs);
   }
 
   /** Adds to the incomplete frame and handles it once it is whole. @returns the bytes taken */
@@ -195,7 +227,7 @@ export class FrameStream {
     if (length < this.#partialSize()) return taken;
     this.#partialBytes = 0;
     if (frame.length > 2 * blockBytes) this.#partial = empty;
-    this.#handlers.onFrame(frame[4], frame.subarray(headBytes, length));
+    this.#handle(frame[4], frame.subarray(headBytes, length));
     return taken;
   }
 

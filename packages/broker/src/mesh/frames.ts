@@ -2,6 +2,7 @@
  * The frames between two homes. Little-endian. A parcel is JSON followed by blocks of bytes.
  *
  *     frame      length of the body u32, kind u8, body
+ *     time       the sender's monotonic time u48; the first frame of each write
  *     direct     PUBLISH packets with QoS 0
  *     crossing   lane u8, MQTT 5 u8, number u48, ageMs u48, length u32, envelope, PUBLISH packets
  *     confirm    stored u48, memory u48
@@ -16,6 +17,7 @@ export const meshProtocol = 1;
 
 /** Frames from `hello` on are parcels. */
 export const Kind = {
+  time: 0,
   direct4: 1,
   direct5: 2,
   crossing: 3,
@@ -95,13 +97,13 @@ export function writeCrossing(into: Buffer, start: number, crossing: Crossing): 
   into.set(packets, writeUint32(into, at, length) + length);
 }
 
-export function readCrossing(body: Uint8Array): Crossing {
+export function readCrossing(body: Uint8Array, delayMs: number): Crossing {
   const end = crossingHeadBytes + readUint32(body, 14);
   demand(end < body.length && body[0] <= Lane.stored, 'crossing');
   return {
     lane: body[0] as Lane,
     number: readUint48(body, 2),
-    ageMs: readUint48(body, 8),
+    ageMs: readUint48(body, 8) + delayMs,
     envelope: end === crossingHeadBytes ? null : textOf(body.subarray(crossingHeadBytes, end)),
     withProperties: body[1] === 1,
     packets: body.subarray(end),

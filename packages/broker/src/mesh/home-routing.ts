@@ -107,6 +107,28 @@ export class HomeRouting implements OtherHomes {
   }
 
   searchRetained(filter: string, onProgress: () => void): RemoteWalk | null {
-    return isLocalTopic(filter) || this.isAlone ? null : this.#searches.open(filter, onProgress);
+    if (isLocalTopic(filter)) return null;
+    const open = (): RemoteWalk => this.#searches.open(filter, onProgress);
+    return this.isAlone ? this.#searchAlone(filter, open) : open();
+  }
+
+  /** Searches locally. If shares move away meanwhile, it starts again on all homes. */
+  #searchAlone(filter: string, open: () => RemoteWalk): RemoteWalk {
+    const table = this.#table;
+    const { ownerChanges, context } = table;
+    const local = context.retained.match(filter, context.clock);
+    let remote: RemoteWalk | undefined;
+    return {
+      next() {
+        if (table.ownerChanges !== ownerChanges) remote ??= open();
+        return (remote ?? local).next();
+      },
+      again: () => remote?.again?.(),
+      return() {
+        local.return();
+        remote?.return();
+      },
+      prefetch: () => Promise.resolve(),
+    };
   }
 }

@@ -1,5 +1,5 @@
 /** Makes a broker one home of a mesh: builds the parts, follows the share map, starts and stops. */
-import { errorText } from '@godwit/runtime';
+
 import type { ByteStream } from '@godwit/transport';
 import type { OtherHomes } from '../routing/other-homes.ts';
 import type { Mesh, MeshOptions, MeshService, MeshStatus } from '../shares/mesh-types.ts';
@@ -9,7 +9,7 @@ import { Barriers } from './barriers.ts';
 import { Forwarder } from './forwarder.ts';
 import { HomeRouting } from './home-routing.ts';
 import { LocalInterest } from './local-interest.ts';
-import { type MeshContext, meshSettings } from './mesh-context.ts';
+import { causeText, type MeshContext, meshSettings } from './mesh-context.ts';
 import { Mover } from './mover.ts';
 import { PeerLinks } from './peer-links.ts';
 import { PeerTable } from './peer-table.ts';
@@ -162,7 +162,7 @@ export class Home implements Mesh {
       const map = await this.#table.settings.store.read();
       if (map.version > this.map.version) this.#adopt(checkShareMap(map));
     } catch (error) {
-      this.#warn(`the share map cannot be read: ${errorText(error)}`);
+      this.#warn(`the share map cannot be read: ${causeText(error)}`);
     }
   }
 
@@ -252,7 +252,7 @@ export class Home implements Mesh {
   #reconcile(): void {
     this.#table
       .reconcile()
-      .catch(error => this.#warn(`a peer cannot be added: ${errorText(error)}`));
+      .catch(error => this.#warn(`a peer cannot be added: ${causeText(error)}`));
   }
 
   #warn(fault: string): void {

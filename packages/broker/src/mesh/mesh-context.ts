@@ -1,4 +1,5 @@
 /** The parts of a broker that its mesh uses, and the mesh's settings. */
+import { errorText } from '@godwit/runtime';
 import type { AttributeTable } from '../attributes/attribute-table.ts';
 import type { Durability } from '../durable/durability.ts';
 import type { LoadMonitor } from '../load/load-monitor.ts';
@@ -34,4 +35,9 @@ export function meshSettings(options: MeshOptions): MeshSettings {
 /** Resolves when all entries and marks of the accept log are durable. */
 export function settled({ engine }: Durability): Promise<void> {
   return new Promise(resolve => engine.accepts.settle(resolve));
+}
+
+/** The message of an error, for a warning or for the home that asked. */
+export function causeText(error: unknown): string {
+  return error instanceof Error ? error.message : errorText(error);
 }

@@ -3,7 +3,6 @@
  * times: to begin, to pause all homes, and to complete. Any other change of the map calls it off.
  */
 import { ReasonCode } from '@godwit/protocol';
-import { errorText } from '@godwit/runtime';
 import {
   afterMove,
   type PlannedMove,
@@ -15,6 +14,7 @@ import {
   withMove,
 } from '../shares/share-map.ts';
 import { writeParcel } from './frames.ts';
+import { causeText } from './mesh-context.ts';
 import type { PeerTable } from './peer-table.ts';
 import { noBytes, type Requests } from './requests.ts';
 import { ShareExport } from './share-export.ts';
@@ -62,7 +62,7 @@ export class Mover {
   /** Begins a step if it is this home's turn, or calls off a move whose home does not drive it. */
   check(): void {
     const { map, peers, settings, context, timers } = this.#table;
-    if (this.#isBusy || timers.isStopped) return;
+    if (this.#isBusy || timers.isStopped || !map.homes.includes(settings.self)) return;
     if (map.move !== null) {
       if (!peers.get(map.move.from)?.isKnown)
         void this.#run(() => this.#replace(withMove(map, null)));
@@ -83,7 +83,7 @@ export class Mover {
     try {
       await work();
     } catch (error) {
-      const warning = `shares cannot move for now: ${errorText(error)}`;
+      const warning = `shares cannot move for now: ${causeText(error)}`;
       if (warning !== this.#lastWarning && !timers.isStopped) settings.onWarning(warning);
       this.#lastWarning = warning;
       delayMs = 10 * restMs;

@@ -24,6 +24,8 @@ export class PeerInbox {
   #source: CrossingSource | null = null;
   /** The crossing that waits for the disk; null for none. */
   #stalled: Promise<void> | null = null;
+  /** An earlier run of this home may have handled the memory lane up to this number. */
+  #doubtfulUpTo = Number.POSITIVE_INFINITY;
   #isScheduled = false;
 
   constructor(context: MeshContext, durable: DurableSession | null, deliver: Deliver) {
@@ -35,15 +37,13 @@ export class PeerInbox {
 
   /** @param sent the highest numbers that the sender has used; lower if it has started afresh */
   resume(source: CrossingSource, sent: Position): void {
-    if (this.#stalled !== null) {
-      void this.#stalled.then(() => source.rewind());
-      return;
-    }
     const handled = this.#handled;
     if (sent.stored < handled.stored) this.#durable?.hopAccepted(sent.stored, 0);
     handled.stored = Math.min(handled.stored, sent.stored);
     handled.memory = Math.min(handled.memory, sent.memory);
-    this.#source = source;
+    this.#doubtfulUpTo = Math.min(this.#doubtfulUpTo, sent.memory);
+    if (this.#stalled === null) this.#source = source;
+    else void this.#stalled.then(() => source.rewind());
   }
 
   receive(crossing: Crossing): void {
@@ -55,7 +55,13 @@ export class PeerInbox {
     if (!this.#isScheduled) this.#context.flusher.add(this);
     this.#isScheduled = true;
     if (number <= (lane === Lane.stored ? handled.stored : handled.memory)) return;
-    const waiting = this.#deliver(crossing);
+    // Such a message was owed only to connections that ended with the earlier run.
+    const isObsolete =
+      lane === Lane.memory &&
+      this.#durable !== null &&
+      number <= this.#doubtfulUpTo &&
+      crossing.envelope === null;
+    const waiting = isObsolete ? undefined : this.#deliver(crossing);
     if (lane === Lane.stored) handled.stored = number;
     else handled.memory = number;
     if (waiting === undefined) return;

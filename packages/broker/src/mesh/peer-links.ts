@@ -1,5 +1,5 @@
 /** Keeps one link to each peer: dials, greets, renews leases, and hands each frame to its part. */
-import { errorText } from '@godwit/runtime';
+
 import type { ByteStream } from '@godwit/transport';
 import { ConfirmedStream } from '../connection/confirmed-stream.ts';
 import { readUint48 } from '../format/numbers.ts';
@@ -18,6 +18,7 @@ import {
   textOf,
 } from './frames.ts';
 import type { LocalInterest } from './local-interest.ts';
+import { causeText } from './mesh-context.ts';
 import type { Peer } from './peer.ts';
 import type { PeerTable } from './peer-table.ts';
 import { RemoteInterest } from './remote-interest.ts';
@@ -113,18 +114,18 @@ export class PeerLinks {
       if (isWanted()) this.#open(stream, peer, redial);
       else stream.destroy();
     } catch (error) {
-      if (delayMs === redialMaxMs) this.#warn(peer, errorText(error));
+      if (delayMs === redialMaxMs) this.#warn(peer, causeText(error));
       redial(false);
     }
   }
 
   #open(stream: ByteStream, dialled: Peer | null, onClose: (wasLinked: boolean) => void): void {
-    const { durability, flusher } = this.#table.context;
+    const { durability, clock, flusher } = this.#table.context;
     const engine = durability?.engine;
     // A home that was replaced unnoticed must neither give leases nor confirm messages.
     const input = engine?.confirm === undefined ? stream : new ConfirmedStream(stream, engine);
     let peer: Peer | null = null;
-    const link: FrameStream = new FrameStream(input, flusher, {
+    const link: FrameStream = new FrameStream(input, clock, flusher, {
       onFrame: (kind, body) => {
         if (peer !== null) return this.#onFrame(peer, link, kind, body);
         demand(kind === Kind.hello, 'kind');
@@ -212,7 +213,7 @@ export class PeerLinks {
         peer.inbox.receive({
           lane: Lane.none,
           number: 0,
-          ageMs: 0,
+          ageMs: link.delayMs,
           envelope: null,
           withProperties,
           packets: body,
@@ -220,7 +221,7 @@ export class PeerLinks {
         break;
       }
       case Kind.crossing:
-        peer.inbox.receive(readCrossing(body));
+        peer.inbox.receive(readCrossing(body, link.delayMs));
         break;
       case Kind.confirm:
         demand(body.length === 12, 'confirmation');

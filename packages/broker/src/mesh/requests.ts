@@ -1,8 +1,9 @@
 /** Requests and answers between homes. Services of the mesh itself have names that begin with `$`. */
-import { errorText } from '@godwit/runtime';
+
 import type { MeshService } from '../shares/mesh-types.ts';
 import type { FrameStream } from './frame-stream.ts';
 import { demand, Kind, readParcel } from './frames.ts';
+import { causeText } from './mesh-context.ts';
 import type { PeerTable } from './peer-table.ts';
 
 /** Ends a request with its answer, or with the text of an error. */
@@ -80,7 +81,7 @@ export class Requests {
         return `home ${this.#table.settings.self} has no service ${service}`;
       return checkSize(service, await answer(body, from));
     } catch (error) {
-      return errorText(error);
+      return causeText(error);
     }
   }
 }

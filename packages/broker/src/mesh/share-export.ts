@@ -104,6 +104,7 @@ export class ShareExport {
   async firstPass(): Promise<void> {
     const { retained, clock } = this.#context;
     for (const session of this.sessions()) this.#copiedUpTo.set(session, 0);
+    await this.#context.durability!.redelivered;
     let seen = 0;
     for (const message of retained.all(clock)) {
       if (message !== null) this.noteTopic(message.topic);

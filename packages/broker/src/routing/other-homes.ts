@@ -15,8 +15,8 @@ export type WalkStep = Message | null | 'loading' | 'blocked';
 export interface RetainedWalk {
   next(): IteratorResult<WalkStep, void>;
   return(): unknown;
-  /** The current message of the topic that `next` has found last. Absent in a local search. */
-  again?(): Message | null;
+  /** The current message of the topic that `next` has found last; undefined if it is local. */
+  again?(): Message | null | undefined;
 }
 
 export interface RemoteWalk extends RetainedWalk {

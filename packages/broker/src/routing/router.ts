@@ -222,8 +222,6 @@ export class Router {
       if (plainQoS < route.plainQoS) route.plainQoS = plainQoS;
       if (groups !== null) route.groups = [...route.groups, ...groups.values()];
     }
-    // The fast lane cannot choose a member on another home.
-    if (this.observer !== null && route.groups.length > 0) route.plainQoS = -1;
     route.listBytes = 8 * route.groups.length;
     if (found.length === 1) route.subscriptions = found[0].members;
     else if (found.length === 0) route.subscriptions = none;
@@ -234,10 +232,17 @@ export class Router {
       route.subscriptions = merged;
       route.listBytes += 8 * merged.length + mergedBytes * (all.length - merged.length);
     }
+    // The fast lane sends to other homes only whole runs, and it splits a run for a group.
+    if (this.observer !== null && route.groups.length > 0 && leavesHome(route)) route.plainQoS = -1;
     this.#routes.resized(route);
     // Setting the length to 0 would free the array's memory.
     while (found.length > 0) found.pop();
   }
+}
+
+function leavesHome({ subscriptions, groups }: Route): boolean {
+  const isRemote = ({ receiver }: Subscription): boolean => receiver.isRemote === true;
+  return subscriptions.some(isRemote) || groups.some(({ members }) => members.some(isRemote));
 }
 
 /** Merges each receiver's overlapping subscriptions that have the same Subscription Identifier. */

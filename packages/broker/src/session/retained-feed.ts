@@ -161,7 +161,8 @@ export class RetainedFeed {
       return next.done ? undefined : next.value;
     }
     cursor.postponed = null;
-    if (walk.again !== undefined) return walk.again();
+    const remote = walk.again?.();
+    if (remote !== undefined) return remote;
     const { retained, clock } = this.#session.context;
     const message = retained.get(postponed);
     return message === undefined || message.isExpired(clock.wallMs()) ? null : message;

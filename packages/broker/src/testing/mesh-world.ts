@@ -109,6 +109,10 @@ export class MeshWorld {
       if (homes.length === 2) for (const end of ends) end.pause();
   }
 
+  endSilence(): void {
+    for (const { ends } of this.#streams) for (const end of ends) end.resume();
+  }
+
   /** Ends all splits, starts the missing homes, and waits until all are linked and balanced. */
   async heal(): Promise<void> {
     this.isolated.clear();

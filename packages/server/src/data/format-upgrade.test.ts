@@ -4,7 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { inflateSync } from 'node:zlib';
-import { Broker, type BrokerOptions } from '@godwit/broker';
+import {
+  Broker,
+  type BrokerOptions,
+  firstShareMap,
+  memoryShareStore,
+  setHomes,
+} from '@godwit/broker';
 import { openEngine } from '@godwit/storage-local';
 import { exportStore, inspectStore } from './store.ts';
 
@@ -26,7 +32,7 @@ const files = {
     MDAk6huJgTRzQtUZczMwJ+obMTAylJTng4xAjkgQeZERwpM82+0EAHkfYsE=`,
 };
 
-test('data of format 2 opens whole, and gets format 3 only with its first reader', async t => {
+test('data of format 2 opens whole, and gets format 3 with its first reader and 4 with its first peer', async t => {
   const folder = await mkdtemp(join(tmpdir(), 'godwit-format-'));
   t.after(() => rm(folder, { recursive: true }));
   for (const [name, text] of Object.entries(files)) {
@@ -46,10 +52,22 @@ test('data of format 2 opens whole, and gets format 3 only with its first reader
   };
   equal(await run({}, 'three'), 2);
   equal(await run({ readers: { all: { filters: ['#'] } } }, 'four'), 3);
+  const store = memoryShareStore(firstShareMap(['a']));
+  const mesh = { self: 'a', store, dial: () => Promise.reject(new Error('down')) };
+  equal(await run({ mesh }, 'five'), 3);
+  await setHomes(store, ['a', 'b']);
+  equal(await run({ mesh }, 'six'), 4);
   const messages: string[] = [];
   await exportStore(folder, line => {
     const { kind, payload, targets } = JSON.parse(line);
     if (kind === 'message') messages.push(`${atob(payload)} for ${targets.length}`);
   });
-  deepEqual(messages, ['one for 2', 'two for 2', 'three for 2', 'four for 3']);
+  deepEqual(messages, [
+    'one for 2',
+    'two for 2',
+    'three for 2',
+    'four for 3',
+    'five for 2',
+    'six for 2',
+  ]);
 });
