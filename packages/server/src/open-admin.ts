@@ -24,7 +24,7 @@ export async function openAdmin(
   const { host, port = 0 } = config;
   const system = adminSystem(server);
   return AdminServer.listen({
-    ...adminAccess(config, front),
+    ...adminAccess(config, front, () => server.config.admin),
     system,
     home: server.homeAdmin,
     host,
@@ -43,7 +43,7 @@ export function adminHandler(
   const serverStats = (): Record<string, number> => ({ ...server.metrics, ...cluster.stats() });
   const system = Object.assign(adminSystem(server), { cluster, serverStats });
   return new AdminHandler({
-    ...adminAccess(config, front),
+    ...adminAccess(config, front, () => server.config.admin),
     system,
     home: server.homeAdmin,
     pages: dashboardFolder(),
@@ -54,16 +54,26 @@ export function openHomeAdmin(server: Administered, mesh: Mesh): HomeAdmin {
   return new HomeAdmin(adminSystem(server), mesh, server.config.cluster?.node ?? null);
 }
 
-/** @throws Error about a token's file */
-export function adminAccess(config: AdminConfig, { log, rereads }: Reloading): AdminAccess {
+/**
+ * @param current gives the configuration after a reload
+ * @throws Error about a token's file
+ */
+export function adminAccess(
+  config: AdminConfig,
+  { log, rereads }: Reloading,
+  current: () => AdminConfig = () => config,
+): AdminAccess {
   const { loginSeconds, requestsPerSecondMax } = config;
   const credentials = new AdminCredentials(config);
-  const { tokens, users, files } = credentials;
+  const { tokens, users } = credentials;
   const watchCredentials: AdminAccess['watchCredentials'] = replace =>
-    rereads.track(files, () => {
-      if (!credentials.reload(log)) return;
-      replace(credentials.tokens, credentials.users);
-      log.info('admin secrets were reloaded');
-    });
+    rereads.track(
+      () => credentials.files,
+      () => {
+        if (!credentials.reload(current(), log)) return;
+        replace(credentials.tokens, credentials.users);
+        log.info('admin secrets were reloaded');
+      },
+    );
   return { tokens, users, watchCredentials, loginSeconds, requestsPerSecondMax };
 }
