@@ -81,9 +81,9 @@ export class Access {
       if (request.headers.origin !== undefined) requireOwnPage(request);
       return { name: address, scopes, login: null };
     }
-    const secret = cookieOf(request);
-    if (authorization === undefined && secret !== undefined) {
-      const login = this.logins.find(secret);
+    const secrets = secretsOf(request);
+    if (authorization === undefined && secrets.length > 0) {
+      const login = secrets.map(secret => this.logins.find(secret)).find(Boolean);
       if (login === undefined) this.#refuse(address, 'the login has ended; sign in again');
       requireOwnPage(request);
       return { ...login, login };
@@ -131,9 +131,11 @@ function requireOwnPage(request: IncomingMessage): void {
   throw new Problem(403, 'cross-origin request: Origin must match Host');
 }
 
-function cookieOf(request: IncomingMessage): string | undefined {
-  const name = cookieName(request);
-  return parse(request.headers.cookie ?? '', name)[name];
+/** The login cookies, this port's first. Another node of the cluster may have another port. */
+function secretsOf(request: IncomingMessage): string[] {
+  const cookies = parse(request.headers.cookie ?? '');
+  const names = Object.keys(cookies).filter(name => /^godwit-\d+$/.test(name));
+  return [...new Set([cookieName(request), ...names])].flatMap(name => cookies[name] ?? []);
 }
 
 function hostnameOf(host: string): string {

@@ -35,6 +35,13 @@ async function world(t: TestContext, options: Partial<AdminOptions> = {}): Promi
 }
 
 suite('signing in', () => {
+  test('holds at another port, as the nodes of a cluster may have', async t => {
+    const { ask, cookieOf } = await world(t);
+    const cookie = (await cookieOf('anna')).replace(/\d+/, '1');
+    equal((await json(await ask(`godwit-2=stranger; ${cookie}`, '/api/v1/me'))).name, 'anna');
+    equal((await ask('godwit-2=stranger', '/api/v1/me')).status, 401);
+  });
+
   test('gives a cookie that stands for the user until signing out', async t => {
     const { call, ask, audit } = await world(t);
     equal((await call('/api/v1/status')).status, 401);
