@@ -12,7 +12,7 @@ import type { Subscription } from '../routing/subscription.ts';
 import type { Forwarder } from './forwarder.ts';
 import { type Crossing, demand, type Envelope, Lane, readEnvelope } from './frames.ts';
 import type { LocalInterest } from './local-interest.ts';
-import type { MeshContext } from './mesh-context.ts';
+import { causeText, commitLater, type MeshContext } from './mesh-context.ts';
 import type { Peer } from './peer.ts';
 import type { PeerTable } from './peer-table.ts';
 
@@ -58,7 +58,7 @@ export class Arrivals {
     this.#handlers = handlers;
   }
 
-  /** @returns a promise if the accept log is full; it resolves when the crossing is delivered */
+  /** @returns a promise if the crossing has to wait for room; it resolves when the crossing is delivered */
   deliver(from: Peer, crossing: Crossing): Promise<void> | undefined {
     if (!this.#reader.isEmpty) this.#reader = new FrameReader(packetBytesMax);
     try {
@@ -97,13 +97,26 @@ export class Arrivals {
       const message = this.#message;
       message.setView(view, route.topic, envelope.publisher ?? '', reader.start, withProperties);
       if (view.messageExpiryAt >= 0) message.startExpiry(this.#context.clock.wallMs() - ageMs);
-      const waiting = this.#accept(from, crossing, envelope, route);
+      const isPostponed = qos > 0 && this.#mustWait(route, message.size);
+      const waiting = isPostponed
+        ? this.#table.changed.next()
+        : this.#accept(from, crossing, envelope, route);
       if (waiting === undefined) continue;
-      const rest = { ...crossing, packets: new Uint8Array(reader.rest) };
-      return waiting.then(() => this.deliver(from, rest));
+      if (isPostponed) from.counters.messagesReceived -= 1;
+      const packets = new Uint8Array(isPostponed ? bytes.subarray(reader.start) : reader.rest);
+      return waiting.then(() => this.#deliverRest(from, { ...crossing, packets }));
     }
     demand(reader.isEmpty, 'packet');
     return undefined;
+  }
+
+  #deliverRest(from: Peer, rest: Crossing): Promise<void> | undefined {
+    try {
+      return this.#table.timers.isStopped ? undefined : this.deliver(from, rest);
+    } catch (error) {
+      from.link?.close(causeText(error));
+      return undefined;
+    }
   }
 
   #flushRun(): void {
@@ -165,21 +178,25 @@ export class Arrivals {
     if (durability?.acceptor.commit(message, isKept, sender, hop) !== Accepted.refused)
       return undefined;
     if (lane !== Lane.none)
-      return this.#retry(durability.acceptor.refused(message, isKept, sender, hop));
+      return commitLater(durability, durability.acceptor.refused(message, isKept, sender, hop));
     metrics.messagesDroppedStorageFull += 1;
     return undefined;
   }
 
-  async #retry(commit: () => boolean): Promise<void> {
-    do await this.#context.durability!.room(commit);
-    while (!commit());
+  /** An overloaded home lets a message wait on its sender rather than exceed a queue's limit. */
+  #mustWait({ subscriptions, groups }: Route, size: number): boolean {
+    const { queueGate, load } = this.#context;
+    if (!queueGate.isOn || !load.isOverloaded) return false;
+    const isFull = ({ receiver, qos }: Subscription): boolean =>
+      qos > 0 && queueGate.isRefusing(receiver, size);
+    return subscriptions.some(isFull) || groups.some(({ members }) => members.every(isFull));
   }
 
   /** No Local needs no check: a publisher's session is on the home that it publishes to. */
   #offerPlain(message: Message, { subscriptions }: Route): void {
-    const { queueGate, load } = this.#context;
+    const { queueGate } = this.#context;
     if (message.retain) this.#handlers.onLive(message);
-    queueGate.isForced = !load.isOverloaded;
+    queueGate.isForced = true;
     for (const subscription of subscriptions) {
       const { receiver, qos } = subscription;
       if (receiver.isRemote) continue;

@@ -168,6 +168,54 @@ test('the policy reject refuses publishers on other homes, but only for the full
   assert.equal(await published(publisher, 't/1', 'x'), 0);
 });
 
+test('an overloaded home leaves messages for a full queue with their sender', async () => {
+  let bytes = 0;
+  const limits = { queueMessagesMax: 2, memoryBytesMax: 2 ** 30 };
+  const { world, id, publisher, peersOfA } = await pair({
+    broker: { queueFullPolicy: 'reject', limits, memoryBytes: () => bytes },
+  });
+  world.brokers.get('b')!.disconnect(id);
+  world.isolate('b');
+  for (const text of numbers(4)) await published(publisher, 't/1', text);
+  bytes = 2 ** 31;
+  await world.clock.advance(5000);
+  await world.heal();
+  assert.ok(peersOfA()[0].queuedMessages >= 2);
+  bytes = 0;
+  await world.clock.advance(15_000);
+  assert.deepEqual(await textsAt(await world.lasting(id)), numbers(4));
+});
+
+test('a message that a member leaves behind waits for a full disk', async () => {
+  const { world, id, publisher, subscriber } = await pair();
+  await subscribe(subscriber, '$share/g/job');
+  await published(publisher, 'job', 'x');
+  const next = await world.connected(world.keyOn('c', 'next'));
+  await subscribe(next, '$share/g/job');
+  world.engines.get('b')!.setFull(true);
+  world.brokers.get('b')!.endSession(id);
+  await next.expectNothing();
+  world.engines.get('b')!.setFull(false);
+  assert.deepEqual(await textsAt(next), ['x']);
+});
+
+test('a restarted sender loses nothing if its first link breaks at any moment', async () => {
+  for (let turns = 0; turns < 8; turns += 1) {
+    const { world, publisher, subscriber } = await pair({ disk: 'none' });
+    await published(publisher, 't/1', 'before');
+    await world.clock.settle();
+    world.crash('a');
+    await world.start('a');
+    world.brokers.get('a')!.publish('t/1', 'after', { qos: 1 });
+    const cut = (left: number): void =>
+      left === 0 ? world.isolate('a') : world.clock.defer(() => cut(left - 1));
+    cut(turns);
+    await world.clock.settle();
+    await world.heal();
+    assert.deepEqual(await textsAt(subscriber), ['before', 'after']);
+  }
+});
+
 test('a will crosses once after its home has crashed, and $SYS does not cross', async () => {
   const { world, subscriber } = await pair();
   await subscribe(subscriber, '$SYS/#');

@@ -1,4 +1,5 @@
 /** Decides which homes get a message that was published here, and passes on messages of groups. */
+
 import { Accepted } from '../durable/acceptor.ts';
 import type { Message } from '../message/message.ts';
 import { hashBytes } from '../routing/hash-bytes.ts';
@@ -6,6 +7,7 @@ import type { Verdict } from '../routing/other-homes.ts';
 import type { Receiver } from '../routing/receiver.ts';
 import { isLocalTopic } from '../routing/reserved-topic.ts';
 import type { Route } from '../routing/route.ts';
+import { commitLater } from './mesh-context.ts';
 import { Peer } from './peer.ts';
 import type { PeerTable } from './peer-table.ts';
 import { fullQueue, RemoteMember } from './remote-interest.ts';
@@ -77,23 +79,30 @@ export class Forwarder {
 
   /** Passes on a message that a member of a group cannot deliver. */
   redeliver(message: Message, filter: string, from: Receiver | null): void {
-    const { durability, metrics } = this.#table.context;
+    const { durability, metrics, queued } = this.#table.context;
     durability?.acceptor.begin(message);
     if (this.place(message, filter, from, 0)) metrics.messagesReassigned += 1;
     this.dispatch(message, 0);
-    if (durability?.acceptor.commit(message, false, null, 0, 0) === Accepted.refused) {
-      metrics.messagesDroppedStorageFull += 1;
-    }
+    if (durability?.acceptor.commit(message, false, null, 0, 0) !== Accepted.refused) return;
+    if (queued.hasRoomFor(message.size)) {
+      // The message waits for the disk within the memory limits of queues.
+      const kept = message.kept();
+      kept.willId = 0;
+      queued.add(kept);
+      void commitLater(durability, durability.acceptor.refused(kept, false, null, 0)).then(() =>
+        queued.remove(kept),
+      );
+    } else metrics.messagesDroppedStorageFull += 1;
   }
 
   /** Finds a member of a group on any home. {@link dispatch} follows. @returns false for a drop */
   place(message: Message, filter: string, except: Receiver | null, hops: number): boolean {
     const table = this.#table;
-    const { queueGate, router, load } = table.context;
+    const { queueGate, router } = table.context;
     const mustWait = table.isQuiet && message.qos > 0;
     if (!mustWait) {
       if (this.#offer(message, filter, except, hops)) return true;
-      queueGate.isForced = except === null && !load.isOverloaded;
+      queueGate.isForced = except === null;
       const isTaken = this.#offer(message, filter, except, Math.max(hops, settlingHops));
       queueGate.isForced = false;
       if (isTaken) return true;

@@ -1,10 +1,12 @@
 /** The parts of a broker that its mesh uses, and the mesh's settings. */
+
 import { errorText } from '@godwit/runtime';
 import type { AttributeTable } from '../attributes/attribute-table.ts';
 import type { Durability } from '../durable/durability.ts';
 import type { LoadMonitor } from '../load/load-monitor.ts';
 import type { Flusher } from '../output/flusher.ts';
 import type { DistributeContext } from '../publishing/distribute.ts';
+import type { QueueTotal } from '../session/delivery.ts';
 import type { Session } from '../session/session.ts';
 import type { SessionTable } from '../session/session-table.ts';
 import type { MeshOptions } from '../shares/mesh-types.ts';
@@ -13,6 +15,7 @@ import type { TimerWheel } from '../time/timer-wheel.ts';
 export interface MeshContext extends DistributeContext {
   readonly flusher: Flusher;
   readonly wheel: TimerWheel;
+  readonly queued: QueueTotal;
   readonly load: LoadMonitor;
   readonly sessions: SessionTable;
   readonly attributes: AttributeTable<Session>;
@@ -35,6 +38,12 @@ export function meshSettings(options: MeshOptions): MeshSettings {
 /** Resolves when all entries and marks of the accept log are durable. */
 export function settled({ engine }: Durability): Promise<void> {
   return new Promise(resolve => engine.accepts.settle(resolve));
+}
+
+/** Repeats a commit that the accept log has refused until there is room. */
+export async function commitLater(durability: Durability, commit: () => boolean): Promise<void> {
+  do await durability.room(commit);
+  while (!commit());
 }
 
 /** The message of an error, for a warning or for the home that asked. */

@@ -188,7 +188,7 @@ export class PeerLinks {
     link.counters = peer.counters;
     link.send(Kind.map, map.version, [Buffer.from(JSON.stringify(map))]);
     this.#local.sendAll(link);
-    link.send(Kind.resume, peer.queue.resume(link));
+    link.send(Kind.resume, peer.queue.sent);
     link.send(Kind.ping, context.clock.monotonicMs());
     peer.link = link;
     this.#table.changed.fire();
@@ -256,6 +256,8 @@ export class PeerLinks {
       case Kind.pong:
         demand(typeof head === 'number' && head <= context.clock.monotonicMs(), 'time');
         peer.leaseUntilMs = head + settings.leaseMs;
+        // Only now is it certain that the peer has learned whether the numbers begin afresh.
+        if (peer.queue.isSuspended) peer.queue.resume(link);
         if (!peer.isKnown) this.#table.update();
         break;
       case Kind.resume:

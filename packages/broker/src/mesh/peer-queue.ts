@@ -68,7 +68,6 @@ export class PeerQueue implements SessionReader {
   #memoryBytes = 0;
   #lastMemory = 0;
   #durableUpTo: number;
-  /** Upper bound on the numbers that the peer can have seen. */
   readonly #sent: Position;
   /** Messages that the peer has confirmed in this run. */
   #confirmed = 0;
@@ -119,12 +118,21 @@ export class PeerQueue implements SessionReader {
     return new Promise(resolve => this.afterConfirmed(resolve));
   }
 
+  /** Upper bounds on the numbers that the peer can have seen. */
+  get sent(): Position {
+    return { ...this.#sent };
+  }
+
+  get isSuspended(): boolean {
+    return this.#sink === null;
+  }
+
   /** Sends all unconfirmed items to `sink`, beginning later in this turn. */
   resume(sink: CrossingSink): Position {
     this.#sink = sink;
     this.#resent = 0;
     this.#schedule();
-    return { ...this.#sent };
+    return this.sent;
   }
 
   suspend(): void {

@@ -9,6 +9,7 @@ import type { PeerTable } from './peer-table.ts';
 /** Ends a request with its answer, or with the text of an error. */
 type Finish = (result: Uint8Array | string) => void;
 
+/** Upper bound on the open requests to one service of one home. */
 const openMax = 4096;
 const bodyBytesMax = 32 * 1024 * 1024;
 
@@ -19,6 +20,8 @@ export class Requests {
   readonly #services = new Map<string, MeshService>();
   /** The open requests by home and number. */
   readonly #open = new Map<string, Map<number, Finish>>();
+  /** The number of open requests by home and service. */
+  readonly #counts = new Map<string, number>();
   #lastNumber = 0;
 
   constructor(table: PeerTable) {
@@ -36,12 +39,15 @@ export class Requests {
       if (!link && home !== settings.self) throw new Error(`home ${home} is not linked`);
       checkSize(service, body);
       const open = this.#open.get(home) ?? new Map<number, Finish>();
-      if (open.size >= openMax) throw new Error(`${openMax} requests to home ${home} are open`);
+      const key = `${home}/${service}`;
+      const count = this.#counts.get(key) ?? 0;
+      if (count >= openMax) throw new Error(`${openMax} requests to ${key} are open`);
+      this.#counts.set(key, count + 1);
       this.#lastNumber += 1;
       const number = this.#lastNumber;
       const finish: Finish = result => {
         cancel();
-        open.delete(number);
+        if (open.delete(number)) this.#counts.set(key, this.#counts.get(key)! - 1);
         if (typeof result === 'string') reject(new Error(result));
         else resolve(result);
       };

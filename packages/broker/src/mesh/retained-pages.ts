@@ -27,6 +27,9 @@ export class RetainedPages {
   readonly #requests: Requests;
   readonly #cursors = new Map<number, { readonly key: string; readonly walk: Walk }>();
   #lastCursor: number;
+  /** The search steps since other work last had a turn. */
+  #steps = 0;
+  #latest: Promise<unknown> = Promise.resolve();
 
   constructor(table: PeerTable, requests: Requests, barriers: Barriers) {
     this.#table = table;
@@ -35,7 +38,8 @@ export class RetainedPages {
     this.#lastCursor = table.context.clock.wallMs() * 1000;
     requests.serve('$retained', async (body, from) => {
       await barriers.catchingUp;
-      return this.#page(from, ...readParcel<[string, number]>(body)[0]);
+      const [[filter, cursor]] = readParcel<[string, number]>(body);
+      return await this.#inTurn(() => this.#page(from, filter, cursor));
     });
     requests.serve('$retained-end', body => {
       this.#close(readParcel<number>(body)[0]);
@@ -50,7 +54,7 @@ export class RetainedPages {
       home,
       '$retained',
       writeParcel([filter, cursor]),
-      settings.leaseMs,
+      10 * settings.leaseMs,
     );
     const [[next, nowMs], entries] = readParcel<[number, number]>(answer);
     const leadMs = context.clock.wallMs() - nowMs;
@@ -69,6 +73,19 @@ export class RetainedPages {
       if (key.startsWith(`${home}/`)) this.#close(cursor);
   }
 
+  /** Makes pages in the order of the requests, and lets other work run after each page's worth. */
+  #inTurn(make: () => Uint8Array): Promise<Uint8Array> {
+    const page = this.#latest.then(async () => {
+      if (this.#steps >= pageSteps) {
+        await new Promise<void>(go => this.#table.context.clock.defer(go));
+        this.#steps = 0;
+      }
+      return make();
+    });
+    this.#latest = page.catch(() => {});
+    return page;
+  }
+
   #page(from: string, filter: string, cursor: number): Uint8Array {
     const { retained, clock } = this.#table.context;
     demand(parseTopicFilter(filter)?.share === null, 'filter');
@@ -78,14 +95,16 @@ export class RetainedPages {
     this.#cursors.delete(cursor);
     const walk = open?.walk ?? retained.match(filter, clock);
     const entries: Uint8Array[] = [];
-    for (let steps = 0, bytes = 0; steps < pageSteps && bytes < pageBytes; ) {
+    const lastStep = this.#steps + pageSteps;
+    for (let bytes = 0; this.#steps < lastStep && bytes < pageBytes; ) {
       const { done, value: message } = walk.next();
       if (done) return writeParcel([0, clock.wallMs()], entries);
-      steps += message === null ? missSteps : 1;
+      this.#steps += message === null ? missSteps : 1;
       // The copies of a share that is still moving here do not count yet.
       if (message === null || !this.#table.owns(message.topic)) continue;
       entries.push(entryOf(message));
       bytes += message.size;
+      this.#steps += message.size >>> 10;
     }
     if (this.#cursors.size >= cursorsMax) this.#close(this.#cursors.keys().next().value!);
     this.#lastCursor += 1;

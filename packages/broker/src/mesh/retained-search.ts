@@ -174,12 +174,10 @@ class Search implements RemoteWalk {
   }
 
   async #fetchFrom(sources: Map<string, Source>, home: string, source: Source): Promise<void> {
-    const { pages, table } = this.#all;
+    const { pages } = this.#all;
     source.state = 'fetching';
     this.#fetches += 1;
     const page = await pages.fetch(home, this.#filter, source.cursor).catch(() => null);
-    // A page of this home comes without any input, so other work needs its turn.
-    if (home === table.settings.self) await new Promise<void>(go => table.context.clock.defer(go));
     this.#fetches -= 1;
     source.state = page === null ? 'failed' : 'idle';
     source.cursor = page?.cursor ?? 0;

@@ -80,7 +80,7 @@ export interface Mesh {
   serve(service: string, answer: MeshService): void;
   /**
    * Asks a service of a home, which may be this one. A request or answer has at most 32 MiB.
-   * Rejects if the home is not linked, the link breaks, 4,096 requests to it are open, or
+   * Rejects if the home is not linked, the link breaks, 4,096 requests to the service are open, or
    * `timeoutMs` (default 10,000) pass.
    */
   ask(home: string, service: string, body: Uint8Array, timeoutMs?: number): Promise<Uint8Array>;

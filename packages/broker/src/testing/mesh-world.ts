@@ -60,10 +60,10 @@ export class MeshWorld {
     const isAlive = (): boolean => this.brokers.get(self) === broker;
     const { clock, store } = this;
     const broker: Broker = new Broker({
+      memoryBytes: () => 0,
       ...this.#options.broker,
       engine: this.engines.get(self),
       random: this.#random,
-      memoryBytes: () => 0,
       clock: {
         wallMs: () => clock.wallMs(),
         monotonicMs: () => clock.monotonicMs(),
