@@ -123,16 +123,27 @@ export class Link {
       client.destroy();
       return;
     }
-    do this.#lastId = (this.#lastId + 2) % idRange;
-    while (this.#streams.has(this.#lastId));
-    this.#send(FrameKind.open, this.#lastId, body);
-    relay(client, this.#add(this.#lastId, origin));
+    relay(client, this.#open(origin, body));
+  }
+
+  /** Opens a stream whose other end goes to `onStream`. @throws Error if the link is closed */
+  dial(entrance: string): ByteStream {
+    if (this.#isClosed) throw codedError('ECONNRESET', 'the link between the nodes was closed');
+    const origin: Origin = { kind: 'link', remoteAddress: '', remotePort: 0 };
+    return this.#open(origin, encodeFields({ ...origin, entrance }));
   }
 
   /** Closes the link and all its streams. Data that the connection cannot take at once is lost. */
   close(): void {
     this.#flush();
     this.#close(null);
+  }
+
+  #open(origin: Origin, body: Uint8Array): LinkStream {
+    do this.#lastId = (this.#lastId + 2) % idRange;
+    while (this.#streams.has(this.#lastId));
+    this.#send(FrameKind.open, this.#lastId, body);
+    return this.#add(this.#lastId, origin);
   }
 
   #add(id: number, origin: Origin): LinkStream {
