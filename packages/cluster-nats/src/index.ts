@@ -1,4 +1,5 @@
-export { NatsLogs, type NatsOptions } from './nats-logs.ts';
+export type { HomeLogs } from './home-logs.ts';
+export { firstHomeKey, NatsLogs, type NatsOptions } from './nats-logs.ts';
 export {
   inspectServer,
   isSupportedVersion,

@@ -57,7 +57,7 @@ export class NatsLog implements ReplicatedLog {
     this.#pool = pool;
     this.#clock = clock;
     this.#subject = subject;
-    this.#stream = subject.replaceAll('.', '_');
+    this.#stream = streamOf(subject);
     this.#recordsMax = recordsMax;
   }
 
@@ -200,6 +200,10 @@ export class NatsLog implements ReplicatedLog {
       await pause(this.#clock, retryMs);
     }
   }
+}
+
+export function streamOf(subject: string): string {
+  return subject.replaceAll('.', '_');
 }
 
 /** False for the end of a batch (204) and for "no such message" (404). Throws other statuses. */

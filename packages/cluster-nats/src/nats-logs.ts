@@ -1,32 +1,43 @@
-/** The logs of one cluster on NATS JetStream, and the channel on which its nodes report. */
-import type { Logs } from '@godwit/storage-local/replicated';
-import { NatsLog } from './nats-log.ts';
+/** The logs of one cluster on NATS JetStream, and the channels on which its nodes talk. */
+import { EngineError } from '@godwit/storage';
+import type { NatsConnection } from '@nats-io/transport-node';
+import { HomeLogs } from './home-logs.ts';
+import { NatsLog, streamOf } from './nats-log.ts';
 import { connectionFaults } from './server-checks.ts';
 import { type PoolOptions, ServerPool, type ServerState } from './server-pool.ts';
+
+/** The key of the home that every cluster has. */
+export const firstHomeKey = '0';
+const requestMs = 3_000;
+/** Older records let a writer whose answer was lost find out whether its append succeeded. */
+const shareRecordsKept = 1_000;
 
 export interface NatsOptions extends PoolOptions {
   /** Name of the cluster: lower-case letters, digits and hyphens. */
   readonly name: string;
   /** Receives what any node passes to `announce`, possibly several times. */
   readonly onAnnouncement?: (text: string) => void;
+  /** Answers `ask` for one node. If `answer` rejects, the request times out. */
+  readonly responder?: { readonly node: string; answer(text: string): Promise<string> };
 }
 
-export class NatsLogs implements Logs {
-  readonly home: NatsLog;
+/** Its inherited members are the logs of the first home. */
+export class NatsLogs extends HomeLogs {
+  /** Says which homes exist, and which sessions each has. */
+  readonly shares: NatsLog;
   readonly #options: NatsOptions;
   readonly #pool: ServerPool;
+  readonly #subject: string;
 
   /** Connects in the background, and reconnects until `close`. */
   constructor(options: NatsOptions) {
+    const subject = `godwit.${options.name}`;
+    const pool = new ServerPool(options, connection => listen(connection, subject, options));
+    super(pool, options.clock, subject);
     this.#options = options;
-    this.#pool = new ServerPool(options, connection =>
-      connection.subscribe(this.#subject('nodes'), {
-        callback: (error, message) => {
-          if (error === null) options.onAnnouncement?.(message.string());
-        },
-      }),
-    );
-    this.home = new NatsLog(this.#pool, options.clock, this.#subject('home'), 1);
+    this.#pool = pool;
+    this.#subject = subject;
+    this.shares = new NatsLog(pool, options.clock, `${subject}.shares`, shareRecordsKept);
   }
 
   get servers(): readonly ServerState[] {
@@ -38,53 +49,71 @@ export class NatsLogs implements Logs {
     return connectionFaults(this.servers);
   }
 
-  of(prefix: string): NatsLog {
-    // Stream names become folder names, on file systems that may ignore case.
-    const token = prefix.replace(/[^a-z0-9-]/g, other => `_${other.charCodeAt(0).toString(16)}_`);
-    return new NatsLog(this.#pool, this.#options.clock, this.#subject(`files.${token}`), -1);
+  /** @param key lower-case letters, digits and hyphens */
+  ofHome(key: string): HomeLogs {
+    if (key === firstHomeKey) return this;
+    return new HomeLogs(this.#pool, this.#options.clock, `${this.#subject}.homes.${key}`);
+  }
+
+  /**
+   * Deletes the logs of removed homes. Those of the first home always stay.
+   * @param keysInUse called after the logs are listed, so that a home that is added later is safe
+   */
+  async removeUnusedHomes(keysInUse: () => Promise<readonly string[]>): Promise<void> {
+    const start = `${this.#subject}.homes.`;
+    const { streams } = await this.#manage('NAMES', JSON.stringify({ subject: `${start}>` }));
+    const own = (streams ?? []).filter(name => name.startsWith(streamOf(start)));
+    if (own.length === 0) return;
+    const kept = (await keysInUse()).map(key => streamOf(`${start}${key}.`));
+    for (const name of own) {
+      if (!kept.some(prefix => name.startsWith(prefix))) await this.#manage(`DELETE.${name}`, '');
+    }
   }
 
   /** Sends `text` to all nodes. It needs no quorum, is not stored, and may be lost. */
   announce(text: string): void {
-    this.#pool.use(async to => to.publish(this.#subject('nodes'), text)).catch(() => {});
+    this.#pool.use(async to => to.publish(`${this.#subject}.nodes`, text)).catch(() => {});
   }
 
-  /**
-   * Moves the leaders of the logs off slow servers and off the server named `own`, so that one
-   * machine's death does not cost both a takeover and an election.
-   *
-   * @returns the names of the servers that lead a log, and of those that are behind in one
-   */
-  async placeLeaders(
-    prefixes: readonly string[],
-    own: string,
-  ): Promise<{ readonly leaders: readonly string[]; readonly behind: readonly string[] }> {
-    const cost = (name: string): number => {
-      const server = this.servers.find(other => other.name === name);
-      if (server === undefined || server.error !== null || server.isSlow) return 2;
-      return name === own ? 1 : 0;
-    };
-    const leaders = new Set<string>();
-    const behind = new Set<string>();
-    for (const log of [...prefixes.map(prefix => this.of(prefix)), this.home]) {
-      const { leader, replicas = [] } = await log.placement();
-      if (leader === undefined) continue;
-      for (const { name, current } of replicas) if (!current) behind.add(name);
-      const current = replicas.filter(replica => replica.current).map(({ name }) => name);
-      const [best] = [leader, ...current].sort((a, b) => cost(a) - cost(b));
-      if (best !== leader) await log.moveLeader(best);
-      // Talking to the leader of the first log saves each append a hop.
-      if (leaders.size === 0) this.#pool.prefer(best);
-      leaders.add(best);
-    }
-    return { leaders: [...leaders], behind: [...behind] };
+  /** Resolves with the answer of a node's `responder`. Rejects with `EngineError`, `io`. */
+  ask(node: string, text: string): Promise<string> {
+    return this.#request(`${this.#subject}.node.${node}`, text).catch(cause => {
+      throw new EngineError('io', `node ${node} does not answer: ${cause.message}`, { cause });
+    });
   }
 
   close(): Promise<void> {
     return this.#pool.close();
   }
 
-  #subject(rest: string): string {
-    return `godwit.${this.#options.name}.${rest}`;
+  async #manage(action: string, text: string): Promise<{ streams?: string[] | null }> {
+    const answer = JSON.parse(await this.#request(`$JS.API.STREAM.${action}`, text));
+    if (answer.error !== undefined) throw new Error(answer.error.description);
+    return answer;
   }
+
+  async #request(subject: string, text: string): Promise<string> {
+    return (await this.#pool.use(to => to.request(subject, text, { timeout: requestMs }))).string();
+  }
+}
+
+function listen(connection: NatsConnection, subject: string, options: NatsOptions): void {
+  const { onAnnouncement, responder } = options;
+  connection.subscribe(`${subject}.nodes`, {
+    callback: (error, message) => {
+      if (error === null) onAnnouncement?.(message.string());
+    },
+  });
+  if (responder === undefined) return;
+  // A node listens at every server; the queue group delivers a request only once.
+  connection.subscribe(`${subject}.node.${responder.node}`, {
+    queue: 'node',
+    callback: (error, message) => {
+      if (error !== null) return;
+      responder
+        .answer(message.string())
+        .then(text => message.respond(text))
+        .catch(() => {});
+    },
+  });
 }
