@@ -29,6 +29,8 @@ secretName: ""
 # Three nodes, each with a log server in its pod: docs/operate/cluster-containers.md.
 cluster:
   enabled: false
+  # Brokers that divide the sessions, 1 to 64. With 0, a new cluster has one and an old one keeps its number.
+  homes: 0
   # A Secret with ca.crt, tls.crt and tls.key for the nodes and log servers.
   secretName: ""
   # NATS 2.15 or newer, with sh and wget.

@@ -33,6 +33,9 @@
 - { name: GODWIT__CLUSTER__CERT, value: /etc/godwit-nodes/tls.crt }
 - { name: GODWIT__CLUSTER__KEY, value: /etc/godwit-nodes/tls.key }
 - { name: GODWIT__STORAGE__DATA_DIR, value: /var/lib/godwit/data }
+{{- with .Values.cluster.homes }}
+- { name: GODWIT__CLUSTER__HOMES, value: {{ quote . }} }
+{{- end }}
 {{- range $at, $host := include "godwit.podHosts" . | splitList " " }}
 - { name: GODWIT__CLUSTER__SERVERS__{{ $at }}, value: "nats://{{ $host }}:4222" }
 {{- end }}

@@ -5,6 +5,7 @@ import { AdminClient } from '../ctl/admin-client.ts';
 import { say } from '../ctl/ctl-command.ts';
 import { followDrain } from '../ctl/drain-commands.ts';
 import { ExitCode } from '../exit-code.ts';
+import { setHomes } from './set-homes.ts';
 
 /** Adds the options that say how to reach the API. */
 export function withAccess(command: Command): Command {
@@ -30,6 +31,9 @@ export function addChanges(parser: Command, choose: (run: () => Promise<number>)
       }),
     );
   };
+  add('homes', 'Sets the number of homes, and waits until the sessions have moved.', setHomes)
+    .argument('<count>', '1 to 64', integer(1, 64))
+    .option('--detach', 'do not wait for the end');
   add('spread', 'Disconnects the clients that each node has above the average.', spread)
     .option('--rate <count>', 'clients per second', integer(1, 100_000), 100)
     .option('--silent', 'close connections without a DISCONNECT packet');

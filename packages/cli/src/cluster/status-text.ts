@@ -9,12 +9,16 @@ const roles: Readonly<Record<ClusterNodeStatus['role'], string>> = {
   down: 'down',
 };
 
-export function statusText({ name, node, nodes, servers, problems }: ClusterStatus): string {
+export function statusText(status: ClusterStatus): string {
+  const { name, node, nodes, servers, problems, homes } = status;
   const nodeRows = nodes.map(one => ({
     ...one,
     node: one.name,
     role: roles[one.role],
-    lag: one.lagRecords === null || one.role === 'home' ? null : `${one.lagRecords} records`,
+    lag:
+      one.lagRecords === null || (one.role === 'home' && !homes)
+        ? null
+        : `${one.lagRecords} records`,
     'if it dies': one.ifItDies,
   }));
   const serverRows = servers.map(one => ({
@@ -28,6 +32,7 @@ export function statusText({ name, node, nodes, servers, problems }: ClusterStat
   return [
     `Cluster ${name}, as node ${node} sees it\n`,
     table(nodeRows, ['node', 'role', 'link', 'version', 'lag', 'if it dies']),
+    ...homesText(status),
     table(serverRows, ['log server', 'name', 'state', 'version', 'free', 'if it dies']),
     problems.length === 0
       ? 'No problems: the cluster survives the loss of any one node and any one log server.\n'
@@ -36,4 +41,17 @@ export function statusText({ name, node, nodes, servers, problems }: ClusterStat
           ['problems'],
         ),
   ].join('\n');
+}
+
+function homesText({ homes, sharesToMove }: ClusterStatus): string[] {
+  if (homes === undefined) return [];
+  const rows = homes.map(one => ({
+    home: one.name,
+    node: one.node,
+    state: one.isLeaving ? `${one.state}, leaving` : one.state,
+    shares: one.shares,
+    standbys: one.standbys.join(', ') || null,
+  }));
+  const progress = sharesToMove ? [`Shares still to move: ${sharesToMove}\n`] : [];
+  return [table(rows, Object.keys(rows[0])), ...progress];
 }

@@ -17,7 +17,10 @@ export interface TrialMachine
   readonly serverConfig: string;
 }
 
-export async function writeTrialFiles(folder: string): Promise<readonly TrialMachine[]> {
+export async function writeTrialFiles(
+  folder: string,
+  homes: number,
+): Promise<readonly TrialMachine[]> {
   const ports = await freePorts(names.length * portsEach);
   const machines = names.map(name => {
     const [mqtt, admin, link, nats, route, monitor] = ports.splice(0, portsEach);
@@ -39,12 +42,17 @@ export async function writeTrialFiles(folder: string): Promise<readonly TrialMac
       bytesMax: logBytesMax,
     });
     await writeFile(machine.serverConfig, text);
-    await writeFile(machine.nodeConfig, nodeConfig(folder, machine, machines));
+    await writeFile(machine.nodeConfig, nodeConfig(folder, machine, machines, homes));
   }
   return machines;
 }
 
-function nodeConfig(folder: string, own: TrialMachine, all: readonly TrialMachine[]): string {
+function nodeConfig(
+  folder: string,
+  own: TrialMachine,
+  all: readonly TrialMachine[],
+  homes: number,
+): string {
   return `[[listeners]]
 port = ${own.mqtt}
 
@@ -61,6 +69,8 @@ node = "${own.name}"
 servers = ${JSON.stringify(all.map(({ nats }) => `nats://${local(nats)}`))}
 monitors = ${JSON.stringify(all.map(({ monitor }) => `http://${local(monitor)}`))}
 link = "${local(own.link)}"
+homes = ${homes}
+rebalanceSeconds = 10
 `;
 }
 

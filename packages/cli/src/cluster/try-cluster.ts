@@ -4,6 +4,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { ClusterStatus } from '@godwit/admin';
+import { firstShareMap, homeOf } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
 import { table } from '../ctl/table.ts';
 import { ExitCode } from '../exit-code.ts';
@@ -26,7 +27,7 @@ interface Running extends TrialMachine {
   readonly server: RestartedProcess;
 }
 
-export async function tryCluster(wanted: Ports): Promise<number> {
+export async function tryCluster(wanted: Ports & { readonly homes: number }): Promise<number> {
   const natsServer = findNatsServer();
   // Not the temporary folder: nodes refuse log servers that keep their data there.
   const cache = process.env.XDG_CACHE_HOME || join(homedir(), '.cache');
@@ -47,7 +48,7 @@ export async function tryCluster(wanted: Ports): Promise<number> {
       onFailure: error => ending.abort(error),
     });
   try {
-    const machines = await writeTrialFiles(folder);
+    const machines = await writeTrialFiles(folder, wanted.homes);
     balancers.push(
       await openBalancer(
         wanted.port,
@@ -79,20 +80,26 @@ export async function tryCluster(wanted: Ports): Promise<number> {
   }
 }
 
-/** Prints the instructions once the cluster is healthy, and then each change of the home. */
+/** Prints the instructions once the cluster is healthy, and then each move of a home. */
 async function narrate(
   running: readonly Running[],
   ports: Ports,
   ending: AbortSignal,
 ): Promise<void> {
-  let known: Running | undefined;
+  /** The last known node of each home; empty until the instructions are printed. */
+  const known = new Map<string, Running>();
   while (!ending.aborted) {
     const status = await statusAt(ports.admin).catch(() => null);
-    const home = running.find(({ name }) => name === status?.home);
-    if (home !== undefined && home !== known && (known || status?.problems.length === 0)) {
-      if (known === undefined) say(instructions(running, home, ports));
-      else say(`node ${home.name} (process ${home.node.pid}) is the home now`);
-      known = home;
+    const isIntroduced = known.size > 0;
+    if (status !== null && (isIntroduced || status.problems?.length === 0)) {
+      for (const { name, node } of status.homes ?? [{ name: '0', node: status.home }]) {
+        const machine = running.find(one => one.name === node);
+        if (machine === undefined || machine === known.get(name)) continue;
+        known.set(name, machine);
+        const role = status.homes ? `runs home ${name}` : 'is the home';
+        if (isIntroduced) say(`node ${node} (process ${machine.node.pid}) ${role} now`);
+      }
+      if (!isIntroduced) say(instructions(running, known, ports));
     }
     await new Promise<void>(resolve => systemClock.after(pollMs, resolve));
   }
@@ -104,10 +111,21 @@ async function statusAt(port: number): Promise<ClusterStatus> {
   return (await response.json()) as ClusterStatus;
 }
 
-function instructions(running: readonly Running[], home: Running, { port, admin }: Ports): string {
+function roleOf(machine: Running, homes: ReadonlyMap<string, Running>): string {
+  const own = [...homes.keys()].filter(name => homes.get(name) === machine);
+  if (own.length === 0) return 'door (a gateway node)';
+  return homes.size === 1 ? 'home (the active node)' : own.map(name => `home ${name}`).join(', ');
+}
+
+function instructions(
+  running: readonly Running[],
+  homes: ReadonlyMap<string, Running>,
+  { port, admin }: Ports,
+): string {
+  const home = homes.get(homeOf(firstShareMap([...homes.keys()]), 'reader'))!;
   const rows = running.map(one => ({
     node: one.name,
-    role: one === home ? 'home (the active node)' : 'door (a gateway node)',
+    role: roleOf(one, homes),
     port: one.mqtt,
     process: one.node.pid,
     "log server's process": one.server.pid,
@@ -121,9 +139,10 @@ Dashboard:  http://127.0.0.1:${admin}/#/cluster
 Try this in another terminal:
   ${subscribe}   # subscribe, then leave with Ctrl-C
   godwit pub -p ${port} -t demo -q 1 -m hello   # the message waits for the reader
-  kill -9 ${home.node.pid}   # kill the home
+  kill -9 ${home.node.pid}   # kill the reader's home
   ${subscribe}   # another node delivers "hello"
   godwit cluster status --url http://127.0.0.1:${admin}
+  godwit cluster homes ${homes.size + 1} --url http://127.0.0.1:${admin}   # add a home
 
 A killed process starts again after ${restartSeconds} s. Ctrl-C stops the cluster and removes its data.`;
 }

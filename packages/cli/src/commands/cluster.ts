@@ -24,8 +24,8 @@ export function clusterCommand(): CliCommand {
   const parser = new Command('godwit cluster')
     .usage('<action> [options]')
     .description(
-      'Tries out, sets up and inspects a cluster. One node is the home (the active node); the ' +
-        'others are doors (gateway nodes), ready to take over.',
+      'Tries out, sets up and inspects a cluster. A home is a broker with a share of the ' +
+        'sessions. One node runs it; the others are doors (gateways) to it, ready to take over.',
     )
     .helpOption('--help', 'show this')
     .helpCommand(false);
@@ -37,6 +37,7 @@ export function clusterCommand(): CliCommand {
   action('try', 'Runs three nodes, three log servers and a balancer on this machine.')
     .option('-p, --port <port>', 'MQTT port of the balancer; 0: any', port, 1883)
     .option('--admin <port>', 'port of the dashboard and the API; 0: any', port, 9090)
+    .option('--homes <count>', 'brokers that divide the sessions', integer(1, 6), 1)
     .action(values => {
       run = async () => (await import('../cluster/try-cluster.ts')).tryCluster(values);
     });

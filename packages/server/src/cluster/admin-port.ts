@@ -1,6 +1,7 @@
 /**
  * The admin port of a cluster node. A door answers for its own health, metrics and view of the
- * cluster; all other connections go to the home, so the dashboard and the API work at every node.
+ * cluster; all other connections go to the first home, so the dashboard and the API work at
+ * every node.
  */
 import { DoorAdmin } from '@godwit/admin';
 import type { ByteStream } from '@godwit/transport';
@@ -22,21 +23,24 @@ export interface AdminPort {
 
 /** @throws ListenError */
 export async function openAdminPort(config: AdminConfig, parts: NodeParts): Promise<AdminPort> {
-  const { door, clock, view } = parts;
+  const { door, clock, view, settings } = parts;
   const own = new DoorAdmin({
     ...adminAccess(config, door.front),
     clock,
+    homes: () => settings.servers.flatMap(({ homeAdmin }) => homeAdmin ?? []),
     isDraining: () => door.isDraining,
-    isReady: () => door.route !== null,
+    isReady: () => door.routes.isReady,
     cluster: { ...view, stats: () => ({ ...door.front.metrics, ...view.stats() }) },
   });
   const waiting = new WaitingRoom(clock, waitingMax, () => {});
   const pass = (stream: ByteStream, first: Buffer): boolean => {
-    const { route } = door;
+    const route = door.routes.first;
     const head = first.toString('latin1');
     // Only the home knows the logins that cookies stand for.
     const isOwn = healthRequest.test(head) || (nodeRequest.test(head) && !/^cookie:/im.test(head));
-    if (route === null || (isOwn && !route.isLocal)) own.accept(stream, listener.port);
+    // A node's only home answers for the node, too.
+    const isOnlyHome = route?.isLocal && !door.routes.hasSeveralHomes;
+    if (route === null || (isOwn && !isOnlyHome)) own.accept(stream, listener.port);
     else route.administer(stream, listener.port);
     return true;
   };

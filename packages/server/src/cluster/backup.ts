@@ -1,7 +1,7 @@
-/** Saves the data of a running cluster as an ordinary data directory. */
+/** Saves the data of a running cluster as an ordinary data directory, divided like its homes. */
 import { existsSync } from 'node:fs';
 import { mkdtemp, rename, rm } from 'node:fs/promises';
-import { dirname, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { NatsLogs } from '@godwit/cluster-nats';
 import { systemClock as clock } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
@@ -9,12 +9,15 @@ import { NodeDisk, verifyData } from '@godwit/storage-local';
 import {
   downloadData,
   pause,
+  readHome,
   StaleCopyError,
   syncFiles,
   writeText,
 } from '@godwit/storage-local/replicated';
 import { type ClusterConfig, pemFiles } from '../config/cluster-config.ts';
 import { markerName } from '../copy-marker.ts';
+import { homeFolders, mapName } from '../data/home-folders.ts';
+import { downloadHomes } from './download-homes.ts';
 
 const attemptsMax = 8;
 const retryMs = 1_500;
@@ -47,16 +50,32 @@ async function download(logs: NatsLogs, target: string): Promise<void> {
   try {
     const files = await NodeDisk.open(partial);
     await checkQuorum(logs);
-    const { clusterId } = await downloadData(files, logs, clock);
+    const clusterId = await fill(files, logs);
     await checkQuorum(logs);
-    const [problem] = await verifyData(files);
-    if (problem !== undefined) throw new Error(`${problem.file} is damaged: ${problem.what}`);
     await writeText(files, markerName, `${clusterId}\n`);
-    await syncFiles(files);
+    for (const folder of homeFolders(partial)) {
+      const home = await NodeDisk.open(join(partial, folder));
+      const [problem] = await verifyData(home);
+      if (problem) throw new Error(`${join(folder, problem.file)} is damaged: ${problem.what}`);
+      await syncFiles(home);
+    }
     await rename(partial, target);
   } finally {
     await rm(partial, { recursive: true, force: true });
   }
+}
+
+/** Resolves with the identity of the cluster. */
+async function fill(files: NodeDisk, logs: NatsLogs): Promise<string> {
+  const first = (await readHome(logs.home, clock))?.record;
+  if (first?.hasShares && first.phase !== 'adopting') {
+    const map = await downloadHomes(files.name, logs, first.dataId);
+    await writeText(files, mapName, `${JSON.stringify(map)}\n`);
+    return first.clusterId;
+  }
+  const { clusterId, hasShares } = await downloadData(files, logs, clock);
+  if (hasShares) throw new StaleCopyError('the homes have changed');
+  return clusterId;
 }
 
 /** A log server that is cut off from the others still answers reads, with old data. */

@@ -1,7 +1,7 @@
 /**
- * One node of a cluster. It is the home (the active node, which runs the broker) or a door (a
- * gateway node, which passes its clients on and keeps a copy of the data), and changes between the
- * two without a restart. The process, its signals and its exit are the caller's.
+ * One node of a cluster. It runs any number of homes (brokers), is a door (a gateway) to the
+ * others, and keeps copies of their data so that it can take them over without a restart. The
+ * process, its signals and its exit are the caller's.
  */
 import { setMaxListeners } from 'node:events';
 import type { ClusterStatus } from '@godwit/admin';
@@ -13,15 +13,15 @@ import { configDiff } from '../config/config-diff.ts';
 import type { LoadedConfig } from '../config/config-sources.ts';
 import { Log, type LogStream } from '../log/log.ts';
 import type { AdminPort } from './admin-port.ts';
-import { CopyFolder } from './copy-folder.ts';
 import { Door } from './door.ts';
-import { HomeWatch } from './home-watch.ts';
+import { Homes } from './homes.ts';
 import { LinkPort } from './link-port.ts';
 import { NodeAlarms, type NodeContext, NodeCounters } from './node-context.ts';
-import { configOf, type NodeParts } from './node-parts.ts';
+import type { NodeParts } from './node-parts.ts';
+import { NodeSettings } from './node-settings.ts';
 import { Peers } from './peers.ts';
 import { Reporter } from './reporter.ts';
-import { Succession } from './succession.ts';
+import { ShareLog } from './share-log.ts';
 
 /** A door passes all other settings to its next server. */
 const restartKeys = /^(cluster\.|admin\.|storage\.dataDir$|log\.format$)/;
@@ -33,7 +33,7 @@ export class ClusterNode {
   readonly #onFailure: (error: Error) => void;
   readonly #started: Config;
   readonly #parts: NodeParts;
-  readonly #succession: Succession;
+  readonly #homes: Homes;
   readonly #reporter: Reporter;
   readonly #stopping = new AbortController();
   #admin: AdminPort | null = null;
@@ -62,7 +62,8 @@ export class ClusterNode {
   }
 
   private constructor(source: Config | LoadedConfig, stream: LogStream, clock: Clock) {
-    const config = configOf(source);
+    const settings = new NodeSettings(source);
+    const { config } = settings;
     const { cluster, storage } = config;
     if (cluster === undefined || storage.dataDir === undefined) {
       throw new TypeError('a cluster node needs [cluster] and storage.dataDir');
@@ -71,19 +72,20 @@ export class ClusterNode {
     const log = new Log(config.log, stream);
     const peers = new Peers(clock);
     const onAnnouncement = (text: string): void => peers.receive(text);
+    const responder = { node: cluster.node, answer: (text: string) => this.#homes.answer(text) };
     const context: NodeContext = {
       cluster,
       instance: peers.instance,
       clock,
       log,
-      logs: new NatsLogs({ ...cluster, tls: pemFiles(cluster), clock, onAnnouncement }),
+      logs: new NatsLogs({ ...cluster, tls: pemFiles(cluster), clock, onAnnouncement, responder }),
       alarms: new NodeAlarms(log),
       counters: new NodeCounters(),
       stopping: this.#stopping.signal,
     };
-    setMaxListeners(32, context.stopping);
-    const door = new Door(context);
-    const linkPort = new LinkPort(context, door);
+    setMaxListeners(0, context.stopping);
+    const door = new Door(context, () => settings.config);
+    const linkPort = new LinkPort(context, door.front.rereads);
     this.log = log;
     this.failed = failure.promise;
     this.#onFailure = error => {
@@ -93,17 +95,17 @@ export class ClusterNode {
     this.#started = config;
     this.#parts = {
       ...context,
-      source,
+      settings,
       door,
       linkPort,
       peers,
-      watch: new HomeWatch(context, door, linkPort),
-      folder: new CopyFolder(context, storage.dataDir),
+      dataDir: storage.dataDir,
+      shares: new ShareLog(context.logs.shares, clock),
       view: { status: () => this.status(), stats: () => this.#reporter.stats() },
       roomBytes: () => this.#reporter.roomBytes(),
     };
-    this.#succession = new Succession(this.#parts);
-    this.#reporter = new Reporter(this.#parts, this.#succession);
+    this.#homes = new Homes(this.#parts, this.#onFailure);
+    this.#reporter = new Reporter(this.#parts, this.#homes);
   }
 
   /** Where clients connect; empty while the ports are closed for want of a home. */
@@ -126,11 +128,12 @@ export class ClusterNode {
    * @throws ConfigError; then nothing changes
    */
   async reread(): Promise<readonly string[]> {
-    const { source, door, linkPort, alarms } = this.#parts;
+    const { settings, door, linkPort } = this.#parts;
+    const { source, servers } = settings;
     linkPort.reload();
     door.front.rereads.reloadTracked();
-    const server = this.#succession.term?.server;
-    if (server) return server.reread();
+    for (const { parts } of this.#homes.all) parts.alarms.set('term', null);
+    if (servers.length > 0) return (await Promise.all(servers.map(server => server.reread())))[0];
     if (!('again' in source)) return [];
     const loaded = await source.again().catch((error: Error) => {
       this.log.error('the configuration stays as it was', { error: error.message });
@@ -138,8 +141,7 @@ export class ClusterNode {
       throw error;
     });
     door.front.faults.delete('configuration');
-    alarms.set('term', null);
-    this.#parts.source = loaded;
+    settings.source = loaded;
     await this.log.setLevel(loaded.config.log.level);
     await door.changeListeners(loaded.config.listeners);
     await door.front.listeners.reload();
@@ -157,9 +159,9 @@ export class ClusterNode {
   }
 
   async #open(): Promise<void> {
-    const { folder, linkPort, door, watch, cluster } = this.#parts;
+    const { linkPort, door, cluster } = this.#parts;
     const { admin, listeners } = this.#started;
-    await folder.open();
+    await this.#homes.first.parts.folder.open();
     await linkPort.open();
     if (admin.port !== undefined) {
       const { openAdminPort } = await import('./admin-port.ts');
@@ -167,20 +169,20 @@ export class ClusterNode {
     }
     await door.open(listeners);
     this.log.info('joining the cluster', { cluster: cluster.name, node: cluster.node });
-    watch.run().catch(this.#onFailure);
     this.#reporter.run().catch(this.#onFailure);
-    this.#roles = this.#succession.run().catch(this.#onFailure);
+    this.#roles = this.#homes.run().catch(this.#onFailure);
   }
 
   async #close(): Promise<void> {
-    const { door, linkPort, folder, watch, logs } = this.#parts;
+    const { door, linkPort, logs } = this.#parts;
     this.#stopping.abort();
     await door.close();
     await this.#roles;
+    await Promise.all(this.#homes.all.map(home => home.stop()));
     await linkPort.close();
     await this.#admin?.close();
     try {
-      await folder.close(watch.seen?.record);
+      await Promise.all(this.#homes.all.map(home => home.closeFolder()));
     } finally {
       await logs.close();
     }

@@ -3,9 +3,10 @@ import type { ClusterNodeStatus, ClusterStatus, LogServerStatus } from '@godwit/
 import type { ServerState } from '@godwit/cluster-nats';
 import type { HomeRecord } from '@godwit/storage-local/replicated';
 import type { ClusterConfig } from '../config/cluster-config.ts';
+import { type HomesFacts, homesStatus } from './homes-status.ts';
 import type { NodeReport } from './peers.ts';
 
-export interface StatusFacts {
+export interface StatusFacts extends HomesFacts {
   readonly cluster: Pick<ClusterConfig, 'name' | 'node' | 'trustServers'>;
   readonly record: HomeRecord | undefined;
   readonly hasQuorum: boolean;
@@ -18,21 +19,24 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
   const { cluster, record, hasQuorum } = facts;
   const byName = new Map(facts.reports.map(report => [report.node, report]));
   const reports = [...byName.values()].sort((a, b) => a.node.localeCompare(b.node));
-  const home = reports.find(({ node, role }) => role === 'home' && node === record?.node);
+  const several = homesStatus(facts, reports);
+  const homeName = several === null ? record?.node : several.homes[0].node;
+  const home = reports.find(({ node, role }) => role === 'home' && node === homeName);
   const heirs = reports.filter(one => one !== home && one.canTakeOver).map(({ node }) => node);
   const names = [...new Set([...(record?.nodes ?? []), ...byName.keys()])].sort();
-  const nodes = names.map(name => nodeStatus(name, byName.get(name), home, heirs));
-  const servers = serverStatuses(facts, home);
+  const nodes = names.map(name => ({
+    ...nodeStatus(name, byName.get(name), home, heirs),
+    ...several?.nodes.get(name),
+  }));
+  const servers = serverStatuses(
+    facts,
+    reports.filter(one => several !== null || one === home),
+  );
   const problems = [
-    home === undefined && 'there is no home (active node), so no client is served',
-    home !== undefined && heirs.length === 0 && `no node could take over from ${home.node}`,
+    ...(several?.problems ?? singleHomeProblems(reports, home, heirs)),
     ...nodes.map(({ name, role }) => role === 'down' && `node ${name} is down`),
     ...reports.map(
       ({ node, isServing }) => home !== undefined && !isServing && `node ${node} serves no clients`,
-    ),
-    ...reports.map(
-      ({ node, role, canTakeOver }) =>
-        role === 'door' && !canTakeOver && `node ${node} has no up-to-date copy of the data yet`,
     ),
     ...servers.map(({ url, state }) => state !== 'up' && `the log server ${url} is ${state}`),
     ...servers.map(({ url, state, roomBytes }) => {
@@ -44,7 +48,23 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     (record === undefined || record.phase === 'adopting') && newestCopy(reports),
   ].filter(problem => problem !== false);
   const { name, node } = cluster;
-  return { name, node, home: home?.node ?? null, hasQuorum, nodes, servers, problems };
+  const status = { name, node, home: home?.node ?? null, hasQuorum, nodes, servers, problems };
+  return several ? { ...status, homes: several.homes, sharesToMove: several.sharesToMove } : status;
+}
+
+function singleHomeProblems(
+  reports: readonly NodeReport[],
+  home: NodeReport | undefined,
+  heirs: readonly string[],
+): (string | false)[] {
+  return [
+    home === undefined && 'there is no home (active node), so no client is served',
+    home !== undefined && heirs.length === 0 && `no node could take over from ${home.node}`,
+    ...reports.map(
+      ({ node, role, canTakeOver }) =>
+        role === 'door' && !canTakeOver && `node ${node} has no up-to-date copy of the data yet`,
+    ),
+  ];
 }
 
 function nodeStatus(
@@ -69,18 +89,18 @@ function nodeStatus(
 
 function serverStatuses(
   { servers, reports }: StatusFacts,
-  home: NodeReport | undefined,
+  writers: readonly NodeReport[],
 ): LogServerStatus[] {
   const stateOf = ({ error, isSlow, name }: ServerState): LogServerStatus['state'] => {
     if (error !== null) return 'down';
     if (isSlow) return 'slow';
-    return home?.behind.includes(name) ? 'behind' : 'up';
+    return writers.some(({ behind }) => behind.includes(name)) ? 'behind' : 'up';
   };
   const usable = servers.filter(server => ['up', 'slow'].includes(stateOf(server)));
   return servers.map(server => {
     const { url, name, version, id } = server;
     const state = stateOf(server);
-    const isLeader = state !== 'down' && home?.leaders.includes(name) === true;
+    const isLeader = state !== 'down' && writers.some(({ leaders }) => leaders.includes(name));
     const roomBytes = reports.find(({ rooms }) => id in rooms)?.rooms[id] ?? null;
     const isNeeded = usable.filter(other => other !== server).length < servers.length / 2;
     const harm = isLeader ? 'clients wait 4 to 10 s' : 'clients notice nothing';

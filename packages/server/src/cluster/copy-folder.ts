@@ -1,10 +1,12 @@
 /**
- * A node's copy of the data in `dataDir/copy`. A new copy is built beside it and replaces it only
- * when it is complete and verified, so log servers that lose their data take no copy with them.
+ * A node's copy of one home's data, in `dataDir/copy` for the first home and `dataDir/copy-N` for
+ * the others. A new copy is built beside it and replaces it only when it is complete and verified,
+ * so log servers that lose their data take no copy with them.
  */
 import { existsSync } from 'node:fs';
-import { readdir, rename, rm, stat } from 'node:fs/promises';
+import { readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { ShareMap } from '@godwit/broker';
 import { NodeDisk, verifyData } from '@godwit/storage-local';
 import {
   DiskCopy,
@@ -14,25 +16,47 @@ import {
   writeText,
 } from '@godwit/storage-local/replicated';
 import { copyName, markerName, readMarker } from '../copy-marker.ts';
-import { ClusterRefusal, type NodeContext } from './node-context.ts';
+import { mapName } from '../data/home-folders.ts';
+import { AppendGate } from './append-gate.ts';
+import { ClusterRefusal, type HomeContext } from './node-context.ts';
+import { firstHome } from './share-log.ts';
+
+/** Deletes the copies of all homes but `homes`. */
+export async function removeOtherCopies(dataDir: string, homes: readonly string[]): Promise<void> {
+  for (const name of await readdir(dataDir)) {
+    const [, home = firstHome] = /^copy-(\d\d?)(\.new|\.old)?$/.exec(name) ?? [];
+    if (homes.includes(home)) continue;
+    const path = join(dataDir, name);
+    // Data without the marker is not a node's copy.
+    if (existsSync(join(path, SUPERBLOCK)) && (await readMarker(path)) === null) continue;
+    await rm(path, { recursive: true, force: true });
+  }
+}
 
 export class CopyFolder {
   readonly path: string;
+  /** The logs that the copy reads, and writes after a takeover. */
+  readonly gate: AppendGate;
   /** Identity of the cluster that the folder is a copy of; null without a copy. */
   clusterId: string | null = null;
   /** Wall time at which the copy was last known to be up to date; null without a copy. */
   updatedAtMs: number | null = null;
-  readonly #context: NodeContext;
+  readonly #context: HomeContext;
   readonly #dataDir: string;
   #copy: DiskCopy | null = null;
   #isComplete = false;
+  #isDiscarded = false;
   #unlockDataDir: (() => void) | null = null;
   #unlockCopy: (() => void) | null = null;
 
-  constructor(context: NodeContext, dataDir: string) {
+  constructor(context: HomeContext, dataDir: string) {
     this.#context = context;
     this.#dataDir = dataDir;
-    this.path = join(dataDir, copyName);
+    this.gate = new AppendGate(context.homeLogs, context.clock);
+    this.path = join(
+      dataDir,
+      context.home === firstHome ? copyName : `${copyName}-${context.home}`,
+    );
   }
 
   /** Whether the copy has read the logs to their end since it was begun. */
@@ -47,7 +71,9 @@ export class CopyFolder {
   /** Locks the folders. @throws ClusterRefusal when they hold the data of a single broker */
   async open(): Promise<void> {
     const { path } = this;
-    this.#unlockDataDir = await (await NodeDisk.open(this.#dataDir)).lock();
+    if (this.#context.home === firstHome) {
+      this.#unlockDataDir = await (await NodeDisk.open(this.#dataDir)).lock();
+    }
     if (!existsSync(path) && existsSync(`${path}.old`)) await rename(`${path}.old`, path);
     this.#unlockCopy = await (await NodeDisk.open(path)).lock();
     this.clusterId = await readMarker(path);
@@ -66,10 +92,11 @@ export class CopyFolder {
 
   /** Brings the copy up to date. After an error other than `io`, call `restart`. */
   async catchUp(home: HomeRecord): Promise<DiskCopy> {
-    const { logs, clock, stopping } = this.#context;
+    const { clock, stopping } = this.#context;
+    this.#isDiscarded = false;
     if (this.#copy === null) {
       await rm(`${this.path}.new`, { recursive: true, force: true });
-      this.#copy = new DiskCopy(await NodeDisk.open(`${this.path}.new`), logs, clock);
+      this.#copy = new DiskCopy(await NodeDisk.open(`${this.path}.new`), this.gate, clock);
     }
     const { position } = this.#copy;
     await this.#copy.catchUp(home, stopping);
@@ -82,6 +109,26 @@ export class CopyFolder {
   restart(): void {
     this.#copy = null;
     this.#isComplete = false;
+  }
+
+  /** With the map, a single broker does not mistake this copy for the data of all homes. */
+  async saveMap(map: ShareMap): Promise<void> {
+    const temporary = join(this.#dataDir, `${mapName}.new`);
+    await writeFile(temporary, `${JSON.stringify(map)}\n`, { flush: true });
+    await rename(temporary, join(this.path, mapName));
+  }
+
+  /** Deletes the copy, because other nodes keep one. The marker still ties the node to its cluster. */
+  async discard(clusterId: string): Promise<void> {
+    if (this.#isDiscarded) return;
+    this.restart();
+    this.updatedAtMs = null;
+    const segments = (await readdir(this.path)).filter(name => name.endsWith('.log'));
+    for (const name of [SUPERBLOCK, ...segments]) await rm(join(this.path, name), { force: true });
+    await rm(`${this.path}.new`, { recursive: true, force: true });
+    await writeText(await NodeDisk.open(this.path), markerName, `${clusterId}\n`);
+    this.clusterId = clusterId;
+    this.#isDiscarded = true;
   }
 
   /** Reads the last records if the logs answer, syncs the copy, and unlocks the folders. */

@@ -1,55 +1,52 @@
 /**
- * A node's client ports. It passes each connection to the home, here or on another node. Without a
- * home, clients wait; then the ports close, since many balancers only test whether a port is open.
+ * A node's client ports. It passes each connection to its home, here or on another node. Clients
+ * whose home is out of reach wait. If that lasts for most homes, the ports close, since many
+ * balancers only test whether a port is open.
  */
-
+import { shareOf } from '@godwit/broker';
 import type { Timer } from '@godwit/runtime';
 import type { NodeDrain } from '@godwit/storage-local/replicated';
 import type { ByteStream } from '@godwit/transport';
-import type { ListenerConfig } from '../config/config.ts';
+import type { Config, ListenerConfig } from '../config/config.ts';
 import { FrontEnd } from '../front-end.ts';
+import { ConnectRouter } from '../homes/connect-router.ts';
 import type { NodeContext } from './node-context.ts';
+import { Routes } from './routes.ts';
 import { WaitingRoom } from './waiting-room.ts';
 
 const waitingMax = 10_000;
 const closePortsMs = 8_000;
 
-/** The way to the home. */
-export interface HomeRoute {
-  readonly isLocal: boolean;
-  /**
-   * @param listener its settings as JSON; listeners with equal settings share their limits
-   * @param node the node that accepted the connection; by default this one
-   */
-  serve(stream: ByteStream, listener: string, messageBytesMax?: number, node?: string): void;
-  /** @param port the admin port at which the connection arrived */
-  administer(stream: ByteStream, port: number): void;
-}
-
 export class Door {
   readonly front: FrontEnd;
+  readonly routes: Routes = new Routes(() => this.#onRouteChange());
+  readonly router: ConnectRouter;
   readonly #context: NodeContext;
   readonly #waiting: WaitingRoom;
   #wanted: readonly ListenerConfig[] = [];
-  #local: HomeRoute | null = null;
-  #remote: HomeRoute | null = null;
   #closingPorts: Timer | null = null;
   #arePortsOpen = true;
   #drain: NodeDrain | undefined;
   #changing: Promise<void> = Promise.resolve();
 
-  constructor(context: NodeContext) {
+  constructor(context: NodeContext, config: () => Config) {
     const { log, clock, counters } = context;
     this.#context = context;
     this.front = new FrontEnd(log, clock, this);
+    this.router = new ConnectRouter({
+      clock,
+      config,
+      entrance: listener => {
+        const pass = this.#passer(listener);
+        return (stream, clientId) => {
+          const share = clientId === null ? undefined : shareOf(clientId);
+          if (!pass(stream, share)) this.#waiting.add(stream, fresh => pass(fresh, share));
+        };
+      },
+    });
     this.#waiting = new WaitingRoom(clock, waitingMax, () => {
       counters.clusterWaitsEnded += 1;
     });
-  }
-
-  /** Null while no home serves this node's clients. */
-  get route(): HomeRoute | null {
-    return this.#local ?? this.#remote;
   }
 
   /** @throws ListenError */
@@ -60,25 +57,19 @@ export class Door {
   }
 
   entrance(listener: ListenerConfig): (stream: ByteStream) => void {
-    const settings = JSON.stringify({ ...listener, host: '', cert: undefined, key: undefined });
+    const { routes } = this;
+    const passToAny = this.#passer(listener);
+    const readConnect = this.router.entrance(listener);
     const pass = (stream: ByteStream): boolean => {
-      const { route } = this;
-      route?.serve(stream, settings, listener.messageBytesMax);
-      return route !== null;
+      if (!routes.hasSeveralHomes) return passToAny(stream);
+      readConnect(stream);
+      return true;
     };
-    // A door waits for the first bytes, so that a balancer's port probe costs the home nothing.
-    return stream => (this.#local === null ? this.#waiting.add(stream, pass) : void pass(stream));
-  }
-
-  setLocal(route: HomeRoute | null): void {
-    this.#local = route;
-    this.#onRouteChange();
-  }
-
-  setRemote(route: HomeRoute | null): void {
-    if (route === this.#remote) return;
-    this.#remote = route;
-    this.#onRouteChange();
+    return stream => {
+      // A door waits for the first bytes, so that a balancer's port probe costs the home nothing.
+      const mayPass = routes.hasSeveralHomes || routes.first?.isLocal;
+      if (!mayPass || !pass(stream)) this.#waiting.add(stream, pass);
+    };
   }
 
   get isDraining(): boolean {
@@ -103,29 +94,41 @@ export class Door {
     this.#closingPorts?.cancel();
     await this.#changing;
     await this.front.listeners.close();
+    this.router.close();
     this.#waiting.close();
+  }
+
+  /** Returns a function that passes a connection on, or returns false if its home is out of reach. */
+  #passer(listener: ListenerConfig): (stream: ByteStream, share?: number) => boolean {
+    const settings = JSON.stringify({ ...listener, host: '', cert: undefined, key: undefined });
+    const { messageBytesMax } = listener;
+    return (stream, share) => {
+      const route = this.routes.forShare(share);
+      route?.serve(stream, settings, { messageBytesMax, share });
+      return route !== null;
+    };
   }
 
   #onRouteChange(): void {
     const { clock, stopping } = this.#context;
     if (stopping.aborted) return;
-    if (this.route === null) {
+    this.#waiting.retry();
+    if (!this.routes.isReady) {
       this.#closingPorts ??= clock.after(closePortsMs, () => void this.#setPorts(false));
       return;
     }
     this.#closingPorts?.cancel();
     this.#closingPorts = null;
     if (!this.#arePortsOpen) void this.#setPorts(true);
-    this.#waiting.retry();
   }
 
   #setPorts(areOpen: boolean): Promise<void> {
     const { alarms, stopping } = this.#context;
     this.#arePortsOpen = areOpen;
-    alarms.set(
-      'ports',
-      areOpen ? null : 'no home (active node) is in reach; client ports are closed',
-    );
+    const cause = this.routes.hasSeveralHomes
+      ? 'most homes are out of reach'
+      : 'no home (active node) is in reach';
+    alarms.set('ports', areOpen ? null : `${cause}; client ports are closed`);
     const isListening = areOpen && (!this.#drain || this.#drain.serverReference !== undefined);
     // An inherited socket and a port that the system chose could not be opened again.
     const wanted = this.#wanted.filter(

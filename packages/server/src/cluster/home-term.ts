@@ -1,22 +1,28 @@
-/** One term of a node as the home: it takes over the data, and runs a server until the term ends. */
+/** One term of a node as a home: it takes over the data, and runs a server until the term ends. */
 
 import type { AdminHandler } from '@godwit/admin';
 import type { Clock } from '@godwit/runtime';
 import {
   type DiskCopy,
   type HomeLease,
+  type HomeRecord,
   pause,
   type ReplicatedDisk,
 } from '@godwit/storage-local/replicated';
-import type { ByteStream } from '@godwit/transport';
+import { type ByteStream, memoryPair } from '@godwit/transport';
+import type { LinkFields } from '@godwit/transport/link';
 import type { ListenerConfig } from '../config/config.ts';
 import { FrequentLog } from '../log/frequent-log.ts';
 import { isLoopback } from '../loopback.ts';
 import { Server } from '../server.ts';
-import type { HomeRoute } from './door.ts';
+import { adminEntrance, peerEntrance } from './link-port.ts';
 import { Maintenance } from './maintenance.ts';
-import type { NodeParts } from './node-parts.ts';
+import { MeshMember } from './mesh-member.ts';
+import type { HomeParts } from './node-parts.ts';
 import { nodesMax } from './peers.ts';
+import { Resizer } from './resizer.ts';
+import type { ClientDetails, HomeRoute } from './routes.ts';
+import { firstHome } from './share-log.ts';
 import { isolatedMs } from './takeover-reason.ts';
 
 const tendMs = 1_000;
@@ -30,16 +36,20 @@ export class HomeTerm implements HomeRoute {
   /** Names of the log servers that lead a log, and of those that stay behind. */
   leaders: readonly string[] = [];
   behind: readonly string[] = [];
-  readonly #parts: NodeParts;
+  readonly #parts: HomeParts;
   readonly #lease: HomeLease;
   readonly #often: FrequentLog;
   readonly #ending = new AbortController();
   readonly #entrances = new Map<string, (stream: ByteStream, node: string) => void>();
+  readonly #stopped = Promise.withResolvers<null>();
+  /** Null if the home runs alone. */
+  #member: MeshMember | null = null;
+  #isServing = false;
   #disk: ReplicatedDisk | null = null;
   #admin: AdminHandler | null = null;
   #maintenance: Maintenance | null = null;
 
-  constructor(parts: NodeParts, lease: HomeLease) {
+  constructor(parts: HomeParts, lease: HomeLease) {
     this.#parts = parts;
     this.#lease = lease;
     this.#often = new FrequentLog(parts.log);
@@ -49,33 +59,49 @@ export class HomeTerm implements HomeRoute {
     return this.#disk?.position ?? this.#parts.folder.position;
   }
 
+  /** The home record with the cut of this instant. Rejects if the home has been replaced. */
+  async cut(): Promise<HomeRecord> {
+    const record = { ...this.#lease.record, cut: this.#disk?.cut };
+    await this.#lease.confirm();
+    return record;
+  }
+
+  /** Stores everything and ends the term, so that another node can take over at once. */
+  handOver(): void {
+    this.#stopped.resolve(null);
+  }
+
   /**
-   * Resolves when the node stops; rejects with the cause when the term ends for another reason.
+   * Resolves when the node stops or hands over; otherwise rejects with the cause of the term's end.
    * @param isRescue the previous home was replaced because no node could link to it
    */
   async run(copy: DiskCopy, isRescue: boolean): Promise<void> {
-    const { linkPort, door, stopping, log } = this.#parts;
+    const { linkPort, stopping, log, label, key, home, settings } = this.#parts;
     const lease = this.#lease;
-    const stopped = Promise.withResolvers<null>();
-    stopping.addEventListener('abort', () => stopped.resolve(null), this.#ending);
-    linkPort.setHome(true);
-    void lease.ended.then(() => linkPort.setHome(false));
+    const resizer = home === firstHome ? new Resizer(this.#parts, lease) : null;
+    stopping.addEventListener('abort', () => this.handOver(), this.#ending);
+    void lease.ended.then(linkPort.addHome(key, (...stream) => this.#accept(...stream)));
     void this.#tendRecord(isRescue);
     try {
-      this.#disk = await copy.takeOver(lease, () => this.#parts.roomBytes());
+      this.#disk = await copy.takeOver(lease, () => this.#roomBytes());
       if (stopping.aborted) return;
-      const server = await this.#startServer(this.#disk, lease.record.dataId);
-      door.setLocal(this);
+      await resizer?.prepare();
+      const server = await this.#startServer(this.#disk);
+      if (resizer !== null) await this.#startAdmin(server, resizer);
+      await this.#member?.whenReady(this.#ending.signal);
+      this.#setServing(true);
       await lease.update({ phase: 'serving' });
-      log.info('this node is the home (the active node)', { term: lease.term });
+      log.info(`${label}this node is the home (the active node)`, { term: lease.term });
       void this.#placeLeaders();
-      const error = await Promise.race([lease.ended, server.failed, stopped.promise]);
+      void resizer?.run(this.#ending.signal);
+      const error = await Promise.race([lease.ended, server.failed, this.#stopped.promise]);
       if (error !== null) throw error;
     } catch (error) {
       throw lease.error ?? error;
     } finally {
       this.#ending.abort();
-      door.setLocal(null);
+      this.#setServing(false);
+      if (this.server !== null) settings.remove(this.server);
       this.#admin?.close();
       await this.server?.close();
       // If this fails, the others take over when they notice the silence.
@@ -83,10 +109,21 @@ export class HomeTerm implements HomeRoute {
     }
   }
 
-  serve(stream: ByteStream, listener: string, _messageBytesMax?: number, node?: string): void {
-    const entrance = this.#entrances.get(listener) ?? this.#newEntrance(listener);
-    if (entrance === null) stream.destroy();
-    else entrance(stream, node ?? this.#parts.cluster.node);
+  serve(stream: ByteStream, listener: string, { share }: ClientDetails, node?: string): void {
+    const enter = (isOwn: boolean): void => {
+      const entrance = this.#entrances.get(listener) ?? this.#newEntrance(listener);
+      // No CONNACK: after a refusal, many clients would stop reconnecting.
+      if (entrance === null || !isOwn || !this.#isServing) stream.destroy();
+      else entrance(stream, node ?? this.#parts.cluster.node);
+    };
+    if (share === undefined || this.#member === null) enter(true);
+    else this.#member.checkShare(share, enter);
+  }
+
+  dial(): ByteStream {
+    const [near, far] = memoryPair(call => this.#parts.clock.defer(call));
+    this.#accept(far, peerEntrance, {}, this.#parts.cluster.node);
+    return near;
   }
 
   administer(stream: ByteStream, port: number): void {
@@ -95,6 +132,23 @@ export class HomeTerm implements HomeRoute {
     const isAllowed = tokens.length + users.length > 0 || isLoopback(stream.remoteAddress);
     if (this.#admin !== null && isAllowed) this.#admin.accept(stream, port);
     else stream.destroy();
+  }
+
+  #accept(stream: ByteStream, entrance: string, details: LinkFields, node: string): void {
+    if (entrance === peerEntrance && this.#member?.mesh) this.#member.mesh.accept(stream);
+    else if (entrance === peerEntrance || !this.#isServing) stream.destroy();
+    else if (entrance === adminEntrance) this.administer(stream, Number(details.port));
+    else this.serve(stream, entrance, details, node);
+  }
+
+  #setServing(isServing: boolean): void {
+    this.#isServing = isServing;
+    this.#parts.door.routes.setLocal(this.#parts.home, isServing ? this : null);
+  }
+
+  /** Each home counts on its part of the free space only, since all fill the same log servers. */
+  #roomBytes(): number {
+    return this.#parts.roomBytes() / (this.#member?.mesh?.map.homes.length ?? 1);
   }
 
   #newEntrance(settings: string): ((stream: ByteStream, node: string) => void) | null {
@@ -118,23 +172,34 @@ export class HomeTerm implements HomeRoute {
     }
   }
 
-  async #startServer(disk: ReplicatedDisk, dataId: string): Promise<Server> {
-    const { door, clock, peers, cluster, source, view } = this.#parts;
+  async #startServer(disk: ReplicatedDisk): Promise<Server> {
+    const { door, clock, peers, cluster, settings, home } = this.#parts;
+    const { dataId, hasShares } = this.#lease.record;
+    if (home !== firstHome || hasShares || cluster.homes !== undefined) {
+      this.#member = new MeshMember(this.#parts, this.#lease);
+    }
     const agreed: Clock = {
       wallMs: () => peers.wallMs(),
       monotonicMs: () => clock.monotonicMs(),
       after: (delayMs, call) => clock.after(delayMs, call),
       defer: call => clock.defer(call),
     };
-    const server = await Server.start(source, { write() {} }, agreed, {
+    const server = await Server.start(settings.source, { write() {} }, agreed, {
       front: door.front,
       disk,
       dataId,
+      home: this.#member?.role,
       willGraceMs: cluster.willGraceSeconds * 1000,
       changeListeners: wanted => door.changeListeners(wanted),
     });
     this.server = server;
-    const control = new Maintenance(this.#parts, this.#lease, server.broker.drains);
+    settings.add(server);
+    return server;
+  }
+
+  async #startAdmin(server: Server, resizer: Resizer): Promise<void> {
+    const { view } = this.#parts;
+    const control = new Maintenance(this.#parts, this.#lease, server.broker.drains, resizer);
     this.#maintenance = control;
     if (server.config.admin.port !== undefined) {
       const { adminHandler } = await import('../open-admin.ts');
@@ -145,24 +210,27 @@ export class HomeTerm implements HomeRoute {
         this.#parts.door.front,
       );
     }
-    return server;
   }
 
   /** Keeps the nodes, drains, authorities, cut and isolation flag of the record up to date. */
   async #tendRecord(isRescue: boolean): Promise<void> {
-    const { clock, peers, linkPort, cluster } = this.#parts;
+    const { clock, peers, linkPort, cluster, key, home } = this.#parts;
     const { signal } = this.#ending;
     // Where no node can link to any other, the home would otherwise move on for ever.
     let unlinkedMs = isRescue ? Number.NEGATIVE_INFINITY : 0;
     while (!signal.aborted) {
-      unlinkedMs = linkPort.linkCount > 0 ? 0 : unlinkedMs + tendMs;
+      unlinkedMs = linkPort.hasLinks(key) ? 0 : unlinkedMs + tendMs;
       this.#maintenance?.endStaleDrains().catch(() => {});
       const { record } = this.#lease;
+      // A broker that started alone can only get peers by starting again.
+      if (record.hasShares && this.#isServing && this.#member === null) this.handOver();
       const joined = peers.reports
         .filter(({ role }) => role !== 'starting')
         .map(({ node }) => node);
+      const nodes = [...new Set([...record.nodes, cluster.node, ...joined])].slice(0, nodesMax);
+      const dataFormatMax = this.#parts.firstRecord()?.dataFormatMax ?? record.dataFormatMax;
       const changes = {
-        nodes: [...new Set([...record.nodes, cluster.node, ...joined])].slice(0, nodesMax),
+        ...(home === firstHome ? { nodes } : { dataFormatMax }),
         ca: linkPort.certificates?.authorities ?? [],
         cut: this.#disk?.cut,
         isIsolated: unlinkedMs >= isolatedMs,
@@ -176,12 +244,15 @@ export class HomeTerm implements HomeRoute {
   }
 
   async #placeLeaders(): Promise<void> {
-    const { clock, logs, cluster, log } = this.#parts;
+    const { clock, homeLogs, cluster, log } = this.#parts;
     const { signal } = this.#ending;
     let wereBehind: readonly string[] = [];
     while (!signal.aborted) {
       try {
-        const { leaders, behind } = await logs.placeLeaders(this.#lease.record.logs, cluster.node);
+        const { leaders, behind } = await homeLogs.placeLeaders(
+          this.#lease.record.logs,
+          cluster.node,
+        );
         this.leaders = leaders;
         this.behind = behind.filter(name => wereBehind.includes(name));
         wereBehind = behind;

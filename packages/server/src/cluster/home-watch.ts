@@ -1,16 +1,20 @@
 /**
- * Follows the home record, keeps this node linked to the home, and notices when the log servers
+ * Follows one home's record, keeps this node linked to that home, and notices when the log servers
  * have no quorum. It never touches the disk, so a node with a failed disk is still a door.
  */
 import { EngineError } from '@godwit/storage';
 import { pause, readHome, type SeenHome } from '@godwit/storage-local/replicated';
 import type { Door } from './door.ts';
 import type { LinkPort } from './link-port.ts';
-import type { NodeContext } from './node-context.ts';
+import type { HomeContext } from './node-context.ts';
+import type { HomeRoute } from './routes.ts';
+import { firstHome } from './share-log.ts';
 import { isolatedMs, type TakeoverReason, takeoverReason } from './takeover-reason.ts';
 import { Uplink } from './uplink.ts';
 
 const pollMs = 150;
+/** A node that is linked to a home and cannot take it over reads its record this rarely. */
+const idlePollMs = 2_000;
 /** After this much silence the node tests whether the log takes appends at all. */
 const probeAfterMs = 1_000;
 /** Longer than an election of the log servers. */
@@ -21,7 +25,9 @@ export class HomeWatch {
   seen: SeenHome | null | undefined;
   /** A new record has followed the first one that was read, so a home is alive. */
   hasSeenLife = false;
-  readonly #context: NodeContext;
+  /** This node keeps a copy of the home's data. */
+  isStandby = true;
+  readonly #context: HomeContext;
   readonly #door: Door;
   readonly #port: LinkPort;
   #uplink: Uplink | null = null;
@@ -30,7 +36,7 @@ export class HomeWatch {
   #writableSinceMs: number | null = null;
   #lastWritableMs: number;
 
-  constructor(context: NodeContext, door: Door, port: LinkPort) {
+  constructor(context: HomeContext, door: Door, port: LinkPort) {
     this.#context = context;
     this.#door = door;
     this.#port = port;
@@ -44,6 +50,11 @@ export class HomeWatch {
   /** Number of connections that this node carries to the home. */
   get carried(): number {
     return this.#uplink?.size ?? 0;
+  }
+
+  /** The link to the home, also while the home recovers; null without one. */
+  get link(): HomeRoute | null {
+    return this.#uplink?.route ?? null;
   }
 
   /** Why this node should take over now; null if it should not. */
@@ -82,8 +93,15 @@ export class HomeWatch {
       if (error !== null) this.#writableSinceMs = null;
       this.#link();
       this.#raiseAlarms(error);
-      await pause(clock, pollMs, stopping);
+      for (let waitedMs = 0; waitedMs < this.#intervalMs; waitedMs += pollMs) {
+        await pause(clock, pollMs, stopping);
+      }
     }
+  }
+
+  get #intervalMs(): number {
+    const isServed = this.link !== null && this.seen?.record.phase === 'serving';
+    return isServed && !this.isStandby && this.#context.home !== firstHome ? idlePollMs : pollMs;
   }
 
   get #isOutage(): boolean {
@@ -91,16 +109,16 @@ export class HomeWatch {
   }
 
   async #poll(): Promise<void> {
-    const { clock, logs } = this.#context;
-    if (!this.hasQuorum) await logs.home.create();
-    const read = await readHome(logs.home, clock);
+    const { clock, homeLogs } = this.#context;
+    if (!this.hasQuorum) await homeLogs.home.create();
+    const read = await readHome(homeLogs.home, clock);
     const { seen } = this;
     if (!read || !seen || read.number > seen.number || read.record.dataId !== seen.record.dataId) {
       this.hasSeenLife ||= Boolean(read && seen);
       this.seen = read;
     }
     const isQuiet = !this.seen || clock.monotonicMs() - this.seen.seenMs > probeAfterMs;
-    if (isQuiet && !(await logs.home.isWritable()))
+    if (isQuiet && !(await homeLogs.home.isWritable()))
       throw new EngineError('io', 'they have no leader');
     this.#lastWritableMs = clock.monotonicMs();
     this.#writableSinceMs ??= this.#lastWritableMs;
@@ -109,7 +127,9 @@ export class HomeWatch {
   #link(): void {
     const home = this.seen?.record;
     if (home === undefined) return;
-    this.#door.setDrain(home.drains?.find(({ instance }) => instance === this.#context.instance));
+    if (this.#context.home === firstHome) {
+      this.#door.setDrain(home.drains?.find(({ instance }) => instance === this.#context.instance));
+    }
     const isActive = home.phase === 'recovering' || home.phase === 'serving';
     const isWanted =
       isActive && home.clusterId === this.#joined && home.node !== this.#context.cluster.node;
@@ -124,12 +144,19 @@ export class HomeWatch {
   }
 
   #route(): void {
-    const route = this.seen?.record.phase === 'serving' ? (this.#uplink?.route ?? null) : null;
-    if (route !== null && this.#door.route === null) {
+    const { home, label, log, clock, stopping } = this.#context;
+    if (stopping.aborted) return;
+    const { routes } = this.#door;
+    const serving = this.seen?.record.phase === 'serving' ? this.seen : null;
+    const route = serving && this.link;
+    if (route !== null && routes.to(home) === null) {
       const message = 'this node is a door (a gateway node) to the home (the active node)';
-      this.#context.log.info(message, { home: this.#uplink?.home.node });
+      log.info(label + message, { home: this.#uplink?.home.node });
     }
-    this.#door.setRemote(route);
+    const isAlive = serving !== null && clock.monotonicMs() - serving.seenMs <= probeAfterMs;
+    // A home that has just died still looks alive, so only a lasting break counts.
+    const isCutOff = isAlive && (this.#uplink?.downMs ?? 0) > 2 * probeAfterMs;
+    routes.setRemote(home, route, isCutOff);
   }
 
   #raiseAlarms(error: Error | null): void {

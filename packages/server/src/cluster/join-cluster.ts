@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { emptyHome, HomeLease, type HomeRecord, pause } from '@godwit/storage-local/replicated';
 import { checkServers } from './check-servers.ts';
 import { ClusterRefusal } from './node-context.ts';
-import type { NodeParts } from './node-parts.ts';
+import type { HomeParts } from './node-parts.ts';
 import { clocksApartMs } from './peers.ts';
 
 const stepMs = 250;
@@ -17,7 +17,7 @@ export const lostLogsAlarm: string =
   'bring the newest back with "godwit cluster adopt"';
 
 /** Resolves when the node may take part, or stops. Rejects with `ClusterRefusal`. */
-export async function joinCluster(parts: NodeParts): Promise<void> {
+export async function joinCluster(parts: HomeParts): Promise<void> {
   const { clock, stopping, logs, watch, cluster } = parts;
   let listenedMs = 0;
   let failedChecks = 0;
@@ -41,7 +41,7 @@ export async function joinCluster(parts: NodeParts): Promise<void> {
 }
 
 /** @throws ClusterRefusal when the node's copy is of another cluster than `home` */
-export function checkIdentity({ folder, cluster }: NodeParts, home: HomeRecord): void {
+export function checkIdentity({ folder, cluster }: HomeParts, home: HomeRecord): void {
   if (folder.clusterId === null || folder.clusterId === home.clusterId) return;
   throw new ClusterRefusal(
     `two clusters are named "${cluster.name}": ${folder.path} is a copy of one, and the log ` +
@@ -49,7 +49,7 @@ export function checkIdentity({ folder, cluster }: NodeParts, home: HomeRecord):
   );
 }
 
-function checkAuthorities({ linkPort, folder, watch, cluster }: NodeParts, home: HomeRecord): void {
+function checkAuthorities({ linkPort, folder, watch, cluster }: HomeParts, home: HomeRecord): void {
   const own = linkPort.certificates?.authorities ?? [];
   if (own.length + home.ca.length === 0 || own.some(one => home.ca.includes(one))) return;
   // A cluster that was stopped as a whole may come back with a new authority.
@@ -60,7 +60,7 @@ function checkAuthorities({ linkPort, folder, watch, cluster }: NodeParts, home:
   );
 }
 
-function checkPeers({ peers, cluster, folder }: NodeParts): void {
+function checkPeers({ peers, cluster, folder }: HomeParts): void {
   const twin = peers.reports.find(({ node }) => node === cluster.node);
   if (twin !== undefined) {
     throw new ClusterRefusal(
@@ -84,7 +84,7 @@ export function clockFault(leads: ReadonlyMap<string, number>): string | null {
   return `this node's clock is ${gaps.join(' and ')}; synchronize the clocks`;
 }
 
-async function found({ folder, peers, alarms, logs, clock, linkPort }: NodeParts): Promise<void> {
+async function found({ folder, peers, alarms, logs, clock, linkPort }: HomeParts): Promise<void> {
   const hasCopies =
     folder.clusterId !== null || peers.reports.some(peer => peer.copyUpdatedAtMs !== null);
   alarms.set('data', hasCopies ? lostLogsAlarm : null);

@@ -1,4 +1,5 @@
-/** The port at which doors link to this node while it is the home, and the node's certificates. */
+/** The port at which other nodes link to this node's homes, and the node's certificates. */
+import { firstHomeKey } from '@godwit/cluster-nats';
 import type { ByteStream, Listener } from '@godwit/transport';
 import { Link, type LinkFields } from '@godwit/transport/link';
 import {
@@ -13,28 +14,40 @@ import { parseAddress, pemFiles } from '../config/cluster-config.ts';
 import { type NodeCertificates, readNodeCertificates } from '../config/node-certificates.ts';
 import type { FileWatch } from '../file-watch.ts';
 import { ListenError } from '../listen-error.ts';
-import type { Door } from './door.ts';
+import type { Rereads } from '../rereads.ts';
 import { ClusterRefusal, type NodeContext } from './node-context.ts';
 
 const connectMs = 2_000;
-const linksMax = 64;
+const linksPerHomeMax = 128;
 const minVersion = 'TLSv1.3';
 
-/** The entrance of a carried admin connection; any other entrance is a listener's settings. */
+/** The entrance of a carried admin connection. That of a client is its listener's settings. */
 export const adminEntrance = 'admin';
+/** The entrance of a stream from another home. */
+export const peerEntrance = 'peer';
+
+/** Takes a stream that the node `node` has opened to a home. */
+type HomeAcceptor = (
+  stream: ByteStream,
+  entrance: string,
+  details: LinkFields,
+  node: string,
+) => void;
 
 export class LinkPort {
   readonly #context: NodeContext;
-  readonly #door: Door;
-  readonly #links = new Set<Link>();
+  readonly #rereads: Rereads;
+  /** Each link with the key of its home; null until the other node has named it. */
+  readonly #links = new Map<Link, { key: string | null }>();
+  /** The homes that this node runs, by key. */
+  readonly #homes = new Map<string, HomeAcceptor>();
   #certificates: NodeCertificates | null = null;
   #listener: Listener | TlsListener | null = null;
   #watch: FileWatch | null = null;
-  #isHome = false;
 
-  constructor(context: NodeContext, door: Door) {
+  constructor(context: NodeContext, rereads: Rereads) {
     this.#context = context;
-    this.#door = door;
+    this.#rereads = rereads;
   }
 
   /** Null for a node without TLS. */
@@ -42,8 +55,8 @@ export class LinkPort {
     return this.#certificates;
   }
 
-  get linkCount(): number {
-    return this.#links.size;
+  hasLinks(key: string): boolean {
+    return this.#links.values().some(link => link.key === key);
   }
 
   /** @throws ListenError, or ClusterRefusal for an expired certificate */
@@ -65,7 +78,7 @@ export class LinkPort {
       throw new ListenError(address, cause);
     });
     const files = Object.values(pemFiles(cluster) ?? {});
-    this.#watch = this.#door.front.rereads.watch(files, async () => this.reload());
+    this.#watch = this.#rereads.watch(files, async () => this.reload());
   }
 
   /** Reads the certificates again, for new links. Files that cannot be used change nothing. */
@@ -96,26 +109,31 @@ export class LinkPort {
     });
   }
 
-  /** Only a home accepts links; any other node closes them at once. */
-  setHome(isHome: boolean): void {
-    this.#isHome = isHome;
-    if (!isHome) for (const link of this.#links) link.close();
+  /** Accepts links to a home. @returns a function that closes them and accepts no more */
+  addHome(key: string, accept: HomeAcceptor): () => void {
+    this.#homes.set(key, accept);
+    return () => {
+      if (this.#homes.get(key) !== accept) return;
+      this.#homes.delete(key);
+      for (const [link, target] of this.#links) if (target.key === key) link.close();
+    };
   }
 
   async close(): Promise<void> {
-    this.setHome(false);
+    this.#homes.clear();
+    for (const link of this.#links.keys()) link.close();
     this.#watch?.close();
     await this.#listener?.close();
   }
 
   #accept(connection: ByteStream): void {
-    if (!this.#isHome || this.#links.size >= linksMax) {
+    if (this.#links.size >= linksPerHomeMax * this.#homes.size) {
       connection.destroy();
       return;
     }
     const { clock, cluster, counters } = this.#context;
     let link: Link | undefined;
-    let isNode = false;
+    const target: { key: string | null } = { key: null };
     let node = '';
     let isClosed = false;
     link = new Link(
@@ -123,15 +141,16 @@ export class LinkPort {
       clock,
       {
         onHello: hello => {
-          isNode = this.#isNode(hello, connection);
+          // The first version with a cluster names no home.
+          const key = String(hello.home ?? firstHomeKey);
           node = String(hello.node);
-          if (!isNode) connection.destroy();
+          if (this.#isNode(hello, connection) && this.#homes.has(key)) target.key = key;
+          else connection.destroy();
         },
-        onStream: (stream, entrance, { port }) => {
-          const { route } = this.#door;
-          if (!isNode || route?.isLocal !== true) stream.destroy();
-          else if (entrance === adminEntrance) route.administer(stream, Number(port));
-          else route.serve(stream, entrance, undefined, node);
+        onStream: (stream, entrance, details) => {
+          const accept = target.key === null ? undefined : this.#homes.get(target.key);
+          if (accept === undefined) stream.destroy();
+          else accept(stream, entrance, details, node);
         },
         onEvict: () => {
           counters.clusterStreamsEvicted += 1;
@@ -142,11 +161,11 @@ export class LinkPort {
         },
       },
       {
-        hello: { cluster: cluster.name, node: cluster.node },
+        hello: { cluster: cluster.name, node: cluster.node, homes: [...this.#homes.keys()] },
         silenceMsMax: cluster.takeoverSeconds * 1000,
       },
     );
-    if (!isClosed) this.#links.add(link);
+    if (!isClosed) this.#links.set(link, target);
   }
 
   #isNode({ cluster, node }: LinkFields, { peerCertificate }: ByteStream): boolean {

@@ -1,6 +1,6 @@
 /**
- * Carries out an operator's commands on the home. Their results go into the home record, so doors
- * see them and they survive a takeover.
+ * Carries out an operator's commands on the first home. Their results go into its record, so
+ * doors see them and they survive a takeover.
  */
 import type { ClusterControl, ClusterNodeStatus } from '@godwit/admin';
 import type { DrainOptions, Drains } from '@godwit/broker';
@@ -10,17 +10,20 @@ import {
   type HomeLease,
   type NodeDrain,
 } from '@godwit/storage-local/replicated';
-import type { NodeParts } from './node-parts.ts';
+import type { HomeParts } from './node-parts.ts';
 import type { NodeReport } from './peers.ts';
+import type { Resizer } from './resizer.ts';
 
 export class Maintenance implements ClusterControl {
   readonly node: string;
-  readonly #parts: NodeParts;
+  readonly #parts: HomeParts;
   readonly #lease: HomeLease;
   readonly #drains: Drains;
+  readonly #resizer: Resizer;
 
   /** Continues the drains of the previous home. */
-  constructor(parts: NodeParts, lease: HomeLease, drains: Drains) {
+  constructor(parts: HomeParts, lease: HomeLease, drains: Drains, resizer: Resizer) {
+    this.#resizer = resizer;
     this.node = parts.cluster.node;
     this.#parts = parts;
     this.#lease = lease;
@@ -29,7 +32,7 @@ export class Maintenance implements ClusterControl {
   }
 
   async drain(node: string, options: DrainOptions): Promise<void> {
-    const { serverReference, isPermanent } = options;
+    const { serverReference, isPermanent, rate, notify, percent = 100 } = options;
     this.#statusOf(node);
     const report = this.#reportOf(node);
     if (report === undefined) throw new Error(`node ${node} is down`);
@@ -40,7 +43,9 @@ export class Maintenance implements ClusterControl {
       throw new Error(`node ${node} is the last one that admits clients`);
     }
     this.#drains.start(options, node);
-    const drain = { node, instance: report.instance, serverReference, isPermanent };
+    // Clients of other homes outlive this home. Its successor must not repeat a partial drain.
+    const pace = { rate, notify, percent: percent < 100 ? 0 : 100 };
+    const drain = { ...pace, node, instance: report.instance, serverReference, isPermanent };
     await this.#lease.update({ drains: [...this.#recordedWithout(node), drain] });
   }
 
@@ -59,14 +64,11 @@ export class Maintenance implements ClusterControl {
   }
 
   spread(rate: number, notify?: boolean): void {
-    const nodes = this.#openNodes();
-    const counts = nodes.map(node => this.#drains.clients(node));
-    const average = Math.ceil(sum(counts) / nodes.length);
-    const excess = counts.map(count => Math.max(0, count - average));
-    for (const [at, node] of nodes.entries()) {
-      const nodeRate = Math.max(1, (rate * excess[at]) / Math.max(1, sum(excess)));
-      this.#drains.evict(excess[at], { rate: nodeRate, notify }, node);
-    }
+    this.#drains.spread(this.#openNodes(), rate, notify);
+  }
+
+  setHomes(count: number): Promise<void> {
+    return this.#resizer.resize(count);
   }
 
   async forget(node: string): Promise<void> {
@@ -123,8 +125,4 @@ export class Maintenance implements ClusterControl {
     const names = nodes.map(({ name }) => name).join(', ');
     throw new RangeError(`there is no node ${JSON.stringify(node)}; expected one of ${names}`);
   }
-}
-
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, number) => total + number, 0);
 }

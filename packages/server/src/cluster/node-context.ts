@@ -1,5 +1,5 @@
 /** What all parts of a cluster node share. */
-import type { NatsLogs } from '@godwit/cluster-nats';
+import type { HomeLogs, NatsLogs } from '@godwit/cluster-nats';
 import type { Clock } from '@godwit/runtime';
 import type { ClusterConfig } from '../config/cluster-config.ts';
 import type { Log } from '../log/log.ts';
@@ -13,6 +13,7 @@ export class ClusterRefusal extends Error {
 export class NodeCounters {
   clusterTakeovers = 0;
   clusterHomeFailures = 0;
+  clusterHandovers = 0;
   clusterCopiesBuilt = 0;
   clusterWaitsEnded = 0;
   clusterStreamsEvicted = 0;
@@ -21,9 +22,12 @@ export class NodeCounters {
 /** A node's current problems by source. Each is logged when it begins and when it ends. */
 export class NodeAlarms {
   readonly #log: Log;
+  readonly #label: string;
   readonly #bySource = new Map<string, string>();
 
-  constructor(log: Log) {
+  /** @param label put before each message */
+  constructor(log: Log, label = '') {
+    this.#label = label;
     this.#log = log;
   }
 
@@ -35,8 +39,8 @@ export class NodeAlarms {
   set(source: string, message: string | null): void {
     const before = this.#bySource.get(source);
     if (message === null) this.#bySource.delete(source);
-    else this.#bySource.set(source, message);
-    if (before === undefined && message !== null) this.#log.warn(message);
+    else this.#bySource.set(source, this.#label + message);
+    if (before === undefined && message !== null) this.#log.warn(this.#label + message);
     if (before !== undefined && message === null) this.#log.info('alarm ended', { alarm: before });
   }
 }
@@ -52,4 +56,15 @@ export interface NodeContext {
   readonly counters: NodeCounters;
   /** Aborts when the node begins to stop. */
   readonly stopping: AbortSignal;
+}
+
+/** The context of a node's work for one home. `stopping` also aborts when the home is removed. */
+export interface HomeContext extends NodeContext {
+  /** The home's name in the share map: its number. */
+  readonly home: string;
+  /** Names the home's logs. A home that is removed and added again gets a new key. */
+  readonly key: string;
+  /** Put before log messages; empty for the first home. */
+  readonly label: string;
+  readonly homeLogs: HomeLogs;
 }

@@ -1,27 +1,38 @@
 /** The parts of a cluster node that outlive its roles. */
 import type { ClusterView } from '@godwit/admin';
-import type { Config } from '../config/config.ts';
-import type { LoadedConfig } from '../config/config-sources.ts';
+import type { HomeRecord } from '@godwit/storage-local/replicated';
 import type { CopyFolder } from './copy-folder.ts';
 import type { Door } from './door.ts';
 import type { HomeWatch } from './home-watch.ts';
 import type { LinkPort } from './link-port.ts';
-import type { NodeContext } from './node-context.ts';
+import type { HomeContext, NodeContext } from './node-context.ts';
+import type { NodeSettings } from './node-settings.ts';
 import type { Peers } from './peers.ts';
+import type { HomeRoute } from './routes.ts';
+import type { ShareLog } from './share-log.ts';
 
 export interface NodeParts extends NodeContext {
+  readonly dataDir: string;
   readonly door: Door;
   readonly linkPort: LinkPort;
-  readonly watch: HomeWatch;
-  readonly folder: CopyFolder;
   readonly peers: Peers;
+  readonly settings: NodeSettings;
+  readonly shares: ShareLog;
   readonly view: ClusterView;
-  /** The configuration that the node's next server starts with. */
-  source: Config | LoadedConfig;
   /** Free bytes on the fullest log server, as far as any node knows. */
   roomBytes(): number;
 }
 
-export function configOf(source: Config | LoadedConfig): Config {
-  return 'again' in source ? source.config : source;
+/** What one home can learn about the others. */
+export interface OtherHomes {
+  /** The first home's record, which also describes the cluster as a whole. */
+  firstRecord(): HomeRecord | undefined;
+  /** The way to a home, also while it recovers; null without one. */
+  reach(key: string): HomeRoute | null;
+}
+
+/** The node's parts, and those that it has for one home. */
+export interface HomeParts extends NodeParts, HomeContext, OtherHomes {
+  readonly watch: HomeWatch;
+  readonly folder: CopyFolder;
 }

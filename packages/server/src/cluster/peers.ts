@@ -2,12 +2,30 @@
 import { randomUUID } from 'node:crypto';
 import type { Clock } from '@godwit/runtime';
 import { z } from 'zod';
+import type { CopyState } from './placement.ts';
 
 /** A node that has not reported for this long counts as down. */
-const silentMs = 4_000;
+export const silentMs = 4_000;
 export const nodesMax = 64;
 export const clocksApartMs = 5_000;
 const samplesKept = 5;
+
+/** A home that a node runs or keeps a copy of. */
+export interface HomeReport {
+  readonly key: string;
+  readonly state: CopyState | 'running';
+  /** Records in the node's copy, over all logs of the home. */
+  readonly position: number;
+}
+
+/** A node's part in placing the homes; `NodeFacts` describes the flags. */
+export interface Holdings {
+  readonly isWilling: boolean;
+  readonly isSettled: boolean;
+  readonly homes: readonly HomeReport[];
+  /** The node's value of `cluster.homes`. */
+  readonly configuredHomes?: number | undefined;
+}
 
 export interface NodeReport {
   readonly node: string;
@@ -18,12 +36,14 @@ export interface NodeReport {
   readonly dataFormatMax?: number | undefined;
   /** Wall time of the node's start; absent if it does not want to be the next home. */
   readonly candidateSinceMs?: number | undefined;
+  /** Absent from versions that know only one home. */
+  readonly holdings?: Holdings | undefined;
   readonly link: string;
   readonly wallMs: number;
   readonly role: 'starting' | 'door' | 'home';
   readonly isServing: boolean;
   readonly canTakeOver: boolean;
-  /** Records in the node's copy, over all logs. */
+  /** Records in the node's copy of the first home, over all its logs. */
   readonly position: number;
   readonly copyUpdatedAtMs: number | null;
   /** Free bytes of each log server that the node checks, by the server's id. */
@@ -42,6 +62,20 @@ const reportSchema: z.ZodType<NodeReport> = z.object({
   version: z.string(),
   dataFormatMax: z.number().optional(),
   candidateSinceMs: z.number().optional(),
+  holdings: z
+    .object({
+      isWilling: z.boolean(),
+      isSettled: z.boolean(),
+      homes: z.array(
+        z.object({
+          key: z.string(),
+          state: z.enum(['building', 'ready', 'failed', 'running']),
+          position: z.number(),
+        }),
+      ),
+      configuredHomes: z.number().optional(),
+    })
+    .optional(),
   link: z.string(),
   wallMs: z.number(),
   role: z.enum(['starting', 'door', 'home']),

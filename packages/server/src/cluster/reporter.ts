@@ -6,11 +6,11 @@ import { pause } from '@godwit/storage-local/replicated';
 import { version } from '../version.ts';
 import { checkServers } from './check-servers.ts';
 import { clusterStatus } from './cluster-status.ts';
+import type { Homes } from './homes.ts';
 import { clockFault } from './join-cluster.ts';
-import { configOf, type NodeParts } from './node-parts.ts';
+import type { NodeParts } from './node-parts.ts';
 import type { NodeReport } from './peers.ts';
 import { settingsDigest } from './settings-digest.ts';
-import type { Succession } from './succession.ts';
 
 const reportMs = 1_000;
 const settingsMs = 5_000;
@@ -18,14 +18,14 @@ const expiryAlarmMs = 14 * 24 * 3600 * 1000;
 
 export class Reporter {
   readonly #parts: NodeParts;
-  readonly #succession: Succession;
+  readonly #homes: Homes;
   readonly #version = version();
   #rooms: NodeReport['rooms'] = {};
   #settings: NodeReport['settings'] = {};
 
-  constructor(parts: NodeParts, succession: Succession) {
+  constructor(parts: NodeParts, homes: Homes) {
     this.#parts = parts;
-    this.#succession = succession;
+    this.#homes = homes;
   }
 
   /** Runs until the node stops. The loops are separate so that a slow check delays no report. */
@@ -34,8 +34,7 @@ export class Reporter {
       this.#every(reportMs, async () => this.#announce()),
       this.#every(reportMs, () => this.#checkServers()),
       this.#every(settingsMs, async () => {
-        const config = this.#succession.term?.server?.config ?? configOf(this.#parts.source);
-        this.#settings = await settingsDigest(config);
+        this.#settings = await settingsDigest(this.#parts.settings.config);
       }),
     ]);
   }
@@ -46,26 +45,38 @@ export class Reporter {
   }
 
   status(): ClusterStatus {
-    const { cluster, watch, peers, logs } = this.#parts;
+    const { cluster, peers, logs } = this.#parts;
+    const { watch } = this.#homes.first.parts;
     return clusterStatus({
       cluster,
       record: watch.seen?.record,
       hasQuorum: watch.hasQuorum,
       reports: [...peers.reports, this.#report()],
       servers: logs.servers,
+      map: this.#homes.map,
+      homes: this.#homes.all.map(({ parts }) => ({
+        name: parts.home,
+        key: parts.key,
+        record: parts.watch.seen?.record,
+      })),
     });
   }
 
   stats(): Readonly<Record<string, number>> {
-    const { counters, watch, cluster } = this.#parts;
-    const { problems, nodes } = this.status();
+    const { counters, cluster, door } = this.#parts;
+    const { all, terms } = this.#homes;
+    const { arrivalsTimedOut, arrivalsRefused } = door.router.counters;
+    const { problems, nodes, hasQuorum, sharesToMove = 0 } = this.status();
     return {
       ...counters,
-      clusterIsHome: Number(this.#succession.role === 'home'),
-      clusterHasQuorum: Number(watch.hasQuorum),
+      clusterWaitsEnded: counters.clusterWaitsEnded + arrivalsTimedOut + arrivalsRefused,
+      clusterIsHome: Number(terms.length > 0),
+      clusterHomesRunning: terms.length,
+      clusterSharesToMove: sharesToMove,
+      clusterHasQuorum: Number(hasQuorum),
       clusterProblems: problems.length,
       clusterLagRecords: nodes.find(({ name }) => name === cluster.node)?.lagRecords ?? 0,
-      clusterCarried: watch.carried,
+      clusterCarried: all.reduce((sum, { parts }) => sum + parts.watch.carried, 0),
     };
   }
 
@@ -98,29 +109,36 @@ export class Reporter {
     const { faults, rooms } = await checkServers(cluster, logs);
     this.#rooms = rooms;
     // A starting node refuses instead.
-    if (this.#succession.role !== 'starting') alarms.set('servers', faults.join('; ') || null);
+    if (this.#homes.role !== 'starting') alarms.set('servers', faults.join('; ') || null);
   }
 
   #report(): NodeReport {
-    const { cluster, peers, clock, door, folder, alarms } = this.#parts;
-    const { role, term, canTakeOver } = this.#succession;
+    const { cluster, peers, clock, door, alarms } = this.#parts;
+    const { role, terms, holdings, first, all } = this.#homes;
+    const { folder } = first.parts;
+    const copies = holdings.homes.filter(({ state }) => state !== 'running');
     return {
       node: cluster.node,
       instance: peers.instance,
       version: this.#version,
       dataFormatMax: NEWEST_FORMAT,
-      candidateSinceMs: this.#succession.candidateSinceMs,
+      candidateSinceMs: first.succession.candidateSinceMs,
+      holdings,
       link: cluster.link,
       wallMs: clock.wallMs(),
       role,
-      isServing: door.route !== null,
-      canTakeOver,
-      position: (term ?? folder).position,
+      isServing: door.routes.isReady,
+      canTakeOver: copies.length > 0 && copies.every(({ state }) => state === 'ready'),
+      position: (first.succession.term ?? folder).position,
       copyUpdatedAtMs: folder.updatedAtMs,
       rooms: this.#rooms,
-      leaders: term?.leaders ?? [],
-      behind: term?.behind ?? [],
-      alarms: [...alarms.all, ...door.front.faults.values()],
+      leaders: [...new Set(terms.flatMap(term => term.leaders))],
+      behind: [...new Set(terms.flatMap(term => term.behind))],
+      alarms: [
+        ...alarms.all,
+        ...all.flatMap(({ parts }) => parts.alarms.all),
+        ...door.front.faults.values(),
+      ],
       settings: this.#settings,
     };
   }

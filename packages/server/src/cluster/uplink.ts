@@ -1,9 +1,9 @@
 /** A door's link to the node that the home record names. It reconnects until it is closed. */
 import { type HomeRecord, pause } from '@godwit/storage-local/replicated';
 import { Link } from '@godwit/transport/link';
-import type { HomeRoute } from './door.ts';
-import { adminEntrance, type LinkPort } from './link-port.ts';
-import type { NodeContext } from './node-context.ts';
+import { adminEntrance, type LinkPort, peerEntrance } from './link-port.ts';
+import type { HomeContext } from './node-context.ts';
+import type { HomeRoute } from './routes.ts';
 
 const retryMs = 250;
 
@@ -15,7 +15,7 @@ export class Uplink {
   isRefused = false;
   /** Why the last attempt or link ended. */
   error = 'not connected yet';
-  readonly #context: NodeContext;
+  readonly #context: HomeContext;
   readonly #port: LinkPort;
   readonly #onChange: () => void;
   readonly #closing = new AbortController();
@@ -23,7 +23,7 @@ export class Uplink {
   #downSinceMs: number;
 
   /** @param onChange called when `route` has changed */
-  constructor(context: NodeContext, port: LinkPort, home: HomeRecord, onChange: () => void) {
+  constructor(context: HomeContext, port: LinkPort, home: HomeRecord, onChange: () => void) {
     this.home = home;
     this.#context = context;
     this.#port = port;
@@ -66,7 +66,7 @@ export class Uplink {
 
   /** Resolves with the reason when the link has closed. */
   async #linkOnce(): Promise<Error | null> {
-    const { clock, cluster, counters } = this.#context;
+    const { clock, cluster, counters, key } = this.#context;
     const connection = await this.#port.connect(this.home.node, this.home.link);
     const closed = Promise.withResolvers<Error | null>();
     const greeted = Promise.withResolvers<void>();
@@ -74,7 +74,11 @@ export class Uplink {
       connection,
       clock,
       {
-        onHello: () => greeted.resolve(),
+        onHello: ({ homes }) => {
+          // The node may run other homes, but no longer this one.
+          if (Array.isArray(homes) && !homes.includes(key)) connection.destroy();
+          else greeted.resolve();
+        },
         onStream: stream => stream.destroy(),
         onEvict: () => {
           counters.clusterStreamsEvicted += 1;
@@ -82,7 +86,7 @@ export class Uplink {
         onClose: closed.resolve,
       },
       {
-        hello: { cluster: cluster.name, node: cluster.node },
+        hello: { cluster: cluster.name, node: cluster.node, home: key },
         silenceMsMax: cluster.takeoverSeconds * 1000,
       },
     );
@@ -92,8 +96,8 @@ export class Uplink {
       this.isRefused = false;
       this.route = {
         isLocal: false,
-        serve: (stream, listener, messageBytesMax) =>
-          link.carry(stream, listener, { messageBytesMax }),
+        serve: (stream, listener, details) => link.carry(stream, listener, details),
+        dial: () => link.dial(peerEntrance),
         administer: (stream, port) => link.carry(stream, adminEntrance, { port }),
       };
       this.#onChange();

@@ -12,7 +12,14 @@ export interface ClusterConfig {
   readonly key?: string | undefined;
   readonly takeoverSeconds: number;
   readonly willGraceSeconds: number;
+  readonly homes?: number | undefined;
+  readonly standbys?: number | undefined;
+  readonly rebalanceSeconds?: number | undefined;
 }
+
+export const clusterHomesMax = 64;
+export const defaultStandbys = 2;
+export const defaultRebalanceSeconds = 60;
 
 export interface Address {
   readonly host: string;

@@ -6,13 +6,15 @@ import { configLeaves } from './config-diff.ts';
 import type { ConfigIssue } from './config-error.ts';
 import type { Layers } from './layers.ts';
 import { readNodeCertificates } from './node-certificates.ts';
+import { routingIssues } from './routing-rules.ts';
 
 export function clusterIssues(config: Config, layers: Layers): ConfigIssue[] {
   // Each message begins with the key that it is about.
-  return Array.from(faultsOf(config), message => ({
+  const issues = Array.from(faultsOf(config), message => ({
     place: layers.placeOf(message.split(' ')[0].split('.')),
     message,
   }));
+  return (config.cluster?.homes ?? 1) > 1 ? [...issues, ...routingIssues(config)] : issues;
 }
 
 function* faultsOf({ cluster, storage, listeners }: Config): Generator<string> {

@@ -1,6 +1,11 @@
 /** The schema of the table `[cluster]`. */
 import { z } from 'zod';
-import type { ClusterConfig } from './cluster-config.ts';
+import {
+  type ClusterConfig,
+  clusterHomesMax,
+  defaultRebalanceSeconds,
+  defaultStandbys,
+} from './cluster-config.ts';
 import { pathLengthMax } from './config.ts';
 
 const name = z.string().min(1).max(63);
@@ -51,6 +56,32 @@ export const cluster: z.ZodOptional<z.ZodType<ClusterConfig>> = z
       .max(3600)
       .default(0)
       .describe('After a takeover, how long wills wait for their clients to reconnect.'),
+    homes: z
+      .int()
+      .min(1)
+      .max(clusterHomesMax)
+      .optional()
+      .describe(
+        'Number of homes (brokers that divide the sessions); a new cluster has 1 by default. ' +
+          'A changed value applies once all running nodes have it.',
+      ),
+    standbys: z
+      .int()
+      .min(1)
+      .max(63)
+      .optional()
+      .describe(
+        `With several homes, how many other nodes keep a copy of each. Default: ${defaultStandbys}.`,
+      ),
+    rebalanceSeconds: z
+      .int()
+      .min(0)
+      .max(86_400)
+      .optional()
+      .describe(
+        'How long this node must be healthy before busier nodes hand homes over to it; ' +
+          `0: never. Default: ${defaultRebalanceSeconds}.`,
+      ),
   })
   .optional()
   .describe('Makes this server a node of a cluster. Without this table it runs alone.');

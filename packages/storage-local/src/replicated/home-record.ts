@@ -9,6 +9,9 @@ import type { ReplicatedLog } from './replicated-log.ts';
 /** The newest data format that every version with a cluster knows. */
 export const FIRST_CLUSTER_FORMAT = 3;
 
+/** The format of a record with `hasShares`. It stops versions that would serve one home as all. */
+const SHARES_FORMAT = 2;
+
 /** A node that admits no new clients. */
 export interface NodeDrain {
   readonly node: string;
@@ -16,6 +19,12 @@ export interface NodeDrain {
   readonly instance: string;
   readonly serverReference?: string | undefined;
   readonly isPermanent?: boolean | undefined;
+  /** Clients to disconnect per second. */
+  readonly rate?: number | undefined;
+  /** False closes connections without a DISCONNECT. */
+  readonly notify?: boolean | undefined;
+  /** Share of the remaining clients to disconnect after a takeover. */
+  readonly percent?: number;
 }
 
 /** A home passes on the fields that it does not know, so optional ones need no new format. */
@@ -44,6 +53,10 @@ export interface HomeRecord {
   /** The newest data format that a home may move to. Default: `FIRST_CLUSTER_FORMAT`. */
   readonly dataFormatMax?: number;
   readonly drains?: readonly NodeDrain[];
+  /** In the first home's record: the log of shares names the cluster's homes. */
+  readonly hasShares?: boolean | undefined;
+  /** In the first home's record: the value of `cluster.homes` that was applied last. */
+  readonly configuredHomes?: number | undefined;
 }
 
 /** A home record as a node has read it. Number 0 stands for a cluster that has none yet. */
@@ -68,7 +81,8 @@ export function emptyHome(id: string): SeenHome {
 }
 
 export function encodeHomeRecord(record: HomeRecord): Uint8Array {
-  return Buffer.from(JSON.stringify({ ...record, format: LOG_FORMAT }));
+  const format = record.hasShares ? SHARES_FORMAT : LOG_FORMAT;
+  return Buffer.from(JSON.stringify({ ...record, format }));
 }
 
 /** Reads the last home record. Rejects with `EngineError`: `io`, `version` or `corrupt`. */
@@ -81,6 +95,6 @@ export async function readHome(log: ReplicatedLog, clock: Clock): Promise<SeenHo
   } catch (cause) {
     throw new EngineError('corrupt', 'the home record of the cluster is not JSON', { cause });
   }
-  checkLogFormat(record.format);
+  if (record.format !== SHARES_FORMAT) checkLogFormat(record.format);
   return { number: last.number, record, seenMs: clock.monotonicMs() };
 }

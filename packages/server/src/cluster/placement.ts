@@ -1,0 +1,78 @@
+/**
+ * Decides which node should run each home, and which nodes keep a copy of its data. Every node
+ * computes this from its own view. Views that differ can delay a takeover, but cannot lose data.
+ */
+import { hash } from 'node:crypto';
+
+export type CopyState = 'building' | 'ready' | 'failed';
+
+export interface NodeFacts {
+  readonly name: string;
+  /** False if the node is draining or has a fault, so that other nodes should go first. */
+  readonly isWilling: boolean;
+  /** The node has been healthy for long enough to be given a home that runs elsewhere. */
+  readonly isSettled: boolean;
+  /** The node's copies, by the number of their home. */
+  readonly copies: ReadonlyMap<number, CopyState>;
+}
+
+export interface HomeFacts {
+  /** The node that runs the home; null if the home needs one. */
+  readonly holder: string | null;
+  readonly hasData: boolean;
+}
+
+export interface Place {
+  /** The node that should run the home; null if no node is willing. */
+  readonly target: string | null;
+  /** The nodes that should keep a copy. The holder is not among them. */
+  readonly standbys: readonly string[];
+}
+
+/** Returns a place for each home. At most one running home is to move, since a move cuts clients. */
+export function placeHomes(
+  homes: readonly HomeFacts[],
+  nodes: readonly NodeFacts[],
+  standbyCount: number,
+): Place[] {
+  const targets = homes.map(({ holder }) => holder);
+  const load = ({ name }: NodeFacts): number => targets.filter(target => target === name).length;
+  const leastLoaded = (among: readonly NodeFacts[]): NodeFacts | undefined =>
+    among.toSorted((a, b) => load(a) - load(b))[0];
+  const rankings = homes.map((_, home) => ranking(home, nodes));
+  for (const [home, { holder, hasData }] of homes.entries()) {
+    if (holder !== null) continue;
+    const willing = rankings[home].filter(
+      ({ isWilling, copies }) => isWilling && copies.get(home) !== 'failed',
+    );
+    const ready = willing.filter(({ copies }) => hasData && copies.get(home) === 'ready');
+    targets[home] = (leastLoaded(ready) ?? leastLoaded(willing))?.name ?? null;
+  }
+  if (homes.every(({ holder }) => holder !== null)) {
+    const [busiest] = rankings[0].toSorted((a, b) => load(b) - load(a));
+    const idlest = leastLoaded(rankings[0].filter(({ isSettled }) => isSettled));
+    // The highest home moves, so home 0 stays with its flows and logins.
+    if (idlest !== undefined && load(busiest) - load(idlest) > 1) {
+      targets[targets.lastIndexOf(busiest.name)] = idlest.name;
+    }
+  }
+  return homes.map(({ holder }, home) => {
+    const target = targets[home];
+    const standbys: string[] = [];
+    let missing = standbyCount;
+    for (const { name, copies } of rankings[home]) {
+      if (name === holder || (missing <= 0 && name !== target)) continue;
+      standbys.push(name);
+      if (copies.get(home) !== 'failed') missing -= 1;
+    }
+    return { target, standbys };
+  });
+}
+
+/** Rendezvous hashing: a node that comes or goes does not change the order of the others. */
+function ranking(home: number, nodes: readonly NodeFacts[]): NodeFacts[] {
+  return nodes
+    .map(node => ({ node, rank: hash('sha256', `${home} ${node.name}`) }))
+    .sort((a, b) => (a.rank < b.rank ? -1 : 1))
+    .map(({ node }) => node);
+}
