@@ -65,12 +65,15 @@ const blows = {
  * A client that abandons a CONNECT at one node and connects at another can be overtaken by its own
  * first attempt. The broker must then send 0x8E, so that is counted apart from the faults.
  */
-class ClusterFaults extends Faults {
+export class ClusterFaults extends Faults {
   overtaken = 0;
+  expectsMoves = false;
 
   override add(kind: string, evidence: string): void {
     if (evidence.endsWith(`DISCONNECT ${0x8e}`)) this.overtaken += 1;
-    else super.add(kind, evidence);
+    // 0x89 ends the connections of a share that moves.
+    else if (!evidence.endsWith(`DISCONNECT ${0x89}`) || !this.expectsMoves)
+      super.add(kind, evidence);
   }
 }
 
@@ -138,11 +141,11 @@ export async function killRun(
   return outages;
 }
 
-async function openBalancer(pick: () => Machine): Promise<void> {
+export async function openBalancer(pick: () => Machine, listenPort: number = port): Promise<void> {
   const server = createServer({ noDelay: true }, client => {
     const node = connect({ host: pick().host, port, noDelay: true });
     client.on('error', () => node.destroy()).pipe(node);
     node.on('error', () => client.destroy()).pipe(client);
   });
-  await once(server.listen(port, '127.0.0.1'), 'listening');
+  await once(server.listen(listenPort, '127.0.0.1'), 'listening');
 }

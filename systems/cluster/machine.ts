@@ -113,6 +113,14 @@ export class Machine {
     return new Service([...this.#enter, ...node, launcher, ...args]);
   }
 
+  /** Makes the next node run this `godwit.js`. */
+  install(program: string): void {
+    const { output } = this.node;
+    const serve = ['serve', '-c', this.path('godwit.toml')];
+    this.node = this.service(process.execPath, '--conditions=godwit-source', program, ...serve);
+    this.node.output = output;
+  }
+
   /** Runs `godwit` to its end. Resolves with the exit code, a space and the output. */
   async run(...args: string[]): Promise<string> {
     const service = this.godwit(...args);

@@ -1,5 +1,6 @@
 /**
- * Runs trials of a cluster, by default all but `100-kills`. `--timed` enforces their time bounds.
+ * Runs trials of a cluster, by default all but the two long series of kills. `--timed` enforces
+ * their time bounds. A trial fails when one step takes longer than `PATIENCE_SECONDS` (300).
  *
  *     npm run trials:cluster -- [--timed] [name…]
  */
@@ -17,7 +18,7 @@ if (unknown !== undefined)
   throw new RangeError(`there is no trial ${unknown}; expected ${known.join(', ')}`);
 for (const name of positionals.length > 0
   ? positionals
-  : known.filter(one => one !== '100-kills')) {
+  : known.filter(one => !one.endsWith('0-kills'))) {
   const args = values.timed ? [name, '--timed'] : [name];
   const code = await runIsolated(trialProgram, args, text => process.stdout.write(text));
   console.log(`${code === 0 ? 'passed' : 'FAILED'}: ${name}`);

@@ -1,24 +1,16 @@
 /** Trials of planned work on a cluster: upgrades, backups, changes of nodes and of the authority. */
 import { equal, match, ok } from 'node:assert/strict';
-import { appendFileSync, copyFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { appendFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { NatsLogs } from '@godwit/cluster-nats';
 import { systemClock as clock } from '@godwit/runtime';
 import { HomeLease, readHome } from '@godwit/storage-local/replicated';
 import { testCertificates } from '@godwit/transport/test-certificates';
-import { launcher, Machine } from './machine.ts';
+import { launcher, type Machine } from './machine.ts';
 import { NumberedLoad } from './numbered-load.ts';
 import { addBalancerListeners, balancerHost, call, command, startBalancer } from './operator.ts';
 import { clientOf, type Site, until } from './site.ts';
 import { expectQueued, queue, type Trials } from './trial.ts';
-
-/** Makes the machine's next node run this `godwit.js`. */
-function install(machine: Machine, program: string): void {
-  const { output } = machine.node;
-  const serve = ['serve', '-c', machine.path('godwit.toml')];
-  machine.node = machine.service(process.execPath, '--conditions=godwit-source', program, ...serve);
-  machine.node.output = output;
-}
 
 /** Restarts all nodes in the worst order: the home whenever it has not had its turn. */
 async function roll(site: Site, load: NumberedLoad, program: string): Promise<void> {
@@ -29,7 +21,7 @@ async function roll(site: Site, load: NumberedLoad, program: string): Promise<vo
     const [machine] = waiting.has(home) ? [home] : waiting;
     waiting.delete(machine);
     equal(await machine.node.stop('SIGTERM'), 0);
-    install(machine, program);
+    machine.install(program);
     machine.node.start();
     // Nodes of different versions are never free of problems.
     home = await until(`node ${machine.name} is back`, async () => {
@@ -61,7 +53,7 @@ export const maintenanceTrials: Trials = {
   async 'rolling-restart'(site) {
     const checkout = process.env.PREVIOUS_CHECKOUT;
     const previous = checkout ? join(checkout, 'packages/cli/bin/godwit.js') : launcher;
-    for (const machine of site.machines) install(machine, previous);
+    for (const machine of site.machines) machine.install(previous);
     addBalancerListeners(site);
     await site.start();
     await startBalancer(site, 'haproxy', 'least');
@@ -116,13 +108,7 @@ export const maintenanceTrials: Trials = {
   async 'add-forget-replace'(site) {
     const [a, b, c] = site.machines;
     await queue(await site.start(), 'kept');
-    const d = await Machine.create('d', 4, dirname(a.folder));
-    await site.certify(d);
-    copyFileSync(a.path('token'), d.path('token'));
-    copyFileSync(a.path('godwit.toml'), d.path('godwit.toml'));
-    d.edit('godwit.toml', /\/a\/(?=[\w.]+")/g, '/d/');
-    d.edit('godwit.toml', 'node = "a"', 'node = "d"\ntrustServers = true');
-    d.edit('godwit.toml', a.host, d.host);
+    const d = await site.extraMachine('d');
     d.node.start();
     await site.served(d);
     await until('four nodes are healthy', async () => {

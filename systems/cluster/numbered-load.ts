@@ -11,12 +11,15 @@ export class NumberedLoad {
   sent = 0;
   readonly acknowledged: number[] = [];
   readonly #host: string;
+  readonly #idOf: (name: string) => string;
   readonly #received = new Set<number>();
   readonly #online: MqttClient;
   readonly #publisher: MqttClient;
   #isRunning = true;
 
-  constructor(host: string) {
+  /** @param idOf returns the client identifier for `publisher`, `online` and `away` */
+  constructor(host: string, idOf: (name: string) => string = String) {
+    this.#idOf = idOf;
     this.#host = host;
     this.#online = this.#connect('online', this.#received);
     this.#publisher = this.#connect('publisher');
@@ -48,9 +51,11 @@ export class NumberedLoad {
   async readQueue(): Promise<number> {
     const received = new Set<number>();
     const away = this.#connect('away', received);
-    away.publish('numbers', '-1', { qos: 1 });
+    // Only a marker from the same publisher is certain to come last.
+    const publisher = this.#connect('publisher');
+    publisher.publish('numbers', '-1', { qos: 1 });
     await until('the queue is read', () => received.delete(-1));
-    away.end(true);
+    for (const client of [away, publisher]) client.end(true);
     deepEqual(received, new Set(Array(received.size).keys()));
     return received.size;
   }
@@ -67,7 +72,8 @@ export class NumberedLoad {
     });
   }
 
-  #connect(clientId: string, received?: Set<number>): MqttClient {
+  #connect(name: string, received?: Set<number>): MqttClient {
+    const clientId = this.#idOf(name);
     const session = { clientId, clean: false, properties: { sessionExpiryInterval: 3_600 } };
     return connect(`mqtt://${this.#host}`, { ...session, protocolVersion: 5, resubscribe: false })
       .on('error', () => {})

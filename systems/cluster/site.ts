@@ -3,7 +3,7 @@
  * node, and the log server's from `godwit cluster nats`. Only for use inside `runIsolated`.
  */
 import { equal, ok } from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir, networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { systemClock as clock } from '@godwit/runtime';
@@ -14,7 +14,7 @@ import { connectAsync, type IClientOptions, type MqttClient } from 'mqtt';
 import { pause } from '../../interop/crash/strand.ts';
 import { ip, Machine, token } from './machine.ts';
 
-const patienceMs = 300_000;
+const patienceMs = Number(process.env.PATIENCE_SECONDS ?? 300) * 1000;
 const pollMs = 200;
 
 /** Polls until `find` returns something truthy; an error counts as "not yet". */
@@ -97,6 +97,18 @@ export class Site {
     }
   }
 
+  /** Makes a machine without a log server, configured like the first. It is not in `machines`. */
+  async extraMachine(name: 'd' | 'e'): Promise<Machine> {
+    const [a] = this.machines;
+    const extra = await Machine.create(name, name === 'd' ? 4 : 5, this.#folder);
+    await this.certify(extra);
+    for (const file of ['token', 'godwit.toml']) copyFileSync(a.path(file), extra.path(file));
+    extra.edit('godwit.toml', /\/a\/(?=[\w.]+")/g, `/${name}/`);
+    extra.edit('godwit.toml', 'node = "a"', `node = "${name}"\ntrustServers = true`);
+    extra.edit('godwit.toml', a.host, extra.host);
+    return extra;
+  }
+
   /** Starts every process that does not run. Resolves like `healthy`. */
   start(): Promise<Machine> {
     for (const { node, server } of this.machines) {
@@ -110,9 +122,10 @@ export class Site {
   healthy(): Promise<Machine> {
     return until('the cluster is healthy', async () => {
       const all = await Promise.all(this.machines.map(machine => machine.status()));
-      for (const { problems, nodes, home } of all) {
+      for (const { problems, nodes, home, homes } of all) {
         equal(problems.join('; '), '');
-        equal(nodes.filter(node => node.canTakeOver).length, 2);
+        equal(nodes.length, 3);
+        if (homes === undefined) equal(nodes.filter(node => node.canTakeOver).length, 2);
         equal(home, all[0].home);
       }
       return this.named(all[0].home);

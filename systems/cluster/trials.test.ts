@@ -6,6 +6,9 @@ import { trialProgram } from './trials.ts';
 
 const names = [
   'each-kill',
+  'homes-kill-and-resize',
+  'homes-clients-and-flows',
+  'homes-backup',
   'log-contract',
   'move-in-and-out',
   'refusals',

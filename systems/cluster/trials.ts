@@ -4,6 +4,7 @@ import { systemClock } from '@godwit/runtime';
 import { balancerTrials } from './balancer-trials.ts';
 import { flowTrials } from './flow-trials.ts';
 import { homeTrials } from './home-trials.ts';
+import { homesTrials } from './homes-trials.ts';
 import { logServerTrials } from './log-server-trials.ts';
 import { maintenanceTrials } from './maintenance-trials.ts';
 import { setupTrials } from './setup-trials.ts';
@@ -14,6 +15,7 @@ export const trials: Trials = {
   ...setupTrials,
   ...logServerTrials,
   ...homeTrials,
+  ...homesTrials,
   ...flowTrials,
   ...balancerTrials,
   ...maintenanceTrials,
@@ -23,7 +25,7 @@ export const trialProgram: string = import.meta.filename;
 if (import.meta.main) {
   const name = process.argv[2];
   const site = await Site.create();
-  const isLong = name === '100-kills' || process.env.OUTAGE_SECONDS !== undefined;
+  const isLong = name.endsWith('0-kills') || process.env.OUTAGE_SECONDS !== undefined;
   const aborted = new Promise((_, reject) => {
     if (!isLong) systemClock.after(600_000, () => reject(new Error('the trial hangs')));
     process.on('uncaughtException', reject).on('SIGINT', reject);
