@@ -12,6 +12,15 @@ export interface ClusterNodeStatus {
   readonly ifItDies: string | null;
 }
 
+export interface ClusterHomeStatus {
+  readonly name: string;
+  readonly node: string | null;
+  readonly state: 'serving' | 'recovering' | 'down';
+  readonly isLeaving: boolean;
+  readonly shares: number;
+  readonly standbys: readonly string[];
+}
+
 export interface LogServerStatus {
   readonly url: string;
   readonly name: string;
@@ -31,6 +40,9 @@ export interface ClusterStatus {
   readonly nodes: readonly ClusterNodeStatus[];
   readonly servers: readonly LogServerStatus[];
   readonly problems: readonly string[];
+  /** Absent while the cluster has one home. */
+  readonly homes?: readonly ClusterHomeStatus[] | undefined;
+  readonly sharesToMove?: number | undefined;
 }
 
 /** The changes that the active node can make. `RangeError` stands for a wrong argument. */
@@ -40,6 +52,8 @@ export interface ClusterControl {
   drain(node: string, options: DrainOptions): Promise<void>;
   undrain(node: string): Promise<void>;
   spread(rate: number, notify?: boolean): void;
+  /** Resolves when the wanted number of homes is stored; the shares move afterwards. */
+  setHomes?(count: number): Promise<void>;
   forget(node: string): Promise<void>;
   /** Resolves with the newest allowed data format, before and after the call. */
   upgrade(): Promise<{ before: number; after: number }>;

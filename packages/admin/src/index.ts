@@ -3,6 +3,7 @@ export type { AccessRule, AdminSystem, Observer } from './admin-system.ts';
 export { type CertificateInfo, certificateAlarms } from './certificates.ts';
 export type {
   ClusterControl,
+  ClusterHomeStatus,
   ClusterNodeStatus,
   ClusterStatus,
   ClusterView,

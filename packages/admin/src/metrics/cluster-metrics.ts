@@ -7,7 +7,10 @@ const counter = (name: string, help: string): MetricInfo =>
   info(`godwit_cluster_${name}_total`, 'counter', help);
 
 export const clusterMetrics: Readonly<Record<string, MetricInfo>> = {
-  clusterIsHome: gauge('home', '1 on the home (the active node), 0 on other nodes.'),
+  clusterIsHome: gauge('home', '1 on a node that runs a home, 0 on other nodes.'),
+  clusterHomesRunning: gauge('homes_running', 'Homes that this node runs.'),
+  clusterSharesToMove: gauge('shares_to_move', 'Shares that still have to move to another home.'),
+  clusterHandovers: counter('handovers', 'Homes that this node handed over while it kept running.'),
   clusterHasQuorum: gauge('quorum', '1 while this node reaches a quorum of the log servers.'),
   clusterProblems: gauge('problems', 'Problems that the cluster status lists at this node.'),
   clusterLagRecords: gauge('lag_records', "Log records that this node's copy lacks."),

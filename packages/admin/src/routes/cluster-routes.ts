@@ -1,7 +1,9 @@
-/** The status of the cluster that this server is a node of. */
+/** The status of the cluster that this server is a node of, and its number of homes. */
 import { z } from 'zod';
 import type { ClusterStatus } from '../cluster-view.ts';
+import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
+import { done } from './done.ts';
 
 const ifItDies = z.string().nullable().describe('What its death would cause; null if it is down.');
 
@@ -11,11 +13,20 @@ const node = z.object({
     .enum(['home', 'door', 'starting', 'down'])
     .describe('The home is the active node; a door is a gateway node.'),
   isServing: z.boolean().describe('Whether clients that connect to it are served.'),
-  canTakeOver: z.boolean().describe('Whether it is a door with a complete copy of the data.'),
+  canTakeOver: z.boolean().describe('Whether it keeps copies of homes, and all are complete.'),
   link: z.string().nullable(),
   version: z.string().nullable(),
   lagRecords: z.int().nullable().describe('Log records that its copy lacks, sampled each second.'),
   ifItDies,
+});
+
+const home = z.object({
+  name: z.string(),
+  node: z.string().nullable().describe('The node that runs it.'),
+  state: z.enum(['serving', 'recovering', 'down']),
+  isLeaving: z.boolean().describe('Whether it hands over its shares, to be removed.'),
+  shares: z.int().describe('Its part of the 1,024 shares.'),
+  standbys: z.array(z.string()).describe('The nodes that are ready to take it over.'),
 });
 
 const server = z.object({
@@ -31,11 +42,13 @@ const server = z.object({
 const status: z.ZodType<ClusterStatus> = z.object({
   name: z.string(),
   node: z.string().describe('The node that answers.'),
-  home: z.string().nullable().describe('The active node.'),
+  home: z.string().nullable().describe('The active node; with several homes, that of home 0.'),
   hasQuorum: z.boolean(),
   nodes: z.array(node),
   servers: z.array(server).describe('The log servers.'),
   problems: z.array(z.string()).describe('Empty when the cluster would survive any one death.'),
+  homes: z.array(home).optional().describe('Absent while the cluster has one home.'),
+  sharesToMove: z.int().optional().describe('Above 0 while the number of homes changes.'),
 });
 
 export const clusterRoutes: readonly Route[] = [
@@ -46,5 +59,18 @@ export const clusterRoutes: readonly Route[] = [
     scope: 'read',
     answer: status.nullable(),
     run: (_, { cluster }) => cluster?.status() ?? null,
+  }),
+  route({
+    method: 'put',
+    path: '/cluster/homes',
+    summary: 'Sets the number of homes. Sessions then move in the background.',
+    scope: 'write',
+    body: z.strictObject({ count: z.int().min(1).max(64) }),
+    async run({ body, note }, { cluster }) {
+      if (!cluster?.control?.setHomes)
+        throw new Problem(409, 'this server is not part of a cluster');
+      note(body);
+      await done(cluster.control.setHomes(body.count));
+    },
   }),
 ];
