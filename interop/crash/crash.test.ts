@@ -58,3 +58,17 @@ test('every acknowledgement in a row has its own sync', strace, async () => {
     await victim.remove();
   }
 });
+
+test('the parent of a new data folder is synced before the broker listens', strace, async () => {
+  const trace = ['strace', '-D', '-f', '-y', '--seccomp-bpf', '-e', 'trace=fsync', '-o'];
+  const victim = await godwitVictim(folder => [...trace, join(folder, 'trace')]);
+  const life = victim.start();
+  try {
+    await life.listening;
+    const calls = await readFile(join(victim.folder, 'trace'), 'utf8');
+    assert.ok(calls.includes(`${victim.folder}>`), calls);
+  } finally {
+    await life.stop();
+    await victim.remove();
+  }
+});
