@@ -14,6 +14,8 @@ export interface Fault {
   engine?(engine: Engine): Engine;
   /** Wraps the stream between the broker and the model's observation point. */
   stream?(stream: ByteStream): ByteStream;
+  /** Wraps a stream to another home. */
+  link?(stream: ByteStream): ByteStream;
 }
 
 export interface LifeOptions {
@@ -93,7 +95,7 @@ export class Life {
     const link = new EdgeStream(stream, null, this.#clock.wallMs);
     this.#links.push(link);
     if (this.#isOver) link.kill();
-    return link;
+    return this.#options.fault.link?.(link) ?? link;
   }
 
   async #start(): Promise<void> {

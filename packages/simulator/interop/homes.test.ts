@@ -1,0 +1,54 @@
+/** Simulates clusters of many homes, and checks that the model detects faults between them. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { mutants, simulate } from '@godwit/simulator';
+import type { Fault } from '../src/world/life.ts';
+
+const steps = 150;
+
+for (const [homes, seeds] of [
+  [3, 25],
+  [6, 5],
+  [12, 1],
+]) {
+  test(`nothing is wrong with ${homes} homes in ${seeds} seeds`, async () => {
+    for (let seed = 1; seed <= seeds; seed += 1) {
+      const { faults } = await simulate({ seed, steps, homes });
+      const command = `npm run simulate -- --homes ${homes} --seed ${seed} --steps ${steps}`;
+      assert.deepEqual(faults, [], command);
+    }
+  });
+}
+
+test('the same seed gives the same run of a cluster', async () => {
+  const options = { seed: 3, steps, homes: 3 };
+  assert.deepEqual(await simulate(options), await simulate(options));
+});
+
+/** Between homes, the topic `a/y` turns into one that no filter matches. */
+const losesTopic: Fault = {
+  link(stream) {
+    const write = stream.write.bind(stream);
+    stream.write = (bytes, done) => {
+      const text = Buffer.from(bytes).toString('latin1');
+      write(Buffer.from(text.replaceAll('\0\x03a/y', '\0\x03$/y'), 'latin1'), done);
+    };
+    return stream;
+  },
+};
+
+const cases: [string, Fault, RegExp][] = [
+  ['a message is lost between homes', losesTopic, /never got m\d+ on a\/y/],
+  ['a group loses a message', mutants['every tenth entry is not found again'], /no member/],
+  ['a message comes twice', mutants['marks are not found again'], /times|released already/],
+];
+
+for (const [name, fault, expected] of cases) {
+  test(`the model sees it when ${name}`, async () => {
+    for (let seed = 1; seed <= 200; seed += 1) {
+      const { faults } = await simulate({ seed, steps, homes: 3, fault });
+      if (faults.some(found => expected.test(found))) return;
+    }
+    assert.fail('not within 200 seeds');
+  });
+}
