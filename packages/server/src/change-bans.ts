@@ -10,5 +10,5 @@ export async function changeBans(
   const textOf = (ban: BanRequest): string => JSON.stringify(ban);
   const [old, wanted] = [new Set(before.map(textOf)), new Set(now.map(textOf))];
   for (const ban of before) if (!wanted.has(textOf(ban))) await broker.unban(ban.kind, ban.value);
-  for (const ban of now) if (!old.has(textOf(ban))) await broker.ban(ban, false);
+  broker.banAll(now.filter(ban => !old.has(textOf(ban))));
 }

@@ -25,6 +25,7 @@ const nobody: AclDecision = { isAllowed: false, rule: null, qosMax: 0 };
 /** Decisions cached for each client. A full cache is cleared. */
 const answersMax = 256;
 const filledFiltersMax = 16;
+const fewFiltersMax = 8;
 /** Longest cached topic. 256 topics of 65,535 bytes would cost 16 MB for one client. */
 const rememberedLengthMax = 512;
 
@@ -32,6 +33,8 @@ export class ClientAcl {
   readonly #stages: readonly Stage[];
   readonly #values: Values;
   readonly #isMosquitto: boolean;
+  /** The client has so few filters that trying them all is faster than searching the trees. */
+  readonly #hasFewFilters: boolean;
   /** The filters with variables that the client has used lately, filled in. */
   #filledFilters: Map<RuleFilter, Levels | null> | undefined;
   readonly #published: Map<string, AclDecision>;
@@ -42,6 +45,9 @@ export class ClientAcl {
     this.#stages = stages;
     this.#values = values;
     this.#isMosquitto = isMosquitto;
+    let count = 0;
+    for (const stage of stages) for (const { filters } of stage) count += filters.length;
+    this.#hasFewFilters = count <= fewFiltersMax;
     this.#published = new Map();
     this.#received = new Map();
   }
@@ -50,7 +56,7 @@ export class ClientAcl {
     const key = `${qos}${retain ? 'r' : ' '}${topic}`;
     const known = this.#published.get(key);
     if (known !== undefined) return known;
-    const decision = this.#publish(topic.split('/'), qos, retain);
+    const decision = this.#publish(levelsOf(topic), qos, retain);
     remember(this.#published, key, decision);
     return decision;
   }
@@ -98,7 +104,7 @@ export class ClientAcl {
    * everything that is not denied is received.
    */
   receiveDecision(topic: string): AclDecision {
-    const levels = topic.split('/');
+    const levels = levelsOf(topic);
     let mustBeAllowed = this.#isMosquitto;
     for (const stage of this.#stages) {
       const rules = this.#matching(stage, 'receive', levels);
@@ -112,31 +118,42 @@ export class ClientAcl {
 
   #publish(levels: Levels, qos: QoS, retain: boolean): AclDecision {
     for (const stage of this.#stages) {
-      const rules = this.#matching(stage, 'publish', levels).filter(
-        rule => (rule.retain ?? retain) === retain,
-      );
-      const rule = rules.find(({ isDeny }) => isDeny) ?? rules.find(({ qosMax }) => qosMax >= qos);
-      if (rule !== undefined) return decisionOf(rule);
+      let allowing: AclRule | undefined;
+      for (const rule of this.#matching(stage, 'publish', levels)) {
+        if ((rule.retain ?? retain) !== retain) continue;
+        if (rule.isDeny) return decisionOf(rule);
+        if (rule.qosMax >= qos) allowing ??= rule;
+      }
+      if (allowing !== undefined) return decisionOf(allowing);
     }
     return nobody;
   }
 
   /** The rules that allow all of `levels` or deny any part of it, by rank. */
   #matching(stage: Stage, action: AclAction, levels: Levels): AclRule[] {
-    const found: RuleFilter[] = [];
-    for (const { trees, isDeny } of stage) {
-      trees[action]?.search({ levels, values: this.#values, findsOverlaps: isDeny, found });
-    }
-    if (found.length > 1) found.sort((a, b) => a.rank - b.rank);
-    const rules: AclRule[] = [];
-    for (const filter of found) {
-      const filled = filter.levels ?? this.#cachedFilled(filter);
-      if (filled === null) continue;
-      if (filter.rule.isDeny ? overlaps(filled, levels) : covers(filled, levels)) {
-        rules.push(filter.rule);
+    const matches: RuleFilter[] = [];
+    for (const group of stage) {
+      for (const filter of this.#candidates(group, action, levels)) {
+        const filled = filter.levels ?? this.#cachedFilled(filter);
+        if (filled === null) continue;
+        const isMatch = group.isDeny ? overlaps(filled, levels) : covers(filled, levels);
+        if (isMatch && filter.rule.actions.includes(action)) matches.push(filter);
       }
     }
-    return rules;
+    if (matches.length > 1) matches.sort((a, b) => a.rank - b.rank);
+    return matches.map(({ rule }) => rule);
+  }
+
+  #candidates(group: RuleGroup, action: AclAction, levels: Levels): readonly RuleFilter[] {
+    if (this.#hasFewFilters) return group.filters;
+    const found: RuleFilter[] = [];
+    group.trees[action]?.search({
+      levels,
+      values: this.#values,
+      findsOverlaps: group.isDeny,
+      found,
+    });
+    return found;
   }
 
   #cachedFilled(filter: RuleFilter): Levels | null {
@@ -166,6 +183,18 @@ export class ClientAcl {
     if (!rule.isDeny && filled.startsWith('$') && /^(%|\$\{)/.test(topic)) return null;
     return isUsable && isTopicFilter(filled) ? filled.split('/') : null;
   }
+}
+
+/** Equals `topic.split('/')`, which is slower because it calls into V8's runtime. */
+function levelsOf(topic: string): Levels {
+  const levels: string[] = [];
+  let start = 0;
+  for (let end = topic.indexOf('/'); end >= 0; end = topic.indexOf('/', start)) {
+    levels.push(topic.slice(start, end));
+    start = end + 1;
+  }
+  levels.push(topic.slice(start));
+  return levels;
 }
 
 function decisionOf(rule: AclRule): AclDecision {

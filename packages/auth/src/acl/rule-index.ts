@@ -4,7 +4,7 @@
  */
 import { BlockList, isIPv4, isIPv6 } from 'node:net';
 import { type AclAction, type AclRule, placeholders } from './acl-rule.ts';
-import { entryOf, RuleTree } from './rule-tree.ts';
+import { entryOf, type RuleFilter, RuleTree } from './rule-tree.ts';
 
 /** Conditions that list names, the most selective first. */
 const nameKeys = ['user', 'clientId', 'commonName', 'subjectAltName', 'group'] as const;
@@ -22,6 +22,8 @@ export class RuleGroup {
   readonly isDeny: boolean;
   /** An action has a tree if a rule names the action, even a rule without topics. */
   readonly trees: Partial<Record<AclAction, RuleTree>> = {};
+  /** The filters of all actions. */
+  readonly filters: RuleFilter[] = [];
   readonly #conditions: AclRule;
   #networks: BlockList | undefined;
 
@@ -35,6 +37,7 @@ export class RuleGroup {
       const levels = placeholders(topic, '') === topic ? topic.split('/') : null;
       return { topic, levels, rule, rank };
     });
+    for (const filter of filters) this.filters.push(filter);
     for (const action of rule.actions) {
       this.trees[action] ??= new RuleTree();
       for (const filter of filters) this.trees[action].add(filter);

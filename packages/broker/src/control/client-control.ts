@@ -4,7 +4,7 @@ import { PacketType, ReasonCode } from '@godwit/protocol';
 import type { Clock } from '@godwit/runtime';
 import type { Admission } from '../admission/admission.ts';
 import type { BanRequest } from '../admission/bans.ts';
-import { banMatcher } from '../admission/bans.ts';
+import { Bans, banMatcher } from '../admission/bans.ts';
 import type { AttributeTable } from '../attributes/attribute-table.ts';
 import { type AttributeChanges, Attributes } from '../attributes/attributes.ts';
 import { type Connection, connectionOf } from '../connection/connection.ts';
@@ -92,7 +92,8 @@ export class ClientControl {
       connection.client = changedClient(connection.client, { attributes: changed });
     }
     if (session.durable !== null) await durability!.save(session);
-    await this.#reauthorize(client => client.clientId === clientId);
+    const current = connectionOf(sessions.get(clientId));
+    await this.#reauthorize(() => true, current === null ? [] : [current]);
     return changed;
   }
 
@@ -100,14 +101,38 @@ export class ClientControl {
     const { bans } = this.#context.admission;
     const ban = bans.add(request);
     const stored = isStored ? bans.store(ban) : undefined;
-    const isBanned = banMatcher(request);
+    const ended = this.#disconnectAll(banMatcher(request));
+    await stored;
+    return ended;
+  }
+
+  banAll(requests: readonly BanRequest[]): void {
+    if (requests.length === 0) return;
+    const { admission, clock } = this.#context;
+    const added = new Bans(clock, requests.length);
+    try {
+      for (const request of requests) {
+        admission.bans.add(request);
+        added.add(request);
+      }
+    } finally {
+      this.#disconnectAll(
+        ({ clientId, username = '', remoteAddress }) =>
+          added.hasName('clientId', clientId) ||
+          added.hasName('username', username) ||
+          added.hasAddress(remoteAddress),
+      );
+    }
+  }
+
+  /** @returns the number of disconnected clients */
+  #disconnectAll(isBanned: (client: ClientInfo) => boolean): number {
     let ended = 0;
     for (const connection of this.#connections) {
       if (!isBanned(connection.client)) continue;
       connection.disconnect(ReasonCode.administrativeAction);
       ended += 1;
     }
-    await stored;
     return ended;
   }
 
@@ -115,12 +140,15 @@ export class ClientControl {
     return this.#reauthorize(client => isMeant === undefined || isMeant(hookClient(client)));
   }
 
-  async #reauthorize(isMeant: (client: ClientInfo) => Awaitable<boolean>): Promise<number> {
+  async #reauthorize(
+    isMeant: (client: ClientInfo) => Awaitable<boolean>,
+    connections: Iterable<Connection> = this.#connections,
+  ): Promise<number> {
     const { clock, hookRunner } = this.#context;
     hookRunner.rulesVersion += 1;
     let ended = 0;
     let seen = 0;
-    for (const connection of this.#connections) {
+    for (const connection of connections) {
       seen += 1;
       if (seen % reauthorizedAtOnce === 0) await new Promise<void>(next => clock.defer(next));
       if (connection.phase !== Phase.open) continue;

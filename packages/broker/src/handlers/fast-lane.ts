@@ -77,9 +77,10 @@ export class FastLane {
 
   /** Adds the connection's current packet if all checks of the previous one hold for it too. */
   repeat(connection: Connection): boolean {
-    return (
-      this.#from === connection && this.#run.repeat(connection.reader, connection.payloadBytesMax)
-    );
+    const run = this.#run;
+    // Waiting for two packets spares a publisher that keeps changing its topic the comparison.
+    if (run.count < 2 || run.qos !== 0 || this.#from !== connection) return false;
+    return run.repeat(connection.reader, connection.payloadBytesMax);
   }
 
   /** Forwards the run, if there is one. */

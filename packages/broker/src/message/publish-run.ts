@@ -127,8 +127,10 @@ export class PublishRun {
   }
 
   #count(size: number, payloadBytes: number): void {
-    this.#sizes[this.count] = size;
-    this.#payloadSizes[this.count] = payloadBytes;
+    if (this.qos === 0) {
+      this.#sizes[this.count] = size;
+      this.#payloadSizes[this.count] = payloadBytes;
+    }
     this.count += 1;
     this.payloadBytes += payloadBytes;
     if (size > this.largest) this.largest = size;

@@ -72,7 +72,8 @@ export class PublishView {
     version: ProtocolVersion,
   ): void {
     const qos = (header >> 1) & 3;
-    this.bytes = bytes;
+    // A needless store would cost a write barrier for each packet.
+    if (this.bytes !== bytes) this.bytes = bytes;
     this.qos = qos as QoS;
     this.retain = (header & 1) !== 0;
     this.dup = (header & 8) !== 0;
