@@ -317,6 +317,14 @@ export class Broker {
   }
 
   /**
+   * Like {@link ban} for many bans that are not stored. It checks each connection only once.
+   * @throws RangeError at the first ban that is invalid or exceeds the limit; earlier ones apply
+   */
+  banAll(requests: readonly BanRequest[]): void {
+    this.#clients.banAll(requests);
+  }
+
+  /**
    * Lifts a ban. A ban from `BrokerOptions.bans` returns at the next start.
    * @returns true once the removal is durable; false if there is no such ban
    * @throws EngineError

@@ -222,7 +222,9 @@ export class Bans {
 export function banMatcher({ kind, value }: BanRequest | Ban): (client: ClientInfo) => boolean {
   if (kind !== 'address') return client => client[kind] === value;
   const network = parseNetwork(value);
-  return client => liesIn(client.remoteAddress, network);
+  // Comparing the whole bytes of an IPv4 network as text rules out most clients without parsing.
+  const start = network.bits === 32 ? value.split(/[./]/, network.prefix >> 3).join('.') : '';
+  return ({ remoteAddress }) => remoteAddress.startsWith(start) && liesIn(remoteAddress, network);
 }
 
 /** @throws RangeError for an invalid address */

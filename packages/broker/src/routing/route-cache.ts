@@ -21,7 +21,7 @@ export class RouteCache {
    * does not touch other routes.
    */
   #hashes: Int32Array;
-  #sizes: Float64Array;
+  #sizes: Uint32Array;
   #recent: Uint8Array;
   /** For each set, the hashes of the last topics that missed, newest first. */
   #missed: Int32Array;
@@ -43,7 +43,7 @@ export class RouteCache {
     const count = sets * ways;
     this.#slots = new Array<Route | undefined>(count).fill(undefined);
     this.#hashes = new Int32Array(count);
-    this.#sizes = new Float64Array(count);
+    this.#sizes = new Uint32Array(count);
     this.#recent = new Uint8Array(count);
     this.#missed = new Int32Array(count);
     this.#setMask = sets - 1;
@@ -124,7 +124,7 @@ export class RouteCache {
     const count = slots.length * 2;
     this.#slots = new Array<Route | undefined>(count).fill(undefined);
     this.#hashes = new Int32Array(count);
-    this.#sizes = new Float64Array(count);
+    this.#sizes = new Uint32Array(count);
     this.#recent = new Uint8Array(count);
     this.#missed = new Int32Array(count);
     this.#setMask = count / ways - 1;

@@ -9,6 +9,7 @@ import type { AckLevel } from '../settings/ack-level.ts';
 import { FilterChanges } from './filter-changes.ts';
 import { hashBytes } from './hash-bytes.ts';
 import { Interest } from './interest.ts';
+import { joinSubscriptions } from './join-subscriptions.ts';
 import type { Receiver } from './receiver.ts';
 import { delayedPrefix } from './reserved-topic.ts';
 import { Route } from './route.ts';
@@ -16,12 +17,7 @@ import { RouteCache, type RouteCacheLimits } from './route-cache.ts';
 import type { SharedGroup } from './shared-group.ts';
 import type { SharedStrategy } from './shared-strategy.ts';
 import { splitFilter } from './split-filter.ts';
-import {
-  mergeSubscriptions,
-  type Subscription,
-  type SubscriptionOptions,
-  withoutNoLocal,
-} from './subscription.ts';
+import { type Subscription, type SubscriptionOptions, withoutNoLocal } from './subscription.ts';
 
 const none: readonly never[] = [];
 /** Estimated memory of a merged subscription. */
@@ -227,10 +223,11 @@ export class Router {
     else if (found.length === 0) route.subscriptions = none;
     else {
       // A receiver has one subscription per filter, so overlaps need several filters.
-      const all = found.flatMap(({ members }) => members);
-      const merged = mergeOverlapping(all);
+      const lists = found.map(({ members }) => members);
+      const count = lists.reduce((sum, { length }) => sum + length, 0);
+      const merged = joinSubscriptions(lists);
       route.subscriptions = merged;
-      route.listBytes += 8 * merged.length + mergedBytes * (all.length - merged.length);
+      route.listBytes += 8 * merged.length + mergedBytes * (count - merged.length);
     }
     // The fast lane sends to other homes only whole runs, and it splits a run for a group.
     if (this.observer !== null && route.groups.length > 0 && leavesHome(route)) route.plainQoS = -1;
@@ -243,17 +240,4 @@ export class Router {
 function leavesHome({ subscriptions, groups }: Route): boolean {
   const isRemote = ({ receiver }: Subscription): boolean => receiver.isRemote === true;
   return subscriptions.some(isRemote) || groups.some(({ members }) => members.some(isRemote));
-}
-
-/** Merges each receiver's overlapping subscriptions that have the same Subscription Identifier. */
-function mergeOverlapping(subscriptions: Subscription[]): Subscription[] {
-  const byReceiver = Map.groupBy(subscriptions, ({ receiver }) => receiver);
-  if (byReceiver.size === subscriptions.length) return subscriptions;
-  return [...byReceiver.values()].flatMap(own => {
-    if (own.length === 1) return own;
-    const byIdentifier = Map.groupBy(own, ({ identifier }) => identifier);
-    return Array.from(byIdentifier.values(), same =>
-      same.length === 1 ? same[0] : mergeSubscriptions(same),
-    );
-  });
 }
