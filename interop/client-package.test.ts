@@ -2,6 +2,7 @@
  * The client as others get it: packed, unpacked beside a program that has nothing else, imported by
  * Node and bundled for a browser, whose bundle has a bound.
  */
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
@@ -9,6 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { promisify } from 'node:util';
+import { runInNewContext } from 'node:vm';
 import { brotliCompressSync, gzipSync } from 'node:zlib';
 import { Broker } from '@godwit/broker';
 import type { ByteStream } from '@godwit/transport';
@@ -202,6 +204,25 @@ suite('the client’s package', { timeout: suiteMs }, () => {
     const brotli = brotliCompressSync(contents).length;
     t.diagnostic(`${contents.length} bytes, ${length} by gzip, ${brotli} by brotli`);
     ok(length <= bundleBytesMax, `${length} bytes`);
+  });
+
+  test('a page warns of unknown names without asking for it', async () => {
+    const text = `import { createClient } from '@godwit/client';
+      const transport = () => new Promise(() => {});
+      const client = createClient('ws://localhost', { transport, pasword: 'x' });
+      client.on('dwon', () => {});
+      client.close();`;
+    const entryPoints = [await program('typos.js', text)];
+    const { outputFiles } = await buildByEsbuild({ ...forBrowsers, entryPoints });
+    const warnings: string[] = [];
+    const page = { URL, TextEncoder, TextDecoder, AbortController, crypto };
+    const timers = { setTimeout: () => 0, clearTimeout: () => {} };
+    const console = { warn: (line: string) => warnings.push(line) };
+    runInNewContext(outputFiles[0].text, { ...page, ...timers, console });
+    deepEqual(warnings, [
+      "@godwit/client: unknown client option 'pasword'; did you mean 'credentials.password'?",
+      "@godwit/client: unknown event 'dwon'; did you mean 'down'?",
+    ]);
   });
 
   test('a page gets the words for errors when it asks for them', async () => {

@@ -7,7 +7,7 @@ import { reasonCodeName } from '@godwit/protocol/client';
 import { checkClose, checkSettings } from './check-settings.ts';
 import { type ErrorCode, wording } from './errors.ts';
 import { checks } from './settings.ts';
-import { groups } from './unknown-names.ts';
+import { counterparts, groups } from './unknown-names.ts';
 
 /** The sentence for each code. `$` stands for the detail, `%` for the reason. */
 const sentences: Readonly<Record<ErrorCode, string>> = {
@@ -35,7 +35,13 @@ const sentences: Readonly<Record<ErrorCode, string>> = {
   'subscribe-refused': 'the server refused $: %',
 };
 
-// Only Node takes the option `tls`, so a page does not load these names.
+// Pages rarely or never use these options, so they do not load the names.
+Object.assign(counterparts, {
+  queueQoSZero: 'queue.qos0Offline',
+  outgoingStore: 'session.store',
+  socksProxy: 'proxy',
+  wsOptions: 'headers',
+});
 groups.tls = 'ca cert key passphrase serverName rejectUnauthorized minVersion alpnProtocols'.split(
   ' ',
 );

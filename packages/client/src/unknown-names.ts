@@ -85,7 +85,8 @@ export const groups: Record<string, readonly string[]> = {
 };
 
 /** Names from MQTT.js whose counterparts are spelled quite differently. */
-const counterparts: Readonly<Record<string, string>> = {
+export const counterparts: Record<string, string> = {
+  clean: 'session.cleanStart',
   reconnectPeriod: 'reconnect.minMs',
   messageExpiryInterval: 'expiryMs',
   nl: 'noLocal',
@@ -134,14 +135,14 @@ export function warnOfUnknownNames(kind: NameKind, given: object, group?: string
   }
 }
 
-/** The path whose last part shares the most letter pairs with `name`, if it shares enough. */
+/** The path whose last part has the most letters of `name` in about their place, if enough. */
 function closest(name: string, paths: readonly string[]): string | undefined {
   let best: string | undefined;
   // Equal names score 0.5.
-  let bestScore = 0.2;
+  let bestScore = 0.34;
   for (const path of paths) {
     const known = path.split('.').pop()!.toLowerCase();
-    const shared = [...name].filter((_, at) => known.includes(name.slice(at, at + 2)));
+    const shared = [...name].filter((letter, at) => ` ${known}`.slice(at, at + 3).includes(letter));
     const score = shared.length / (name.length + known.length);
     if (score > bestScore) {
       best = path;
