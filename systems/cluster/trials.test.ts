@@ -13,6 +13,7 @@ const names = [
   'move-in-and-out',
   'refusals',
   'doors',
+  'door-handshakes-and-tokens',
   'balancers',
   'drain-and-spread',
   'backup-and-restore',

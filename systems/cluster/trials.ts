@@ -2,6 +2,7 @@
 
 import { systemClock } from '@godwit/runtime';
 import { balancerTrials } from './balancer-trials.ts';
+import { doorTrials } from './door-trials.ts';
 import { flowTrials } from './flow-trials.ts';
 import { homeTrials } from './home-trials.ts';
 import { homesTrials } from './homes-trials.ts';
@@ -16,6 +17,7 @@ export const trials: Trials = {
   ...logServerTrials,
   ...homeTrials,
   ...homesTrials,
+  ...doorTrials,
   ...flowTrials,
   ...balancerTrials,
   ...maintenanceTrials,

@@ -17,6 +17,8 @@ import type { ServerMetrics } from './server-metrics.ts';
 export interface ConnectionTarget {
   /** Records failed handshakes. */
   readonly broker?: { readonly refusals: RefusalLog } | undefined;
+  /** Gets the failed handshakes of a target that has no broker. */
+  onFailedHandshake?(remoteAddress: string, detail: string): void;
   /** Replaces the binding of sockets on this thread. */
   readonly bind?: Bind;
   /** Called once per listener. @returns the function that takes its connections */
@@ -61,10 +63,9 @@ export class Listeners {
     const { target, log, metrics, rereads } = this.#parts;
     const onStream = target.entrance(config);
     const onHandshakeError = (error: Error & { reason?: string }, remoteAddress: string): void => {
-      const client = { clientId: '', remoteAddress };
       const detail = `${config.type}: ${error.reason ?? error.message}`;
-      target.broker?.refusals.note(client, { cause: 'handshake', detail });
-      target.broker?.refusals.add('connect', 'handshake', client);
+      recordFailedHandshake(target.broker?.refusals, remoteAddress, detail);
+      target.onFailedHandshake?.(remoteAddress, detail);
     };
     const opened = openListener(config, log, metrics, onStream, onHandshakeError, target.bind);
     const listener = await opened.catch(cause => {
@@ -150,4 +151,14 @@ export class Listeners {
       log.error('certificates stay as they were', { url, error: message });
     }
   }
+}
+
+export function recordFailedHandshake(
+  refusals: RefusalLog | undefined,
+  remoteAddress: string,
+  detail: string,
+): void {
+  const client = { clientId: '', remoteAddress };
+  refusals?.note(client, { cause: 'handshake', detail });
+  refusals?.add('connect', 'handshake', client);
 }

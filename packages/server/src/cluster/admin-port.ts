@@ -25,7 +25,7 @@ export interface AdminPort {
 export async function openAdminPort(config: AdminConfig, parts: NodeParts): Promise<AdminPort> {
   const { door, clock, view, settings } = parts;
   const own = new DoorAdmin({
-    ...adminAccess(config, door.front),
+    ...adminAccess(config, door.front, () => parts.settings.config.admin),
     clock,
     homes: () => settings.servers.flatMap(({ homeAdmin }) => homeAdmin ?? []),
     isDraining: () => door.isDraining,

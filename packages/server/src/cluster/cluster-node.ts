@@ -24,7 +24,7 @@ import { Reporter } from './reporter.ts';
 import { ShareLog } from './share-log.ts';
 
 /** A door passes all other settings to its next server. */
-const restartKeys = /^(cluster\.|admin\.|storage\.dataDir$|log\.format$)/;
+const restartKeys = /^(cluster\.|admin\.(?!users|tokens)|storage\.dataDir$|log\.format$)/;
 
 export class ClusterNode {
   readonly log: Log;
@@ -142,6 +142,7 @@ export class ClusterNode {
     });
     door.front.faults.delete('configuration');
     settings.source = loaded;
+    door.front.rereads.reloadTracked();
     await this.log.setLevel(loaded.config.log.level);
     await door.changeListeners(loaded.config.listeners);
     await door.front.listeners.reload();

@@ -3,6 +3,7 @@
  * whose home is out of reach wait. If that lasts for most homes, the ports close, since many
  * balancers only test whether a port is open.
  */
+
 import { shareOf } from '@godwit/broker';
 import type { Timer } from '@godwit/runtime';
 import type { NodeDrain } from '@godwit/storage-local/replicated';
@@ -10,6 +11,7 @@ import type { ByteStream } from '@godwit/transport';
 import type { Config, ListenerConfig } from '../config/config.ts';
 import { FrontEnd } from '../front-end.ts';
 import { ConnectRouter } from '../homes/connect-router.ts';
+import { FailedHandshakes } from './failed-handshakes.ts';
 import type { NodeContext } from './node-context.ts';
 import { Routes } from './routes.ts';
 import { WaitingRoom } from './waiting-room.ts';
@@ -19,6 +21,7 @@ const closePortsMs = 8_000;
 
 export class Door {
   readonly front: FrontEnd;
+  readonly failedHandshakes: FailedHandshakes = new FailedHandshakes();
   readonly routes: Routes = new Routes(() => this.#onRouteChange());
   readonly router: ConnectRouter;
   readonly #context: NodeContext;
@@ -70,6 +73,10 @@ export class Door {
       const mayPass = routes.hasSeveralHomes || routes.first?.isLocal;
       if (!mayPass || !pass(stream)) this.#waiting.add(stream, pass);
     };
+  }
+
+  onFailedHandshake(remoteAddress: string, detail: string): void {
+    this.failedHandshakes.add(remoteAddress, detail);
   }
 
   get isDraining(): boolean {

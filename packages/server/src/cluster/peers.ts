@@ -27,6 +27,13 @@ export interface Holdings {
   readonly configuredHomes?: number | undefined;
 }
 
+export interface FailedHandshake {
+  /** Counts the failures of one process, from 1. */
+  readonly number: number;
+  readonly address: string;
+  readonly detail: string;
+}
+
 export interface NodeReport {
   readonly node: string;
   /** Random for each process; it reveals two nodes with one name. */
@@ -52,6 +59,7 @@ export interface NodeReport {
   readonly leaders: readonly string[];
   readonly behind: readonly string[];
   readonly alarms: readonly string[];
+  readonly failedHandshakes?: readonly FailedHandshake[] | undefined;
   /** A digest for each setting that should be the same on all nodes. */
   readonly settings: Readonly<Record<string, string>>;
 }
@@ -87,6 +95,9 @@ const reportSchema: z.ZodType<NodeReport> = z.object({
   leaders: z.array(z.string()),
   behind: z.array(z.string()),
   alarms: z.array(z.string()),
+  failedHandshakes: z
+    .array(z.object({ number: z.number(), address: z.string(), detail: z.string() }))
+    .optional(),
   settings: z.record(z.string(), z.string()),
 });
 

@@ -95,7 +95,10 @@ export class Reporter {
     const { certificates } = linkPort;
     this.#warnOfExpiry(`the certificate ${cluster.cert}`, certificates?.expiresAtMs);
     this.#warnOfExpiry(`the authority of ${cluster.cert}`, certificates?.authorityExpiresAtMs);
-    logs.announce(JSON.stringify(this.#report()));
+    const report = this.#report();
+    logs.announce(JSON.stringify(report));
+    const refusals = this.#homes.first.succession.term?.server?.broker.refusals;
+    this.#parts.door.failedHandshakes.collect([...peers.reports, report], refusals);
   }
 
   #warnOfExpiry(subject: string, atMs: number | undefined): void {
@@ -139,6 +142,7 @@ export class Reporter {
         ...all.flatMap(({ parts }) => parts.alarms.all),
         ...door.front.faults.values(),
       ],
+      failedHandshakes: door.failedHandshakes.latest,
       settings: this.#settings,
     };
   }

@@ -43,10 +43,10 @@ export class TestHomes implements AsyncDisposable {
   readonly #disks: SimulatedDisk[] = [];
   #admin: AdminServer | undefined;
 
-  /** Starts three homes. */
-  static async start(): Promise<TestHomes> {
+  /** Starts three homes. `more` continues their configuration, in the listener's table. */
+  static async start(more = ''): Promise<TestHomes> {
     const homes = new TestHomes();
-    writeFileSync(join(homes.#folder, 'godwit.toml'), config);
+    writeFileSync(join(homes.#folder, 'godwit.toml'), config + more);
     for (const home of [0, 1, 2, 3]) {
       homes.#network.listen(`${home}`, stream => {
         if (homes.#fronts.has(home)) homes.servers[home].broker.mesh!.accept(stream);
