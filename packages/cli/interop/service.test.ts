@@ -175,7 +175,11 @@ test('a server gives Node options, unless its owner has', { timeout, skip: noPro
     equal((await serving.outcome).code, 0);
     return line.split('\0').slice(1, -args.length - 1);
   };
-  const ours = ['--max-semi-space-size=4', '--initial-old-space-size=64'];
+  const ours = [
+    '--max-semi-space-size=4',
+    '--initial-old-space-size=64',
+    '--conditions=godwit-source',
+  ];
   deepEqual(await optionsOf({}), ours);
   deepEqual(await optionsOf({ NODE_OPTIONS: '--max-semi-space-size=16' }), ours.slice(1));
 });

@@ -25,7 +25,9 @@ const FORWARDED = /** @type {const} */ (['SIGINT', 'SIGTERM', 'SIGHUP']);
  */
 export async function launch(bin, command, nodeOptions = []) {
   if (isNodeNewEnough()) {
-    startAnewWith(nodeOptions);
+    // A service starts worker threads, which inherit Node's options but not its module hooks.
+    const needsSources = command.isService && existsSync(new URL('../src', bin));
+    startAnewWith(needsSources ? [...nodeOptions, '--conditions=godwit-source'] : nodeOptions);
     if (command.isService) guardSignals();
     await run(bin, command);
     return;
