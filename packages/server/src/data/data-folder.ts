@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { systemClock } from '@godwit/runtime';
 import type { Engine } from '@godwit/storage';
 import { DataDirectory, LocalEngine, type LocalLimits, NodeDisk } from '@godwit/storage-local';
+import { homeFolderPattern, identityName, mapName } from './home-folders.ts';
 
 /** Maintenance has no limits, so that any existing data can be read and rewritten. */
 export const noLimits: Partial<LocalLimits> = {
@@ -90,7 +91,10 @@ async function removeData(disk: NodeDisk): Promise<void> {
     await disk.remove(superblock);
     await disk.syncDirectory();
   }
-  for (const name of names) if (name !== superblock) await disk.remove(name);
+  const homes = (await namesIn(disk.name)).filter(name => homeFolderPattern.test(name));
+  for (const name of [...homes, mapName, identityName, ...names]) {
+    await rm(join(disk.name, name), { recursive: true, force: true });
+  }
 }
 
 async function moveData(staging: string, disk: NodeDisk): Promise<void> {

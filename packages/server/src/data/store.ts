@@ -1,5 +1,12 @@
 /** Inspects, verifies, compacts, exports and imports the data of a stopped server. */
-import { type ArchivedTarget, ArchiveWriter, readArchive, readStreamArchive } from '@godwit/broker';
+import { join } from 'node:path';
+import {
+  type ArchivedTarget,
+  ArchiveWriter,
+  homeOwner,
+  readArchive,
+  readStreamArchive,
+} from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
 import {
   type Compacted,
@@ -7,10 +14,12 @@ import {
   type DataProblem,
   type DataReport,
   inspectData,
+  type LogReport,
   verifyData,
 } from '@godwit/storage-local';
 import { ArchiveError, archiveLines, archiveRecords } from './archive-lines.ts';
 import { fillFolder, noLimits, openDisk, withEngine } from './data-folder.ts';
+import { homeFolders, refuseDivided } from './home-folders.ts';
 
 /** The pending messages of one session. */
 export interface QueueReport {
@@ -29,7 +38,7 @@ export interface StoreReport {
   readonly counts: {
     session: number;
     subscription: number;
-    /** Each message counts once, even if it is queued for several sessions. */
+    /** Each message counts once for each home, even if it is queued for several sessions. */
     message: number;
     retained: number;
     will: number;
@@ -61,6 +70,36 @@ export class DamageError extends Error {
  * @throws DamageError if any data is unreadable
  */
 export async function inspectStore(path: string, queuesMax: number): Promise<StoreReport> {
+  const reports: StoreReport[] = [];
+  for (const folder of homeFolders(path)) reports.push(await inspectHome(join(path, folder)));
+  const total = reports.reduce((a, b) => ({
+    format: a.format,
+    // Every home has a copy of all bans and users.
+    counts: { ...sum(a.counts, b.counts), ban: a.counts.ban, user: a.counts.user },
+    queues: [...a.queues, ...b.queues],
+    files: {
+      accepts: joinLogs(a.files.accepts, b.files.accepts),
+      state: joinLogs(a.files.state, b.files.state),
+    },
+  }));
+  const longest = total.queues.toSorted((a, b) => b.waiting + b.inFlight - a.waiting - a.inFlight);
+  return { ...total, queues: longest.slice(0, queuesMax) };
+}
+
+function joinLogs({ segments, ...sizes }: LogReport, other: LogReport): LogReport {
+  return { segments: [...segments, ...other.segments], ...sum(sizes, other) };
+}
+
+function sum<K extends string>(
+  a: Record<K, number>,
+  b: Record<NoInfer<K>, number>,
+): Record<K, number> {
+  const total = { ...a };
+  for (const key in a) total[key] += b[key];
+  return total;
+}
+
+async function inspectHome(path: string): Promise<StoreReport> {
   const { accepts, state, problems } = await inspectData(await openDisk(path));
   if (problems.length > 0) throw new DamageError(path, problems);
   const counts = { session: 0, subscription: 0, message: 0, retained: 0, will: 0, ban: 0, user: 0 };
@@ -68,6 +107,7 @@ export async function inspectStore(path: string, queuesMax: number): Promise<Sto
   const format = await withEngine(path, async (engine, found) => {
     await engine.start();
     for await (const record of readArchive(engine)) {
+      if (record.kind === 'session' && record.owner === homeOwner) continue;
       counts[record.kind] += 1;
       if (record.kind === 'session') {
         const { clientId, sentUpTo, received } = record;
@@ -84,12 +124,10 @@ export async function inspectStore(path: string, queuesMax: number): Promise<Sto
     }
     return found;
   });
-  const longest = [...queues.values()]
+  const filled = [...queues.values()]
     .map(({ sentUpTo: _, ...queue }) => queue)
-    .filter(({ waiting, inFlight }) => waiting + inFlight > 0)
-    .sort((a, b) => b.waiting + b.inFlight - a.waiting - a.inFlight)
-    .slice(0, queuesMax);
-  return { format, counts, queues: longest, files: { accepts, state } };
+    .filter(({ waiting, inFlight }) => waiting + inFlight > 0);
+  return { format, counts, queues: filled, files: { accepts, state } };
 }
 
 function countIn(
@@ -106,13 +144,23 @@ function countIn(
 
 /** Reads all files in `path`. @throws DamageError if any data is corrupt */
 export async function verifyStore(path: string): Promise<void> {
-  const problems = await verifyData(await openDisk(path));
+  const problems: DataProblem[] = [];
+  for (const folder of homeFolders(path)) {
+    for (const problem of await verifyData(await openDisk(join(path, folder)))) {
+      problems.push({ ...problem, file: join(folder, problem.file) });
+    }
+  }
   if (problems.length > 0) throw new DamageError(path, problems);
 }
 
 /** Rewrites the files in `path` to free unused space. */
 export async function compactStore(path: string): Promise<Compacted> {
-  return compactData(await openDisk(path), systemClock, noLimits);
+  let total = { sizeBefore: 0, sizeAfter: 0 };
+  for (const folder of homeFolders(path)) {
+    const sizes = await compactData(await openDisk(join(path, folder)), systemClock, noLimits);
+    total = sum(total, sizes);
+  }
+  return total;
 }
 
 /** Exports the data in `path`, calling `write` for each archive line. */
@@ -120,6 +168,7 @@ export async function exportStore(
   path: string,
   write: (line: string) => void | Promise<void>,
 ): Promise<void> {
+  refuseDivided(path);
   await openDisk(path);
   await withEngine(path, async engine => {
     await engine.start();

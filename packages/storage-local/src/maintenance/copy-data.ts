@@ -13,17 +13,21 @@ export interface CopiedData {
   linkedBytes: number;
 }
 
-/** @param earlier an earlier copy, whose unchanged files are linked instead of copied */
+/**
+ * @param earlier an earlier copy, whose unchanged files are linked instead of copied
+ * @param parts data directories to copy as of the same moment, relative to `source`
+ */
 export async function copyData(
   source: string,
   target: string,
   earlier?: string,
+  parts: readonly string[] = ['.'],
 ): Promise<CopiedData> {
   const result = { copiedBytes: 0, linkedBytes: 0 };
   const write = (name: string, bytes: Buffer): Promise<void> =>
     writeFile(join(target, name), bytes, { mode: 0o600, flush: true });
-  await mkdir(target, { recursive: true, mode: 0o700 });
-  const snapshot = new DataSnapshot(source);
+  for (const part of parts) await mkdir(join(target, part), { recursive: true, mode: 0o700 });
+  const snapshot = new DataSnapshot(source, parts);
   try {
     snapshot.take();
     for (const [name, file] of snapshot.files) {
@@ -41,7 +45,9 @@ export async function copyData(
   } finally {
     snapshot.close();
   }
-  await write('godwit.json', await readFile(join(source, 'godwit.json')));
+  for (const name of parts.map(part => join(part, 'godwit.json'))) {
+    await write(name, await readFile(join(source, name)));
+  }
   return result;
 }
 

@@ -29,8 +29,11 @@ const numbered = /-\d{8}\.log$/;
 export class DataSnapshot {
   readonly files: Map<string, SnapshotFile> = new Map();
   readonly #folder: string;
+  readonly #parts: readonly string[];
 
-  constructor(folder: string) {
+  /** @param parts the folders with logs, relative to `folder` */
+  constructor(folder: string, parts: readonly string[] = ['.']) {
+    this.#parts = parts;
     this.#folder = folder;
   }
 
@@ -49,7 +52,10 @@ export class DataSnapshot {
 
   /** Opens new files and forgets removed ones. @returns whether there were any */
   #list(): boolean {
-    const names = new Set(readdirSync(this.#folder).filter(name => numbered.test(name)));
+    const all = this.#parts.flatMap(part =>
+      readdirSync(join(this.#folder, part)).map(name => join(part, name)),
+    );
+    const names = new Set(all.filter(name => numbered.test(name)));
     const changed = [...names, ...this.files.keys()].filter(
       name => names.has(name) !== this.files.has(name),
     );
