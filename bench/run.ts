@@ -43,12 +43,14 @@ const parts: readonly string[] = [
   'history',
   'remotes',
   'storage-local',
+  'threads',
 ];
 
 const usage = `Usage: npm run bench -- [scenario or study…] [options]
        npm run bench -- client [rounds] | codec | filter-tree [filters] | storage-local [directory]
        npm run bench -- cluster [bin/godwit.js of an installed package]
        npm run bench -- remotes | history [--add]
+       npm run bench -- threads [row…] [--baseline folder] [--spread] [--rounds n]
 
 Scenarios, all of them by default:
 ${scenarios.map(({ name, title }) => `  ${name.padEnd(21)}${title}`).join('\n')}

@@ -67,6 +67,21 @@ suite('the packages', { timeout: 300_000 }, () => {
     await server.stop('SIGTERM');
   });
 
+  test('godwit starts its threads', { skip: process.platform !== 'linux' }, async () => {
+    const command = join(folder, 'node_modules', '.bin', 'godwit');
+    const settings = ['threads.homes=2', 'threads.doors=1', 'listeners.0.type=ws'];
+    const server = new Program(command, [
+      'serve',
+      '-p',
+      '0',
+      ...settings.map(one => `--set=${one}`),
+    ]);
+    const line = await server.line(/listening on ws:/, 60_000);
+    const url = line.slice(line.indexOf('ws:'));
+    await new Program(command, ['pub', '-L', url, '-t', 'a', '-m', 'b', '-q', '1']).finish();
+    await server.stop('SIGTERM');
+  });
+
   test('npx godwit publishes what godwit serves and subscribes to', async () => {
     const command = join(folder, 'node_modules', '.bin', 'godwit');
     const godwit = (...args: string[]): Program => new Program(command, args);

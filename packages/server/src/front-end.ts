@@ -8,6 +8,9 @@ import type { Log } from './log/log.ts';
 import { Rereads } from './rereads.ts';
 import { ServerMetrics } from './server-metrics.ts';
 
+/** The target of a front end that opens no listeners. */
+const nobody: ConnectionTarget = { entrance: () => stream => stream.destroy() };
+
 export class FrontEnd {
   readonly log: Log;
   readonly metrics: ServerMetrics = new ServerMetrics();
@@ -16,7 +19,7 @@ export class FrontEnd {
   readonly rereads: Rereads;
   readonly listeners: Listeners;
 
-  constructor(log: Log, clock: Clock, target: ConnectionTarget) {
+  constructor(log: Log, clock: Clock, target: ConnectionTarget = nobody) {
     this.log = log;
     this.rereads = new Rereads(log, clock);
     const { metrics, faults, rereads } = this;

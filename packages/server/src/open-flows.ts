@@ -1,4 +1,5 @@
 /** Connects a server to its flows. The package of flows is loaded only when there is one. */
+import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Broker, BrokerOptions } from '@godwit/broker';
@@ -6,6 +7,7 @@ import type { Flows } from '@godwit/flows';
 import type { Engine } from '@godwit/storage';
 import type { Config } from './config/config.ts';
 import { ConfigError } from './config/config-error.ts';
+import { identityName } from './data/home-folders.ts';
 import { FrequentLog } from './log/frequent-log.ts';
 import type { Log } from './log/log.ts';
 
@@ -39,6 +41,7 @@ export async function openFlows(
 
 /** The inode alone is not enough: a file that is deleted and restored often gets the same one. */
 async function dataIdOf(dataDir: string): Promise<string> {
-  const { ino, birthtimeNs } = await stat(join(dataDir, 'godwit.json'), { bigint: true });
+  const name = existsSync(join(dataDir, identityName)) ? identityName : 'godwit.json';
+  const { ino, birthtimeNs } = await stat(join(dataDir, name), { bigint: true });
   return `${ino}-${birthtimeNs}`;
 }

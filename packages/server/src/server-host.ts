@@ -4,6 +4,7 @@ import type { Disk } from '@godwit/storage-local';
 import type { Administered } from './admin-system.ts';
 import type { ListenerConfig } from './config/config.ts';
 import type { FrontEnd } from './front-end.ts';
+import type { StoragePart } from './open-storage.ts';
 
 export interface ServerHost {
   /** The host opens and closes these listeners; the server only serves their connections. */
@@ -26,6 +27,8 @@ export interface HomeRole {
   readonly isFirst: boolean;
   /** Added to the options of the home's broker. */
   readonly brokerOptions?: Partial<BrokerOptions>;
+  /** Set if the homes divide one data directory. */
+  readonly storagePart?: StoragePart;
   /** Returns this home's part of the limits that hold for all homes together. */
   limitsOf?(limits: Partial<Limits>): Partial<Limits>;
   /** Called when the broker exists, before its data is read. */

@@ -22,6 +22,7 @@ import type {
 import { configDiff } from './config/config-diff.ts';
 import type { LoadedConfig } from './config/config-sources.ts';
 import { isLiveKey } from './config/live-keys.ts';
+import { demandsThreads } from './config/threads-rules.ts';
 import { entranceOptions } from './entrance-options.ts';
 import { FrontEnd } from './front-end.ts';
 import { ListenError } from './listen-error.ts';
@@ -97,6 +98,9 @@ export class Server {
     const config = 'again' in from ? from.config : from;
     if (host === null && config.cluster !== undefined) {
       throw new Error('a configuration with [cluster] is started by ClusterNode.start');
+    }
+    if (host === null && demandsThreads(config)) {
+      throw new Error('[threads] needs startServer of @godwit/server/threads');
     }
     const log = host?.front.log ?? new Log(config.log, stream);
     const isFirst = isFirstHome(host);
@@ -452,7 +456,7 @@ export class Server {
   }
 
   async #recover({ dataDir }: StorageConfig): Promise<void> {
-    if (dataDir === undefined) return;
+    if (dataDir === undefined) return this.broker.mesh && this.broker.start();
     try {
       await this.broker.start();
       await this.#security?.openUsers(this.#storage!.engine.users);
@@ -490,7 +494,7 @@ async function storageOf(
   if (dataDir === undefined) return null;
   const { openStorage } = await import('./open-storage.ts');
   try {
-    return await openStorage(dataDir, config, host?.disk);
+    return await openStorage(dataDir, config, host?.disk, host?.home?.storagePart);
   } catch (error) {
     throw new StorageError(dataDir, error as Error);
   }

@@ -1,6 +1,13 @@
 /** `godwit serve`: runs a server until it is told to stop. */
 import { systemClock } from '@godwit/runtime';
-import { type ConfigSources, defaultConfig, portMax, readConfig, Server } from '@godwit/server';
+import {
+  type ConfigSources,
+  defaultConfig,
+  portMax,
+  readConfig,
+  type Server,
+} from '@godwit/server';
+import { startServer } from '@godwit/server/threads';
 import { Command } from 'commander';
 import { append } from '../arguments/append.ts';
 import { integer } from '../arguments/numbers.ts';
@@ -72,10 +79,9 @@ async function serve(values: Values): Promise<number> {
   });
   let exitCode: number = ExitCode.success;
   const loaded = await readConfig(sources);
-  const kind = loaded.config.cluster
-    ? (await import('@godwit/server/cluster')).ClusterNode
-    : Server;
-  const server = await kind.start(loaded, process.stderr);
+  const server = loaded.config.cluster
+    ? await (await import('@godwit/server/cluster')).ClusterNode.start(loaded, process.stderr)
+    : await startServer(loaded, process.stderr);
   using _heartbeat = reportToContainer(server, loaded);
   const manager = new ServiceManager(process.env, systemClock, error =>
     server.log.warn('cannot tell the service manager', { error: error.message }),

@@ -14,6 +14,7 @@ import { configSchema } from './schema.ts';
 import { expectation, nodeAt, type Path } from './schema-node.ts';
 import { securityIssues } from './security-rules.ts';
 import { hidden, shownValue } from './shown-config.ts';
+import { threadsIssues } from './threads-rules.ts';
 
 const shownLengthMax = 60;
 /** Upper bound on the names listed in an error message. */
@@ -32,6 +33,7 @@ export async function checkConfig(layers: Layers): Promise<Config> {
         message: `topics.${key} ${message}`,
       });
     }
+    faults.push(...threadsIssues(data, layers.placeOf(['threads', 'homes'])));
     faults.push(...banIssues(data, layers));
     faults.push(...adminIssues(data, layers));
     if (data.flows !== undefined || data.remotes !== undefined) {

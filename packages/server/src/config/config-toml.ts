@@ -38,7 +38,8 @@ export function configJsonSchema(): object {
 }
 
 function entry(key: string, node: SchemaNode, text: string): string {
-  const bounds = node.type === 'integer' || node.enum ? ` Expected: ${expectation(node)}.` : '';
+  const bounds =
+    node.type === 'integer' || node.enum || node.anyOf ? ` Expected: ${expectation(node)}.` : '';
   const value = node.default === undefined ? '' : ` ${JSON.stringify(node.default)}`;
   return `${comment(text.replaceAll('`', '') + bounds)}# ${key} =${value}\n`;
 }

@@ -73,7 +73,7 @@ function about(node: SchemaNode): string {
 function row(key: string, node: SchemaNode, limitText: string | undefined): string {
   const text = node.description ?? limitText;
   if (text === undefined) throw new Error(`${key} is not described`);
-  const isBounded = node.type === 'integer' || node.enum !== undefined;
+  const isBounded = node.type === 'integer' || (node.enum ?? node.anyOf) !== undefined;
   const bounds = isBounded ? ` Expected: ${expectation(node).replaceAll('"', '`')}.` : '';
   const value = node.default === undefined ? '' : `\`${literal(node.default)}\``;
   return `| \`${key}\` | ${value} | ${text}${bounds} |\n`;

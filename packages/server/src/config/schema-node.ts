@@ -17,6 +17,8 @@ export interface SchemaNode {
   /** Describes each entry of a table whose names the user chooses. */
   readonly additionalProperties?: SchemaNode | false;
   readonly items?: SchemaNode;
+  /** The alternatives of a key that takes a word or a number. Such a node has no `type`. */
+  readonly anyOf?: readonly SchemaNode[];
   readonly enum?: readonly string[];
   readonly minimum?: number;
   readonly maximum?: number;
@@ -55,6 +57,7 @@ export function sectionOf(
 
 /** `an integer from 1 to 65,535`, `"pretty" or "json"`, … */
 export function expectation(node: SchemaNode): string {
+  if (node.anyOf !== undefined) return node.anyOf.map(expectation).join(' or ');
   if (node.enum !== undefined) {
     return node.enum.map(value => JSON.stringify(value)).join(' or ');
   }
@@ -75,7 +78,8 @@ export function expectation(node: SchemaNode): string {
 /** Converts a string to the node's type, or returns it unchanged if that is impossible. */
 export function valueOfText(node: SchemaNode, text: string): unknown {
   if (node.type === 'boolean') return text === 'true' ? true : text === 'false' ? false : text;
-  return node.type === 'integer' && /^[+-]?\d[\d_]*$/.test(text)
+  return (node.anyOf ?? [node]).some(({ type }) => type === 'integer') &&
+    /^[+-]?\d[\d_]*$/.test(text)
     ? Number(text.replaceAll('_', ''))
     : text;
 }

@@ -19,7 +19,12 @@ import { PeekedStream } from './peeked-stream.ts';
  */
 export type RoutedEntrance = (stream: PeekedStream, clientId: string | null) => void;
 
-interface RouterParts {
+/** Connections that were closed before their CONNECT was complete: too slow, or at a limit. */
+type ArrivalCounters = Record<'arrivalsTimedOut' | 'arrivalsRefused', number>;
+
+export interface RouterParts {
+  /** The object to count in; by default the router has its own. */
+  readonly counters?: ArrivalCounters;
   readonly clock: Clock;
   /** The configuration in use. */
   config(): Pick<Config, 'limits' | 'authenticators'>;
@@ -34,8 +39,7 @@ interface Arrival {
 }
 
 export class ConnectRouter implements ConnectionTarget {
-  /** Connections that were closed before their CONNECT was complete: too slow, or at a limit. */
-  readonly counters = { arrivalsTimedOut: 0, arrivalsRefused: 0 };
+  readonly counters: ArrivalCounters;
   readonly #parts: RouterParts;
   /** Oldest first. */
   readonly #waiting = new Set<Arrival>();
@@ -46,6 +50,7 @@ export class ConnectRouter implements ConnectionTarget {
 
   constructor(parts: RouterParts) {
     this.#parts = parts;
+    this.counters = parts.counters ?? { arrivalsTimedOut: 0, arrivalsRefused: 0 };
   }
 
   entrance(listener: ListenerConfig): (stream: ByteStream) => void {

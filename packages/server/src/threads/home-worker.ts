@@ -1,0 +1,58 @@
+/** The entry of the thread of each home but the first. */
+import { parentPort, workerData } from 'node:worker_threads';
+import type { ShareMap } from '@godwit/broker';
+import { systemClock } from '@godwit/runtime';
+import type { LoadedConfig } from '../config/config-sources.ts';
+import { FrontEnd } from '../front-end.ts';
+import { Home, type HomeParts } from './home.ts';
+import { Remote } from './thread.ts';
+import { type LogSink, ThreadLog } from './thread-log.ts';
+
+type Settings = Omit<LoadedConfig, 'again'>;
+
+export interface HomeData extends Settings {
+  readonly number: number;
+  readonly map: ShareMap;
+}
+
+/** The main thread, as a home sees it. */
+export interface HomeOwner extends Pick<HomeParts, 'dial'> {
+  readonly log: LogSink;
+  /** The home's storage has failed. */
+  fail(message: string): void;
+}
+
+/** A home, as the main thread sees it. */
+export interface HomeWorker
+  extends Pick<Home, 'pipeForPeer' | 'pipeForClients' | 'adopt' | 'expectStop' | 'close'> {
+  start(): Promise<void>;
+  /** Applies the configuration that the main thread has read. */
+  configure(settings: Settings): Promise<void>;
+}
+
+const { number, map, config, places }: HomeData = workerData;
+let source: LoadedConfig = { config, places, again: async () => source };
+const log = new ThreadLog(config.log, (...record) => main.tell('log', ...record));
+const home = new Home({
+  number,
+  map,
+  front: new FrontEnd(log, systemClock),
+  changeListeners: async () => {},
+  dial: peer => main.call('dial', peer),
+});
+const worker: HomeWorker = {
+  async start() {
+    const server = await home.start(source);
+    void server.failed.then(({ message }) => main.tell('fail', message));
+  },
+  async configure(settings) {
+    source = { ...source, ...settings };
+    await home.server!.reread();
+  },
+  pipeForPeer: () => home.pipeForPeer(),
+  pipeForClients: () => home.pipeForClients(),
+  adopt: (...client) => home.adopt(...client),
+  expectStop: () => home.expectStop(),
+  close: () => home.close(),
+};
+const main: Remote<HomeOwner> = new Remote(parentPort!, worker);

@@ -1,0 +1,69 @@
+/**
+ * Runs all homes of a data directory on this thread, without listeners or flows, until every share
+ * is where the map wants it. Each home has the undivided limits, since one may hold all the data.
+ */
+import { type Mesh, type MeshOptions, plannedMoves, shareCount } from '@godwit/broker';
+import { systemClock } from '@godwit/runtime';
+import { memoryPair } from '@godwit/transport';
+import type { LoadedConfig } from '../config/config-sources.ts';
+import { folderOf } from '../data/home-folders.ts';
+import { FrontEnd } from '../front-end.ts';
+import type { Log } from '../log/log.ts';
+import { checkedReaders } from '../open-flows.ts';
+import { Server } from '../server.ts';
+import { settled } from './settled.ts';
+import type { ShareFile } from './share-file.ts';
+import { logSink, ThreadLog } from './thread-log.ts';
+
+export async function moveShares(source: LoadedConfig, file: ShareFile, log: Log): Promise<void> {
+  const { homes, leaving } = file.map;
+  await log.open();
+  log.info('moving sessions between homes', { homes: homes.length - leaving.length });
+  const meshes = new Map(homes.map(home => [home, Promise.withResolvers<Mesh>()]));
+  const servers: Server[] = [];
+  const isDone = (): boolean => plannedMoves(file.map).length === 0;
+  const shared: Omit<MeshOptions, 'self'> = {
+    store: file,
+    diesTogether: true,
+    sharesPerMove: shareCount / 4,
+    // A link in memory ends only when a home leaves or stops.
+    onWarning: text => text.startsWith('no link to') || log.warn(text),
+    async dial(home) {
+      const [near, far] = memoryPair(systemClock.defer);
+      (await meshes.get(home)!.promise).accept(far);
+      return near;
+    },
+  };
+  const start = async (self: string): Promise<void> => {
+    const server = await startHome(source, { ...shared, self }, log);
+    servers.push(server);
+    meshes.get(self)!.resolve(server.broker.mesh!);
+  };
+  try {
+    await settled(homes.map(start));
+    const moved = Promise.withResolvers<void>();
+    for (const { broker, failed } of servers) {
+      void failed.then(moved.reject);
+      broker.mesh!.onChange(() => isDone() && moved.resolve());
+    }
+    if (!isDone()) await Promise.race([moved.promise, file.failure.promise]);
+    await Promise.all(servers.map(({ broker }) => broker.mesh!.refresh()));
+  } finally {
+    await settled(servers.map(server => server.close()));
+  }
+}
+
+async function startHome(source: LoadedConfig, mesh: MeshOptions, log: Log): Promise<Server> {
+  const { config } = source;
+  const readers = mesh.self === '0' ? await checkedReaders(config) : {};
+  const sink = logSink(log, { home: Number(mesh.self) });
+  return Server.start(source, { write() {} }, systemClock, {
+    front: new FrontEnd(new ThreadLog({ ...config.log, level: 'warn' }, sink), systemClock),
+    changeListeners: async () => {},
+    home: {
+      isFirst: false,
+      brokerOptions: { mesh, readers },
+      storagePart: { folder: folderOf(mesh.self), count: 1 },
+    },
+  });
+}

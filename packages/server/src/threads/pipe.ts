@@ -1,0 +1,15 @@
+/** Streams between threads. Each is a socket pair; a thread opens the end that it is sent. */
+import { systemClock } from '@godwit/runtime';
+import type { ByteStream } from '@godwit/transport';
+import { Link, type LinkHandlers } from '@godwit/transport/link';
+import { attachSocket } from '@godwit/transport-linux';
+
+export function openPipe(fd: number): ByteStream {
+  return attachSocket({ fd, remoteAddress: '', remotePort: 0 });
+}
+
+/** Opens a link that carries clients. It never times out: a thread's end closes its sockets. */
+export function openLink(fd: number, handlers: Partial<LinkHandlers>): Link {
+  const all: LinkHandlers = { onStream: stream => stream.destroy(), onClose() {}, ...handlers };
+  return new Link(openPipe(fd), systemClock, all, { silenceMsMax: Number.POSITIVE_INFINITY });
+}

@@ -1,0 +1,48 @@
+/** Keeps the share map of a data directory in its file `homes.json`. */
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { ShareMap, ShareStore } from '@godwit/broker';
+import type { Disk } from '@godwit/storage-local';
+import { mapName } from '../data/home-folders.ts';
+
+export class ShareFile implements ShareStore {
+  /** The map that the file holds. */
+  map: ShareMap;
+  /** Rejects when a write fails. */
+  readonly failure: PromiseWithResolvers<never> = Promise.withResolvers();
+  readonly #disk: Disk;
+  /** Stays rejected after a failed write, because the file may then hold either version. */
+  #writing: Promise<unknown> = Promise.resolve();
+
+  constructor(disk: Disk, map: ShareMap) {
+    this.#disk = disk;
+    this.map = map;
+    this.failure.promise.catch(() => {});
+  }
+
+  async read(): Promise<ShareMap> {
+    await this.#writing;
+    return this.map;
+  }
+
+  replace(next: ShareMap): Promise<boolean> {
+    const replaced = this.#writing.then(async () => {
+      if (next.version !== this.map.version + 1) return false;
+      await this.write(next);
+      return true;
+    });
+    this.#writing = replaced;
+    replaced.catch(this.failure.reject);
+    return replaced;
+  }
+
+  /** Replaces the file atomically, whatever version it holds. */
+  async write(map: ShareMap): Promise<void> {
+    const temporary = `${mapName}.new`;
+    const options = { mode: 0o600, flush: true };
+    await writeFile(join(this.#disk.name, temporary), `${JSON.stringify(map)}\n`, options);
+    await this.#disk.rename(temporary, mapName);
+    await this.#disk.syncDirectory();
+    this.map = map;
+  }
+}

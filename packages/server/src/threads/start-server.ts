@@ -1,0 +1,61 @@
+/**
+ * Starts a server with the threads that its configuration asks for. The code for threads is loaded
+ * only when it is needed. Entry `@godwit/server/threads`.
+ */
+import { availableParallelism } from 'node:os';
+import { firstShareMap, type ShareMap } from '@godwit/broker';
+import type { Config } from '../config/config.ts';
+import { ConfigError } from '../config/config-error.ts';
+import type { LoadedConfig } from '../config/config-sources.ts';
+import { demandsThreads } from '../config/threads-rules.ts';
+import { isDivided } from '../data/home-folders.ts';
+import { Log, type LogStream } from '../log/log.ts';
+import { warnOfMisplacedData } from '../misplaced-data.ts';
+import { Server } from '../server.ts';
+import { StorageError } from '../storage-error.ts';
+import { doorCount } from './door-count.ts';
+
+export type RunningServer = Pick<
+  Server,
+  'log' | 'failed' | 'urls' | 'adminUrl' | 'reread' | 'close'
+>;
+
+/**
+ * Moves the stored sessions first if `threads.homes` has changed. Throws like `Server.start`.
+ * @param stream takes the log
+ */
+export async function startServer(source: LoadedConfig, stream: LogStream): Promise<RunningServer> {
+  const { config } = source;
+  const doors = doorCount(config, availableParallelism());
+  const isThreaded = (doors > 0 || demandsThreads(config)) && (await canRunThreads(config));
+  const log = new Log(config.log, stream);
+  const map = await shareMapOf(source, log);
+  if (!isThreaded) return Server.start(source, stream);
+  const { ThreadedServer } = await import('./threaded-server.ts');
+  return ThreadedServer.start(source, log, map, doors);
+}
+
+/** @throws ConfigError if threads are demanded and cannot run */
+async function canRunThreads(config: Config): Promise<boolean> {
+  const missing =
+    process.platform === 'linux'
+      ? (await import('@godwit/transport-linux')).nativeMissing()
+      : `this is ${process.platform}`;
+  if (missing === null || !demandsThreads(config)) return missing === null;
+  const message = `threads need the compiled sockets for Linux, but ${missing}`;
+  throw new ConfigError([{ place: 'threads', message }]);
+}
+
+async function shareMapOf(source: LoadedConfig, log: Log): Promise<ShareMap> {
+  const { threads, storage } = source.config;
+  const { dataDir } = storage;
+  const homes = Array.from({ length: threads?.homes ?? 1 }, (_, number) => `${number}`);
+  if (dataDir === undefined || (homes.length === 1 && !isDivided(dataDir))) {
+    return firstShareMap(homes);
+  }
+  warnOfMisplacedData(source, log);
+  const { divideData } = await import('./divide-data.ts');
+  return divideData(source, homes, log).catch(error => {
+    throw error instanceof StorageError ? error : new StorageError(dataDir, error);
+  });
+}

@@ -1,0 +1,167 @@
+/**
+ * A server on several threads. The main thread has the first home, the admin port, the log and the
+ * listeners that need no door. The caller handles the process, its signals and its exit.
+ */
+import type { AdminServer } from '@godwit/admin';
+import type { Broker, ShareMap } from '@godwit/broker';
+import { systemClock } from '@godwit/runtime';
+import type { Administered } from '../admin-system.ts';
+import { bindListener } from '../bind-listener.ts';
+import type { Config, ListenerConfig } from '../config/config.ts';
+import { ConfigError } from '../config/config-error.ts';
+import type { LoadedConfig } from '../config/config-sources.ts';
+import { threadsIssues } from '../config/threads-rules.ts';
+import { FrontEnd } from '../front-end.ts';
+import { ListenError } from '../listen-error.ts';
+import type { ConnectionTarget } from '../listeners.ts';
+import type { Log } from '../log/log.ts';
+import type { Server } from '../server.ts';
+import { Dispatcher } from './dispatcher.ts';
+import { suitsDoors } from './door-count.ts';
+import { Doors } from './doors.ts';
+import { Homes } from './homes.ts';
+
+export class ThreadedServer {
+  readonly log: Log;
+  /** Resolves with the error if a home's storage fails or its thread dies. */
+  readonly failed: Promise<Error>;
+  readonly #front: FrontEnd;
+  readonly #homes: Homes;
+  readonly #doors: Doors;
+  readonly #dispatcher: Dispatcher;
+  readonly #target: ConnectionTarget & { broker?: Broker };
+  /** The configuration that was read last. */
+  #source: LoadedConfig;
+  #first!: Server;
+  #admin: AdminServer | null = null;
+  /** The latest change of the listeners; never rejects. */
+  #changing: Promise<unknown> = Promise.resolve();
+  #closing: Promise<void> | null = null;
+
+  /** Throws like `Server.start`. The data must already be divided as `map` says. */
+  static async start(
+    source: LoadedConfig,
+    log: Log,
+    map: ShareMap,
+    doors: number,
+  ): Promise<ThreadedServer> {
+    const server = new ThreadedServer(source, log, map, doors);
+    try {
+      const opening = server.#open();
+      server.#changing = opening.catch(() => {});
+      await opening;
+    } catch (error) {
+      await server.close();
+      throw error;
+    }
+    log.info('threads started', { homes: map.homes.length, doors });
+    return server;
+  }
+
+  private constructor(source: LoadedConfig, log: Log, map: ShareMap, doors: number) {
+    const failure = Promise.withResolvers<Error>();
+    const config = (): Config => this.#first.config;
+    this.failed = failure.promise;
+    this.log = log;
+    this.#source = { ...source, again: () => this.#readAgain(source) };
+    this.#target = {
+      entrance: listener => this.#dispatcher.entrance(listener),
+      bind: (listener, options) =>
+        doors > 0 && suitsDoors(listener)
+          ? this.#doors.bind(listener, options)
+          : bindListener(listener, options),
+    };
+    const front = new FrontEnd(log, systemClock, this.#target);
+    const own = {
+      arrivalsTimedOut: 0,
+      arrivalsRefused: 0,
+      carriedClientsEvicted: 0,
+      doorRestarts: 0,
+    };
+    const metrics = Object.assign(front.metrics, own);
+    const addCounts = (counts: Readonly<Record<string, number>>): void => {
+      for (const [name, count] of Object.entries(counts))
+        metrics[name as keyof typeof own] += count;
+    };
+    this.#front = front;
+    this.#homes = new Homes({
+      front,
+      map,
+      changeListeners: wanted => this.#onReload(wanted),
+      onCreated: first => this.#administrate(first),
+      onFailure: failure.resolve,
+      onEvict: () => addCounts({ carriedClientsEvicted: 1 }),
+    });
+    this.#dispatcher = new Dispatcher(map, this.#homes.ways, { config, counters: metrics });
+    const pipes = (): Promise<number[]> => this.#homes.pipesForClients();
+    this.#doors = new Doors({ count: doors, front, map, config, pipes, addCounts });
+  }
+
+  get urls(): readonly string[] {
+    return this.#front.listeners.urls;
+  }
+
+  get adminUrl(): string | undefined {
+    return this.#admin?.url;
+  }
+
+  /** Like `Server.reread`, for all threads. */
+  reread(): Promise<readonly string[]> {
+    return this.#first.reread();
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #open(): Promise<void> {
+    const { listeners } = this.#source.config;
+    this.#first = await this.#homes.start(this.#source);
+    this.#target.broker = this.#first.broker;
+    for (const listener of listeners) await this.#front.listeners.open(listener);
+  }
+
+  async #close(): Promise<void> {
+    await this.#changing;
+    await this.#front.listeners.close();
+    this.#dispatcher.close();
+    // The doors stay until the homes have sent their clients the last packets.
+    await this.#homes.close();
+    await this.#doors.close();
+    await this.#admin?.close();
+    this.log.info('stopped');
+  }
+
+  /** Checks a reloaded configuration against the threads that run, whatever `[threads]` says now. */
+  async #readAgain(original: LoadedConfig): Promise<LoadedConfig> {
+    const { config, places } = await original.again();
+    const issues = threadsIssues({ ...config, threads: original.config.threads }, 'threads');
+    if (issues.length > 0) throw new ConfigError(issues);
+    this.#source = { ...this.#source, config, places };
+    return this.#source;
+  }
+
+  /** The homes come first, because they need a new listener's rules before its first client. */
+  #onReload(listeners: readonly ListenerConfig[]): Promise<void> {
+    const source = this.#source;
+    const changed = this.#changing.then(async () => {
+      if (this.#closing !== null) return;
+      await this.#homes.configure(source);
+      this.#doors.configure();
+      await this.#front.listeners.change(listeners);
+    });
+    this.#changing = changed.catch(() => {});
+    return changed;
+  }
+
+  async #administrate(first: Administered): Promise<void> {
+    const { admin } = first.config;
+    if (admin.port === undefined) return;
+    const { openAdmin } = await import('../open-admin.ts');
+    this.#admin = await openAdmin(admin, first, this.#front).catch(cause => {
+      throw new ListenError(admin, cause);
+    });
+    this.log.info('admin listener', { url: this.#admin.url });
+  }
+}

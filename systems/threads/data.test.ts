@@ -1,0 +1,107 @@
+/** One data directory under a changing number of homes, and the `store` commands on it. */
+import { deepEqual, doesNotMatch, equal, match, rejects } from 'node:assert/strict';
+import { readdirSync, renameSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { loadConfig, Server } from '@godwit/server';
+import {
+  backupStore,
+  compactStore,
+  exportStore,
+  inspectStore,
+  repairStore,
+  restoreStore,
+} from '@godwit/server/data';
+import { mqttJs } from '../../interop/support/mqtt-js.ts';
+import { payloadsOf, Site, threadTest } from '../../interop/threads/site.ts';
+
+const ids = Array.from({ length: 12 }, (_, n) => `device-${n}`).sort();
+/** The queue of the flow is stored as a session too. */
+const sessions = ids.length + 1;
+
+test('data under a changing number of homes', threadTest, async t => {
+  await using site = new Site();
+  const { dataDir } = site;
+  const backup = join(site.folder, 'backup');
+  let url = '';
+  const start = async (homes: number): Promise<void> => {
+    const server = await site.start(`
+      threads.homes = ${homes}
+      storage.dataDir = "${dataDir}"
+      admin.port = 0
+      listeners = [{ port = 0 }]
+      flows = [{ name = "copy", from = "in", to = "out" }]`);
+    [url] = server.urls;
+  };
+  const open = (clientId: string, filters: string[] = []) =>
+    mqttJs.open(+new URL(url).port, { version: 5, clientId, clean: false, filters, qos: 2 });
+  const publish = async (payload: string): Promise<unknown> =>
+    (await site.connect(url, { clientId: 'editor' })).publishAsync('news', payload, { qos: 2 });
+  const expectAll = async (queued: readonly string[]): Promise<void> => {
+    await publish('end');
+    for (const id of ids) {
+      await using client = await open(id);
+      const payloads = (await client.take(queued.length + 1)).map(({ payload }) => `${payload}`);
+      deepEqual(payloads, [...queued, 'end'], id);
+    }
+    const retained = await payloadsOf(await site.connect(url), 'state/#');
+    deepEqual((await retained.take(ids.length)).sort(), ids);
+  };
+  await start(1);
+  for (const id of ids) {
+    await using client = await open(id, ['news']);
+    await client.publish({ topic: `state/${id}`, payload: id, qos: 1, retain: true });
+  }
+  await site.api('/api/v1/bans', 'POST', { kind: 'username', value: 'eve' });
+  await publish('one');
+
+  await t.test('two homes keep the bans, and the flows go on for both', async () => {
+    await start(2);
+    await publish('two');
+    await backupStore(dataDir, backup);
+    const copied = await payloadsOf(await site.connect(url), 'out');
+    for (const clientId of ids.map(id => `other-${id}`)) {
+      await rejects(site.connect(url, { clientId, username: 'eve' }), { code: 0x8a });
+      await (await site.connect(url, { clientId })).publishAsync('in', clientId, { qos: 1 });
+      deepEqual(await copied.take(1), [clientId]);
+    }
+  });
+
+  await t.test('nothing opens only a part of the data', async () => {
+    await site.stop();
+    await rejects(
+      exportStore(dataDir, () => {}),
+      /divided among homes/,
+    );
+    const { session, retained, ban } = (await inspectStore(dataDir, 0)).counts;
+    deepEqual([session, retained, ban], [sessions, ids.length, 1]);
+    await rejects(inspectStore(join(dataDir, 'home-1'), 0), /only one home's part/);
+    await rejects(Server.start(await loadConfig({ dataDir }), { write() {} }), /divided/);
+    for (const name of ['home-1', 'homes.json', 'godwit.json']) {
+      renameSync(join(dataDir, name), join(site.folder, name));
+      await rejects(start(1), new RegExp(name));
+      renameSync(join(site.folder, name), join(dataDir, name));
+    }
+  });
+
+  await t.test('three homes and then one have every session and message', async () => {
+    await compactStore(dataDir);
+    await start(3);
+    match(`${readdirSync(dataDir)}`, /home-1,home-2/);
+    await publish('three');
+    await start(1);
+    doesNotMatch(`${readdirSync(dataDir)}`, /home/);
+    await expectAll(['one', 'two', 'three']);
+    await site.stop();
+    equal((await inspectStore(dataDir, 0)).counts.session, sessions);
+  });
+
+  await t.test('the backup of two running homes has both, also after a repair', async () => {
+    await restoreStore(dataDir, backup, true);
+    const restored = join(site.folder, 'restored');
+    renameSync(dataDir, restored);
+    deepEqual((await repairStore(restored, dataDir)).lost, []);
+    await start(2);
+    await expectAll(['one', 'two']);
+  });
+});
