@@ -24,6 +24,7 @@ export {
 } from './attributes/attributes.ts';
 export { Broker } from './broker.ts';
 export { type PublishRatePolicy, publishRatePolicies } from './connection/inbound-rate.ts';
+export { homeOwner, homesFormat } from './format/session-record.ts';
 export type {
   AuthChallenge,
   AuthExchange,
@@ -80,6 +81,7 @@ export { type ClientTraffic, type TrafficQuery, trafficCounters } from './inspec
 export type { DrainOptions, Drains } from './lifecycle/drains.ts';
 export type { BrokerPhase } from './lifecycle/lifecycle.ts';
 export { type Load, type LoadState, loadStates } from './load/load-monitor.ts';
+export { divideMemory } from './load/memory-use.ts';
 export type { MessageInit } from './message/encode-message.ts';
 export { Histogram } from './metrics/histogram.ts';
 export { Latencies } from './metrics/latencies.ts';

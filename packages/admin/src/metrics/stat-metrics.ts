@@ -1,6 +1,7 @@
 /** Maps the counters of the storage engine and the server to metrics. */
 import { clusterMetrics } from './cluster-metrics.ts';
 import { info, type Measurement, type MetricInfo } from './metric.ts';
+import { threadMetrics } from './thread-metrics.ts';
 
 interface StatMetric extends MetricInfo {
   /** Divisor that converts the counted unit to the metric's unit. */
@@ -58,6 +59,7 @@ const statMetrics: Readonly<Record<string, StatMetric>> = {
     'counter',
     'Certificate reloads that failed and kept the previous certificates.',
   ),
+  ...threadMetrics,
   ...clusterMetrics,
 };
 

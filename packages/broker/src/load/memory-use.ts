@@ -19,10 +19,16 @@ export function memoryUse(): MemoryUse {
 }
 
 let machine = 0;
+let parts = 1;
 
-/** Memory of the machine, or of the container if that has less. */
+/** Makes the brokers of this thread plan with one of `count` equal parts of the memory. */
+export function divideMemory(count: number): void {
+  parts = count;
+}
+
+/** This thread's part of the memory of the machine, or of the container if that has less. */
 export function machineBytes(): number {
   // Without a container limit, `constrainedMemory` is 0 or larger than the machine.
   if (machine === 0) machine = Math.min(process.constrainedMemory() || totalmem(), totalmem());
-  return machine;
+  return machine / parts;
 }

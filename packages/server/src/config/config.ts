@@ -164,6 +164,11 @@ export interface StorageConfig {
   readonly cacheBytesMax: number;
 }
 
+export interface ThreadsConfig {
+  readonly homes: number;
+  readonly doors: number | 'auto';
+}
+
 export const adminScopes = ['metrics', 'read', 'write'] as const;
 export type AdminScope = (typeof adminScopes)[number];
 
@@ -221,6 +226,7 @@ export interface Config extends FlowsSettings {
   readonly log: LogConfig;
   readonly delivery: DeliveryConfig;
   readonly storage: StorageConfig;
+  readonly threads?: ThreadsConfig | undefined;
   readonly cluster?: ClusterConfig | undefined;
   readonly admin: AdminConfig;
   readonly sys: SysConfig;

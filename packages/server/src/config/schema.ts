@@ -28,6 +28,7 @@ import {
 } from './config.ts';
 import { flows, remotes } from './flow-schema.ts';
 import { listener } from './listener-schema.ts';
+import { threads } from './threads-schema.ts';
 import { topics } from './topic-schema.ts';
 
 const listenersMax = 64;
@@ -387,6 +388,7 @@ export const configSchema: z.ZodType<Config> = z.strictObject({
   log,
   delivery,
   storage,
+  threads,
   cluster,
   remotes,
   flows,

@@ -54,10 +54,11 @@ export function writeFrame(queue: ByteQueue, kind: number, id: number, body: Uin
 export class FrameReader {
   readonly #unread = new ByteQueue();
 
-  /** Calls `onFrame` for each frame that `chunk` completes. */
+  /** Calls `onFrame` for each frame that `chunk` completes. A body is only valid during the call. */
   read(chunk: Uint8Array, onFrame: (kind: number, id: number, body: Uint8Array) => void): void {
-    this.#unread.push(chunk);
-    const bytes = this.#unread.peek();
+    const isContinued = this.#unread.length > 0;
+    if (isContinued) this.#unread.push(chunk);
+    const bytes = isContinued ? this.#unread.peek() : chunk;
     let at = 0;
     while (bytes.length - at >= headerBytes) {
       const length = uint32At(bytes, at) >>> 8;
@@ -69,7 +70,8 @@ export class FrameReader {
       onFrame(bytes[at], uint32At(bytes, at + 4), bytes.subarray(at + headerBytes, end));
       at = end;
     }
-    this.#unread.take(at);
+    if (isContinued) this.#unread.take(at);
+    else if (at < bytes.length) this.#unread.push(bytes.subarray(at));
   }
 }
 

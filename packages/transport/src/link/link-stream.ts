@@ -94,13 +94,23 @@ export class LinkStream implements ByteStream {
   }
 
   write(bytes: Uint8Array, done?: () => void): void {
-    if (!this.#isWritable) {
+    if (!this.#isWritable || this.trySend(bytes)) {
       done?.();
       return;
     }
     this.#unsent.push({ bytes, done });
     this.bufferedBytes += bytes.length;
     if (this.#unsent.length === 1) this.#sendData();
+  }
+
+  /** Sends `bytes` as one frame if nothing is in their way. It never keeps them. */
+  trySend(bytes: Uint8Array): boolean {
+    if (!this.#isWritable || this.#unsent.length > 0 || this.#corks > 0) return false;
+    if (bytes.length > Math.min(this.#creditBytes, bodyBytesMax)) return false;
+    if (!this.#trunk.hasRoomFor(this)) return false;
+    this.#trunk.send(FrameKind.data, this.id, bytes);
+    this.#creditBytes -= bytes.length;
+    return true;
   }
 
   takeHttpRequest(): HttpRequest | undefined {

@@ -57,7 +57,7 @@ export class Link {
   readonly #handlers: LinkHandlers;
   readonly #options: LinkOptions;
   readonly #reader = new FrameReader();
-  readonly #unsent = new ByteQueue();
+  readonly #unsent = new ByteQueue(bodyBytesMax);
   readonly #streams = new Map<number, LinkStream>();
   /** Streams that wait for the congestion to end, in the order of their turns. */
   readonly #waiting = new Set<LinkStream>();

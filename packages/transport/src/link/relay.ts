@@ -13,7 +13,7 @@ export function relay(client: ByteStream, linked: LinkStream): void {
   client.open({
     readsToEnd: true,
     onViolation: (message, isTooLarge) => linked.reportViolation(message, isTooLarge),
-    onData: chunk => forward(chunk, client, linked),
+    onData: chunk => linked.trySend(chunk) || forward(chunk, client, linked),
     onPart: bytes => linked.reportPart(bytes),
     onDrain: () => linked.resume(),
     onEnd: () => linked.endWriting(),
