@@ -30,25 +30,24 @@ export interface Clock {
   afterInput?(call: () => void): void;
 }
 
-/** The system's time without `afterInput`, which only servers use. */
-export const plainClock: Clock = {
-  wallMs: () => Date.now(),
-  monotonicMs: () => performance.now(),
-  after(delayMs, call) {
-    const handle = setTimeout(call, delayMs);
-    return { cancel: () => clearTimeout(handle) };
-  },
-  defer: call => void (globalThis.setImmediate ?? setTimeout)(call),
+const wallMs = (): number => Date.now();
+const monotonicMs = (): number => performance.now();
+const after = (delayMs: number, call: () => void): Timer => {
+  const handle = setTimeout(call, delayMs);
+  return { cancel: () => clearTimeout(handle) };
 };
+const defer = (call: () => void): void => void (globalThis.setImmediate ?? setTimeout)(call);
+
+/** The system's time without `afterInput`, which only servers use. */
+export const plainClock: Clock = { wallMs, monotonicMs, after, defer };
 
 /** The system's time. */
-export const systemClock: Clock = /* @__PURE__ */ withInputBatches(plainClock);
-
-function withInputBatches(clock: Clock): Clock {
-  return {
-    ...clock,
-    afterInput(call) {
-      if (!addToInputBatch(call)) clock.defer(call);
-    },
-  };
-}
+export const systemClock: Clock = {
+  wallMs,
+  monotonicMs,
+  after,
+  defer,
+  afterInput(call) {
+    if (!addToInputBatch(call)) defer(call);
+  },
+};
