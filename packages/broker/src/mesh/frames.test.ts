@@ -13,7 +13,7 @@ import {
   meshProtocol,
   writeCrossing,
   writeParcel,
-} from './frames.ts';
+} from './wire/frames.ts';
 
 function frame(kind: Kind, body: Uint8Array): Buffer {
   const bytes = Buffer.concat([Buffer.of(0, 0, 0, 0, kind), body]);

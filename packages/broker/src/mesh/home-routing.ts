@@ -4,10 +4,10 @@ import type { OtherHomes, RemoteWalk, Verdict } from '../routing/other-homes.ts'
 import { isLocalTopic } from '../routing/reserved-topic.ts';
 import type { Route } from '../routing/route.ts';
 import { sharesOf } from '../shares/share-map.ts';
-import type { Barriers } from './barriers.ts';
-import type { Forwarder } from './forwarder.ts';
-import type { PeerTable } from './peer-table.ts';
-import type { RetainedSearches } from './retained-search.ts';
+import type { PeerTable } from './peers/peer-table.ts';
+import type { RetainedSearches } from './search/retained-search.ts';
+import type { Barriers } from './traffic/barriers.ts';
+import type { Forwarder } from './traffic/forwarder.ts';
 
 /** Enough to find a key in one share of 1,024, unless all candidates have the same share. */
 const attemptsMax = 32_768;

@@ -4,19 +4,20 @@ import type { ByteStream } from '@godwit/transport';
 import type { OtherHomes } from '../routing/other-homes.ts';
 import type { Mesh, MeshOptions, MeshService, MeshStatus } from '../shares/mesh-types.ts';
 import { checkShareMap, type ShareMap, sharesOf, withMove } from '../shares/share-map.ts';
-import { Arrivals } from './arrivals.ts';
-import { Barriers } from './barriers.ts';
-import { Forwarder } from './forwarder.ts';
 import { HomeRouting } from './home-routing.ts';
-import { LocalInterest } from './local-interest.ts';
-import { causeText, type MeshContext, meshSettings } from './mesh-context.ts';
-import { Mover } from './mover.ts';
-import { PeerLinks } from './peer-links.ts';
-import { PeerTable } from './peer-table.ts';
-import { Requests } from './requests.ts';
-import { RetainedPages } from './retained-pages.ts';
-import { RetainedSearches } from './retained-search.ts';
-import { ShareTransit, type TransitHandlers } from './share-transit.ts';
+import { Mover } from './moves/mover.ts';
+import { ShareTransit, type TransitHandlers } from './moves/share-transit.ts';
+import { type MeshContext, meshSettings } from './peers/mesh-context.ts';
+import { PeerTable } from './peers/peer-table.ts';
+import { Requests } from './peers/requests.ts';
+import { RetainedPages } from './search/retained-pages.ts';
+import { RetainedSearches } from './search/retained-search.ts';
+import { Arrivals } from './traffic/arrivals.ts';
+import { Barriers } from './traffic/barriers.ts';
+import { Forwarder } from './traffic/forwarder.ts';
+import { LocalInterest } from './traffic/local-interest.ts';
+import { PeerLinks } from './traffic/peer-links.ts';
+import { causeText } from './wire/cause-text.ts';
 
 export interface HomeHandlers extends TransitHandlers {
   /** A peer's message has become the retained message of this topic. */

@@ -12,11 +12,11 @@ import {
   shareCount,
   shareOf,
   withMove,
-} from '../shares/share-map.ts';
-import { writeParcel } from './frames.ts';
-import { causeText } from './mesh-context.ts';
-import type { PeerTable } from './peer-table.ts';
-import { noBytes, type Requests } from './requests.ts';
+} from '../../shares/share-map.ts';
+import type { PeerTable } from '../peers/peer-table.ts';
+import { noBytes, type Requests } from '../peers/requests.ts';
+import { causeText } from '../wire/cause-text.ts';
+import { writeParcel } from '../wire/frames.ts';
 import { ShareExport } from './share-export.ts';
 import type { ShareTransit } from './share-transit.ts';
 

@@ -2,8 +2,8 @@
  * The receiving end of a peer's queue. It skips the crossings that it has seen, and confirms the
  * others once everything that they caused is durable.
  */
-import type { DurableSession } from '../durable/durable-session.ts';
-import { type Crossing, Lane, type Position } from './frames.ts';
+import type { DurableSession } from '../../durable/durable-session.ts';
+import { type Crossing, Lane, type Position } from '../wire/frames.ts';
 import type { MeshContext } from './mesh-context.ts';
 
 export interface CrossingSource {

@@ -1,8 +1,9 @@
 /** Round trips to all peers that a new subscription waits for. Callers in one turn share a round. */
+
+import type { Peer } from '../peers/peer.ts';
+import type { PeerTable } from '../peers/peer-table.ts';
+import { noBytes, type Requests } from '../peers/requests.ts';
 import type { LocalInterest } from './local-interest.ts';
-import type { Peer } from './peer.ts';
-import type { PeerTable } from './peer-table.ts';
-import { noBytes, type Requests } from './requests.ts';
 
 /** A peer's lease is taken to last this much longer, in case its clock runs slower. */
 const leaseMargin = 1.1;

@@ -1,16 +1,15 @@
 /** The parts of a broker that its mesh uses, and the mesh's settings. */
 
-import { errorText } from '@godwit/runtime';
-import type { AttributeTable } from '../attributes/attribute-table.ts';
-import type { Durability } from '../durable/durability.ts';
-import type { LoadMonitor } from '../load/load-monitor.ts';
-import type { Flusher } from '../output/flusher.ts';
-import type { DistributeContext } from '../publishing/distribute.ts';
-import type { QueueTotal } from '../session/delivery.ts';
-import type { Session } from '../session/session.ts';
-import type { SessionTable } from '../session/session-table.ts';
-import type { MeshOptions } from '../shares/mesh-types.ts';
-import type { TimerWheel } from '../time/timer-wheel.ts';
+import type { AttributeTable } from '../../attributes/attribute-table.ts';
+import type { Durability } from '../../durable/durability.ts';
+import type { LoadMonitor } from '../../load/load-monitor.ts';
+import type { Flusher } from '../../output/flusher.ts';
+import type { DistributeContext } from '../../publishing/distribute.ts';
+import type { QueueTotal } from '../../session/delivery.ts';
+import type { Session } from '../../session/session.ts';
+import type { SessionTable } from '../../session/session-table.ts';
+import type { MeshOptions } from '../../shares/mesh-types.ts';
+import type { TimerWheel } from '../../time/timer-wheel.ts';
 
 export interface MeshContext extends DistributeContext {
   readonly flusher: Flusher;
@@ -44,9 +43,4 @@ export function settled({ engine }: Durability): Promise<void> {
 export async function commitLater(durability: Durability, commit: () => boolean): Promise<void> {
   do await durability.room(commit);
   while (!commit());
-}
-
-/** The message of an error, for a warning or for the home that asked. */
-export function causeText(error: unknown): string {
-  return error instanceof Error ? error.message : errorText(error);
 }

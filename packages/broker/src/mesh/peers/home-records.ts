@@ -3,9 +3,9 @@
  * so it is recovered, replicated and exported like any other.
  */
 import { EngineError } from '@godwit/storage';
-import { type DurableSession, durableOf } from '../durable/durable-session.ts';
-import { homeOwner, homesFormat } from '../format/session-record.ts';
-import { neverExpires, type Session } from '../session/session.ts';
+import { type DurableSession, durableOf } from '../../durable/durable-session.ts';
+import { homeOwner, homesFormat } from '../../format/session-record.ts';
+import { neverExpires, type Session } from '../../session/session.ts';
 import type { MeshContext } from './mesh-context.ts';
 
 export class HomeRecords {

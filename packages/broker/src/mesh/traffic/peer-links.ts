@@ -1,11 +1,15 @@
 /** Keeps one link to each peer: dials, greets, renews leases, and hands each frame to its part. */
 
 import type { ByteStream } from '@godwit/transport';
-import { ConfirmedStream } from '../connection/confirmed-stream.ts';
-import { readUint48 } from '../format/numbers.ts';
-import { checkShareMap, homesMax, type ShareMap } from '../shares/share-map.ts';
-import type { FilterRow, MemberRow } from './announcements.ts';
-import { FrameStream } from './frame-stream.ts';
+import { ConfirmedStream } from '../../connection/confirmed-stream.ts';
+import { readUint48 } from '../../format/numbers.ts';
+import { checkShareMap, homesMax, type ShareMap } from '../../shares/share-map.ts';
+import type { Peer } from '../peers/peer.ts';
+import type { PeerTable } from '../peers/peer-table.ts';
+import type { Requests } from '../peers/requests.ts';
+import type { FilterRow, MemberRow } from '../wire/announcements.ts';
+import { causeText } from '../wire/cause-text.ts';
+import { FrameStream } from '../wire/frame-stream.ts';
 import {
   demand,
   isCount,
@@ -16,13 +20,9 @@ import {
   readCrossing,
   readParcel,
   textOf,
-} from './frames.ts';
+} from '../wire/frames.ts';
 import type { LocalInterest } from './local-interest.ts';
-import { causeText } from './mesh-context.ts';
-import type { Peer } from './peer.ts';
-import type { PeerTable } from './peer-table.ts';
 import { RemoteInterest } from './remote-interest.ts';
-import type { Requests } from './requests.ts';
 
 export interface LinkHandlers {
   onMap(map: ShareMap): void;

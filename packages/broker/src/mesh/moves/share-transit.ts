@@ -4,14 +4,14 @@
  * delete the losing copy, even after a crash. Data that no note covers is never deleted.
  */
 import { EngineError } from '@godwit/storage';
-import { isLocalTopic } from '../routing/reserved-topic.ts';
-import type { Session } from '../session/session.ts';
-import type { PendingWill } from '../session/will.ts';
-import { homeOf, type ShareMove, shareOf } from '../shares/share-map.ts';
-import { readParcel } from './frames.ts';
-import { settled } from './mesh-context.ts';
-import type { PeerTable } from './peer-table.ts';
-import { noBytes, type Requests } from './requests.ts';
+import { isLocalTopic } from '../../routing/reserved-topic.ts';
+import type { Session } from '../../session/session.ts';
+import type { PendingWill } from '../../session/will.ts';
+import { homeOf, type ShareMove, shareOf } from '../../shares/share-map.ts';
+import { settled } from '../peers/mesh-context.ts';
+import type { PeerTable } from '../peers/peer-table.ts';
+import { noBytes, type Requests } from '../peers/requests.ts';
+import { readParcel } from '../wire/frames.ts';
 import type { MovedBatch } from './share-export.ts';
 import { ShareImport } from './share-import.ts';
 

@@ -3,10 +3,11 @@
 import { copyBytes } from '@godwit/protocol';
 import type { Clock } from '@godwit/runtime';
 import type { ByteStream } from '@godwit/transport';
-import { readUint32, readUint48, writeUint32, writeUint48 } from '../format/numbers.ts';
-import type { Message } from '../message/message.ts';
-import type { PublishRun } from '../message/publish-run.ts';
-import type { Flusher } from '../output/flusher.ts';
+import { readUint32, readUint48, writeUint32, writeUint48 } from '../../format/numbers.ts';
+import type { Message } from '../../message/message.ts';
+import type { PublishRun } from '../../message/publish-run.ts';
+import type { Flusher } from '../../output/flusher.ts';
+import { causeText } from './cause-text.ts';
 import {
   type Crossing,
   crossingHeadBytes,
@@ -18,7 +19,6 @@ import {
   writePacket,
   writeParcel,
 } from './frames.ts';
-import { causeText } from './mesh-context.ts';
 
 export interface FrameHandlers {
   /** `body` is valid only during the call. An exception closes the stream. */

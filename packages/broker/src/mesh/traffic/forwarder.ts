@@ -1,15 +1,15 @@
 /** Decides which homes get a message that was published here, and passes on messages of groups. */
 
-import { Accepted } from '../durable/acceptor.ts';
-import type { Message } from '../message/message.ts';
-import { hashBytes } from '../routing/hash-bytes.ts';
-import type { Verdict } from '../routing/other-homes.ts';
-import type { Receiver } from '../routing/receiver.ts';
-import { isLocalTopic } from '../routing/reserved-topic.ts';
-import type { Route } from '../routing/route.ts';
-import { commitLater } from './mesh-context.ts';
-import { Peer } from './peer.ts';
-import type { PeerTable } from './peer-table.ts';
+import { Accepted } from '../../durable/acceptor.ts';
+import type { Message } from '../../message/message.ts';
+import { hashBytes } from '../../routing/hash-bytes.ts';
+import type { Verdict } from '../../routing/other-homes.ts';
+import type { Receiver } from '../../routing/receiver.ts';
+import { isLocalTopic } from '../../routing/reserved-topic.ts';
+import type { Route } from '../../routing/route.ts';
+import { commitLater } from '../peers/mesh-context.ts';
+import { Peer } from '../peers/peer.ts';
+import type { PeerTable } from '../peers/peer-table.ts';
 import { fullQueue, RemoteMember } from './remote-interest.ts';
 
 /** After this many hops, a home prefers its own members even if they are offline. */

@@ -1,13 +1,13 @@
 /** The filters and group members that one peer has announced, as subscriptions in the router. */
 import { parseTopicFilter, type QoS } from '@godwit/protocol';
-import type { Message } from '../message/message.ts';
-import type { QueueGate } from '../routing/queue-gate.ts';
-import type { DeliveryTerms, Receiver, SharedReceiver } from '../routing/receiver.ts';
-import { Subscription } from '../routing/subscription.ts';
-import { type FilterRow, Flag, type MemberRow } from './announcements.ts';
-import { demand, isCount } from './frames.ts';
-import type { MeshContext } from './mesh-context.ts';
-import type { Peer } from './peer.ts';
+import type { Message } from '../../message/message.ts';
+import type { QueueGate } from '../../routing/queue-gate.ts';
+import type { DeliveryTerms, Receiver, SharedReceiver } from '../../routing/receiver.ts';
+import { Subscription } from '../../routing/subscription.ts';
+import type { MeshContext } from '../peers/mesh-context.ts';
+import type { Peer } from '../peers/peer.ts';
+import { type FilterRow, Flag, type MemberRow } from '../wire/announcements.ts';
+import { demand, isCount } from '../wire/frames.ts';
 
 /** Stands for a full queue on another home. It counts as durable to keep QoS 1 off the fast lane. */
 export const fullQueue: Receiver = {

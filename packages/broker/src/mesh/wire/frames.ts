@@ -9,9 +9,9 @@
  *     parcel     {length u32, bytes} for the JSON and for each block
  */
 import { copyBytes, publishFrameSize, writePublishHead } from '@godwit/protocol';
-import { readUint32, readUint48, writeUint32, writeUint48 } from '../format/numbers.ts';
-import type { Message } from '../message/message.ts';
-import { publishHeader } from '../message/publish-header.ts';
+import { readUint32, readUint48, writeUint32, writeUint48 } from '../../format/numbers.ts';
+import type { Message } from '../../message/message.ts';
+import { publishHeader } from '../../message/publish-header.ts';
 
 export const meshProtocol = 1;
 

@@ -3,16 +3,16 @@
  * the peer confirms it. Both lanes are sent in one order, and a stored message only once it is
  * durable, so its number means the same message after a crash.
  */
-import { DeliveryList } from '../durable/delivery-list.ts';
-import type { DurableSession } from '../durable/durable-session.ts';
-import type { SessionReader } from '../durable/session-reader.ts';
-import { offsetOf, placeOf } from '../durable/stored-delivery.ts';
-import { EntryView } from '../format/entry-format.ts';
-import type { OutboundProgress } from '../format/progress-mark.ts';
-import type { Message } from '../message/message.ts';
-import type { PublishRun } from '../message/publish-run.ts';
+import { DeliveryList } from '../../durable/delivery-list.ts';
+import type { DurableSession } from '../../durable/durable-session.ts';
+import type { SessionReader } from '../../durable/session-reader.ts';
+import { offsetOf, placeOf } from '../../durable/stored-delivery.ts';
+import { EntryView } from '../../format/entry-format.ts';
+import type { OutboundProgress } from '../../format/progress-mark.ts';
+import type { Message } from '../../message/message.ts';
+import type { PublishRun } from '../../message/publish-run.ts';
+import { type Crossing, demand, Lane, type Position, packetOf } from '../wire/frames.ts';
 import { Fifo } from './fifo.ts';
-import { type Crossing, demand, Lane, type Position, packetOf } from './frames.ts';
 import type { MeshContext } from './mesh-context.ts';
 
 export interface CrossingSink {

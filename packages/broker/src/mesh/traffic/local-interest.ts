@@ -1,12 +1,12 @@
 /** Tells the peers about this home's filters, group members and full queues. */
 
-import { isLocalTopic } from '../routing/reserved-topic.ts';
-import { splitFilter } from '../routing/split-filter.ts';
-import type { Member, Subscription } from '../routing/subscription.ts';
-import { type FilterRow, Flag, type MemberRow } from './announcements.ts';
-import type { FrameStream } from './frame-stream.ts';
-import { Kind } from './frames.ts';
-import type { PeerTable } from './peer-table.ts';
+import { isLocalTopic } from '../../routing/reserved-topic.ts';
+import { splitFilter } from '../../routing/split-filter.ts';
+import type { Member, Subscription } from '../../routing/subscription.ts';
+import type { PeerTable } from '../peers/peer-table.ts';
+import { type FilterRow, Flag, type MemberRow } from '../wire/announcements.ts';
+import type { FrameStream } from '../wire/frame-stream.ts';
+import { Kind } from '../wire/frames.ts';
 
 interface FilterState {
   subscriptions: number;

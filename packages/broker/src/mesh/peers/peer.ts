@@ -1,10 +1,10 @@
 /** Another home, as a receiver in this home's router. */
-import type { DurableSession } from '../durable/durable-session.ts';
-import type { Message } from '../message/message.ts';
-import type { PublishRun } from '../message/publish-run.ts';
-import type { DeliveryTerms, Receiver } from '../routing/receiver.ts';
-import type { FrameStream } from './frame-stream.ts';
-import { type Envelope, Lane, packetOf } from './frames.ts';
+import type { DurableSession } from '../../durable/durable-session.ts';
+import type { Message } from '../../message/message.ts';
+import type { PublishRun } from '../../message/publish-run.ts';
+import type { DeliveryTerms, Receiver } from '../../routing/receiver.ts';
+import type { FrameStream } from '../wire/frame-stream.ts';
+import { type Envelope, Lane, packetOf } from '../wire/frames.ts';
 import type { MeshContext } from './mesh-context.ts';
 import type { PeerInbox } from './peer-inbox.ts';
 import type { PeerQueue } from './peer-queue.ts';

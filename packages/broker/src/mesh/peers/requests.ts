@@ -1,9 +1,9 @@
 /** Requests and answers between homes. Services of the mesh itself have names that begin with `$`. */
 
-import type { MeshService } from '../shares/mesh-types.ts';
-import type { FrameStream } from './frame-stream.ts';
-import { demand, Kind, readParcel } from './frames.ts';
-import { causeText } from './mesh-context.ts';
+import type { MeshService } from '../../shares/mesh-types.ts';
+import { causeText } from '../wire/cause-text.ts';
+import type { FrameStream } from '../wire/frame-stream.ts';
+import { demand, Kind, readParcel } from '../wire/frames.ts';
 import type { PeerTable } from './peer-table.ts';
 
 /** Ends a request with its answer, or with the text of an error. */

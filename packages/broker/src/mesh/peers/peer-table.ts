@@ -1,7 +1,7 @@
 /** A home's view of its mesh: the share map, the peers, and which of them it knows the filters of. */
-import { isLocalTopic } from '../routing/reserved-topic.ts';
-import { homeOf, type ShareMap, shareOf } from '../shares/share-map.ts';
-import { type Crossing, Kind } from './frames.ts';
+import { isLocalTopic } from '../../routing/reserved-topic.ts';
+import { homeOf, type ShareMap, shareOf } from '../../shares/share-map.ts';
+import { type Crossing, Kind } from '../wire/frames.ts';
 import { HomeRecords } from './home-records.ts';
 import type { MeshContext, MeshSettings } from './mesh-context.ts';
 import { Peer, type Routing } from './peer.ts';

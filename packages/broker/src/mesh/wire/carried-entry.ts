@@ -1,6 +1,6 @@
 /** Carries stored messages between homes, as entries in the format of the accept log. */
-import { EntryView, EntryWriter, type TargetInit } from '../format/entry-format.ts';
-import type { Message } from '../message/message.ts';
+import { EntryView, EntryWriter, type TargetInit } from '../../format/entry-format.ts';
+import type { Message } from '../../message/message.ts';
 
 let writer: EntryWriter | undefined;
 

@@ -3,14 +3,14 @@
  * message that the subscriber has got meanwhile, so such live messages override the pages.
  */
 import { FilterTree } from '@godwit/protocol';
-import type { Message } from '../message/message.ts';
-import type { RemoteWalk, WalkStep } from '../routing/other-homes.ts';
-import { homeOf } from '../shares/share-map.ts';
-import type { Barriers } from './barriers.ts';
-import { Fifo } from './fifo.ts';
-import type { PeerTable } from './peer-table.ts';
+import type { Message } from '../../message/message.ts';
+import type { RemoteWalk, WalkStep } from '../../routing/other-homes.ts';
+import { homeOf } from '../../shares/share-map.ts';
+import { Fifo } from '../peers/fifo.ts';
+import type { PeerTable } from '../peers/peer-table.ts';
+import { Signal } from '../peers/waiting.ts';
+import type { Barriers } from '../traffic/barriers.ts';
 import { pageBytes, type RetainedPages } from './retained-pages.ts';
-import { Signal } from './waiting.ts';
 
 /** Homes that one search asks at a time. */
 const fetchesMax = 8;

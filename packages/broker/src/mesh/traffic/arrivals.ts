@@ -3,18 +3,19 @@
  * refused here: a limit is exceeded instead, and the peers are told to refuse further messages.
  */
 import { FrameReader, PacketType, PublishView } from '@godwit/protocol';
-import { Accepted } from '../durable/acceptor.ts';
-import { Message } from '../message/message.ts';
-import { PublishRun } from '../message/publish-run.ts';
-import { SharedBlock } from '../message/shared-block.ts';
-import type { Route } from '../routing/route.ts';
-import type { Subscription } from '../routing/subscription.ts';
+import { Accepted } from '../../durable/acceptor.ts';
+import { Message } from '../../message/message.ts';
+import { PublishRun } from '../../message/publish-run.ts';
+import { SharedBlock } from '../../message/shared-block.ts';
+import type { Route } from '../../routing/route.ts';
+import type { Subscription } from '../../routing/subscription.ts';
+import { commitLater, type MeshContext } from '../peers/mesh-context.ts';
+import type { Peer } from '../peers/peer.ts';
+import type { PeerTable } from '../peers/peer-table.ts';
+import { causeText } from '../wire/cause-text.ts';
+import { type Crossing, demand, type Envelope, Lane, readEnvelope } from '../wire/frames.ts';
 import type { Forwarder } from './forwarder.ts';
-import { type Crossing, demand, type Envelope, Lane, readEnvelope } from './frames.ts';
 import type { LocalInterest } from './local-interest.ts';
-import { causeText, commitLater, type MeshContext } from './mesh-context.ts';
-import type { Peer } from './peer.ts';
-import type { PeerTable } from './peer-table.ts';
 
 export interface ArrivalHandlers {
   /** Subscribers get a message with the RETAIN flag. */

@@ -1,19 +1,19 @@
 /** Stores the sessions and retained messages of shares that are moving to this home. */
-import { Attributes } from '../attributes/attributes.ts';
-import type { Durability } from '../durable/durability.ts';
-import { durableOf } from '../durable/durable-session.ts';
-import { nobody } from '../durable/recovery.ts';
-import type { EntryView } from '../format/entry-format.ts';
-import { readWill } from '../format/will-record.ts';
-import type { Message } from '../message/message.ts';
-import { Subscription } from '../routing/subscription.ts';
-import { retainedWalk } from '../session/retained-feed.ts';
-import { neverExpires, type Session } from '../session/session.ts';
-import { PendingWill } from '../session/will.ts';
-import { type ShareMove, shareOf } from '../shares/share-map.ts';
-import { targetOf, viewOf } from './carried-entry.ts';
-import { demand } from './frames.ts';
-import { type MeshContext, settled } from './mesh-context.ts';
+import { Attributes } from '../../attributes/attributes.ts';
+import type { Durability } from '../../durable/durability.ts';
+import { durableOf } from '../../durable/durable-session.ts';
+import { nobody } from '../../durable/recovery.ts';
+import type { EntryView } from '../../format/entry-format.ts';
+import { readWill } from '../../format/will-record.ts';
+import type { Message } from '../../message/message.ts';
+import { Subscription } from '../../routing/subscription.ts';
+import { retainedWalk } from '../../session/retained-feed.ts';
+import { neverExpires, type Session } from '../../session/session.ts';
+import { PendingWill } from '../../session/will.ts';
+import { type ShareMove, shareOf } from '../../shares/share-map.ts';
+import { type MeshContext, settled } from '../peers/mesh-context.ts';
+import { targetOf, viewOf } from '../wire/carried-entry.ts';
+import { demand } from '../wire/frames.ts';
 import type { MovedBatch, MovedSession } from './share-export.ts';
 
 const anyOptions = { qos: 0, noLocal: false, retainAsPublished: false, identifier: 0 } as const;

@@ -1,11 +1,11 @@
 /** Searches the retained messages of one home for a subscriber on any home, a page at a time. */
 import { parseTopicFilter } from '@godwit/protocol';
-import type { Message } from '../message/message.ts';
-import type { Barriers } from './barriers.ts';
-import { entryOf, viewOf } from './carried-entry.ts';
-import { demand, readParcel, writeParcel } from './frames.ts';
-import type { PeerTable } from './peer-table.ts';
-import { noBytes, type Requests } from './requests.ts';
+import type { Message } from '../../message/message.ts';
+import type { PeerTable } from '../peers/peer-table.ts';
+import { noBytes, type Requests } from '../peers/requests.ts';
+import type { Barriers } from '../traffic/barriers.ts';
+import { entryOf, viewOf } from '../wire/carried-entry.ts';
+import { demand, readParcel, writeParcel } from '../wire/frames.ts';
 
 export interface Page {
   readonly messages: Message[];

@@ -2,22 +2,22 @@
  * Copies the sessions and retained messages of moving shares to their next home. The first pass runs
  * while messages still arrive. The second runs while all homes are paused, and sends the rest.
  */
-import { durableOf } from '../durable/durable-session.ts';
-import { offsetOf } from '../durable/stored-delivery.ts';
-import { EntryView } from '../format/entry-format.ts';
-import type { ProgressMark } from '../format/progress-mark.ts';
-import { writeWill } from '../format/will-record.ts';
-import { encodeMessage } from '../message/encode-message.ts';
-import { isLocalTopic } from '../routing/reserved-topic.ts';
-import type { SubscriptionOptions } from '../routing/subscription.ts';
-import type { StoredDelivery } from '../session/delivery.ts';
-import type { Session } from '../session/session.ts';
-import { type ShareMove, shareOf } from '../shares/share-map.ts';
-import { type Deadline, tickMs } from '../time/timer-wheel.ts';
-import { entryOf, targetOf } from './carried-entry.ts';
-import { writeParcel } from './frames.ts';
-import { type MeshContext, settled } from './mesh-context.ts';
-import { noBytes } from './requests.ts';
+import { durableOf } from '../../durable/durable-session.ts';
+import { offsetOf } from '../../durable/stored-delivery.ts';
+import { EntryView } from '../../format/entry-format.ts';
+import type { ProgressMark } from '../../format/progress-mark.ts';
+import { writeWill } from '../../format/will-record.ts';
+import { encodeMessage } from '../../message/encode-message.ts';
+import { isLocalTopic } from '../../routing/reserved-topic.ts';
+import type { SubscriptionOptions } from '../../routing/subscription.ts';
+import type { StoredDelivery } from '../../session/delivery.ts';
+import type { Session } from '../../session/session.ts';
+import { type ShareMove, shareOf } from '../../shares/share-map.ts';
+import { type Deadline, tickMs } from '../../time/timer-wheel.ts';
+import { type MeshContext, settled } from '../peers/mesh-context.ts';
+import { noBytes } from '../peers/requests.ts';
+import { entryOf, targetOf } from '../wire/carried-entry.ts';
+import { writeParcel } from '../wire/frames.ts';
 
 export interface MovedSubscription extends SubscriptionOptions {
   readonly filter: string;
