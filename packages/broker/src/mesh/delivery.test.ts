@@ -7,7 +7,7 @@ import { ArchiveWriter } from '../archive/archive-writer.ts';
 import { homeOf } from '../shares/share-map.ts';
 import { HandEngine } from '../testing/hand-engine.ts';
 import { numbers, published, textsAt } from '../testing/mesh-clients.ts';
-import { meshWorld, type WorldOptions } from '../testing/mesh-world.ts';
+import { type MeshWorld, meshWorld, type WorldOptions } from '../testing/mesh-world.ts';
 import { publishOf, subscribe } from '../testing/test-broker.ts';
 
 /** A publisher on home a, and a stored session on home b that has subscribed to `t/#`. */
@@ -59,6 +59,28 @@ test('a home closes the connection of a foreign client and assigns its own ident
   }
 });
 
+async function exportAndImport(world: MeshWorld, home: string): Promise<void> {
+  const copy = new HandEngine(true);
+  const writer = new ArchiveWriter(copy);
+  await writer.start();
+  for await (const record of readArchive(world.engines.get(home)!)) await writer.add(record);
+  await writer.finish();
+  world.engines.set(home, copy.crash());
+}
+
+test('an export remembers which messages of a peer have arrived', async () => {
+  const { world, id, publisher } = await pair();
+  await published(publisher, 't/1', 'once');
+  await world.clock.settle();
+  world.crash('a');
+  world.crash('b');
+  await exportAndImport(world, 'b');
+  await world.start('a');
+  assert.equal(world.brokers.get('a')!.mesh!.status().peers[0].queuedMessages, 1);
+  await world.heal();
+  assert.deepEqual(await textsAt(await world.lasting(id)), ['once']);
+});
+
 test('messages on the way survive crashes, an export and an import, and keep ageing', async () => {
   const { world, id, publisher } = await pair();
   world.crash('b');
@@ -67,12 +89,7 @@ test('messages on the way survive crashes, an export and an import, and keep age
     properties: { messageExpiryInterval: 60, contentType: 'x' },
   });
   world.crash('a');
-  const copy = new HandEngine(true);
-  const writer = new ArchiveWriter(copy);
-  await writer.start();
-  for await (const record of readArchive(world.engines.get('a')!)) await writer.add(record);
-  await writer.finish();
-  world.engines.set('a', copy.crash());
+  await exportAndImport(world, 'a');
   await world.clock.advance(10_000);
   await world.heal();
   const subscriber = await world.lasting(id);

@@ -113,3 +113,38 @@ test('a home refuses a map that does not fit its data, and deletes nothing', asy
   await assert.rejects(wrong.start('a'), /the share map does not belong to this data/);
   assert.equal(wrong.engines.get('a')!.sessions.values.size, 10);
 });
+
+for (const [home, role] of [
+  ['a', 'stays'],
+  ['b', 'moves'],
+]) {
+  test(`a slow subscriber that ${role} gets each retained message once across a move`, async () => {
+    const world = await meshWorld(['a', 'b'], {
+      broker: { limits: { queueMessagesMax: 20, inflightMax: 10 } },
+    });
+    const texts = numbers(100).map(text => text.padStart(2000, '0'));
+    for (const text of texts)
+      world.brokers.get('a')!.publish(`r/${Number(text)}`, text, { qos: 1, retain: true });
+    const id = world.keyOn(home, 'slow');
+    await subscribe(await world.lasting(id), 'r/#');
+    await world.resize(['a']);
+    assert.deepEqual((await textsAt(await world.lasting(id))).sort(), texts);
+  });
+}
+
+test('the pause of a move holds back wills and messages of the program, in order', async () => {
+  const world = await meshWorld(['a', 'b'], { mesh: { sharesPerMove: 512 } });
+  const [id, mortal] = [world.keyOn('b', 's'), world.keyOn('a', 'm')];
+  await subscribe(await world.lasting(id), 't');
+  await world.connected(mortal, { will: publishOf('t', 'will', { qos: 1 }) });
+  const a = world.brokers.get('a')!;
+  const stop = a.mesh!.onChange(() => {
+    if (!a.mesh!.map.move?.isPaused) return;
+    stop();
+    a.publish('t', 'own', { qos: 1 });
+    a.disconnect(mortal);
+    assert.equal(a.mesh!.status().peers[0].messagesSent, 0);
+  });
+  await world.resize(['a']);
+  assert.deepEqual(await textsAt(await world.lasting(id)), ['own', 'will']);
+});

@@ -55,6 +55,7 @@ export interface MovedBatch {
 }
 
 const batchBytes = 1024 * 1024;
+const copyRounds = 3;
 const itemBytes = 256;
 /** Retained topics that are looked at before other work gets a turn. */
 const topicsAtOnce = 4096;
@@ -111,7 +112,8 @@ export class ShareExport {
       seen += 1;
       if (seen % topicsAtOnce === 0) await new Promise<void>(go => clock.defer(go));
     }
-    await this.#copyMessages();
+    // Each round copies what arrived during the one before, which leaves less for the pause.
+    for (let round = 0; round < copyRounds; round += 1) await this.#copyMessages();
   }
 
   async lastPass(): Promise<void> {
@@ -144,8 +146,8 @@ export class ShareExport {
   }
 
   async #copyQueue(session: Session, after: number): Promise<void> {
-    if (session.load === 0) return;
-    const { waiting } = durableOf(session)!.queue;
+    const { waiting, nextNumber } = durableOf(session)!.queue;
+    if (session.load === 0 || nextNumber === after + 1) return;
     const cells: number[] = [];
     const note = (number: number, at: number, place: number): void => {
       if (number > after && at !== 0) cells.push(number, at, place);
