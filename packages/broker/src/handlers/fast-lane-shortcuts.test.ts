@@ -57,6 +57,17 @@ test('a packet that repeats its topic is still checked for its sizes', async () 
   await receiver.expectNothing();
 });
 
+test('each packet of a run with several topics is authorized by its own topic', async () => {
+  const { connected } = testBroker({ hooks: { authorizeReceive: () => topic => topic !== 'b' } });
+  const receiver = await connected({ clientId: 'r' });
+  await subscribe(receiver, '#');
+  const publisher = await connected({ clientId: 'p' });
+  const topics = [...'baaabbbcba'];
+  publisher.send(Buffer.from(topics.map((topic, at) => `0\x05\0\x01${topic}\0${at}`).join('')));
+  for (const text of '12379') assert.equal(textOf(await receiver.expect(PacketType.publish)), text);
+  await receiver.expectNothing();
+});
+
 test('splitFilter agrees with parseTopicFilter', () => {
   for (const filter of [
     'a',

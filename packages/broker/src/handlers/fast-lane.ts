@@ -2,7 +2,8 @@
  * Forwards a run of adjacent PUBLISH packets as one range of bytes. The packets of a run:
  * - lie side by side in one buffer of one connection;
  * - have the same QoS, and no DUP, RETAIN or Topic Alias;
- * - share an up-to-date route without identifiers, No Local or storage, and with groups only at QoS 0;
+ * - have up-to-date routes with the same subscribers, without identifiers, No Local or storage;
+ * - have one topic and QoS 0 if they go to a shared group;
  * - are authorized and within the client's limits.
  *
  * A receiver that declines the run gets the messages one by one. The publisher's acknowledgements
@@ -41,9 +42,14 @@ export class FastLane {
   readonly #run: PublishRun;
   /** One packet of the run, for a member of a shared group. */
   readonly #packet = new PublishRun();
-  /** The publisher and the route of the run; null while there is no run. */
+  /** The run's publisher and the route of its last packet; null while there is no run. */
   #from: Connection | null;
   #route: Route | null;
+  /** For each change of topic within the run: the topic before it, and the offset of the change. */
+  readonly #earlierTopics: string[] = [];
+  readonly #topicEnds: number[] = [];
+  /** The last two packets of the run have QoS 0 and the same topic, so the next one may too. */
+  #isRepeating = false;
   /** Receivers that need the packets one by one. */
   readonly #others: Subscription[];
   readonly #reader: FrameReader;
@@ -67,8 +73,16 @@ export class FastLane {
   /** Adds the connection's current packet, which must meet the conditions for a run. */
   add(connection: Connection, route: Route, view: PublishView): void {
     const { reader } = connection;
-    if (this.#from === connection && this.#route === route && this.#run.extend(reader, view))
+    const last = this.#route!;
+    const isAlike = this.#from === connection && (last === route || haveSameReceivers(last, route));
+    if (isAlike && this.#run.extend(reader, view)) {
+      this.#isRepeating = last === route && view.qos === 0;
+      if (last === route) return;
+      this.#earlierTopics.push(last.topic);
+      this.#topicEnds.push(reader.start);
+      this.#route = route;
       return;
+    }
     this.flush();
     this.#from = connection;
     this.#route = route;
@@ -77,10 +91,8 @@ export class FastLane {
 
   /** Adds the connection's current packet if all checks of the previous one hold for it too. */
   repeat(connection: Connection): boolean {
-    const run = this.#run;
-    // Waiting for two packets spares a publisher that keeps changing its topic the comparison.
-    if (run.count < 2 || run.qos !== 0 || this.#from !== connection) return false;
-    return run.repeat(connection.reader, connection.payloadBytesMax);
+    if (!this.#isRepeating || this.#from !== connection) return false;
+    return this.#run.repeat(connection.reader, connection.payloadBytesMax);
   }
 
   /** Forwards the run, if there is one. */
@@ -97,6 +109,8 @@ export class FastLane {
     } else if (this.#route!.groups.length > 0) this.#share(run, from, this.#route!);
     else this.#forward(run, from, this.#route!);
     run.clear();
+    while (this.#topicEnds.pop() !== undefined) this.#earlierTopics.pop();
+    this.#isRepeating = false;
     this.#from = null;
     this.#route = null;
   }
@@ -149,12 +163,17 @@ export class FastLane {
     const route = this.#route!;
     reader.maximumPacketSize = run.largest;
     reader.push(run.bytes.subarray(start, run.end));
+    const topicEnds = this.#topicEnds;
+    const hasGroups = route.groups.length > 0;
+    let changes = 0;
     while (reader.next()) {
+      if (changes < topicEnds.length && start + reader.start === topicEnds[changes]) changes += 1;
+      const topic = changes < topicEnds.length ? this.#earlierTopics[changes] : route.topic;
       view.read(reader.bytes, reader.header, reader.bodyStart, reader.end, from.version);
-      message.setView(view, route.topic, from.client.clientId, reader.start, from.withProperties);
+      message.setView(view, topic, from.client.clientId, reader.start, from.withProperties);
       if (view.messageExpiryAt >= 0) message.startExpiry(this.#context.clock.wallMs());
       arena.left = run.end - start - reader.start;
-      if (route.groups.length > 0) this.#context.router.deliver(message, route);
+      if (hasGroups) this.#context.router.deliver(message, route);
       for (const subscription of others) subscription.receiver.offer(message, subscription);
       if (isEcho) from.acknowledge(answerTo(run), view.packetId, ReasonCode.success);
     }
@@ -163,16 +182,29 @@ export class FastLane {
   }
 }
 
+/** Topics that match only one filter, or none, share their list of subscriptions. */
+function haveSameReceivers(one: Route, other: Route): boolean {
+  return one.subscriptions === other.subscriptions && one.groups.length + other.groups.length === 0;
+}
+
 function answerTo({ qos }: PublishRun): typeof PacketType.puback | typeof PacketType.pubrec {
   return qos === 1 ? PacketType.puback : PacketType.pubrec;
 }
 
+/** Appends the acknowledgements of all packets of a run to the publisher's outbox. */
 function acknowledge(run: PublishRun, from: Connection, isWanted: boolean): void {
   const { bytes, count, idsAt } = run;
-  const type = answerTo(run);
-  const reasonCode = isWanted ? ReasonCode.success : ReasonCode.noMatchingSubscribers;
-  for (let i = 0; i < count; i += 1) {
-    const at = idsAt[i];
-    from.acknowledge(type, (bytes[at] << 8) | bytes[at + 1], reasonCode);
+  const header = answerTo(run) << 4;
+  const hasReason = !isWanted && from.withProperties;
+  const size = hasReason ? 5 : 4;
+  let at = from.outbox.claim(count * size);
+  const into = from.outbox.bytes;
+  for (let i = 0; i < count; i += 1, at += size) {
+    into[at] = header;
+    into[at + 1] = size - 2;
+    into[at + 2] = bytes[idsAt[i]];
+    into[at + 3] = bytes[idsAt[i] + 1];
+    if (hasReason) into[at + 4] = ReasonCode.noMatchingSubscribers;
   }
+  from.context.metrics.controlPacketsSent += count;
 }

@@ -1,6 +1,7 @@
 /**
- * Adjacent PUBLISH packets with the same publisher, topic and QoS, as one range of bytes. None of
- * them has DUP, RETAIN or a Topic Alias. The bytes are valid only while the run is being offered.
+ * Adjacent PUBLISH packets with the same publisher, receivers and QoS, as one range of bytes. Their
+ * topics may differ. None has DUP, RETAIN or a Topic Alias. The bytes are valid only while the run
+ * is being offered.
  */
 import type { FrameReader, PublishView, QoS } from '@godwit/protocol';
 import type { SharedBlock } from './shared-block.ts';
