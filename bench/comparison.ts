@@ -25,7 +25,7 @@ export interface Compared {
   readonly outcomes: readonly Outcome[];
 }
 
-const folder = fileURLToPath(new URL('results', import.meta.url));
+export const resultsFolder: string = fileURLToPath(new URL('results', import.meta.url));
 
 export function machine(): Readonly<Record<string, string | number | boolean>> {
   return {
@@ -41,8 +41,8 @@ export function machine(): Readonly<Record<string, string | number | boolean>> {
 
 /** @returns the file */
 export function save(result: object, name: string): string {
-  mkdirSync(folder, { recursive: true });
-  const file = join(folder, `${name}.json`);
+  mkdirSync(resultsFolder, { recursive: true });
+  const file = join(resultsFolder, `${name}.json`);
   writeFileSync(file, `${JSON.stringify(result, null, 1)}\n`);
   return file;
 }
@@ -120,7 +120,8 @@ export function print(
 const busy = 0.9;
 const idle = 0.75;
 
-function cheapest(
+/** The outcome of the configuration of `product` that has the lowest cost. */
+export function cheapest(
   outcomes: readonly Outcome[],
   product: string,
   { cost }: Scenario,

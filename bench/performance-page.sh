@@ -1,6 +1,7 @@
 #!/bin/sh
-# Measures the timed figures of docs/internals/performance.md in about nine minutes.
-# Arguments go to each run without HiveMQ, for example: --baseline ../other-checkout
+# Measures and rewrites the marked tables of docs/internals/performance.md in about 13 minutes.
+# The page is updated after each step, so an aborted run keeps its finished tables.
+# Arguments go to all but the last two steps, for example: --baseline ../other-checkout
 set -eu
 cd "$(dirname "$0")/.."
 peers=mosquitto
@@ -8,11 +9,16 @@ if command -v flashmq > /dev/null; then peers=mosquitto,flashmq; fi
 
 bench() {
   npm run --silent bench -- --markdown --warmup 0.2 --seconds 0.8 "$@"
+  node --conditions=godwit-source bench/performance-page.ts
 }
+
+for name in everyday others tls-storm idle jvm subscriptions; do rm -f "bench/results/$name.json"; done
 
 bench paced-1k paced-20k pairs-unbatched kilobyte shared visit tls-pairs-unbatched \
   --against "$peers" --rounds 3 --save everyday "$@"
-bench pairs qos1 fan-out qos1-durable tls-connect ws-connect \
+bench pairs qos1 fan-out qos1-durable ws-pairs tls-connect ws-connect \
   --against "$peers" --rounds 1 --save others "$@"
 bench tls-storm --against mosquitto/tuned --warmup 1.5 --seconds 2 "$@"
+bench idle tls-idle --against mosquitto/tuned --rounds 1 --save idle "$@"
 bench paced-1k pairs-unbatched pairs --against hivemq --rounds 1 --save jvm
+bench subscriptions --against mosquitto/tuned
