@@ -125,24 +125,30 @@ await measure('20 clients search # in a loop for 3 s', async () => {
 });
 for (const id of sockets.keys()) a.endSession(id);
 
+const subscribed = count / 20;
 const filtersAtB = (): number => b!.mesh!.status().peers[0].filters;
-await measure(`subscribe to ${count} filters`, async () => {
+await measure(`subscribe to ${subscribed} filters`, async () => {
   const subscribers = thousand.slice(100, 200).map(share => client(share, true));
-  for (let at = 0; at < count; at += 10) {
+  for (let at = 0; at < subscribed; at += 10) {
     subscribe(
       subscribers[(at / 10) % 100],
       thousand.slice(0, 10).map(i => `d/${at + i}`),
       0,
     );
   }
-  await until(() => filtersAtB() === count);
+  await until(() => filtersAtB() === subscribed);
 });
+const many = Array.from({ length: count - subscribed }, (_, i) => `e/${i}`);
+const reader = await a.readers.set('many', { filters: many });
+await until(() => filtersAtB() === count);
 await measure(`link up with ${count} filters`, async () => {
   link!.destroy();
   await until(() => !b!.mesh!.status().peers[0].isLinked);
   await b!.mesh!.whenLinked();
 });
 assert.equal(filtersAtB(), count);
+b!.publish('e/0', payload, { qos: 1 });
+await until(() => reader.stats.lastNumber === 1);
 for (const socket of sockets.values()) socket.destroy();
 await Promise.all([a.close(), b!.close(), peers.close(), clients.close()]);
 await rm(folder, { recursive: true });
