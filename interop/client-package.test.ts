@@ -22,7 +22,7 @@ import { exportedFiles } from './support/exported-files.ts';
 import { suiteMs } from './support/inbox.ts';
 
 /** Upper bound on the minified, compressed bundle of the client core and WebSocket, in bytes. */
-const bundleBytesMax = 18_800;
+const bundleBytesMax = 18_900;
 
 const root = join(import.meta.dirname, '..');
 const run = promisify(execFile);

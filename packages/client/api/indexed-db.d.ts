@@ -178,8 +178,6 @@ export interface PublishResult {
 export declare class Line<T> extends Set<T> {
     #private;
     peek(): T | undefined;
-    shift(): T | undefined;
     delete(item: T): boolean;
-    drain(): T[];
     unshift(items: readonly T[]): void;
 }

@@ -734,9 +734,7 @@ export {};
 export declare class Line<T> extends Set<T> {
     #private;
     peek(): T | undefined;
-    shift(): T | undefined;
     delete(item: T): boolean;
-    drain(): T[];
     unshift(items: readonly T[]): void;
 }
 

@@ -1,8 +1,10 @@
 /** Handles every message of an inbox with one function, several at a time if wanted. */
+
 import { checkInteger, unspecifiedError } from '@godwit/protocol/client';
 import type { Awaitable, EachOptions } from './call-options.ts';
 import type { MqttError } from './errors.ts';
 import type { Message } from './message.ts';
+import { withResolvers } from './portable.ts';
 
 const resolved = /* @__PURE__ */ Promise.resolve();
 
@@ -18,64 +20,67 @@ export function each(
   { concurrency = 1, keyBy, onError }: EachOptions<Message>,
 ): Promise<void> {
   checkInteger('concurrency', concurrency, 1, 65_535);
-  /** Messages taken from the inbox and not handled yet, in order. */
-  const unhandled = new Set<Message>();
-  /** The latest call for each key. */
-  const turns = new Map<unknown, Promise<void>>();
+  const ended = withResolvers<void>();
+  /** Messages left unhandled after a failure. */
+  const unhandled: [order: number, message: Message][] = [];
+  /** For each key, resolves when its latest message has been handled. */
+  const turns = new Map<unknown, PromiseWithResolvers<void>>();
   let failure: { error: unknown } | undefined;
   let working = concurrency;
+  let taken = 0;
 
-  const run = async (message: Message): Promise<void> => {
-    if (failure) throw failure.error;
-    try {
-      await handle(message);
-      if (!inbox.isManual) message.ack();
-    } catch (error) {
-      const verdict = onError?.(error, message);
-      if (verdict === 'ack' || verdict === 'abandon') message[verdict]();
-      else if (verdict === 'nack') message.nack(unspecifiedError);
-      else throw error;
+  const stop = (): void => {
+    working -= 1;
+    if (working > 0) return;
+    if (!failure) ended.resolve();
+    else {
+      unhandled.sort((a, b) => a[0] - b[0]);
+      if (!inbox.isManual) inbox.putBack(unhandled.map(entry => entry[1]));
+      ended.reject(failure.error);
     }
   };
-  const runInTurn = async (message: Message): Promise<void> => {
-    const key = keyBy!(message);
-    const turn = (turns.get(key) ?? resolved).then(() => run(message));
-    turns.set(key, turn);
-    await turn;
-    if (turns.get(key) === turn) turns.delete(key);
+  const fail = (error: unknown): void => {
+    failure ??= { error };
+    inbox.cancel(reader);
+    stop();
   };
-  return new Promise((resolve, reject) => {
-    const stop = (): void => {
-      working -= 1;
-      if (working > 0) return;
-      if (!failure) resolve();
-      else {
-        if (!inbox.isManual) inbox.putBack([...unhandled]);
-        reject(failure.error);
+  // One async function does it all, because each further one costs a promise per message.
+  const work = async (message: Message, order: number): Promise<void> => {
+    const turn = keyBy && withResolvers<void>();
+    // The handler must not run while the packet is being read.
+    await resolved;
+    try {
+      const key = keyBy?.(message);
+      if (turn) {
+        const previous = turns.get(key);
+        turns.set(key, turn);
+        await previous?.promise;
       }
-    };
-    const fail = (error: unknown): void => {
-      failure ??= { error };
-      inbox.cancel(reader);
-      stop();
-    };
-    const work = async (message?: Message): Promise<void> => {
-      if (!message) return stop();
-      unhandled.add(message);
+      if (failure) throw failure.error;
       try {
-        // The handler must not run while the packet is being read.
-        await resolved;
-        await (keyBy ? runInTurn(message) : run(message));
-        unhandled.delete(message);
-        if (failure) stop();
-        else inbox.read(reader);
+        await handle(message);
+        if (!inbox.isManual) message.ack();
       } catch (error) {
-        fail(error);
+        const verdict = onError?.(error, message);
+        if (verdict === 'ack' || verdict === 'abandon') message[verdict]();
+        else if (verdict === 'nack') message.nack(unspecifiedError);
+        else throw error;
       }
-    };
-    const reader: Reader = { resolve: message => void work(message), reject: fail };
-    for (let count = 0; count < concurrency; count += 1) inbox.read(reader);
-  });
+      if (turn && turns.get(key) === turn) turns.delete(key);
+      if (failure) stop();
+      else inbox.read(reader);
+    } catch (error) {
+      unhandled.push([order, message]);
+      fail(error);
+    }
+    turn?.resolve();
+  };
+  const reader: Reader = {
+    resolve: message => (message ? void work(message, taken++) : stop()),
+    reject: fail,
+  };
+  for (let count = 0; count < concurrency; count += 1) inbox.read(reader);
+  return ended.promise;
 }
 
 /** A consumer of messages. It is called once for each `read`. */

@@ -10,8 +10,8 @@ import type { Reader } from './each.ts';
 import { each } from './each.ts';
 import type { Session } from './engine/session.ts';
 import type { MqttError } from './errors.ts';
+import { Fifo } from './fifo.ts';
 import * as limits from './limits.ts';
-import { Line } from './line.ts';
 import type { Message } from './message.ts';
 import { readable } from './readable.ts';
 import type { Subscription } from './subscription.ts';
@@ -27,7 +27,7 @@ export class Inbox implements Subscription {
   readonly #session: Session;
   readonly #options: SubscribeInit;
   readonly #leave: (options: CallOptions) => Promise<void>;
-  readonly #messages: Line<Message> = new Line();
+  readonly #messages: Fifo<Message> = new Fifo();
   #qos0Messages = 0;
   #qos0Bytes = 0;
   #readers: Reader[] = [];
@@ -98,7 +98,7 @@ export class Inbox implements Subscription {
       this.#session.stats.droppedQoS0 += 1;
     } else {
       this.#count(message, 1);
-      this.#messages.add(message);
+      this.#messages.push(message);
     }
   }
 
@@ -136,14 +136,14 @@ export class Inbox implements Subscription {
    * send a full window on top of the unread ones.
    */
   trim(messagesMax: number): void {
-    const unread = [...this.#messages].filter(({ qos }) => qos > 0);
-    for (const message of unread.slice(0, -messagesMax)) {
+    const unread = this.#messages.drain();
+    for (const message of unread.filter(({ qos }) => qos > 0).slice(0, -messagesMax)) {
       // The server has already forgotten this message.
       message.ack();
-      this.#messages.delete(message);
       this.dropped += 1;
       this.#session.stats.droppedUnread += 1;
     }
+    this.#messages.unshift(unread.filter(({ qos, answered }) => qos === 0 || !answered));
   }
 
   /** Ends the input. Readers get the remaining messages, then the error if there is one. */

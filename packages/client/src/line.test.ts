@@ -12,7 +12,8 @@ test('items leave from anywhere, and may come again as the last', () => {
   line.delete(2);
   line.unshift([4]);
   assert.deepEqual([line.peek(), line.size], [4, 4]);
-  assert.deepEqual(line.drain(), [4, 1, 3, 0]);
+  assert.deepEqual([...line], [4, 1, 3, 0]);
+  for (const item of line) line.delete(item);
   assert.equal(line.peek(), undefined);
 });
 

@@ -17,13 +17,6 @@ export class Line<T> extends Set<T> {
     return this.#first;
   }
 
-  /** Removes and returns the first item. */
-  shift(): T | undefined {
-    const first = this.peek();
-    this.delete(first!);
-    return first;
-  }
-
   override delete(item: T): boolean {
     if (item === this.#first) this.#first = undefined;
     const wasThere = super.delete(item);
@@ -31,13 +24,9 @@ export class Line<T> extends Set<T> {
     return wasThere;
   }
 
-  /** Removes and returns all items. */
-  drain(): T[] {
-    return [...this].filter(item => this.delete(item));
-  }
-
   /** Puts items at the front in their order, moving those that are already in the line. */
   unshift(items: readonly T[]): void {
-    for (const item of [...items, ...this.drain()]) this.add(item);
+    const others = [...this].filter(item => this.delete(item));
+    for (const item of [...items, ...others]) this.add(item);
   }
 }

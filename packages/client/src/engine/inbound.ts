@@ -14,7 +14,7 @@ import {
   topicAliasInvalid,
 } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
-import { Line } from '../line.ts';
+import { Fifo } from '../fifo.ts';
 import { abandoned, Receipt } from '../receipt.ts';
 import type { ArrivedPublish } from './arrivals.ts';
 import type { Session } from './session.ts';
@@ -30,7 +30,7 @@ export class Inbound {
   /** Receipts by packet identifier: QoS 1 until PUBACK, QoS 2 until PUBREL. */
   readonly #receipts: Map<number, Receipt> = new Map();
   /** Pending acknowledgements of this connection in order of arrival: [QoS 1, QoS 2]. */
-  readonly #pendingAcks: readonly [Line<Receipt>, Line<Receipt>] = [new Line(), new Line()];
+  readonly #pendingAcks: readonly [Fifo<Receipt>, Fifo<Receipt>] = [new Fifo(), new Fifo()];
   /** Slots of the client's Receive Maximum in use on this connection. */
   #usedSlots = 0;
   #aliases: Map<number, string> = new Map();
@@ -155,7 +155,7 @@ export class Inbound {
     }
     this.#usedSlots += 1;
     receipt.hasSlot = true;
-    if (!receipt.isSent) this.#pendingAcks[receipt.qos - 1].add(receipt);
+    if (!receipt.isSent) this.#pendingAcks[receipt.qos - 1].push(receipt);
   }
 
   /** Sends the acknowledgements that are ready at the front of each queue. */

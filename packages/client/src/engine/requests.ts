@@ -13,8 +13,8 @@ import * as packetType from '@godwit/protocol/packet-types';
 import { call } from '../call.ts';
 import type { CallOptions } from '../call-options.ts';
 import { MqttError } from '../errors.ts';
+import { Fifo } from '../fifo.ts';
 import * as limits from '../limits.ts';
-import { Line } from '../line.ts';
 import { supportedBy } from '../server-settings.ts';
 import type { Exchange, Session } from './session.ts';
 
@@ -32,7 +32,7 @@ export interface Request extends Exchange {
 
 export class Requests {
   readonly #session: Session;
-  readonly #waiting: Line<Request> = new Line();
+  readonly #waiting: Fifo<Request> = new Fifo();
   readonly #sent: Set<Request> = new Set();
 
   constructor(session: Session) {
@@ -49,7 +49,7 @@ export class Requests {
       options,
       settle => {
         request = { packet, ...settle };
-        this.#waiting.add(request);
+        this.#waiting.push(request);
         this.pump();
       },
       error => {

@@ -38,8 +38,9 @@ test('a backlog asks for a pause, and QoS 0 is dropped only at the hard bound', 
       isFull = value;
     },
   );
-  for (let at = 0; at <= qos0MessagesMax; at += 1) turns.push(message(0));
+  const one = message(0);
+  for (let at = 0; at <= qos0MessagesMax; at += 1) turns.push(one);
   assert.deepEqual([isFull, turns.dropped], [true, 0]);
-  for (let at = qos0MessagesMax; at < backlogMessagesMax + 2; at += 1) turns.push(message(0));
+  for (let at = qos0MessagesMax; at < backlogMessagesMax + 2; at += 1) turns.push(one);
   assert.equal(turns.dropped, 2);
 });

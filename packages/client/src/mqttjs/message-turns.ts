@@ -3,8 +3,8 @@
  * wait, it asks the connection to pause, so that the server slows down and nothing is lost.
  */
 import { uncaught } from '../call.ts';
+import { Fifo } from '../fifo.ts';
 import * as limits from '../limits.ts';
-import { Line } from '../line.ts';
 import type { InboundMessage } from '../middleware/middleware.ts';
 import { abandoned } from '../receipt.ts';
 
@@ -16,7 +16,8 @@ export class MessageTurns {
   dropped = 0;
   readonly #handle: Handle;
   readonly #setFull: (isFull: boolean) => void;
-  readonly #waiting: Line<InboundMessage> = new Line();
+  readonly #waiting: Fifo<InboundMessage> = new Fifo();
+  #messages = 0;
   #bytes = 0;
   #isBusy = false;
 
@@ -27,22 +28,21 @@ export class MessageTurns {
 
   push(message: InboundMessage): void {
     const isOverflowing =
-      this.#waiting.size >= limits.backlogMessagesMax || this.#bytes >= limits.backlogBytesMax;
+      this.#messages >= limits.backlogMessagesMax || this.#bytes >= limits.backlogBytesMax;
     if (message.qos === 0 && isOverflowing) {
       this.dropped += 1;
       message.finish(0);
       return;
     }
-    this.#waiting.add(message);
+    this.#waiting.push(message);
     this.#count(message, 1);
     if (!this.#isBusy) this.#next();
   }
 
   #count({ payload }: InboundMessage, sign: 1 | -1): void {
+    this.#messages += sign;
     this.#bytes += sign * payload.length;
-    this.#setFull(
-      this.#waiting.size >= limits.qos0MessagesMax || this.#bytes >= limits.qos0BytesMax,
-    );
+    this.#setFull(this.#messages >= limits.qos0MessagesMax || this.#bytes >= limits.qos0BytesMax);
   }
 
   #next(): void {

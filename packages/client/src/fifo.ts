@@ -1,0 +1,35 @@
+/** A queue of two stacks. It leaves far less garbage than a `Line`, but removes only at its front. */
+
+export class Fifo<T> {
+  /** The older items, in reverse order. */
+  #first: T[] = [];
+  #last: T[] = [];
+
+  push(item: T): void {
+    this.#last.push(item);
+  }
+
+  /** Returns the first item without removing it. */
+  peek(): T | undefined {
+    if (this.#first.length === 0) {
+      this.#first = this.#last.reverse();
+      this.#last = [];
+    }
+    return this.#first.at(-1);
+  }
+
+  shift(): T | undefined {
+    this.peek();
+    return this.#first.pop();
+  }
+
+  /** Puts items before all others, in their order. */
+  unshift(items: readonly T[]): void {
+    this.#first = this.#first.concat(items.toReversed());
+  }
+
+  /** Removes and returns all items. */
+  drain(): T[] {
+    return this.#first.splice(0).reverse().concat(this.#last.splice(0));
+  }
+}
