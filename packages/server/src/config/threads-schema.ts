@@ -19,8 +19,8 @@ export const threads: z.ZodOptional<z.ZodType<ThreadsConfig>> = z
       .union([z.enum(['auto']), z.int().min(0).max(threadsMax)])
       .default('auto')
       .describe(
-        'Threads that handle TLS and WebSocket for the homes. `auto` starts some on machines ' +
-          'with spare cores.',
+        'Threads that handle TLS and WebSocket for the homes. `auto` starts none for one home, ' +
+          'else one for each home, up to 8 and the number of cores.',
       ),
   })
   .optional()

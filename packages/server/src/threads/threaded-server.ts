@@ -135,6 +135,9 @@ export class ThreadedServer {
 
   /** Checks a reloaded configuration against the threads that run, whatever `[threads]` says now. */
   async #readAgain(original: LoadedConfig): Promise<LoadedConfig> {
+    if (this.#first === undefined) {
+      throw new ConfigError([{ place: 'threads', message: 'the homes are still starting' }]);
+    }
     const { config, places } = await original.again();
     const issues = threadsIssues({ ...config, threads: original.config.threads }, 'threads');
     if (issues.length > 0) throw new ConfigError(issues);
