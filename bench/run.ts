@@ -41,6 +41,7 @@ const parts: readonly string[] = [
   'codec',
   'filter-tree',
   'history',
+  'peer-filters',
   'remotes',
   'storage-local',
   'threads',
@@ -49,7 +50,7 @@ const parts: readonly string[] = [
 const usage = `Usage: npm run bench -- [scenario or study…] [options]
        npm run bench -- client [rounds] | codec | filter-tree [filters] | storage-local [directory]
        npm run bench -- cluster [bin/godwit.js of an installed package]
-       npm run bench -- remotes | history [--add]
+       npm run bench -- peer-filters | remotes | history [--add]
        npm run bench -- threads [row…] [--baseline folder] [--spread] [--rounds n]
 
 Scenarios, all of them by default:

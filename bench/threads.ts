@@ -43,6 +43,11 @@ const rows: Readonly<Record<string, Row>> = {
   },
   connect: { transport: 'mqtt', load: 'connect', variants: homes },
   tls: { transport: 'mqtts', load: pairs, variants: doors },
+  'tls-homes': {
+    transport: 'mqtts',
+    load: pairs,
+    variants: ['homes=2,doors=0', 'homes=2,doors=2'],
+  },
   ws: { transport: 'ws', load: pairs, variants: doors },
   wss: { transport: 'wss', load: pairs, variants: doors },
   storm: { transport: 'mqtts', load: paced, variants: doors, hasStorm: true },
@@ -65,7 +70,7 @@ async function start(row: Row, variant: string): Promise<RunningBroker> {
   const isBaseline = variant === 'baseline';
   const config = scratchFile('godwit.toml', [
     'log.level = "warn"',
-    isBaseline ? '' : `threads.${variant}`,
+    isBaseline ? '' : `threads = { ${variant} }`,
     '[[listeners]]',
     ...Object.entries(listener).map(([key, value]) => `${key} = ${JSON.stringify(value)}`),
   ]);
@@ -123,7 +128,7 @@ async function compare(row: Row): Promise<void> {
       ([name, value]) =>
         `${name}: ${Number(value.toPrecision(3))} (${(value / results[0][name]).toFixed(2)})`,
     );
-    console.log(`  ${variant.padEnd(10)}${cells.map(cell => cell.padEnd(30)).join('')}`);
+    console.log(`  ${variant.padEnd(18)}${cells.map(cell => cell.padEnd(30)).join('')}`);
     await broker.stop();
   }
 }
