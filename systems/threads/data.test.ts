@@ -1,8 +1,9 @@
 /** One data directory under a changing number of homes, and the `store` commands on it. */
 import { deepEqual, doesNotMatch, equal, match, rejects } from 'node:assert/strict';
-import { readdirSync, renameSync } from 'node:fs';
+import { readdirSync, renameSync, watch } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { loadConfig, Server } from '@godwit/server';
 import {
   backupStore,
@@ -13,13 +14,34 @@ import {
   restoreStore,
 } from '@godwit/server/data';
 import { mqttJs } from '../../interop/support/mqtt-js.ts';
+import { Program } from '../../interop/support/program.ts';
 import { payloadsOf, Site, threadTest } from '../../interop/threads/site.ts';
 
 const ids = Array.from({ length: 12 }, (_, n) => `device-${n}`).sort();
 /** The queue of the flow is stored as a session too. */
 const sessions = ids.length + 1;
 
-test('data under a changing number of homes', threadTest, async t => {
+const launcher = fileURLToPath(new URL('../../packages/cli/bin/godwit.js', import.meta.url));
+
+/** Starts a broker, and kills it when it has replaced its share map `writes` times, or listens. */
+async function killWhileMoving(site: Site, homes: number, writes: number): Promise<void> {
+  const args = ['serve', '-c', join(site.folder, 'godwit.toml'), `--set=threads.homes=${homes}`];
+  const written = Promise.withResolvers<void>();
+  let seen = 0;
+  const watcher = watch(site.dataDir, (_event, name) => {
+    if (name === 'homes.json') seen += 1;
+    if (seen === writes) written.resolve();
+  });
+  const broker = new Program(process.execPath, [launcher, ...args]);
+  try {
+    await Promise.race([written.promise, broker.line(/listening on/, 120_000)]);
+  } finally {
+    watcher.close();
+    await broker.stop('SIGKILL');
+  }
+}
+
+test('data under a changing number of homes', { ...threadTest, timeout: 600_000 }, async t => {
   await using site = new Site();
   const { dataDir } = site;
   const backup = join(site.folder, 'backup');
@@ -84,11 +106,19 @@ test('data under a changing number of homes', threadTest, async t => {
     }
   });
 
-  await t.test('three homes and then one have every session and message', async () => {
+  await t.test('three homes and then one have everything, despite kills on the way', async () => {
     await compactStore(dataDir);
+    for (const writes of [1, 2, 4]) await killWhileMoving(site, 3, writes);
     await start(3);
     match(`${readdirSync(dataDir)}`, /home-1,home-2/);
     await publish('three');
+    await site.stop();
+    for (const [homes, writes] of [
+      [1, 4],
+      [2, 3],
+      [1, 6],
+    ])
+      await killWhileMoving(site, homes, writes);
     await start(1);
     doesNotMatch(`${readdirSync(dataDir)}`, /home/);
     await expectAll(['one', 'two', 'three']);
