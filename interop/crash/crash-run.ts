@@ -22,6 +22,8 @@ export interface CrashOptions {
   readonly cycles: number;
   /** Counts faults and continues instead of stopping. */
   readonly countOnly?: boolean;
+  /** Several homes promise no order within a shared group. */
+  readonly hasHomes?: boolean;
   readonly say?: (line: string) => void;
 }
 
@@ -55,7 +57,7 @@ export async function crashRun(options: CrashOptions): Promise<CrashResult> {
   const { victim, clock, seed, cycles, countOnly = false, say = () => {} } = options;
   const faults = new Faults();
   const random = new SeededRandom(seed);
-  const context: StrandContext = { clock, random, faults };
+  const context: StrandContext = { clock, random, faults, hasHomes: options.hasHomes };
   const traffic = new Traffic(context);
   const others = [RetainedStrand, WillStrand, ExpiryStrand].map(Kind => new Kind(context));
   const strands: Strand[] = [traffic, ...others];

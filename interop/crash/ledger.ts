@@ -33,6 +33,8 @@ export class Receiver {
   readonly intervals: Interval[] = [];
   /** How often each message came, by topic and number. */
   readonly counts = new Map<string, number[]>();
+  /** False if the broker promises this receiver no order. */
+  isOrdered = true;
   readonly #newest = new Map<string, number>();
 
   constructor(name: string, filter: (topic: string) => boolean, qos: 1 | 2) {
@@ -144,7 +146,11 @@ export class Ledger {
     if (times > 1) {
       this.repeated += 1;
       if (Math.min(receiver.qos, entry.qos) === 2) this.#fault('QoS 2 twice', receiver, topic, n);
-    } else if (newest > n && (entry.sends === 1 || receiver.saw(member, entry))) {
+    } else if (
+      receiver.isOrdered &&
+      newest > n &&
+      (entry.sends === 1 || receiver.saw(member, entry))
+    ) {
       // The first copy of what was sent twice may have gone to another member of a group, or have
       // been routed before the subscription was there.
       this.#note(entry, `after ${newest}`);

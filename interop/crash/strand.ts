@@ -7,6 +7,7 @@ export interface StrandContext {
   readonly clock: Clock;
   readonly random: SeededRandom;
   readonly faults: Faults;
+  readonly hasHomes?: boolean | undefined;
 }
 
 export interface Strand {

@@ -133,6 +133,7 @@ export class Traffic implements Strand {
     this.#join('to-toggling', 'c/+/from-kept/#', 2, 'toggling', {});
     this.#join('to-toggling-old', 'c/+/from-clean-old/#', 1, 'toggling', old);
     const group = this.#receiver('group', all, 2);
+    group.isOrdered = !this.#context.hasHomes;
     this.#join('to-group-1', '$share/group/c/#', 2, 'present', {}, group);
     this.#join('to-group-2', '$share/group/c/#', 2, 'present', { ...slow, ...old }, group);
     this.#join('to-group-3', '$share/group/c/#', 2, 'visiting', {}, group);
