@@ -8,7 +8,7 @@ import { SeededRandom } from '@godwit/testkit';
 import { ExpiryStrand } from './expiry.ts';
 import { Faults } from './faults.ts';
 import { runFieldDevice } from './field-device.ts';
-import { lost } from './ledger.ts';
+import { type Ledger, lost } from './ledger.ts';
 import { RetainedStrand } from './retained.ts';
 import { pause, type Strand, type StrandContext } from './strand.ts';
 import { Traffic } from './traffic.ts';
@@ -122,7 +122,11 @@ export async function crashRun(options: CrashOptions): Promise<CrashResult> {
     for (const strand of strands) strand.close();
     await victim.remove();
   }
-  const { acknowledged, delivered, repeated, lostVolatile } = traffic.ledger;
+  return resultOf(traffic.ledger, early);
+}
+
+function resultOf(ledger: Ledger, early: number): CrashResult {
+  const { faults, acknowledged, delivered, repeated, lostVolatile } = ledger;
   return {
     ...{ faults, acknowledged, delivered, repeated, lostVolatile, early },
     lost: faults.count(lost),
