@@ -327,3 +327,28 @@ test('a request gets its answer, or an error that names the cause', async () => 
   await world.clock.settle();
   await checks;
 });
+
+for (const sharedStrategy of ['sticky-topic', 'sticky-client'] as const) {
+  test(`${sharedStrategy} keeps one member and the order across homes`, async () => {
+    const homes = ['a', 'b', 'c'];
+    const world = await meshWorld(homes, { broker: { sharedStrategy } });
+    const members = [];
+    const publishers = [];
+    for (const [i, home] of homes.entries()) {
+      publishers.push(await world.connected(world.keyOn(home, 'p')));
+      members.push(await world.connected(world.keyOn(home, 'm')));
+      await subscribe(members[i], '$share/g/+');
+    }
+    for (const [i, text] of numbers(9).entries()) {
+      if (sharedStrategy === 'sticky-topic') await published(publishers[i % 3], 'job', text);
+      else await published(publishers[0], text, text);
+      await world.clock.advance(500);
+    }
+    const received = [];
+    for (const member of members) received.push(await textsAt(member));
+    assert.deepEqual(
+      received.filter(texts => texts.length > 0),
+      [numbers(9)],
+    );
+  });
+}
