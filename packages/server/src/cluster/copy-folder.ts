@@ -1,7 +1,7 @@
 /**
- * A node's copy of one home's data, in `dataDir/copy` for the first home and `dataDir/copy-N` for
- * the others. A new copy is built beside it and replaces it only when it is complete and verified,
- * so log servers that lose their data take no copy with them.
+ * A node's copy of one home's data, in `dataDir/copy` for the first home and
+ * `dataDir/copy-of-home-N` for the others. A new copy is built beside it and replaces it only when
+ * it is complete and verified, so log servers that lose their data take no copy with them.
  */
 import { existsSync } from 'node:fs';
 import { readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
@@ -24,7 +24,7 @@ import { firstHome } from './share-log.ts';
 /** Deletes the copies of all homes but `homes`. */
 export async function removeOtherCopies(dataDir: string, homes: readonly string[]): Promise<void> {
   for (const name of await readdir(dataDir)) {
-    const [, home = firstHome] = /^copy-(\d\d?)(\.new|\.old)?$/.exec(name) ?? [];
+    const [, home = firstHome] = /^copy-of-home-(\d\d?)(\.new|\.old)?$/.exec(name) ?? [];
     if (homes.includes(home)) continue;
     const path = join(dataDir, name);
     // Data without the marker is not a node's copy.
@@ -55,7 +55,7 @@ export class CopyFolder {
     this.gate = new AppendGate(context.homeLogs, context.clock);
     this.path = join(
       dataDir,
-      context.home === firstHome ? copyName : `${copyName}-${context.home}`,
+      context.home === firstHome ? copyName : `${copyName}-of-home-${context.home}`,
     );
   }
 

@@ -48,6 +48,8 @@ export class Resizer {
         () => alarms.set('homes', null),
         error => alarms.set('homes', `cannot apply cluster.homes: ${error.message}`),
       );
+      // The configuration may have been reloaded since the cluster grew.
+      alarms.set('routing', this.#layout.map.homes.length > 1 ? this.#routingFault : null);
       const before = homes;
       homes = this.#layout.map.homes.join();
       if (homes !== before) sweepAtMs = clock.monotonicMs() + sweepDelayMs;
@@ -55,12 +57,12 @@ export class Resizer {
         sweepAtMs = clock.monotonicMs() + sweepMs;
         await this.#inTurn(() => this.#sweep()).catch(error => {
           sweepAtMs = clock.monotonicMs() + sweepDelayMs;
-          log.debug('cannot delete the logs of removed homes', { error: error.message });
+          log.warn('cannot delete the logs of removed homes', { error: error.message });
         });
       }
       await pause(clock, stepMs, signal);
     }
-    alarms.set('homes', null);
+    for (const source of ['homes', 'routing']) alarms.set(source, null);
   }
 
   /** Resolves when the share map wants `count` homes. The highest homes leave first. */
@@ -93,6 +95,11 @@ export class Resizer {
     return (hasShares && this.#parts.shares.known(dataId)) || singleLayout;
   }
 
+  get #routingFault(): string | null {
+    const [issue] = routingIssues(this.#parts.settings.config);
+    return issue ? `${issue.place} ${issue.message}` : null;
+  }
+
   async #applyConfiguration(): Promise<void> {
     const { cluster, peers } = this.#parts;
     const { homes } = cluster;
@@ -104,14 +111,13 @@ export class Resizer {
 
   /** Why the cluster cannot grow to `count` homes; null if it can. */
   #obstacle(count: number): string | null {
-    const { peers, settings } = this.#parts;
+    const { peers } = this.#parts;
     const old = peers.reports.find(({ holdings }) => holdings === undefined);
     if (old) return `node ${old.node} runs a version that knows only one home; upgrade it first`;
     if ((this.#lease.record.dataFormatMax ?? FIRST_CLUSTER_FORMAT) < severalHomesFormat) {
       return 'several homes need a newer data format; run "godwit cluster upgrade" first';
     }
-    const [issue] = routingIssues(settings.config);
-    if (issue) return `${issue.place} ${issue.message}`;
+    if (this.#routingFault !== null) return this.#routingFault;
     const roomMiB = Math.floor(this.#parts.roomBytes() / 1024 ** 2);
     const neededMiB = count * roomPerHomeMiB;
     if (roomMiB >= neededMiB) return null;
