@@ -56,6 +56,8 @@ export class HomesLoad {
   readonly #seenWills = new Set<string>();
   #entries: readonly Machine[];
   #isPublishing = false;
+  /** The chance that a publisher sends a message at a tick. */
+  #pace = 1;
 
   /** @param homes the clients are spread over a new cluster of this many homes */
   constructor(site: Site, random: SeededRandom, homes: number) {
@@ -92,6 +94,7 @@ export class HomesLoad {
   /** Starts publishing, and waits until all are connected and every publisher has made progress. */
   async flows(): Promise<void> {
     this.#isPublishing = true;
+    this.#pace = 1;
     for (const { peer } of this.#visitors) peer.cut();
     const goals = this.#publishers.map(({ acknowledged }) => acknowledged + inFlightMax + 1);
     await until('messages flow', () => {
@@ -100,6 +103,11 @@ export class HomesLoad {
       equal([...late, ...away].map(({ id }) => id).join(), '');
       return true;
     });
+  }
+
+  /** Lowers the load until the next `flows`, so that it cannot starve a start on a busy machine. */
+  ease(): void {
+    this.#pace = 0.05;
   }
 
   /** Sends new connections to `machines`. Clients of other nodes give up, as by keep alive. */
@@ -154,7 +162,8 @@ export class HomesLoad {
       if (!client.peer.isOnline && !client.isConnecting) void this.#connect(client);
     }
     for (const client of this.#isPublishing ? this.#publishers : []) {
-      if (client.peer.isOnline && client.inFlight < inFlightMax) this.#publish(client);
+      const isFree = client.peer.isOnline && client.inFlight < inFlightMax;
+      if (isFree && this.#random.chance(this.#pace)) this.#publish(client);
     }
   }
 

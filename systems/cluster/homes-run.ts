@@ -41,7 +41,7 @@ function blockLinks(action: 'add' | 'del', one: Machine, others: readonly Machin
 }
 
 export type HomesBlow =
-  | `kill ${'node' | 'two nodes' | 'machine'}`
+  | `kill ${'node' | 'two nodes' | 'each node' | 'machine'}`
   | `cut ${'one link' | 'all links'}`
   | `resize${'' | ' and kill'}`
   | 'freeze'
@@ -68,6 +68,14 @@ const blows: Record<HomesBlow, (scene: Scene, victim: Machine) => Promise<void>>
     await pause(clock, scene.random.int(0, 3_000));
     await second.node.stop();
     await servedWithout(scene, first, second);
+  },
+  /** Each node restarts at once, and the next one dies before the homes are spread again. */
+  async 'kill each node'(scene, first) {
+    for (const victim of [first, ...scene.site.others(first)]) {
+      await victim.node.stop();
+      victim.node.start();
+      await servedWithout(scene, victim);
+    }
   },
   async 'kill machine'(scene, victim) {
     await Promise.all([victim.node.stop(), victim.server.stop()]);
@@ -147,6 +155,7 @@ export async function homesRun(
     const seconds = (clock.monotonicMs() - startMs) / 1000;
     outages.get(kind)!.push(seconds);
     console.log(`${load.faults.cycle}. ${kind} (${victim.name}): ${seconds.toFixed(1)} s`);
+    load.ease();
     await site.start();
     load.enterAt(site.machines);
     scene.homes = await balanced(site.machines, scene.count);

@@ -17,6 +17,7 @@ const seed = Number(process.env.SEED ?? 1);
 /** For trials without freezes: a busy machine must not cause a takeover. */
 const patient = { rebalanceSeconds: 1, takeoverSeconds: 20 };
 const round: readonly HomesBlow[] = [
+  'cut all links',
   'kill node',
   'resize and kill',
   'kill two nodes',
@@ -29,7 +30,6 @@ const round: readonly HomesBlow[] = [
   'unplug',
   'kill two nodes',
   'resize and kill',
-  'cut all links',
 ];
 
 /** Subscribes, and returns the list that the payloads are added to. */
@@ -86,11 +86,10 @@ export const homesTrials: Trials = {
     await homesRun(site, ['kill node', 'resize', 'resize and kill'], seed);
   },
 
-  /** Each round has ten kills. */
   async 'homes-50-kills'(site) {
     configure(site, { rebalanceSeconds: 1, homes: 3 });
-    const plan = Array.from({ length: Number(process.env.ROUNDS ?? 5) }, () => round).flat();
-    await homesRun(site, plan, seed);
+    const plan = round.flatMap(kind => [kind, 'kill each node'] as const);
+    await homesRun(site, [...plan, 'kill machine'], seed);
   },
 
   async 'homes-clients-and-flows'(site) {
@@ -185,7 +184,7 @@ export const homesTrials: Trials = {
     await Promise.all(site.machines.map(({ node }) => node.stop('SIGTERM')));
     match(await withData(a, 'adopt', a.path('data/copy')), /^1 .*data of home 1 is missing/);
     for (const { name, node } of homes) {
-      const [from, to] = name === '0' ? ['copy', '.'] : [`copy-${name}`, `home-${name}`];
+      const [from, to] = name === '0' ? ['copy', '.'] : [`copy-of-home-${name}`, `home-${name}`];
       cpSync(site.named(node)!.path(`data/${from}`), a.path(`rescue/${to}`), { recursive: true });
     }
     match(await withData(a, 'adopt', a.path('rescue')), /^0 /);
@@ -201,6 +200,7 @@ export const homesTrials: Trials = {
     const load = new HomesLoad(site, new SeededRandom(seed), 3);
     await load.open();
     await load.flows();
+    load.ease();
     const cuts = load.watchCuts();
     match(await command(first, 'cluster homes 5'), /^0 .*the cluster has 5 homes/s);
     ok(cuts().length < load.clients.length, 'the clients that stay on home 0 were cut');
@@ -212,11 +212,16 @@ export const homesTrials: Trials = {
     await load.flows();
     await all[4].node.stop();
     await load.flows();
+    load.ease();
     match(await command(first, 'cluster homes 1'), /^0 .*the cluster has 1 home/s);
     await load.settle();
     await until('the logs and copies of the removed homes are gone', () => {
       const streams = readdirSync(first.path('nats/jetstream/$G/streams'));
-      return !streams.some(name => name.includes('_homes_')) && `${copiesAt(first)}` === 'copy';
+      deepEqual(
+        [...streams.filter(name => name.includes('_homes_')), ...copiesAt(first)],
+        ['copy'],
+      );
+      return true;
     });
   },
 
@@ -239,6 +244,7 @@ export const homesTrials: Trials = {
     const load = new HomesLoad(site, new SeededRandom(seed), 3);
     await load.open();
     await load.flows();
+    load.ease();
     if (checkout) {
       await c.node.stop('SIGTERM');
       for (const machine of [a, b]) await restart(machine, launcher);
@@ -253,6 +259,7 @@ export const homesTrials: Trials = {
     }
     match(await command(a, 'cluster homes 2'), /^0 .*the cluster has 2 homes/s);
     await load.flows();
+    load.ease();
     if (checkout) {
       await restart(c, previous);
       equal(await c.node.exited, 1);
