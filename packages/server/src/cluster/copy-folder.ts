@@ -27,8 +27,9 @@ export async function removeOtherCopies(dataDir: string, homes: readonly string[
     const [, home = firstHome] = /^copy-of-home-(\d\d?)(\.new|\.old)?$/.exec(name) ?? [];
     if (homes.includes(home)) continue;
     const path = join(dataDir, name);
-    // Data without the marker is not a node's copy.
-    if (existsSync(join(path, SUPERBLOCK)) && (await readMarker(path)) === null) continue;
+    // A complete folder without the marker is not a node's copy.
+    const isComplete = !name.endsWith('.new') && existsSync(join(path, SUPERBLOCK));
+    if (isComplete && (await readMarker(path)) === null) continue;
     await rm(path, { recursive: true, force: true });
   }
 }
