@@ -17,6 +17,8 @@ const pollMs = 150;
 const idlePollMs = 2_000;
 /** After this much silence the node tests whether the log takes appends at all. */
 const probeAfterMs = 1_000;
+/** A home counts as alive while its last record is at most this old. */
+const aliveMs = 2_000;
 /** Longer than an election of the log servers. */
 const quorumAlarmMs = 10_000;
 
@@ -153,9 +155,9 @@ export class HomeWatch {
       const message = 'this node is a door (a gateway node) to the home (the active node)';
       log.info(label + message, { home: this.#uplink?.home.node });
     }
-    const isAlive = serving !== null && clock.monotonicMs() - serving.seenMs <= probeAfterMs;
+    const isAlive = serving !== null && clock.monotonicMs() - serving.seenMs <= aliveMs;
     // A home that has just died still looks alive, so only a lasting break counts.
-    const isCutOff = isAlive && (this.#uplink?.downMs ?? 0) > 2 * probeAfterMs;
+    const isCutOff = isAlive && (this.#uplink?.downMs ?? 0) > 2 * aliveMs;
     routes.setRemote(home, route, isCutOff);
   }
 

@@ -177,6 +177,7 @@ export class Succession {
     const term = new HomeTerm(parts, lease);
     counters.clusterTakeovers += 1;
     this.term = term;
+    this.#hasFailed = false;
     try {
       await term.run(copy, isRescue);
       if (!stopping.aborted) {
