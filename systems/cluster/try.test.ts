@@ -38,6 +38,7 @@ test('cluster try keeps a message through the death of the home, and cleans up',
   process.kill(Number((await step())[1]), 'SIGKILL');
   equal(await godwit('-C', '1'), 'hello\n');
   match(await godwit().catch(error => error.stdout), /home \(active node\)/);
+  equal(await godwit(), 'the cluster has 2 homes\n');
   ok(existsSync(folder));
   await program.stop('SIGTERM');
   ok(!existsSync(folder));
