@@ -128,8 +128,10 @@ export class Upgrade implements StreamHandlers {
       '101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n' +
         `Sec-WebSocket-Accept: ${accept}\r\nSec-WebSocket-Protocol: ${chooseSubprotocol(headers)}`,
     );
-    const { remoteAddress, remotePort } = stream;
-    const client = forwardedClient(headers, { remoteAddress, remotePort }, proxies);
+    const peer = { remoteAddress: stream.remoteAddress, remotePort: stream.remotePort };
+    const forwarded = forwardedClient(headers, peer, proxies);
+    // An address that is a slice of the request's text would keep all of that text in memory.
+    const client = forwarded === peer ? peer : structuredClone(forwarded);
     const request = { url, headers, cookies: cookiesOf(headers.cookie) };
     stream.handOver(early, () =>
       onStream(new FramedStream(stream, client, request, rules.messageBytesMax)),
