@@ -75,7 +75,7 @@ suite('the HTTP API with three homes', () => {
     );
     for (const sort of sessionOrders) {
       deepEqual(
-        new Set(field(await pages(`/clients?sort=${sort}&`, 16, 'offset'), 'clientId')),
+        new Set(field(await pages(`/clients?sort=${sort}&`, 30, 'offset'), 'clientId')),
         new Set(ids),
         sort,
       );
@@ -175,6 +175,9 @@ suite('the HTTP API with three homes', () => {
     }
     const [status, { detail }] = await homes.call('GET', `/clients/${homes.keyAt(1)}`);
     deepEqual([status, detail], [503, 'home 1 does not answer']);
+    const message = { topic: homes.keyAt(1), payload: 'x', qos: 1, retain: true };
+    equal((await homes.call('POST', '/messages', message))[0], 503);
+    equal((await homes.call('POST', '/messages', { ...message, retain: false }))[0], 200);
     await streamed('events', /event: unreachable\n.*"home":1/);
     await streamed('stats/live', /"missingHomes":\[1\]/);
     deepEqual(field((await homes.get('/homes')).items, 'isUp'), [true, false, true]);

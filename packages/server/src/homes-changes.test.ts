@@ -81,11 +81,16 @@ test('a home that was down, and a new home, catch up before they serve', async (
   await Promise.all(
     bans.map(value => homes.servers[0].broker.ban({ kind: 'clientId', value, seconds: 600 })),
   );
-  await homes.servers[0].homeAdmin!.replication.catchUp(2);
+  const { replication } = homes.servers[0].homeAdmin!;
+  replication.log.addReload();
+  await replication.catchUp(2);
   await homes.start(1);
+  deepEqual((await replication.catchUp(1)).reloaded?.issues, []);
   await setHomes(homes.store, ['0', '1', '2', '3']);
   await Promise.all(homes.servers.map(({ broker }) => broker.mesh!.refresh()));
   await homes.start(3);
+  equal(homes.servers[3].broker.bans.length, bans.length);
+  await replication.catchUp(3);
   const endOfBan = ({ broker }: Server): number => broker.bans[0].expiresAtMs!;
   for (const server of homes.servers) {
     deepEqual(stateOf(server), { bans, users: ['anna'], inflightMax: 7, clientLimits: [rule] });

@@ -4,6 +4,7 @@ import type { z } from 'zod';
 import type { AdminSystem } from '../admin-system.ts';
 import { addressOf, type Caller } from '../http/access.ts';
 import type { AdminApp, AppParts, Call } from '../http/app-parts.ts';
+import type { EventSource } from '../http/events.ts';
 import { addPages } from '../http/pages.ts';
 import { Problem } from '../http/problem.ts';
 import { apiPrefix, type Route, type RouteInput } from '../http/route.ts';
@@ -22,6 +23,9 @@ type Parts = AppParts & { readonly view: View };
 export function adminApp(parts: Parts): AdminApp {
   const { system, events, access, view } = parts;
   const app: AdminApp = new Hono();
+  // A reader may leave while the homes are asked, and nothing would close its stream then.
+  const stream = (call: Call, source: EventSource): Response =>
+    call.env.incoming.socket.destroyed ? call.body(null, 204) : events.response(source);
   addHealth(app, system, view);
   app.get('/metrics', async call => {
     access.admit(call.env.incoming, 'metrics');
@@ -31,7 +35,7 @@ export function adminApp(parts: Parts): AdminApp {
   app.get(`${apiPrefix}/openapi.json`, call => call.json(openApi(system.version)));
   app.get(`${apiPrefix}/events`, async call => {
     access.admit(call.env.incoming, 'read');
-    return events.response(await view.events(null));
+    return stream(call, await view.events(null));
   });
   app.get(`${apiPrefix}/stats/live`, call => {
     access.admit(call.env.incoming, 'read');
@@ -42,7 +46,7 @@ export function adminApp(parts: Parts): AdminApp {
     const query = checked(traceQuery, call.req.query(), 'query') as TraceQuery;
     const source = await traceEvents(system, query, filter => view.events(filter));
     record(parts, call, caller, 200, { ...query });
-    return events.response(source);
+    return stream(call, source);
   });
   for (const route of apiRoutes) {
     const path = `${apiPrefix}${route.path.replaceAll(/\{(\w+)\}/g, ':$1')}`;

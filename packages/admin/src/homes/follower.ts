@@ -39,8 +39,9 @@ export class Follower {
   readonly #banCounts = new Map<string, number>();
   #position: Position | null = null;
   #tableCount = 0;
-  #settings: Settings | undefined;
-  /** The last reload that the first home has named; undefined before its first answer. */
+  #wanted: Settings | undefined;
+  #applied: Settings | undefined;
+  /** The last reload that this home has repeated; undefined before the first answer. */
   #reload: string | null | undefined;
   #running: Promise<void> = Promise.resolve();
   #waiting: Promise<void> | null = null;
@@ -96,11 +97,23 @@ export class Follower {
   async #copy(): Promise<void> {
     const changes = await this.#source.since(this.#position);
     if (this.#isClosed) return;
-    await this.#repeatReload(changes.reload);
-    const settings = changes.settings ?? this.#settings!;
-    await applySettings(this.#system, settings, this.#settings);
-    this.#settings = settings;
+    try {
+      await this.#copySettings(changes);
+    } finally {
+      // A setting that does not suit this home must not hold back bans and users.
+      await this.#copyTables(changes);
+    }
+  }
+
+  async #copySettings(changes: Changes): Promise<void> {
+    this.#wanted = changes.settings ?? this.#wanted!;
     this.#position &&= { ...this.#position, settingsHash: changes.position.settingsHash };
+    await this.#repeatReload(changes.reload);
+    await applySettings(this.#system, this.#wanted, this.#applied);
+    this.#applied = this.#wanted;
+  }
+
+  async #copyTables(changes: Changes): Promise<void> {
     const own = sharedTables(this.#system, (ban, count) => this.#countBan(ban, count));
     const tables = new Map([...own].filter(([name]) => changes.tables.includes(name)));
     if (changes.entries === null || tables.size !== this.#tableCount) await this.#copyAll(tables);
@@ -111,7 +124,8 @@ export class Follower {
 
   async #repeatReload(reload: string | null): Promise<void> {
     const isNew = reload !== null && this.#reload !== undefined && reload !== this.#reload;
-    this.#reload = reload;
+    // A starting home repeats the last reload in its second round: its node may have missed it.
+    this.#reload = this.#reload === undefined ? null : reload;
     if (isNew) this.reloaded = (await this.#system.configuration.sources?.reload()) ?? null;
   }
 

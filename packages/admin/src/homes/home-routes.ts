@@ -1,5 +1,6 @@
 /** What the first home can ask any home: the API's routes, and partial answers that only it needs. */
-import type { Broker } from '@godwit/broker';
+import type { Broker, SessionInfo, SessionOrder } from '@godwit/broker';
+import type { Page } from '../http/pager.ts';
 import { type Route, routeName } from '../http/route.ts';
 import { apiRoutes } from '../routes/api-routes.ts';
 import { shownLevel } from '../routes/message-routes.ts';
@@ -15,8 +16,24 @@ interface LevelQuery {
   readonly leaves?: boolean;
 }
 
+export interface SortKey {
+  readonly id: string;
+  readonly key: string | number;
+}
+
 const routes: Readonly<Record<string, Route['run']>> = {
   ...Object.fromEntries(apiRoutes.map(route => [routeName(route), route.run])),
+  async sortKeys(input, system, parts): Promise<Page<SortKey>> {
+    const { sort } = input.query as { sort: SessionOrder };
+    const page = (await homeRoute('get /clients')(input, system, parts)) as Page<SessionInfo>;
+    return {
+      ...page,
+      items: page.items.map(one => ({ id: one.clientId, key: sortKey(one, sort) })),
+    };
+  },
+  sessions: partial(({ ids }: { ids: readonly string[] }, { inspector }) => ({
+    items: ids.flatMap(id => inspector.session(id) ?? []),
+  })),
   groups: partial((_, { inspector }) => [...inspector.groups()]),
   unstoredBans: partial((_, { bans, inspector }) =>
     bans.filter(ban => !inspector.storedBans.has(ban)),
@@ -41,4 +58,11 @@ const routes: Readonly<Record<string, Route['run']>> = {
 export function homeRoute(name: string): Route['run'] {
   if (Object.hasOwn(routes, name)) return routes[name];
   throw new Error(`a home runs a version without "${name}"`);
+}
+
+function sortKey(session: SessionInfo, order: SessionOrder): string | number {
+  const { connection } = session;
+  if (order === 'username') return connection?.username ?? '';
+  if (order === 'connectedSeconds') return connection?.connectedSeconds ?? -1;
+  return order === 'outboundBytes' ? (connection?.outboundBytes ?? 0) : session[order];
 }

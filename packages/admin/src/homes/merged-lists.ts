@@ -13,7 +13,8 @@ import type { Page, PageQuery } from '../http/pager.ts';
 import { banList } from '../routes/ban-routes.ts';
 import { chainedPage } from './chained-page.ts';
 import { firstHome } from './home-calls.ts';
-import { distinct, type HomeRequest, itemsOf, sumOf } from './home-request.ts';
+import { type AtHome, distinct, type HomeRequest, itemsOf, sumOf } from './home-request.ts';
+import type { SortKey } from './home-routes.ts';
 
 /** Upper bound on `below` in the topic tree. */
 const belowMax = 1_000;
@@ -22,10 +23,11 @@ const belowMax = 1_000;
 async function sortedPage<T>(
   request: HomeRequest<PageQuery>,
   compare: (a: T, b: T) => number,
-): Promise<Page<T>> {
+  route?: string,
+): Promise<Page<AtHome<T>>> {
   const { offset, limit } = request.input.query;
   const end = offset + limit;
-  const answers = await request.all<Page<T>>({ offset: 0, limit: end });
+  const answers = await request.all<Page<T>>({ offset: 0, limit: end }, route);
   const items = itemsOf(answers).sort(compare);
   const hasMore = items.length > end || answers.some(({ value }) => value.next !== null);
   const counted = answers[0].value.total !== undefined && {
@@ -34,23 +36,24 @@ async function sortedPage<T>(
   return { items: items.slice(offset, end), next: hasMore ? end : null, ...counted };
 }
 
-export function clients(
+export async function clients(
   request: HomeRequest<PageQuery & { sort?: SessionOrder; descending?: boolean }>,
 ): Promise<object> {
   const { sort, descending } = request.input.query;
   if (sort === undefined) return chainedPage(request, true);
-  return sortedPage<SessionInfo>(request, (one, other) => {
-    const a = sortKey(descending ? other : one, sort);
-    const b = sortKey(descending ? one : other, sort);
-    return Number(a > b) - Number(a < b);
+  // Sorting needs only the keys. Whole sessions are fetched for the page alone.
+  const sign = descending ? -1 : 1;
+  const page = await sortedPage<SortKey>(
+    request,
+    (a, b) => sign * (Number(a.key > b.key) - Number(a.key < b.key)),
+    'sortKeys',
+  );
+  const found = await request.gather(home => {
+    const ids = page.items.filter(item => item.home === home).map(({ id }) => id);
+    return request.at<Page<SessionInfo>>(home, { ids }, 'sessions');
   });
-}
-
-function sortKey(session: SessionInfo, order: SessionOrder): string | number {
-  const { connection } = session;
-  if (order === 'username') return connection?.username ?? '';
-  if (order === 'connectedSeconds') return connection?.connectedSeconds ?? -1;
-  return order === 'outboundBytes' ? (connection?.outboundBytes ?? 0) : session[order];
+  const byId = new Map(itemsOf(found).map(session => [session.clientId, session]));
+  return { ...page, items: page.items.flatMap(({ id }) => byId.get(id) ?? []) };
 }
 
 export function refusals(request: HomeRequest<PageQuery>): Promise<object> {

@@ -12,7 +12,6 @@ test('every route is merged, unless the first home knows the whole answer', () =
   deepEqual(others, [
     'get /stats',
     'get /client-limits',
-    'post /messages',
     'get /users',
     'get /rules',
     'get /config',

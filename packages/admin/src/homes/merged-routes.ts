@@ -46,6 +46,7 @@ const answers: Readonly<Record<string, Answer>> = {
 
   'get /retained/message': atHomeOfTopic,
   'delete /retained/message': atHomeOfTopic,
+  'post /messages': publish,
   'post /explain': (request: HomeRequest<object, { clientId: string }>) =>
     atHomeOf(request, request.input.body.clientId),
 
@@ -77,6 +78,14 @@ async function atHomeOf(request: HomeRequest, key: string): Promise<object> {
 function atHomeOfTopic(request: HomeRequest<{ topic: string }>): Promise<object> {
   const { topic } = request.input.query;
   return isReserved(topic) ? request.at(firstHome) : atHomeOf(request, topic);
+}
+
+/** A retained message is published at its home, so that the next request finds it there. */
+function publish(
+  request: HomeRequest<object, { topic: string; retain: boolean }>,
+): Promise<object> {
+  const { topic, retain } = request.input.body;
+  return retain && !isReserved(topic) ? atHomeOf(request, topic) : request.here();
 }
 
 async function status(request: HomeRequest): Promise<object> {

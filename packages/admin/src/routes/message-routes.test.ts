@@ -20,7 +20,8 @@ test('POST /messages with QoS 1 waits for the storage, and reports a refusal', a
 
   const synced = Promise.withResolvers<void>();
   const publishDurably = broker.publishDurably.bind(broker);
-  broker.publishDurably = messages => publishDurably(messages).finally(() => synced.promise);
+  broker.publishDurably = messages =>
+    Promise.all([publishDurably(messages), synced.promise]).then(([result]) => result);
   const answer = publish('wanted');
   await subscriber.expect(PacketType.publish);
   await call('/livez');

@@ -206,7 +206,7 @@ async function publishDurably(
   if (count > 0) return isWanted;
   throw new Problem(
     503,
-    'not published: the storage or a queue is full, or the server is stopping',
+    'not published: the storage or a queue is full, shares are moving, or the server is stopping',
     1,
   );
 }

@@ -82,7 +82,7 @@ async function screen(
     itemsOf<Row>(api, '/clients', query),
   ]);
   const flat = clients.map(({ connection, ...row }) => {
-    const { remoteAddress: address, username, outboundBytes } = connection as Row;
+    const { remoteAddress: address, username, outboundBytes } = (connection ?? {}) as Row;
     return { ...row, address, username, outboundBytes };
   });
   return (

@@ -53,6 +53,7 @@ export function queryOf(values: CtlValues): Query {
 export interface Page {
   readonly items: readonly Row[];
   readonly next?: number | null;
+  readonly missingHomes?: readonly number[];
   readonly cursor?: string | null;
 }
 
@@ -69,6 +70,7 @@ export async function readList(
   if (all === undefined) return (await api.call('GET', path, query)) as Page;
   const hasCursor = query.sort === undefined && !withoutCursor.includes(path);
   const items: Row[] = [];
+  const missing = new Set<number>();
   let position: Query = { cursor: hasCursor ? 'start' : undefined };
   for (;;) {
     const { cursor, ...page } = (await api.call('GET', path, {
@@ -77,7 +79,9 @@ export async function readList(
       ...position,
     })) as Page;
     items.push(...page.items);
-    if (typeof page.next !== 'number') return { ...page, items };
+    for (const home of page.missingHomes ?? []) missing.add(home);
+    if (typeof page.next !== 'number')
+      return { ...page, items, ...(missing.size > 0 && { missingHomes: [...missing] }) };
     position = cursor ? { cursor } : { offset: String(page.next) };
   }
 }
