@@ -111,6 +111,22 @@ suite('dashboard', { skip: chromiumMissing }, () => {
 
   testFlowPages(() => browser);
 
+  test('with two homes, it shows the clients and messages of both', { timeout }, async () => {
+    await using threaded = await Godwit.start('[threads]\nhomes = 2');
+    await using client = await connect(threaded.mqttUrl, { clientId: 'gauge' });
+    await using visitor = await Visitor.come(browser, threaded.adminUrl, looks[0]);
+    const { page } = visitor;
+    await visitor.goTo('/clients');
+    await visitor.signIn(user.name, user.password);
+    await page.getByRole('row', { name: /^gauge .* 1$/ }).waitFor();
+    await visitor.goTo('/cluster');
+    await page.getByRole('row', { name: /^1 thread 512 1 / }).waitFor();
+    await client.publish('tide', 'rising', { qos: 1, retain: true });
+    await visitor.goTo('/live?filter=tide');
+    await page.getByText('rising').waitFor();
+    deepEqual(visitor.complaints, []);
+  });
+
   test('it comes compressed, and may run only what is its own', async () => {
     const page = await fetch(godwit.adminUrl);
     match(page.headers.get('content-security-policy') ?? '', /^default-src 'self';/);

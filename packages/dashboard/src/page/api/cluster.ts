@@ -20,11 +20,22 @@ export interface LogServer {
   readonly ifItDies: string | null;
 }
 
+interface ClusterHome {
+  readonly name: string;
+  readonly node: string | null;
+  readonly state: string;
+  readonly isLeaving: boolean;
+  readonly standbys: readonly string[];
+}
+
 export interface ClusterStatus {
   readonly name: string;
   readonly nodes: readonly ClusterNode[];
   readonly servers: readonly LogServer[];
   readonly problems: readonly string[];
+  /** Absent while the cluster has one home. */
+  readonly homes?: readonly ClusterHome[];
+  readonly sharesToMove?: number;
 }
 
 /** Resolves with null for a broker that runs alone. */

@@ -22,16 +22,43 @@ const roles = {
   down: 'Down',
 };
 
-const nodeColumns: readonly SimpleColumn<ClusterNode>[] = [
+/** The homes that a node runs, and those that it can take over. */
+function Duties({ node, homes = [] }: Pick<ClusterStatus, 'homes'> & { readonly node: string }) {
+  const standby = homes.filter(({ standbys }) => standbys.includes(node)).map(({ name }) => name);
+  return (
+    <div class="quiet">
+      {homes
+        .filter(home => home.node === node)
+        .map(({ name, state, isLeaving }) => (
+          <div key={name}>
+            home {name}: {state}
+            {isLeaving && ', leaving'}
+          </div>
+        ))}
+      {standby.length > 0 && `standby for ${standby.join(', ')}`}
+    </div>
+  );
+}
+
+const nodeColumns = (homes: ClusterStatus['homes']): readonly SimpleColumn<ClusterNode>[] => [
   { title: 'Node', cell: ({ name }) => name },
-  { title: 'Role', cell: ({ role }) => roles[role] },
+  {
+    title: 'Role',
+    cell: ({ name, role }) => (
+      <>
+        {roles[role]}
+        <Duties node={name} homes={homes} />
+      </>
+    ),
+  },
   { title: 'Link', isMinor: true, cell: ({ link }) => link ?? none },
   { title: 'Version', isMinor: true, cell: ({ version }) => version ?? none },
   {
     title: 'Records behind',
+    isMinor: true,
     isNumber: true,
     cell: ({ lagRecords, role }) =>
-      lagRecords === null || role === 'home' ? none : count(lagRecords),
+      lagRecords === null || (role === 'home' && !homes) ? none : count(lagRecords),
   },
   { title: 'If it dies', cell: ({ ifItDies }) => ifItDies ?? none },
 ];
@@ -70,7 +97,7 @@ export function Cluster() {
   );
 }
 
-function Members({ nodes, servers, problems }: ClusterStatus) {
+function Members({ nodes, servers, problems, homes, sharesToMove = 0 }: ClusterStatus) {
   return (
     <>
       {problems.length === 0 ? (
@@ -85,10 +112,16 @@ function Members({ nodes, servers, problems }: ClusterStatus) {
           ))}
         </ul>
       )}
+      {sharesToMove > 0 && <p>Shares still to move: {count(sharesToMove)}</p>}
       <Homes />
       <section>
         <h2>Nodes</h2>
-        <SimpleTable label="Nodes" rows={nodes} keyOf={({ name }) => name} columns={nodeColumns} />
+        <SimpleTable
+          label="Nodes"
+          rows={nodes}
+          keyOf={({ name }) => name}
+          columns={nodeColumns(homes)}
+        />
       </section>
       <section>
         <h2>Log servers</h2>
