@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { freePort } from '@godwit/testkit/free-port';
 import { sharedCertificates } from '@godwit/transport/test-certificates';
 import { eventually, type Json, Site } from '../../interop/operate/site.ts';
+import { startHomes } from '../../interop/operate/threaded-site.ts';
 import { debianProgram } from '../support/install.ts';
 
 const root = join(import.meta.dirname, '../..');
@@ -32,7 +33,8 @@ test('Prometheus has data for every panel and raises the alerts', async () => {
   await client.subscribeAsync('b');
   await client.publishAsync('a', '1', { qos: 1 });
   await assert.rejects(client.publishAsync('$SYS/a', '', { qos: 1 }));
-  const targets = [new URL(site.server.adminUrl!).host];
+  await using homes = await startHomes(site, '');
+  const targets = [site.server, homes].map(({ adminUrl }) => new URL(adminUrl!).host);
   const config = site.write(
     'prometheus.yaml',
     `
@@ -64,10 +66,39 @@ scrape_configs: [{ job_name: godwit, static_configs: ${JSON.stringify([{ targets
       hasData('ALERTS{alertname="GodwitCertificateExpiring",alertstate="firing"}'),
     );
     assert.equal(await hasData('ALERTS{alertname!~"GodwitCertificateExpiring|GodwitDown"}'), false);
+    for (const query of [
+      'sum(godwit_home_shares) == 1024',
+      'count(godwit_sessions) == 3',
+      'count(process_cpu_seconds_total) == 2',
+      'sum(godwit_peer_up) == 2',
+    ])
+      assert.ok(await hasData(query), query);
     await site.stop();
     await eventually(() => hasData('ALERTS{alertname="GodwitDown"}'));
   } finally {
     prometheus.kill();
     await closed;
   }
+});
+
+test('an unreachable home raises one alert, however many homes miss it', async () => {
+  debianProgram('prometheus');
+  await using site = new Site();
+  const series = [0, 1].map(home => ({
+    series: `godwit_peer_up{home="${home}",peer="2"}`,
+    values: '1 0 0 0',
+  }));
+  const file = site.write(
+    'test.yaml',
+    `
+rule_files: [${JSON.stringify(rules)}]
+tests:
+  - interval: 1m
+    input_series: ${JSON.stringify(series)}
+    promql_expr_test:
+      - expr: count by (peer) (ALERTS{alertname="GodwitHomeUnreachable",alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{ labels: '{peer="2"}', value: 1 }]`,
+  );
+  assert.match(String(execFileSync('promtool', ['test', 'rules', file])), /SUCCESS/);
 });

@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { connectAsync } from 'mqtt';
+import { eventually, godwit, type Json, Site } from './site.ts';
+import { startHomes, threadsMissing } from './threaded-site.ts';
+
+test('ctl and $SYS answer for the homes of all threads', { skip: threadsMissing }, async t => {
+  await using site = new Site();
+  await using server = await startHomes(site, '[sys]\nintervalSeconds = 1\nalarms = true');
+  const ctl = (line: string): Promise<string> =>
+    godwit(['ctl', ...line.split(' '), '--url', server.adminUrl!]);
+  const seen = await Promise.all(
+    Array.from({ length: 12 }, async (_, number) => {
+      const client = await connectAsync(server.urls[0], {
+        clientId: `device-${number}`,
+        reconnectPeriod: 0,
+      });
+      t.after(() => client.end(true));
+      const payloads: string[] = [];
+      client
+        .on('error', () => {})
+        .on('message', (_topic, payload) => payloads.push(String(payload)));
+      await client.subscribeAsync(['$SYS/broker/clients/connected', '$SYS/alarms']);
+      return payloads;
+    }),
+  );
+  await eventually(() => seen.every(payloads => payloads.includes('12')));
+
+  const [heading, ...rows] = (await ctl('clients --all --limit 5')).trim().split('\n');
+  assert.match(heading, / HOME$/);
+  assert.equal(new Set(rows).size, 12);
+  assert.deepEqual(new Set(rows.map(row => row.at(-1))), new Set(['0', '1']));
+  const items = async (path: string): Promise<Json[]> =>
+    ((await (await fetch(`${server.adminUrl}/api/v1${path}`)).json()) as Json).items;
+  assert.equal((await items('/retained?filter=$SYS/broker/version')).length, 1);
+  assert.equal((await items('/traffic')).length, 12);
+  await eventually(async () => (await items('/stats')).at(-1)?.now.connectionsOpen === 12);
+
+  await ctl('drain --percent 0 --detach');
+  await eventually(() => seen.every(payloads => payloads.join().includes('"name":"drain"')));
+  await ctl('ban address 127.0.0.1');
+  await eventually(async () => (await items('/clients')).length === 0);
+});
