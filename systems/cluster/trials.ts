@@ -11,12 +11,14 @@ import { maintenanceTrials } from './maintenance-trials.ts';
 import { setupTrials } from './setup-trials.ts';
 import { Site } from './site.ts';
 import type { Trials } from './trial.ts';
+import { viewTrials } from './view-trials.ts';
 
 export const trials: Trials = {
   ...setupTrials,
   ...logServerTrials,
   ...homeTrials,
   ...homesTrials,
+  ...viewTrials,
   ...doorTrials,
   ...flowTrials,
   ...balancerTrials,
