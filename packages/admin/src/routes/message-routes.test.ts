@@ -29,6 +29,9 @@ test('POST /messages with QoS 1 waits for the storage, and reports a refusal', a
   synced.resolve();
   deepEqual(await json(await answer), { isWanted: true });
 
+  deepEqual(await json(await publish('a/'.repeat(broker.limits.topicLevelsMax))), {
+    isWanted: false,
+  });
   broker.setLimits({ retainedMessagesMax: 1 });
   deepEqual(await json(await publish('first', true)), { isWanted: false });
   equal((await publish('second', true)).status, 409);

@@ -161,8 +161,13 @@ export const messageRoutes: readonly Route[] = [
         payload === undefined ? Buffer.from(payloadBase64 ?? '', 'base64') : Buffer.from(payload);
       if (retain && !broker.features.retain) throw new Problem(409, 'retain is switched off');
       const topic = checkedTopic(body.topic);
-      if (qos === 0) return { isWanted: broker.publish(topic, bytes, { retain }) };
-      return { isWanted: await publishDurably(broker, [{ topic, payload: bytes, qos, retain }]) };
+      if (qos > 0 && isWithinLimits(broker, topic)) {
+        return { isWanted: await publishDurably(broker, [{ topic, payload: bytes, qos, retain }]) };
+      }
+      const isWanted = broker.publish(topic, bytes, { qos, retain });
+      // An empty list waits for everything that was published before.
+      if (qos > 0) await broker.publishDurably([]);
+      return { isWanted };
     },
   }),
 ];
@@ -190,6 +195,12 @@ function onlyLeaf(inspector: Inspector, prefix: string | null, level: RetainedLe
   const [child] = inspector.retainedLevels(path, 0, 1);
   if (child === undefined) return null;
   return child.message === null ? onlyLeaf(inspector, path, child) : levelOf(child).message;
+}
+
+/** `publishDurably` applies the clients' limits on topics, which do not bind this API. */
+function isWithinLimits({ limits }: Broker, topic: string): boolean {
+  const { topicBytesMax, topicLevelsMax } = limits;
+  return Buffer.byteLength(topic) <= topicBytesMax && topic.split('/').length <= topicLevelsMax;
 }
 
 /** @returns whether the message has a subscriber */
