@@ -19,9 +19,9 @@ test(`nothing is wrong with ${seeds} seeds`, async () => {
 });
 
 test('what failed once does not fail again', async () => {
-  for (const { seed, steps } of failedOnce) {
-    const { faults } = await simulate({ seed, steps });
-    assert.deepEqual(faults, [], `seed ${seed}, ${steps} steps`);
+  for (const options of failedOnce) {
+    const { faults } = await simulate(options);
+    assert.deepEqual(faults, [], JSON.stringify(options));
   }
 });
 

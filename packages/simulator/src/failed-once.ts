@@ -3,6 +3,7 @@
 export interface FailedOnce {
   readonly seed: number;
   readonly steps: number;
+  readonly homes?: number;
 }
 
 export const failedOnce: readonly FailedOnce[] = [
@@ -21,4 +22,8 @@ export const failedOnce: readonly FailedOnce[] = [
   { seed: 5_003_381, steps: 400 },
   // Deadlock: all clients waited for space that only their own queued acknowledgements could free.
   { seed: 6_000_027, steps: 10_000 },
+  // A message was delivered although it had expired during the pause of a move.
+  { seed: 81, steps: 200, homes: 3 },
+  // A message that had waited for another home arrived with its full expiry interval.
+  { seed: 172, steps: 200, homes: 3 },
 ];

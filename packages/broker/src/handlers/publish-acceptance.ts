@@ -150,7 +150,15 @@ export class PublishAcceptance {
     if (message.qos === 2) connection.session!.inbound.received(2, packetId);
     this.#context.router.refresh(route);
     this.#delayed.expect(route.topic);
-    await this.accept(connection, message, route, packetId);
+    // An expired message reaches no subscriber, but still replaces a retained value. [MQTT-3.3.2-5]
+    const isExpired = message.isExpired(this.#context.clock.wallMs());
+    if (isExpired) this.#context.metrics.messagesDroppedExpired += 1;
+    await this.accept(
+      connection,
+      message,
+      isExpired ? route.withoutSubscribers() : route,
+      packetId,
+    );
   }
 
   /**

@@ -69,6 +69,13 @@ export class Route {
     return plainBytes + copies * topicBytes.length + levelBytes * levels + listBytes;
   }
 
+  /** A route of the same topic that leads to nobody. */
+  withoutSubscribers(): Route {
+    const route = new Route(this.topic, this.topicBytes, this.hash, this.ackLevel, this.isReserved);
+    route.generation = this.generation;
+    return route;
+  }
+
   /** Whether this is the route of the topic at `bytes[start..end)`. */
   isOf(bytes: Uint8Array, start: number, end: number): boolean {
     const own = this.topicBytes;

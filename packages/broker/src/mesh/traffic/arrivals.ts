@@ -164,7 +164,9 @@ export class Arrivals {
     route: Route,
   ): Promise<void> | undefined {
     const { durability, metrics, clock } = this.#context;
-    const message = this.#message;
+    // A live message is sent byte for byte. A copy is sent with its remaining expiry interval.
+    const isAged = ageMs > 0 && this.#message.expiresAtMs !== 0;
+    const message = isAged ? this.#message.copy() : this.#message;
     const isKept = envelope.keep !== undefined;
     message.account = envelope.keep ?? 0;
     durability?.acceptor.begin(message);
