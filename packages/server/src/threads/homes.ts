@@ -56,9 +56,9 @@ export class Homes {
   }
 
   /** Opens a new pipe to each home, for a door. */
-  pipesForClients(): Promise<number[]> {
+  async pipesForClients(): Promise<number[]> {
     const others = this.#threads.map(thread => thread.call('pipeForClients'));
-    return Promise.all([this.#first.pipeForClients(), ...others]);
+    return [this.#first.pipeForClients(), ...(await Promise.all(others))];
   }
 
   /** Applies the configuration that the first home has reloaded in all others. */
