@@ -109,7 +109,10 @@ export abstract class ReadingSide extends SendingSide {
 
   /** Handles later acknowledgements while the current packet waits for room that they may free. */
   lookAhead(): void {
-    this.#lookahead ??= new Lookahead(this.reader);
+    if (this.#lookahead !== null) return;
+    this.#lookahead = new Lookahead(this.reader);
+    // Reading has already stopped if the packet first waited for something else, such as a hook.
+    if (this.#held) queueMicrotask(() => this.#readAhead());
   }
 
   onOutboxDrained(): void {
@@ -278,11 +281,7 @@ export abstract class ReadingSide extends SendingSide {
     this.#stop();
     // Read on behind a lone CONNECT, to notice a client that gives up while it is checked.
     if (this.phase === Phase.connecting && this.reader.rest.length === 0) this.stream.resume();
-    if (this.#lookahead !== null) {
-      const { rest } = this.reader;
-      if (this.#lookahead.isNew) this.#scanAhead(this.#lookahead, rest);
-      if (this.phase === Phase.open && rest.length <= lookaheadBytesMax) this.stream.resume();
-    }
+    this.#readAhead();
     pending.then(
       () => this.#release(),
       error => {
@@ -292,6 +291,13 @@ export abstract class ReadingSide extends SendingSide {
         this.#release();
       },
     );
+  }
+
+  #readAhead(): void {
+    if (this.#lookahead === null || !this.#held) return;
+    const { rest } = this.reader;
+    if (this.#lookahead.isNew) this.#scanAhead(this.#lookahead, rest);
+    if (this.phase === Phase.open && rest.length <= lookaheadBytesMax) this.stream.resume();
   }
 
   #stop(): void {
