@@ -37,10 +37,11 @@ export class Records {
     this.#unsaved = new Set();
   }
 
-  /** Writes a session's current state. Never rejects. */
+  /** Writes a session's current state, unless it has ended. Never rejects. */
   putSession(session: Session): Promise<void> {
     const context = this.#context;
     const durable = durableOf(session)!;
+    if (durable.isOver) return Promise.resolve();
     const { expirySeconds, outlet, dueTick, owner } = session;
     const isEndless = outlet !== null || expirySeconds === neverExpires;
     // Part of the expiry interval may already have passed.
