@@ -26,4 +26,8 @@ export const failedOnce: readonly FailedOnce[] = [
   { seed: 81, steps: 200, homes: 3 },
   // A message that had waited for another home arrived with its full expiry interval.
   { seed: 172, steps: 200, homes: 3 },
+  // Deadlock: after the pause of a move, a publisher's acknowledgements were no longer read.
+  { seed: 272, steps: 200, homes: 3 },
+  // Recovery ended a session and wrote its record again. Once its share had moved, no start succeeded.
+  { seed: 326, steps: 200, homes: 3 },
 ];

@@ -56,6 +56,8 @@ export class ConnectionModel implements EdgeObserver {
   /** The DISCONNECT that the client sent, if any. */
   goodbye: { reasonCode: number; expirySeconds: number | undefined } | null;
   isClosed: boolean;
+  /** How long the output had been blocked at the close. A DISCONNECT may have waited in it. */
+  blockedMs = 0;
   /** Event number and time at which another connection took over; infinite until then. */
   outdatedAt: number;
   outdatedMs: number;
@@ -152,7 +154,8 @@ export class ConnectionModel implements EdgeObserver {
     if (isSent) this.#ledger.fail(`${this.connect?.clientId}: what went out is no MQTT: ${reason}`);
   }
 
-  closed(): void {
+  closed(blockedMs: number): void {
+    this.blockedMs = blockedMs;
     this.#ledger.now += 1;
     this.isClosed = true;
     this.#ledger.note(`  ${this.connect?.clientId} ${this.number} closed`);
@@ -177,7 +180,8 @@ export class ConnectionModel implements EdgeObserver {
   /** Whether new input may have to wait until the broker has answered an earlier packet. */
   get #mayBeHeld(): boolean {
     if (this.#subscribes.size > 0 || this.#unsubscribes.size > 0) return true;
-    return this.connect!.protocolVersion < 5 && this.#publishes.size > 0;
+    const mayWait = this.connect!.protocolVersion < 5 || this.#ledger.transit.hasHops;
+    return mayWait && this.#publishes.size > 0;
   }
 
   /**

@@ -8,5 +8,6 @@ export interface EdgeObserver {
   sent(packet: Packet, size: number, heldMs: number): void;
   /** The received or sent bytes are not valid MQTT. */
   garbled(isSent: boolean, reason: string): void;
-  closed(): void;
+  /** @param blockedMs how long the broker's last write has been waiting for the network */
+  closed(blockedMs: number): void;
 }

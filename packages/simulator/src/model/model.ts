@@ -314,8 +314,8 @@ export class Model implements ConnectionEvents {
     else will?.await(nowMs, expirySeconds);
     if (expirySeconds === 0) this.#end(client, session, nowMs);
     else if (expirySeconds !== endless) {
-      session.endsFromMs = nowMs + expirySeconds * 1000;
-      session.endsByMs = session.endsFromMs;
+      session.endsByMs = nowMs + expirySeconds * 1000;
+      session.endsFromMs = session.endsByMs - connection.blockedMs;
     }
   }
 

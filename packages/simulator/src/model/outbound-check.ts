@@ -19,6 +19,9 @@ export interface Terms {
   readonly isResumed: boolean;
 }
 
+/** Homes cannot measure the usual latency of a link, so it does not count towards expiry. */
+const latencyMs = 200;
+
 export class OutboundCheck {
   readonly #ledger: Ledger;
   readonly #session: SessionModel;
@@ -185,7 +188,7 @@ export class OutboundCheck {
     // Each copy has its own expiry time.
     if (expiresAtMs === 0 || copies > 1) return;
     const leftMs = expiresAtMs - this.#ledger.wallMs();
-    const waitedMs = heldMs + unseenMs;
+    const waitedMs = heldMs + unseenMs + (this.#ledger.transit.hasHops ? latencyMs : 0);
     if (leftMs + waitedMs <= 0) this.#fail(packet, `expired ${-leftMs} ms ago`);
     if (this.#terms.version !== 5) return;
     const toldMs = (packet.properties?.messageExpiryInterval ?? never) * 1000;

@@ -1,6 +1,6 @@
 /**
- * With many homes, a message meets a subscription when it arrives at the subscriber's home. This is
- * the model's only concession to a cluster: it draws its conclusions once the message must be there.
+ * With many homes, a message meets a subscription when it arrives at the subscriber's home.
+ * The model therefore draws its conclusions once the message must be there.
  */
 
 /** After this long without a fault between the homes, every earlier message has arrived. */
@@ -8,18 +8,18 @@ const crossingMs = 3000;
 
 export class Transit {
   readonly #wallMs: () => number;
-  readonly #hasHops: boolean;
+  readonly hasHops: boolean;
   #disturbedMs = 0;
   readonly #waiting: { sinceMs: number; conclude: () => void }[] = [];
 
   constructor(wallMs: () => number, hasHops: boolean) {
     this.#wallMs = wallMs;
-    this.#hasHops = hasHops;
+    this.hasHops = hasHops;
   }
 
   /** Calls `conclude` when all messages so far have arrived; at once for a single broker. */
   after(conclude: () => void): void {
-    if (this.#hasHops) this.#waiting.push({ sinceMs: this.#wallMs(), conclude });
+    if (this.hasHops) this.#waiting.push({ sinceMs: this.#wallMs(), conclude });
     else conclude();
   }
 

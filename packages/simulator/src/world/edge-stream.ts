@@ -140,6 +140,6 @@ export class EdgeStream implements ByteStream {
   #closed(): void {
     if (this.isClosed) return;
     this.isClosed = true;
-    this.#observer?.closed();
+    this.#observer?.closed(this.#writing === 0 ? 0 : this.#wallMs() - this.#writtenMs);
   }
 }
