@@ -74,9 +74,8 @@ export async function crashRun(options: CrashOptions): Promise<CrashResult> {
   const settle = async (life: Life): Promise<void> => {
     if (!(await listen(life, strands, faults))) return;
     await Promise.all(strands.map(strand => strand.settle()));
-    say(
-      `cycle ${faults.cycle}: ${traffic.ledger.acknowledged} acknowledged, ${faults.total} faults`,
-    );
+    const { acknowledged } = traffic.ledger;
+    say(`cycle ${faults.cycle}: ${acknowledged} acknowledged, ${faults.total} faults`);
   };
   let deviceCycle = 0;
   const visit = async (life: Life): Promise<void> => {
