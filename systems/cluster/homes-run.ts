@@ -1,12 +1,12 @@
 /** Strikes a cluster of several homes under load, and checks after each blow that nothing is lost. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import type { ClusterHomeStatus } from '@godwit/admin';
-import { homeOf } from '@godwit/broker';
+import { homeOf, plannedMoves, type ShareMap } from '@godwit/broker';
 import { systemClock as clock } from '@godwit/runtime';
 import { SeededRandom } from '@godwit/testkit';
-import { pause } from '../../interop/crash/strand.ts';
+import { pause, waitFor } from '../../interop/crash/strand.ts';
 import { HomesLoad } from './homes-load.ts';
-import { balanced, shareMapAt } from './homes-site.ts';
+import { balanced, savedMap, shareMapAt } from './homes-site.ts';
 import type { Machine } from './machine.ts';
 import { call } from './operator.ts';
 import { type Site, until } from './site.ts';
@@ -120,16 +120,18 @@ const blows: Record<HomesBlow, (scene: Scene, victim: Machine) => Promise<void>>
     await scene.load.flows();
   },
   async 'resize and kill'(scene, victim) {
+    const { version } = await shareMapAt(victim, scene.count);
     await toggleCount(scene, victim);
-    // A quarter of the 1,024 shares has to move. Wait until the first of them have.
-    await until('shares are moving', async () => {
-      const { homes = [] } = await victim.status();
-      return (homes[3]?.shares ?? 0) !== (scene.homes[3]?.shares ?? 0);
-    });
-    await pause(clock, scene.random.int(0, 300));
-    const { sharesToMove } = await victim.status();
+    // One change of the map sets the homes, and the next begins a step.
+    await until('a step has begun', () => savedMap(victim).version > version + 1);
+    const isPausedOrDone = (map: ShareMap): boolean =>
+      map.move?.isPaused ?? plannedMoves(map).length === 0;
+    if (scene.load.faults.cycle % 3 === 0) await pause(clock, scene.random.int(0, 600));
+    else await waitFor(clock, () => isPausedOrDone(savedMap(victim)), 60_000);
     await victim.node.stop();
-    console.log(`   killed with ${sharesToMove} shares still to move`);
+    const { move } = savedMap(victim);
+    const phase = move?.isPaused ? 'while all homes were paused' : 'while a step was copying';
+    console.log(`   killed ${move === null ? 'between two steps' : phase}`);
     await servedWithout(scene, victim);
   },
 };

@@ -30,10 +30,15 @@ export function balanced(
   });
 }
 
+/** The share map that a node has seen last. */
+export function savedMap(machine: Machine): ShareMap {
+  return JSON.parse(readFileSync(machine.path('data/copy/homes.json'), 'utf8'));
+}
+
 /** Waits until a node has saved the final share map of `count` homes. */
 export function shareMapAt(machine: Machine, count: number): Promise<ShareMap> {
   return until('the share map is saved', () => {
-    const map: ShareMap = JSON.parse(readFileSync(machine.path('data/copy/homes.json'), 'utf8'));
+    const map = savedMap(machine);
     equal(map.homes.length, count);
     deepEqual(plannedMoves(map), []);
     return map;

@@ -86,6 +86,11 @@ export const homesTrials: Trials = {
     await homesRun(site, ['kill node', 'resize', 'resize and kill'], seed);
   },
 
+  async 'homes-killed-moves'(site) {
+    configure(site, { ...patient, homes: 3 });
+    await homesRun(site, Array(6).fill('resize and kill'), seed);
+  },
+
   async 'homes-50-kills'(site) {
     configure(site, { rebalanceSeconds: 1, homes: 3 });
     const plan = round.flatMap(kind => [kind, 'kill each node'] as const);
