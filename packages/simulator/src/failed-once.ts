@@ -30,4 +30,6 @@ export const failedOnce: readonly FailedOnce[] = [
   { seed: 272, steps: 200, homes: 3 },
   // Recovery ended a session and wrote its record again. Once its share had moved, no start succeeded.
   { seed: 326, steps: 200, homes: 3 },
+  // A second crash forgot a packet identifier that the first recovery had found in a log entry.
+  { seed: 504, steps: 200, homes: 3 },
 ];

@@ -223,6 +223,8 @@ export class DurableSession implements SessionStore, QueueLedger {
     this.restoredUpTo = mark.doneUpTo;
     if (this.isHome) [this.hopUpTo, this.#inboundAt] = lastHop(mark, inbound);
     else this.#restoreInbound(mark, inbound);
+    // Entries after the mark may soon be removed, so the mark must take over what they say.
+    if (this.#inboundAt > mark.inboundAt) this.#log.touch(this.number);
   }
 
   /** Restores the inbound QoS 2 state from the mark and from newer log entries. */
