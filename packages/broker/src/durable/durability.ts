@@ -173,12 +173,13 @@ export class Durability implements SessionStorage<Session> {
   /**
    * Prepares a session for its client's Clean Start. A crash just after CONNACK may bring the session
    * back, and its packet identifiers would then make new messages pass for duplicates.
+   * @returns false if a full disk holds up the log
    */
-  prepareCleanStart(session: Session): Promise<void> | undefined {
+  prepareCleanStart(session: Session): boolean | Promise<boolean> {
     const durable = durableOf(session);
-    // On a full disk, ending the session may be the only way to make room.
-    if (!durable?.hasInbound || this.isFull) return undefined;
-    return new Promise(resolve => durable.releaseAllInbound(resolve));
+    if (!durable?.hasInbound) return true;
+    if (this.isFull && this.acceptor.isPending) return false;
+    return new Promise(resolve => durable.releaseAllInbound(() => resolve(true)));
   }
 
   /** Makes a new session durable. */

@@ -134,7 +134,10 @@ export class ConnectChecks {
   #prepareCleanStart(next: Next): Awaitable<void> {
     const old = this.#packet.cleanStart ? this.#ownSession() : undefined;
     const prepared = old && this.#context.durability?.prepareCleanStart(old);
-    return prepared === undefined ? next() : this.#proceed(prepared, next);
+    if (prepared === undefined) return next();
+    return this.#proceed<boolean>(prepared, isPrepared =>
+      isPrepared ? next() : this.#connection.refuse(ReasonCode.quotaExceeded),
+    );
   }
 
   /** The client's login may have been revoked while another hook was awaited. */
