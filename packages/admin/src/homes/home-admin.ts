@@ -5,6 +5,7 @@
 import { threadId } from 'node:worker_threads';
 import type { Mesh, MeshStatus } from '@godwit/broker';
 import type { AdminSystem } from '../admin-system.ts';
+import type { Caller } from '../http/access.ts';
 import type { AppParts } from '../http/app-parts.ts';
 import { Pager } from '../http/pager.ts';
 import type { RouteInput } from '../http/route.ts';
@@ -22,10 +23,17 @@ import { homeRoute } from './home-routes.ts';
 import type { HomeMetrics } from './merged-metrics.ts';
 import { Replication } from './replication.ts';
 
-/** A request that the admin listener has already authorized and validated. */
-export interface RouteCall extends Pick<RouteInput, 'params' | 'query' | 'body' | 'caller'> {
+/**
+ * A request that the admin listener has already authorized and validated. It does not extend
+ * `RouteInput`, because the package's public types must not need the types of Hono and Zod.
+ */
+export interface RouteCall {
   /** Method and path, such as `get /clients`. */
   readonly route: string;
+  readonly params: Readonly<Record<string, string>>;
+  readonly query: unknown;
+  readonly body: unknown;
+  readonly caller: Caller;
 }
 
 /** What a home tells the first home each second. */
