@@ -32,4 +32,8 @@ export const failedOnce: readonly FailedOnce[] = [
   { seed: 326, steps: 200, homes: 3 },
   // A second crash forgot a packet identifier that the first recovery had found in a log entry.
   { seed: 504, steps: 200, homes: 3 },
+  // A retained message that was fetched over a stalled link arrived with its full expiry interval.
+  { seed: 1369, steps: 200, homes: 3 },
+  // A session that moved during its search for retained messages got one of them twice.
+  { seed: 59, steps: 200, homes: 5 },
 ];

@@ -124,6 +124,7 @@ export class HomeRouting implements OtherHomes {
         return (remote ?? local).next();
       },
       again: () => remote?.again?.(),
+      pastTopics: () => remote?.pastTopics?.() ?? [],
       return() {
         local.return();
         remote?.return();

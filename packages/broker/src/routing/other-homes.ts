@@ -17,6 +17,8 @@ export interface RetainedWalk {
   return(): unknown;
   /** The current message of the topic that `next` has found last; undefined if it is local. */
   again?(): Message | null | undefined;
+  /** The topics that `next` will not find again, if the search remembers them. */
+  pastTopics?(): Iterable<string>;
 }
 
 export interface RemoteWalk extends RetainedWalk {

@@ -97,8 +97,12 @@ export class RetainedFeed {
     return this.#walks.size === 0;
   }
 
-  has(subscription: Subscription): boolean {
-    return this.#walks.has(subscription);
+  /** The topics that a subscription has had, as far as they are known; null if its feed is done. */
+  fedTopics(subscription: Subscription): string[] | null {
+    const cursor = this.#walks.get(subscription);
+    if (cursor === undefined) return null;
+    const topics = new Set([...(cursor.queuedTopics ?? []), ...(cursor.walk.pastTopics?.() ?? [])]);
+    return [...topics].filter(topic => topic !== cursor.postponed);
   }
 
   /** Starts the feed of a subscription, or restarts it if it is running. */

@@ -378,8 +378,8 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.advanceRetained();
   }
 
-  isOwedRetained(subscription: Subscription): boolean {
-    return this.#retained?.has(subscription) === true;
+  fedTopics(subscription: Subscription): string[] | null {
+    return this.#retained?.fedTopics(subscription) ?? null;
   }
 
   /** Sends or queues more of the retained messages that new subscriptions are owed. */

@@ -21,7 +21,8 @@ import { writeParcel } from '../wire/frames.ts';
 
 export interface MovedSubscription extends SubscriptionOptions {
   readonly filter: string;
-  readonly isOwedRetained: boolean;
+  /** The topics of the retained messages that it has had; null if it is owed no more. */
+  readonly fedTopics: readonly string[] | null;
 }
 
 /** The state of a session, apart from its messages. Its block is the will's record, or empty. */
@@ -49,8 +50,6 @@ export type MovedItem =
 
 export interface MovedBatch {
   readonly move: number;
-  /** The sender's steady time. */
-  readonly nowMs: number;
   readonly items: readonly MovedItem[];
 }
 
@@ -207,8 +206,7 @@ export class ShareExport {
 
   async #flush(): Promise<void> {
     if (this.#items.length === 0) return;
-    const nowMs = this.#context.clock.wallMs();
-    const head: MovedBatch = { move: this.#move.id, nowMs, items: this.#items };
+    const head: MovedBatch = { move: this.#move.id, items: this.#items };
     const batch = writeParcel(head, this.#blocks);
     this.#items = [];
     this.#blocks = [];
@@ -220,8 +218,8 @@ export class ShareExport {
 function subscriptionsOf(session: Session): MovedSubscription[] {
   return Array.from(session.subscriptions.values(), subscription => {
     const { filter, qos, noLocal, retainAsPublished, identifier } = subscription;
-    const isOwedRetained = session.isOwedRetained(subscription);
-    return { filter, qos, noLocal, retainAsPublished, identifier, isOwedRetained };
+    const fedTopics = session.fedTopics(subscription);
+    return { filter, qos, noLocal, retainAsPublished, identifier, fedTopics };
   });
 }
 

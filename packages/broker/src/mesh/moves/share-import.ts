@@ -27,8 +27,8 @@ export class ShareImport {
   readonly #publishWill: (will: PendingWill) => void;
   /** The sessions that have arrived, each with the topics of its queued retained messages. */
   readonly #sessions = new Map<Session, Set<string>>();
-  /** The subscriptions that are still owed retained messages. */
-  readonly #feeds: Subscription<Session>[] = [];
+  /** The subscriptions that are still owed retained messages, with the topics that they have had. */
+  readonly #feeds = new Map<Subscription<Session>, readonly string[]>();
 
   constructor(context: MeshContext, move: ShareMove, publishWill: (will: PendingWill) => void) {
     this.#context = context;
@@ -41,9 +41,11 @@ export class ShareImport {
     return [...this.#sessions.keys()];
   }
 
-  /** Resolves when the batch is durable. Rejects if there is no room. */
-  async add({ nowMs, items }: MovedBatch, blocks: readonly Uint8Array[]): Promise<void> {
-    const leadMs = this.#context.clock.wallMs() - nowMs;
+  /**
+   * Resolves when the batch is durable. Rejects if there is no room.
+   * @param leadMs this home's steady time minus the sender's
+   */
+  async add({ items }: MovedBatch, blocks: readonly Uint8Array[], leadMs: number): Promise<void> {
     const writes = items.map(async (item, i) => {
       if (item.kind === 'session') await this.#addState(item, blocks[i]);
       else if (item.kind === 'retained') await this.#addRetained(viewOf(blocks[i], leadMs).message);
@@ -54,9 +56,11 @@ export class ShareImport {
 
   /** Continues the interrupted feeds of retained messages, now that the shares are this home's. */
   activate(): void {
-    for (const subscription of this.#feeds) {
+    for (const [subscription, fedTopics] of this.#feeds) {
       const { receiver: session, filter } = subscription;
-      session.feed(subscription, retainedWalk(session, filter), this.#sessions.get(session));
+      const queued = this.#sessions.get(session)!;
+      const skipped = fedTopics.length === 0 ? queued : new Set([...queued, ...fedTopics]);
+      session.feed(subscription, retainedWalk(session, filter), skipped);
     }
   }
 
@@ -104,10 +108,10 @@ export class ShareImport {
     durable.restore(moved.mark, moved.lastNumber, []);
     durable.progressed();
     const writes = [records.putSession(session)];
-    for (const { filter, isOwedRetained, ...options } of moved.subscriptions) {
+    for (const { filter, fedTopics, ...options } of moved.subscriptions) {
       const subscription = session.subscribe(filter, options);
-      if (isOwedRetained) {
-        this.#feeds.push(subscription);
+      if (fedTopics !== null) {
+        this.#feeds.set(subscription, fedTopics);
         records.oweFeed(subscription, 0);
       }
       writes.push(records.putSubscription(subscription).then(requireRoom));

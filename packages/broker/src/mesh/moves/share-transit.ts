@@ -148,7 +148,7 @@ export class ShareTransit {
       );
       this.moveOf(batch.move);
     }
-    await (this.#current!.copy as ShareImport).add(batch, blocks);
+    await (this.#current!.copy as ShareImport).add(batch, blocks, this.#table.leadOver(move.from));
   }
 
   #checkReady(): void {

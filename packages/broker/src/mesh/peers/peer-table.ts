@@ -58,6 +58,14 @@ export class PeerTable {
     this.#handlers = handlers;
   }
 
+  /** This home's steady time minus that of a linked home. */
+  leadOver(home: string): number {
+    if (home === this.settings.self) return 0;
+    const link = this.peers.get(home)?.link;
+    if (!link) throw new Error(`home ${home} is not linked`);
+    return Math.ceil(link.leadMs);
+  }
+
   owns(key: string): boolean {
     return homeOf(this.map, key) === this.settings.self;
   }

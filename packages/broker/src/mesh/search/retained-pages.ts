@@ -49,15 +49,15 @@ export class RetainedPages {
 
   /** @param cursor 0 for the first page */
   async fetch(home: string, filter: string, cursor: number): Promise<Page> {
-    const { settings, context } = this.#table;
+    const { settings } = this.#table;
     const answer = await this.#requests.ask(
       home,
       '$retained',
       writeParcel([filter, cursor]),
       10 * settings.leaseMs,
     );
-    const [[next, nowMs], entries] = readParcel<[number, number]>(answer);
-    const leadMs = context.clock.wallMs() - nowMs;
+    const [next, entries] = readParcel<number>(answer);
+    const leadMs = this.#table.leadOver(home);
     return { cursor: next, messages: entries.map(entry => viewOf(entry, leadMs).message) };
   }
 
@@ -98,7 +98,7 @@ export class RetainedPages {
     const lastStep = this.#steps + pageSteps;
     for (let bytes = 0; this.#steps < lastStep && bytes < pageBytes; ) {
       const { done, value: message } = walk.next();
-      if (done) return writeParcel([0, clock.wallMs()], entries);
+      if (done) return writeParcel(0, entries);
       this.#steps += message === null ? missSteps : 1;
       // The copies of a share that is still moving here do not count yet.
       if (message === null || !this.#table.owns(message.topic)) continue;
@@ -109,7 +109,7 @@ export class RetainedPages {
     if (this.#cursors.size >= cursorsMax) this.#close(this.#cursors.keys().next().value!);
     this.#lastCursor += 1;
     this.#cursors.set(this.#lastCursor, { key, walk });
-    return writeParcel([this.#lastCursor, clock.wallMs()], entries);
+    return writeParcel(this.#lastCursor, entries);
   }
 
   #close(cursor: number): void {

@@ -121,6 +121,10 @@ class Search implements RemoteWalk {
     return last === null || last.payloadSize === 0 || last.isExpired(nowMs) ? null : last;
   }
 
+  *pastTopics(): Iterable<string> {
+    for (const [topic, override] of this.#overrides) if (override === null) yield topic;
+  }
+
   return(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;

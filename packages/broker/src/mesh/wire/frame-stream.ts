@@ -43,9 +43,9 @@ export class FrameStream {
   silentTicks = 0;
   /** How much longer than the fastest frames the current frame has been on its way. */
   delayMs = 0;
-  /** This home's time minus the peer's, as the fastest frames show it, and when it was measured. */
-  #leadMs = Number.POSITIVE_INFINITY;
-  #leadAtMs = 0;
+  /** This home's steady time minus the peer's, as the fastest frames show it. */
+  leadMs: number = Number.POSITIVE_INFINITY;
+  #measuredAtMs = 0;
   readonly #clock: Clock;
   readonly #stream: ByteStream;
   readonly #flusher: Flusher;
@@ -151,7 +151,7 @@ export class FrameStream {
     if (this.#filled + needed > this.#block.length) this.#makeRoom(needed);
     if (this.#lastFrame < 0) {
       this.#flusher.add(this);
-      writeUint48(this.#block, this.#head(Kind.time, 6), Math.floor(this.#clock.monotonicMs()));
+      writeUint48(this.#block, this.#head(Kind.time, 6), this.#clock.wallMs());
     }
     return this.#head(kind, size);
   }
@@ -206,10 +206,10 @@ export class FrameStream {
   }
 
   #measureDelay(sentAtMs: number): void {
-    const nowMs = this.#clock.monotonicMs();
-    this.#leadMs = Math.min(nowMs - sentAtMs, this.#leadMs + drift * (nowMs - this.#leadAtMs));
-    this.#leadAtMs = nowMs;
-    this.delayMs = Math.floor(nowMs - sentAtMs - this.#leadMs);
+    const nowMs = this.#clock.wallMs();
+    this.leadMs = Math.min(nowMs - sentAtMs, this.leadMs + drift * (nowMs - this.#measuredAtMs));
+    this.#measuredAtMs = nowMs;
+    this.delayMs = Math.floor(nowMs - sentAtMs - this.leadMs);
   }
 
   /** Adds to the incomplete frame and handles it once it is whole. @returns the bytes taken */

@@ -2,7 +2,7 @@
  * The frames between two homes. Little-endian. A parcel is JSON followed by blocks of bytes.
  *
  *     frame      length of the body u32, kind u8, body
- *     time       the sender's monotonic time u48; the first frame of each write
+ *     time       the sender's steady time u48; the first frame of each write
  *     direct     PUBLISH packets with QoS 0
  *     crossing   lane u8, MQTT 5 u8, number u48, ageMs u48, length u32, envelope, PUBLISH packets
  *     confirm    stored u48, memory u48
