@@ -1,4 +1,4 @@
-/** Regression seeds: each once found a fault in the broker or its engine. */
+/** Regression seeds: each once found a fault in the broker, its engine or the model. */
 
 export interface FailedOnce {
   readonly seed: number;
@@ -36,4 +36,6 @@ export const failedOnce: readonly FailedOnce[] = [
   { seed: 1369, steps: 200, homes: 3 },
   // A session that moved during its search for retained messages got one of them twice.
   { seed: 59, steps: 200, homes: 5 },
+  // The model missed the end of a blocked connection whose session had moved to another home.
+  { seed: 813, steps: 200, homes: 3 },
 ];

@@ -13,6 +13,8 @@ export class EdgeStream implements ByteStream {
   readonly remotePort: number = 0;
   /** Whether either side has closed the stream. */
   isClosed = false;
+  /** The client identifier of CONNECT. */
+  clientId: string | null = null;
   readonly #stream: ByteStream;
   readonly #observer: EdgeObserver | null;
   readonly #inbound: PacketLane;
@@ -46,6 +48,7 @@ export class EdgeStream implements ByteStream {
         if (this.#isDead) return;
         this.#look(this.#inbound, chunk, packet => {
           if ('protocolVersion' in packet) {
+            this.clientId = packet.clientId;
             this.#inbound.version = packet.protocolVersion;
             this.#outbound.version = packet.protocolVersion;
           }

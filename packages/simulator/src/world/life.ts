@@ -82,6 +82,13 @@ export class Life {
     return this.#broker!.close();
   }
 
+  /** Closes the connections of the clients that `isKept` rejects, in view of the model. */
+  closeOthers(isKept: (clientId: string) => boolean): void {
+    for (const stream of this.#streams) {
+      if (stream.clientId !== null && !isKept(stream.clientId)) stream.destroy();
+    }
+  }
+
   /** Ends the simulated process. */
   end(): void {
     this.#isOver = true;

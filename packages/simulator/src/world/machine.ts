@@ -143,6 +143,8 @@ export class Machine {
   #died(how: string): void {
     this.trace(`died: ${how}`);
     if (this.#life === null) return;
+    // A client whose session has moved may still be connected here, if its output is blocked.
+    this.#life.closeOthers(this.#options.isHomeOf);
     this.end();
     this.#options.model.crashed(this.#options.isHomeOf);
   }
