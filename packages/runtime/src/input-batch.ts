@@ -14,13 +14,15 @@ export function beginInputBatch(): void {
 /** Runs the collected calls. Calls that these add wait for the event loop. */
 export function endInputBatch(onError: (error: unknown) => void): void {
   isOpen = false;
-  for (let call = waiting.shift(); call !== undefined; call = waiting.shift()) {
+  for (const call of waiting) {
     try {
       call();
     } catch (error) {
       onError(error);
     }
   }
+  // Unlike `shift` or a length of 0, this keeps the array's memory for the next batch.
+  while (waiting.length > 0) waiting.pop();
 }
 
 /** @returns false if no batch is open, and `call` was not taken */

@@ -4,7 +4,7 @@
  * integers.
  *
  * This file keeps one bit per connection, which marks the file descriptor as ours. The epoll set
- * holds the watched events, and JavaScript all other state. Only Node-API and libuv's uv_poll_t are
+ * holds the watched events, and JavaScript all other state. Only Node-API and libuv's handles are
  * used, which are stable across versions of Node.
  */
 #define _GNU_SOURCE
@@ -27,7 +27,7 @@
 #include <uv.h>
 
 /* The watched events of a file descriptor, stored in the upper half of its epoll data. */
-enum { WATCH_READ = 1, WATCH_WRITE = 2, WATCH_ACCEPT = 4 };
+enum { WATCH_READ = 1, WATCH_WRITE = 2, WATCH_ACCEPT = 4, WATCH_NODE = 8 };
 
 /* Kinds of records; `sockets.ts` has the same. */
 enum { RECORD_DATA, RECORD_END, RECORD_ERROR, RECORD_WRITABLE, RECORD_ACCEPTED, RECORD_REFUSED };
@@ -46,11 +46,18 @@ enum {
   READ_BYTES_MAX = 65536,
   /* Blocks of one write; the system takes no more than 1,024. */
   BLOCKS_MAX = 64,
+  /* While a thread ends, Node runs single turns of its loop, which must return. */
+  WAIT_MS_MAX = 1000,
 };
 
 struct loop {
   napi_env env;
+  /* Watches the epoll set from Node's event loop, until `waitHere` is called. */
   uv_poll_t poll;
+  /* After `waitHere`: runs before Node would wait, and keeps Node from waiting. */
+  uv_prepare_t before_wait;
+  uv_idle_t stay_awake;
+  int open_handles;
   int epoll;
   napi_async_cleanup_hook_handle cleanup;
   napi_async_context context;
@@ -74,6 +81,12 @@ static bool is_owned(const struct loop *loop, int fd) {
 }
 
 /* The event loop goes on while there is a listener or a connection. */
+static void update_references(struct loop *loop) {
+  void (*update)(uv_handle_t *) = loop->owned_count > 0 ? uv_ref : uv_unref;
+  update((uv_handle_t *)&loop->poll);
+  update((uv_handle_t *)&loop->before_wait);
+}
+
 static bool own(struct loop *loop, int fd) {
   size_t at = (size_t)fd / 8;
   if (at >= loop->owned_size) {
@@ -86,7 +99,7 @@ static bool own(struct loop *loop, int fd) {
   }
   loop->owned[at] |= (uint8_t)(1 << (fd % 8));
   loop->owned_count += 1;
-  if (loop->owned_count == 1) uv_ref((uv_handle_t *)&loop->poll);
+  if (loop->owned_count == 1) update_references(loop);
   return true;
 }
 
@@ -94,7 +107,7 @@ static bool disown(struct loop *loop, int fd) {
   if (!is_owned(loop, fd)) return false;
   loop->owned[fd / 8] &= (uint8_t)~(1 << (fd % 8));
   loop->owned_count -= 1;
-  if (loop->owned_count == 0) uv_unref((uv_handle_t *)&loop->poll);
+  if (loop->owned_count == 0) update_references(loop);
   return true;
 }
 
@@ -216,11 +229,10 @@ static void tell(struct loop *loop) {
   napi_close_handle_scope(env, scope);
 }
 
-static void on_ready(uv_poll_t *poll, int status, int events) {
-  (void)status;
-  (void)events;
-  struct loop *loop = poll->data;
-  int ready = epoll_wait(loop->epoll, loop->events, EVENTS_MAX, 0);
+/* Waits for sockets and serves one batch. Returns false if Node's event loop should run next. */
+static bool serve_batch(struct loop *loop, int timeout_ms) {
+  int ready = epoll_wait(loop->epoll, loop->events, EVENTS_MAX, timeout_ms);
+  bool is_node_ready = false;
   size_t used = 0;
   loop->record_count = 0;
   /* Sockets that do not fit into this batch are reported first in the next turn. */
@@ -229,7 +241,8 @@ static void on_ready(uv_poll_t *poll, int status, int events) {
     int fd = (int)(uint32_t)event->data.u64;
     uint32_t what = event->data.u64 >> 32;
     uint32_t hangup = event->events & (EPOLLERR | EPOLLHUP);
-    if (what & WATCH_ACCEPT) used = accept_ready(loop, fd, used);
+    if (what & WATCH_NODE) is_node_ready = true;
+    else if (what & WATCH_ACCEPT) used = accept_ready(loop, fd, used);
     else {
       bool writable = what & WATCH_WRITE && event->events & EPOLLOUT;
       if (what & WATCH_READ && event->events & (EPOLLIN | hangup)) {
@@ -241,6 +254,35 @@ static void on_ready(uv_poll_t *poll, int status, int events) {
     }
   }
   if (loop->record_count > 0) tell(loop);
+  /* A full batch may have left out Node's event. */
+  return !is_node_ready && ready > 0 && ready < EVENTS_MAX && has_room(loop, used);
+}
+
+static void on_ready(uv_poll_t *poll, int status, int events) {
+  (void)status;
+  (void)events;
+  serve_batch(poll->data, 0);
+}
+
+static void do_nothing(uv_idle_t *idle) { (void)idle; }
+
+/* How long Node would wait now: 0 if it has work, otherwise until its next timer. */
+static int node_timeout_ms(uv_loop_t *uv) {
+  uv_update_time(uv);
+  int timeout_ms = uv_backend_timeout(uv);
+  return timeout_ms < 0 || timeout_ms > WAIT_MS_MAX ? WAIT_MS_MAX : timeout_ms;
+}
+
+/* Serves sockets until Node has something to do. Node then polls once, without waiting. */
+static void on_before_wait(uv_prepare_t *prepare) {
+  struct loop *loop = prepare->data;
+  uv_idle_stop(&loop->stay_awake);
+  int timeout_ms = node_timeout_ms(prepare->loop);
+  while (serve_batch(loop, timeout_ms)) {
+    timeout_ms = node_timeout_ms(prepare->loop);
+    if (timeout_ms == 0) break;
+  }
+  uv_idle_start(&loop->stay_awake, do_nothing);
 }
 
 static struct loop *arguments(napi_env env, napi_callback_info info, size_t count, napi_value *at) {
@@ -396,8 +438,27 @@ static napi_value pair(napi_env env, napi_callback_info info) {
   return result;
 }
 
+/*
+ * waitHere(): from now on the thread sleeps in this epoll set, which watches Node's, and not the
+ * other way round. A wake-up then takes one system call instead of three. 0 or the error.
+ */
+static napi_value wait_here(napi_env env, napi_callback_info info) {
+  struct loop *loop = arguments(env, info, 0, NULL);
+  if (uv_is_active((uv_handle_t *)&loop->before_wait)) return number(env, 0);
+  /* Two epoll sets cannot watch each other. */
+  uv_poll_stop(&loop->poll);
+  int error = watch(loop, uv_backend_fd(loop->poll.loop), WATCH_READ | WATCH_NODE, false);
+  if (error == 0) {
+    uv_prepare_start(&loop->before_wait, on_before_wait);
+    uv_idle_start(&loop->stay_awake, do_nothing);
+  } else uv_poll_start(&loop->poll, UV_READABLE, on_ready);
+  return number(env, error);
+}
+
 static void on_closed(uv_handle_t *handle) {
   struct loop *loop = handle->data;
+  loop->open_handles -= 1;
+  if (loop->open_handles > 0) return;
   napi_remove_async_cleanup_hook(loop->cleanup);
   free(loop->owned);
   free(loop);
@@ -411,6 +472,8 @@ static void clean_up(napi_async_cleanup_hook_handle handle, void *data) {
   uv_poll_stop(&loop->poll);
   close(loop->epoll);
   uv_close((uv_handle_t *)&loop->poll, on_closed);
+  uv_close((uv_handle_t *)&loop->before_wait, on_closed);
+  uv_close((uv_handle_t *)&loop->stay_awake, on_closed);
 }
 
 static napi_value fail(napi_env env, const char *what) {
@@ -456,7 +519,11 @@ static napi_value open_loop(napi_env env, napi_callback_info info) {
     free(loop);
     return fail(env, "cannot watch an epoll set");
   }
-  loop->poll.data = loop;
+  uv_prepare_init(uv, &loop->before_wait);
+  uv_idle_init(uv, &loop->stay_awake);
+  uv_unref((uv_handle_t *)&loop->stay_awake);
+  loop->poll.data = loop->before_wait.data = loop->stay_awake.data = loop;
+  loop->open_handles = 3;
   napi_value name, receiver, pinned;
   napi_ref keep;
   napi_create_string_utf8(env, "godwit:sockets", NAPI_AUTO_LENGTH, &name);
@@ -470,7 +537,7 @@ static napi_value open_loop(napi_env env, napi_callback_info info) {
   }
   napi_add_async_cleanup_hook(env, clean_up, loop, &loop->cleanup);
   uv_poll_start(&loop->poll, UV_READABLE, on_ready);
-  uv_unref((uv_handle_t *)&loop->poll);
+  update_references(loop);
   bool defined = define(env, receiver, "adopt", adopt, loop) &&
                  define(env, receiver, "watch", watch_for, loop) &&
                  define(env, receiver, "write", write_block, loop) &&
@@ -480,6 +547,7 @@ static napi_value open_loop(napi_env env, napi_callback_info info) {
                  define(env, receiver, "own", own_one, loop) &&
                  define(env, receiver, "disown", disown_one, loop) &&
                  define(env, receiver, "pair", pair, loop) &&
+                 define(env, receiver, "waitHere", wait_here, loop) &&
                  define(env, receiver, "close", close_one, loop);
   return defined ? receiver : NULL;
 }

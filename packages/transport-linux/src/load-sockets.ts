@@ -25,3 +25,13 @@ export function nativeMissing(): string | null {
     return 'the add-on is not compiled: sudo apt-get install gcc libc6-dev && npm run build:native';
   }
 }
+
+/**
+ * Makes this thread sleep in the epoll set of the compiled sockets, which wakes up more cheaply than
+ * Node's. Timers, files and Node's own sockets keep working, but `eventLoopUtilization` counts the
+ * sleep as work. Only the program that owns the thread should call this.
+ * @returns false if the thread has not used the compiled sockets, or the system refuses
+ */
+export function dedicateThread(): boolean {
+  return loaded?.native.waitHere?.() === 0;
+}

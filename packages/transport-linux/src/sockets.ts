@@ -33,6 +33,8 @@ interface NativeSockets extends SocketCalls {
   disown(fd: number): void;
   /** @returns two connected Unix sockets that no thread owns, or the error */
   pair(): [number, number] | number;
+  /** See `dedicateThread`. Missing in an add-on that was compiled from older source. */
+  waitHere?(): number;
 }
 
 /** The layer below a stream: {@link Sockets} itself, or TLS on top of it. */

@@ -7,7 +7,7 @@ import {
   readConfig,
   type Server,
 } from '@godwit/server';
-import { startServer } from '@godwit/server/threads';
+import { dedicateProcess, startServer } from '@godwit/server/threads';
 import { Command } from 'commander';
 import { append } from '../arguments/append.ts';
 import { integer } from '../arguments/numbers.ts';
@@ -111,6 +111,8 @@ async function serve(values: Values): Promise<number> {
   }
   manager.ready(`listening on ${server.urls.join(', ')}`);
   if (isReloadDue) onHangup();
+  // A cluster node waits mostly for its log servers, which it reaches through Node's sockets.
+  if (!loaded.config.cluster) await dedicateProcess();
   await server.log.open();
   try {
     await stopped.promise;

@@ -1,5 +1,6 @@
 /** The entry of a door thread. */
 import { parentPort, workerData } from 'node:worker_threads';
+import { dedicateThread, nativeMissing } from '@godwit/transport-linux';
 import { Door, type DoorOwner } from './door.ts';
 import { Remote } from './thread.ts';
 
@@ -8,3 +9,4 @@ const door = new Door(workerData, {
   report: (...report) => main.tell('report', ...report),
 });
 const main: Remote<DoorOwner> = new Remote(parentPort!, door);
+if (nativeMissing() === null) dedicateThread();

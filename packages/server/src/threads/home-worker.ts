@@ -2,6 +2,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import type { ShareMap } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
+import { dedicateThread, nativeMissing } from '@godwit/transport-linux';
 import type { LoadedConfig } from '../config/config-sources.ts';
 import { FrontEnd } from '../front-end.ts';
 import { Home, type HomeParts } from './home.ts';
@@ -56,3 +57,4 @@ const worker: HomeWorker = {
   close: () => home.close(),
 };
 const main: Remote<HomeOwner> = new Remote(parentPort!, worker);
+if (nativeMissing() === null) dedicateThread();

@@ -35,6 +35,14 @@ export async function startServer(source: LoadedConfig, stream: LogStream): Prom
   return ThreadedServer.start(source, log, map, doors);
 }
 
+/**
+ * Lets the main thread wait for its sockets more cheaply, at the price that Node's
+ * `eventLoopUtilization` reads 1. Call it after {@link startServer}, if the process only runs a server.
+ */
+export async function dedicateProcess(): Promise<void> {
+  if (process.platform === 'linux') (await import('@godwit/transport-linux')).dedicateThread();
+}
+
 /** @throws ConfigError if threads are demanded and cannot run */
 async function canRunThreads(config: Config): Promise<boolean> {
   const missing =

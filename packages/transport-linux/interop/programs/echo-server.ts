@@ -4,7 +4,7 @@
  */
 import { parentPort } from 'node:worker_threads';
 import { listenTcp } from '@godwit/transport/node';
-import { listenNative } from '@godwit/transport-linux';
+import { dedicateThread, listenNative } from '@godwit/transport-linux';
 
 const tell = (what: string): void => {
   if (parentPort === null) process.stdout.write(`${what}\n`);
@@ -23,4 +23,5 @@ const listener = await listen(
     });
   },
 );
+dedicateThread();
 tell(String(listener.port));
