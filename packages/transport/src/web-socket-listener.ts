@@ -1,5 +1,5 @@
 /** Listens for WebSockets as byte streams, with or without TLS; all other HTTP is refused. */
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Arrival, Arrivals } from './arrivals.ts';
 import { bindPort, type Handle, type ListenPortOptions } from './bound-server.ts';
@@ -46,13 +46,15 @@ export async function listenWebSocket(
 class Requests {
   readonly #upgrades: Upgrades;
   readonly #onStream: (stream: ByteStream) => void;
-  readonly #http: ReturnType<typeof createServer>;
+  readonly #http: Server;
   readonly #arrivals: WeakMap<Socket, Arrival>;
 
   constructor(options: ListenWebSocketOptions, onStream: (stream: ByteStream) => void) {
     this.#upgrades = new Upgrades(options);
     this.#onStream = onStream;
     this.#arrivals = new WeakMap();
+    // An import of `node:http` would also load Node's `fetch`, which takes 16 MB.
+    const { createServer } = process.getBuiltinModule('node:http');
     this.#http = createServer({ maxHeaderSize: headerBytesMax });
     this.#http.on('request', (request, response) => this.#answer(request, response));
     this.#http.on('upgrade', (request, socket, head) => {

@@ -2,7 +2,7 @@
  * Sends an HTTP request with limits on time and size, and follows no redirects. Only for requests
  * that change nothing: one that fails on a reused connection is repeated once on a new connection.
  */
-import { type IncomingMessage, request as plainRequest } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import type { RequestOptions } from 'node:https';
 import { type Clock, timeoutAfter } from '@godwit/runtime';
 
@@ -66,7 +66,9 @@ export async function boundedFetch(
 }
 
 async function send(url: URL, options: RequestOptions, body?: string): Promise<IncomingMessage> {
-  const open = url.protocol === 'https:' ? (await import('node:https')).request : plainRequest;
+  // An import of `node:http` would also load Node's `fetch`, which takes 16 MB.
+  const { request: open } =
+    url.protocol === 'https:' ? await import('node:https') : process.getBuiltinModule('node:http');
   return new Promise((resolve, reject) => {
     let isAnswered = false;
     const request = open(url, options, response => {
