@@ -14,8 +14,8 @@ export type Transport = 'mqtt' | 'mqtts' | 'ws' | 'wss';
 export interface RunningBroker {
   readonly pid: number;
   readonly port: number;
-  /** Lower bound on the warm-up of each measurement, for a broker with a JIT compiler. */
-  readonly warmUpSecondsMin?: number;
+  /** The load that a broker with a JIT compiler gets before the first round of a scenario. */
+  readonly compileSeconds?: number;
   stop(): Promise<void>;
 }
 

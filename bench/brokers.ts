@@ -10,7 +10,7 @@ import { hivemq } from './hivemq.ts';
 import { pinned, serverCore } from './pinning.ts';
 
 /** The time that brokers in JavaScript get to compile their code. */
-const warmUpSecondsMin = 1.5;
+const compileSeconds = 8;
 
 /** Durable queues must hold whatever a scenario puts into them. */
 const queueLimits = [
@@ -41,7 +41,7 @@ export function godwit(name: string, program: string): Broker {
         ...[...under, process.execPath, program, 'serve', '--config', config],
         ...(folder === undefined ? [] : ['--data-dir', join(folder, 'data')]),
       ];
-      return { ...(await running(command, args, port)), warmUpSecondsMin };
+      return { ...(await running(command, args, port)), compileSeconds };
     },
   };
 }
@@ -116,7 +116,7 @@ function aedes(name: string, settings: readonly string[]): Broker {
       const file = fileURLToPath(new URL('aedes-server.ts', import.meta.url));
       const store = folder === undefined ? [] : [join(folder, 'level')];
       const [command, ...args] = [...under, process.execPath, file, String(port), ...store];
-      return { ...(await running(command, [...args, ...settings], port)), warmUpSecondsMin };
+      return { ...(await running(command, [...args, ...settings], port)), compileSeconds };
     },
   };
 }

@@ -4,12 +4,12 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism, cpus, release, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type Broker, productOf } from './broker-process.ts';
-import { type Measured, measure, medians, type Times } from './measurement.ts';
+import { type Broker, productOf, type RunningBroker } from './broker-process.ts';
+import { type Measured, measure, medians, type Times, warmUp } from './measurement.ts';
 import { canPin } from './pinning.ts';
 import { shortNumber, table } from './report.ts';
 import type { Scenario } from './scenarios.ts';
-import { withBroker } from './study.ts';
+import { startBroker, withBroker } from './study.ts';
 
 /** The result of one broker in one scenario. */
 export interface Outcome {
@@ -47,7 +47,10 @@ export function save(result: object, name: string): string {
   return file;
 }
 
-/** Rounds of one scenario: A B A B, each time with a broker that has just been started. */
+/**
+ * Rounds of one scenario: A B A B. Each broker is started and warmed up once, so that the rounds
+ * follow each other closely. To measure memory, each round gets a new process.
+ */
 export async function compare(
   scenario: Scenario,
   contestants: readonly Broker[],
@@ -56,6 +59,8 @@ export async function compare(
 ): Promise<Compared> {
   const seen = new Map(contestants.map(({ name }) => [name, [] as Measured[]]));
   const failures = new Map<string, string>();
+  await using stack = new AsyncDisposableStack();
+  const started = new Map<string, RunningBroker>();
   for (let round = 1; round <= rounds; round += 1) {
     for (const broker of contestants) {
       const { name } = broker;
@@ -64,7 +69,13 @@ export async function compare(
       const keeps = scenario.isDurable === true && ['godwit', 'baseline'].includes(name);
       const options = { keeps, transport: scenario.transport };
       try {
-        const measured = await withBroker(broker, one => measure(scenario, one, times), options);
+        const run = (one: RunningBroker): Promise<Measured> => measure(scenario, one, times);
+        if (round === 1 && scenario.cost !== 'bytes') {
+          started.set(name, await startBroker(stack, broker, options));
+          await warmUp(scenario, started.get(name)!);
+        }
+        const running = started.get(name);
+        const measured = await (running ? run(running) : withBroker(broker, run, options));
         seen.get(name)?.push(measured);
       } catch (error) {
         failures.set(name, (error as Error).message);

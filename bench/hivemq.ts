@@ -34,7 +34,7 @@ export function hivemq(): Broker {
       return {
         pid,
         port,
-        warmUpSecondsMin: 3,
+        compileSeconds: 3,
         stop: async () => void process.kill(pid, 'SIGSTOP'),
       };
     },

@@ -22,18 +22,18 @@ export async function measure(
   times: Times,
 ): Promise<Measured> {
   const server = transportArgs(scenario.transport ?? 'mqtt', broker.port);
-  // At a low rate, a JIT compiler would still be at work during the measurement.
-  if (scenario.args.includes('-r') && broker.warmUpSecondsMin !== undefined) {
-    const burst = ['pair', '-n', '2', '-w', '1', '-V', '311', ...server];
-    await load(burst, broker, { warmUpSeconds: 0, seconds: 1 });
-  }
-  const warmUpSeconds = Math.max(times.warmUpSeconds, broker.warmUpSecondsMin ?? 0);
-  const measured = await load([...scenario.args, '-V', '311', ...server], broker, {
-    ...times,
-    warmUpSeconds,
-  });
+  const measured = await load([...scenario.args, '-V', '311', ...server], broker, times);
   if (measured.received === 0) throw new Error('nothing arrived');
   return measured;
+}
+
+/** Runs a scenario unmeasured on a broker with a JIT compiler, until its code is compiled. */
+export async function warmUp(scenario: Scenario, broker: RunningBroker): Promise<void> {
+  const seconds = broker.compileSeconds;
+  if (seconds === undefined) return;
+  // At a low rate, the compiler would need minutes.
+  const args = scenario.args.map((arg, at, all) => (all[at - 1] === '-r' ? '20000' : arg));
+  await measure({ ...scenario, args }, broker, { warmUpSeconds: 0, seconds });
 }
 
 /** The arguments that make the load use `transport`. */

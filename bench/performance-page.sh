@@ -1,5 +1,5 @@
 #!/bin/sh
-# Measures and rewrites the marked tables of docs/internals/performance.md in about 13 minutes.
+# Measures and rewrites the marked tables of docs/internals/performance.md in about 25 minutes.
 # The page is updated after each step, so an aborted run keeps its finished tables.
 # Arguments go to all but the last two steps, for example: --baseline ../other-checkout
 set -eu
@@ -15,10 +15,10 @@ bench() {
 for name in everyday others tls-storm idle jvm subscriptions; do rm -f "bench/results/$name.json"; done
 
 bench paced-1k paced-20k pairs-unbatched kilobyte shared visit tls-pairs-unbatched \
-  --against "$peers" --rounds 3 --save everyday "$@"
+  --against "$peers" --rounds 7 --save everyday "$@"
 bench pairs qos1 fan-out qos1-durable ws-pairs tls-connect ws-connect \
-  --against "$peers" --rounds 1 --save others "$@"
-bench tls-storm --against mosquitto/tuned --warmup 1.5 --seconds 2 "$@"
+  --against "$peers" --rounds 3 --save others "$@"
+bench tls-storm --against mosquitto/tuned --warmup 1.5 --seconds 2 --rounds 3 "$@"
 bench idle tls-idle --against mosquitto/tuned --rounds 1 --save idle "$@"
-bench paced-1k pairs-unbatched pairs --against hivemq --rounds 1 --save jvm
+bench paced-1k pairs-unbatched pairs --against hivemq --rounds 3 --save jvm
 bench subscriptions --against mosquitto/tuned

@@ -53,10 +53,10 @@ const connections: readonly Scenario[] = [
   },
   {
     name: 'idle',
-    title: '5,000 idle connections',
+    title: '15,000 idle connections',
     figure: { metric: 'rate', unit: 'connects/s' },
     cost: 'bytes',
-    args: ['idle', '-n', '5000'],
+    args: ['idle', '-n', '15000'],
   },
 ];
 

@@ -76,19 +76,26 @@ export async function runStudy(
 export async function withBroker<T>(
   broker: Broker,
   use: (running: RunningBroker) => Promise<T>,
-  { keeps = false, ...options }: Omit<StartOptions, 'folder'> & { readonly keeps?: boolean } = {},
+  options: BrokerOptions = {},
 ): Promise<T> {
+  await using stack = new AsyncDisposableStack();
+  return await use(await startBroker(stack, broker, options));
+}
+
+type BrokerOptions = Omit<StartOptions, 'folder'> & { readonly keeps?: boolean };
+
+/** Starts a broker that stops, and loses its data, when `stack` is disposed. */
+export async function startBroker(
+  stack: AsyncDisposableStack,
+  broker: Broker,
+  { keeps = false, ...options }: BrokerOptions,
+): Promise<RunningBroker> {
   const folder = keeps ? await mkdtemp(join(tmpdir(), 'godwit-bench-')) : undefined;
-  try {
-    const running = await broker.start({ folder, ...options });
-    try {
-      return await use(running);
-    } finally {
-      await running.stop();
-    }
-  } finally {
-    if (folder !== undefined) await rm(folder, { recursive: true, force: true });
-  }
+  if (folder !== undefined) stack.defer(() => rm(folder, { recursive: true, force: true }));
+  return stack.adopt(
+    await broker.start({ folder, ...options }),
+    async one => void (await one.stop()),
+  );
 }
 
 const curveColumns = 20;
