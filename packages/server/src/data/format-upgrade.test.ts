@@ -2,7 +2,7 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { inflateSync } from 'node:zlib';
 import {
   Broker,
@@ -18,7 +18,7 @@ import { exportStore, inspectStore } from './store.ts';
  * Files that version 0.1.0 wrote, deflated. The clients `meter` and `$flow/mine` are subscribed to
  * `a/#`, and two messages wait for them; the second is retained.
  */
-const files = {
+const format2 = {
   'accept-00000001.log': `
     eJxzDw82ZEABDgwMDBcc17uf0S2ZaLzXPTzIMAlJnImBgUGBgYHBKnz+H7/HhRMZdUBy8gwMDCAZRihmYGBkQjCN
     uBmYE/UNGRgZ8vNSwRqYkDUwITRAmcZgDUYMjAwl5fkgF/CDxQ+AXQBiLWJgYBAyffTtyJquEmaQABtEswMDA0g5
@@ -32,31 +32,64 @@ const files = {
     MDAk6huJgTRzQtUZczMwJ+obMTAylJTng4xAjkgQeZERwpM82+0EAHkfYsE=`,
 };
 
-test('data of format 2 opens whole, and gets format 3 with its first reader and 4 with its first peer', async t => {
+/** The same data after commit 109ca45 added the message `three`, the reader `all`, and `four`. */
+const format3 = {
+  'accept-00000001.log': `
+    eJxzDw82ZEABDgwMDBcc17uf0S2ZaLzXPTzIMAlJnImBgUGBgYHBKnz+H7/HhRMZdUBy8gwMDCAZRihmYGBkQjCNuBmYE/UNGRgZ8vNS
+    wRqYkDUwITRAmcZgDUYMjAwl5fkgF/CDxQ+AXQBiLWJgYBAyffTtyJquEmaQABtEswMDA0g5A5ryi1CvhfmnhQIAdfogmw==`,
+  'accept-00000002.log': `
+    eJxzDw82/MgABQp5DgwMCQwMDA8che5EmCzS/d/gHh5kGAKWhIgzgpQxMDBs063u1hcpS2E0AMnJMzAwMDEwMIBkmcGqGZkQTCN+BtZE
+    /bzUcgZGhpKMotRUsLgYRI8DA8PjZV/XLGKEkGmle2aB7IQ4qAFsJ4g1BerE6u7gLACGQSId`,
+  'accept-00000003.log': `
+    eJxzDw823MIABQFVDgwMDQwMDC8cjxu/Pvf8k/tZ9/AgwxSwJESckYGBQYGBgWH2hPUbph5KWsEI1MHAYcDAwPB32dc1ixiZGRgYQJgR
+    rIcRRLFAmEwIphEfA2uifl5qOQMjQ1p+aRFIA4MYAwMDEwODA8wkCJlWumcWyA0QBy4AuwHEWgJ1cuurgFoAxJ0q2Q==`,
+  'godwit.json': `
+    eJyrVkrLL8pNLFGyMq7lMjIzNjOzMDU3NeUCAFyyBlw=`,
+  'state-00000001.log': `
+    eJxzDw82ZMAAH+x9/v9nKN/65Y57eJChPJI4IwMDgwIDA0NysYr+zx2/vzIysjIwMOSmlqQWCTAwMICk/////x+mAaRdBE17PAMDQ2ux
+    qu6tBzP5GJlA2g31E/WVWaHaGbBZORlq5d7MprVEWKmCpv0SAwPDz8//Mn7G7HnMyMjFwMCgkpaTX66fm5mXCjKDiQhnizEyMMSFuQSe
+    er+rBOJsIwxno9vrxQixl/PHup3E2quMZkYfIwND46+2qQIerz4zMjMzMDAk6huJgTRzQtUZczMwJ+obMTAylJTng4xAjkgQeZERwpM8
+    2+0EAHkfYsE=`,
+  'state-00000002.log': `
+    eJxzDw82/MjIAAEC9Q4Qxgf7L2fv9WgYXPvnHh5k6MwAAx/smRgYGBQYGBjk9L8eec6z8QkjIysDA0NuaklqkQADAwPIpP////+HaWBk
+    5GJgYFBJy8kv18/NzEsFqWFCUwOyggHJChDZDOWtEp6vAgArACL/`,
+  'state-00000003.log': `
+    eJxzDw82XMwABQtaHCCMD/aTK7dz/FqdWO0eHmSoBZNn+GDPCFSmwMDA4HN58+ZgEykHRkZOBgYGlbSc/HL9xJwccQYGBmYGBob/////
+    h2hhZ2AoSk1MSS0CmeSMZBITAwNDFgMDg5z+1yOBKskbGRlZGRgYclNLUosEGBgYGFFMYWBgZOSCW5SbmZcKUsOEpgZkBQOSFSDyLJT3
+    zJT9KwAo4TJG`,
+};
+
+const readers = { all: { filters: ['#'] } };
+
+async function folderWith(t: TestContext, files: Record<string, string>) {
   const folder = await mkdtemp(join(tmpdir(), 'godwit-format-'));
   t.after(() => rm(folder, { recursive: true }));
   for (const [name, text] of Object.entries(files)) {
     await writeFile(join(folder, name), inflateSync(Buffer.from(text, 'base64')));
   }
-  const run = async (options: BrokerOptions, payload: string): Promise<number> => {
-    const broker = new Broker({
-      ...options,
-      engine: await openEngine(folder, { segmentBytes: 4096 }),
-    });
-    await broker.start();
-    const { sessions, subscriptions, retainedMessages } = broker.metrics;
-    broker.publish('a/new', payload, { qos: 1 });
-    await broker.close();
-    deepEqual([sessions, subscriptions, retainedMessages], [2, 2, 1]);
-    return (await inspectStore(folder, 0)).format;
-  };
-  equal(await run({}, 'three'), 2);
-  equal(await run({ readers: { all: { filters: ['#'] } } }, 'four'), 3);
+  return folder;
+}
+
+/** Starts a broker, publishes one message, and returns the data's format afterwards. */
+async function run(folder: string, options: BrokerOptions, payload: string) {
+  const broker = new Broker({
+    ...options,
+    engine: await openEngine(folder, { segmentBytes: 4096 }),
+  });
+  await broker.start();
+  const { sessions, subscriptions, retainedMessages } = broker.metrics;
+  broker.publish('a/new', payload, { qos: 1 });
+  await broker.close();
+  deepEqual([sessions, subscriptions, retainedMessages], [2, 2, 1]);
+  return (await inspectStore(folder, 0)).format;
+}
+
+async function checkUpgradeTo4(folder: string) {
   const store = memoryShareStore(firstShareMap(['a']));
   const mesh = { self: 'a', store, dial: () => Promise.reject(new Error('down')) };
-  equal(await run({ mesh }, 'five'), 3);
+  equal(await run(folder, { mesh }, 'five'), 3);
   await setHomes(store, ['a', 'b']);
-  equal(await run({ mesh }, 'six'), 4);
+  equal(await run(folder, { mesh }, 'six'), 4);
   const messages: string[] = [];
   await exportStore(folder, line => {
     const { kind, payload, targets } = JSON.parse(line);
@@ -70,4 +103,15 @@ test('data of format 2 opens whole, and gets format 3 with its first reader and 
     'five for 2',
     'six for 2',
   ]);
+}
+
+test('data of format 2 opens whole, and gets format 3 with its first reader and 4 with its first peer', async t => {
+  const folder = await folderWith(t, format2);
+  equal(await run(folder, {}, 'three'), 2);
+  equal(await run(folder, { readers }, 'four'), 3);
+  await checkUpgradeTo4(folder);
+});
+
+test('data of format 3 opens whole, and gets format 4 with its first peer', async t => {
+  await checkUpgradeTo4(await folderWith(t, format3));
 });
