@@ -1,5 +1,6 @@
 /** Runs the load against one broker, and takes the medians of several runs. */
 import { spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { text } from 'node:stream/consumers';
 import { metricsOf, type Report } from '@godwit/bench';
 import { launcher, type RunningBroker, type Transport } from './broker-process.ts';
@@ -17,12 +18,14 @@ export interface Times {
 
 /** @throws Error with the load generator's message if it fails */
 export async function measure(
-  scenario: Pick<Scenario, 'args' | 'transport'>,
+  scenario: Pick<Scenario, 'args' | 'transport' | 'isDurable'>,
   broker: RunningBroker,
   times: Times,
 ): Promise<Measured> {
   const server = transportArgs(scenario.transport ?? 'mqtt', broker.port);
-  const measured = await load([...scenario.args, '-V', '311', ...server], broker, times);
+  // The stored sessions of earlier rounds must not get this round's messages.
+  const topics = scenario.isDurable ? ['-t', `${randomUUID().slice(0, 5)}/%d`] : [];
+  const measured = await load([...scenario.args, ...topics, '-V', '311', ...server], broker, times);
   if (measured.received === 0) throw new Error('nothing arrived');
   return measured;
 }

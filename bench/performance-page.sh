@@ -12,12 +12,13 @@ bench() {
   node --conditions=godwit-source bench/performance-page.ts
 }
 
-for name in everyday others tls-storm idle jvm subscriptions; do rm -f "bench/results/$name.json"; done
+for name in everyday stored others tls-storm idle jvm subscriptions; do rm -f "bench/results/$name.json"; done
 
 bench paced-1k paced-20k pairs-unbatched kilobyte shared visit tls-pairs-unbatched \
   --against "$peers" --rounds 7 --save everyday "$@"
-bench pairs qos1 fan-out qos1-durable ws-pairs tls-connect ws-connect \
+bench pairs qos1 fan-out ws-pairs tls-connect ws-connect \
   --against "$peers" --rounds 3 --save others "$@"
+bench qos1-durable --against "$peers" --rounds 7 --save stored "$@"
 bench tls-storm --against mosquitto/tuned --warmup 1.5 --seconds 2 --rounds 3 "$@"
 bench idle tls-idle --against mosquitto/tuned --rounds 1 --save idle "$@"
 bench paced-1k pairs-unbatched pairs --against hivemq --rounds 3 --save jvm

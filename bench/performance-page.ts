@@ -21,7 +21,7 @@ const titles: Readonly<Record<string, string>> = {
   mosquitto: 'Mosquitto',
   flashmq: 'FlashMQ',
   hivemq: 'HiveMQ',
-  baseline: 'Earlier Godwit',
+  baseline: 'Baseline',
 };
 /** The findings of studies that the page shows. */
 const shownFindings = /p99|memory each|(subscribed|handshakes) a second/;
