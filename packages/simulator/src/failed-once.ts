@@ -38,4 +38,6 @@ export const failedOnce: readonly FailedOnce[] = [
   { seed: 59, steps: 200, homes: 5 },
   // The model missed the end of a blocked connection whose session had moved to another home.
   { seed: 813, steps: 200, homes: 3 },
+  // A home did not start on a full disk, because another home had joined while it was down.
+  { seed: 1589, steps: 200, homes: 3 },
 ];

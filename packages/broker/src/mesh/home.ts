@@ -1,5 +1,6 @@
 /** Makes a broker one home of a mesh: builds the parts, follows the share map, starts and stops. */
 
+import { EngineError } from '@godwit/storage';
 import type { ByteStream } from '@godwit/transport';
 import type { OtherHomes } from '../routing/other-homes.ts';
 import type { Mesh, MeshOptions, MeshService, MeshStatus } from '../shares/mesh-types.ts';
@@ -108,7 +109,11 @@ export class Home implements Mesh {
     table.records.restore();
     table.setMap(map);
     this.#discardLeftovers = this.#transit.findLeftovers();
-    await table.reconcile();
+    await table.reconcile().catch(error => {
+      // On a full disk a new home is added later. It gets no shares before that.
+      if (!(error instanceof EngineError && error.code === 'full' && table.hasAllOwners))
+        throw error;
+    });
   }
 
   start(): void {

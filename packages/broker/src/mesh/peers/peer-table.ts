@@ -85,6 +85,11 @@ export class PeerTable {
     return this.map.homes.every(name => name === self || this.peers.get(name)?.isKnown);
   }
 
+  /** Every other home that has shares is a peer. */
+  get hasAllOwners(): boolean {
+    return [...this.#owning].every(name => name === this.settings.self || this.peers.has(name));
+  }
+
   /** Takes over a newer map. Each peer gets it before any frame that depends on it. */
   setMap(map: ShareMap): void {
     if (map.owners.some((owner, share) => owner !== this.map.owners[share])) this.ownerChanges += 1;
@@ -163,9 +168,9 @@ export class PeerTable {
     const missing = others.filter(name => !this.peers.has(name));
     const needsOwnQueue = others.length > 0 || stored.includes(self);
     const undecided = this.undecided ?? (needsOwnQueue ? await this.#open(self) : null);
-    const added = await Promise.all(missing.map(name => this.#open(name)));
+    const opened = await Promise.allSettled(missing.map(name => this.#open(name)));
     this.undecided = undecided;
-    for (const peer of added) {
+    for (const { value: peer } of opened.filter(one => one.status === 'fulfilled')) {
       this.peers.set(peer.name, peer);
       this.#handlers.onAdded(peer);
     }
@@ -178,6 +183,7 @@ export class PeerTable {
       this.records.remove(recordPrefix + self);
     }
     this.update();
+    for (const one of opened) if (one.status === 'rejected') throw one.reason;
   }
 
   async #open(name: string): Promise<Peer> {
