@@ -26,15 +26,20 @@ import { checks } from './settings.ts';
  * @throws TypeError, RangeError for invalid options
  * @throws MqttError 'not-supported' for a feature that the protocol version lacks
  */
-export function connectPacket(options: ClientOptions, random: Random): ConnectPacket {
+export function connectPacket(
+  options: ClientOptions,
+  random: Pick<Random, 'uint32'>,
+): ConnectPacket {
   const { protocolVersion: version = 5, session = {} } = options;
   const isVersion5 = version === 5;
+  // MQTT 3.1 allows a client id of at most 23 characters.
+  const idPart = (): string => random.uint32().toString(36).padStart(7, '0');
   return {
     type: packetType.connect,
     protocolVersion: version,
     cleanStart: session.cleanStart !== false,
     keepAlive: Math.ceil((options.keepAliveMs ?? limits.keepAliveMs) / 1000),
-    clientId: options.clientId || newClientId(version, random),
+    clientId: options.clientId || (isVersion5 ? '' : `godwit-${idPart()}${idPart()}`),
     will: options.will && will(version, options.will),
     properties: definedProperties(version, {
       sessionExpiryInterval: expirySeconds('session.expiryMs', session.expiryMs),
@@ -91,12 +96,6 @@ export function disconnectPacket(connect: ConnectPacket, options: CloseOptions):
   const packet: DisconnectPacket = { type: packetType.disconnect, reasonCode, properties };
   encodeClientPacket(packet, protocolVersion);
   return packet;
-}
-
-function newClientId(version: ProtocolVersion, random: Random): string {
-  if (version === 5) return '';
-  // MQTT 3.1 allows at most 23 characters.
-  return `godwit-${[0, 0].map(() => random.uint32().toString(36).padStart(7, '0')).join('')}`;
 }
 
 function will(version: ProtocolVersion, options: WillOptions): Will {

@@ -3,7 +3,6 @@
 import type { CallOptions } from './call-options.ts';
 import type { Client } from './client.ts';
 import type { ClientOptions } from './options.ts';
-import { withResolvers } from './portable.ts';
 import { SessionClient } from './session-client.ts';
 import { requireWebSocket, webSocketTransport } from './web-socket-transport.ts';
 
@@ -28,15 +27,14 @@ export async function connect(
   options: ClientOptions & CallOptions = {},
 ): Promise<Client> {
   const client = createClient(urls, options);
-  const failed = withResolvers<never>();
-  const stop = client.on('down', error => {
-    if (client.state === 'waiting') failed.reject(error);
-  });
+  let stop!: () => void;
   try {
-    await Promise.race([
-      client.ready({ signal: options.signal, timeoutMs: options.timeoutMs }),
-      failed.promise,
-    ]);
+    await new Promise((resolve, reject) => {
+      stop = client.on('down', error => {
+        if (client.state === 'waiting') reject(error);
+      });
+      client.ready({ signal: options.signal, timeoutMs: options.timeoutMs }).then(resolve, reject);
+    });
   } catch (error) {
     await client.close();
     throw error;

@@ -7,7 +7,7 @@ import { reasonCodeName } from '@godwit/protocol/client';
 import { checkClose, checkSettings } from './check-settings.ts';
 import { type ErrorCode, wording } from './errors.ts';
 import { checks } from './settings.ts';
-import { counterparts, groups } from './unknown-names.ts';
+import { counterparts, knownNames } from './unknown-names.ts';
 
 /** The sentence for each code. `$` stands for the detail, `%` for the reason. */
 const sentences: Readonly<Record<ErrorCode, string>> = {
@@ -42,9 +42,8 @@ Object.assign(counterparts, {
   socksProxy: 'proxy',
   wsOptions: 'headers',
 });
-groups.tls = 'ca cert key passphrase serverName rejectUnauthorized minVersion alpnProtocols'.split(
-  ' ',
-);
+knownNames.tls =
+  'ca cert key passphrase serverName rejectUnauthorized minVersion alpnProtocols'.split(' ');
 checks.of = checkSettings;
 checks.close = checkClose;
 

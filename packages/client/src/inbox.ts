@@ -81,6 +81,7 @@ export class Inbox implements Subscription {
   }
 
   unsubscribe(options: CallOptions = {}): Promise<void> {
+    warnOfUnknownNames('call', options);
     this.#unsubscribed ??= this.#leave(options);
     return this.#unsubscribed;
   }
@@ -137,13 +138,13 @@ export class Inbox implements Subscription {
    */
   trim(messagesMax: number): void {
     const unread = this.#messages.drain();
-    for (const message of unread.filter(({ qos }) => qos > 0).slice(0, -messagesMax)) {
+    for (const message of unread.filter(message => message.qos > 0).slice(0, -messagesMax)) {
       // The server has already forgotten this message.
       message.ack();
       this.dropped += 1;
       this.#session.stats.droppedUnread += 1;
     }
-    this.#messages.unshift(unread.filter(({ qos, answered }) => qos === 0 || !answered));
+    this.#messages.unshift(unread.filter(message => message.qos === 0 || !message.answered));
   }
 
   /** Ends the input. Readers get the remaining messages, then the error if there is one. */
@@ -177,19 +178,19 @@ export class Inbox implements Subscription {
     }
   }
 
-  #count({ qos, payload }: Message, sign: 1 | -1): void {
-    if (qos > 0) return;
+  #count(message: Message, sign: 1 | -1): void {
+    if (message.qos > 0) return;
     this.#qos0Messages += sign;
-    this.#qos0Bytes += sign * payload.length;
+    this.#qos0Bytes += sign * message.payload.length;
     if (this.#options.whenFull === 'pause') {
       this.#session.setBacklog(this, this.#qos0Messages > 0 && this.#isFull(0));
     }
   }
 
-  #mustDrop({ payload }: Message): boolean {
+  #mustDrop(message: Message): boolean {
     return this.#options.whenFull === 'pause'
       ? this.#qos0Messages >= limits.backlogMessagesMax || this.#qos0Bytes >= limits.backlogBytesMax
-      : this.#isFull(payload.length);
+      : this.#isFull(message.payload.length);
   }
 
   #isFull(moreBytes: number): boolean {

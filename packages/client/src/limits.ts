@@ -45,3 +45,26 @@ export const packetBytesMax = 268_435_460;
 
 /** A payload of at least this size goes to the transport without being copied. */
 export const uncopiedBytesMin = 16_384;
+/** Bytes of an oversized PUBLISH that are decoded: enough for the longest topic, and properties. */
+export const oversizedHeadBytes = 131_072;
+/** A larger buffer for received bytes is released after its packet is read. */
+export const readBufferBytesMax = 4_194_304;
+/** A larger buffer for outgoing bytes is not kept for the next write. */
+export const writeBufferBytesMax = 262_144;
+/** Larger writes are split, because the receiver must buffer each WebSocket message whole. */
+export const webSocketMessageBytesMax = 65_536;
+/** While a WebSocket buffers more bytes than this, a write does not complete. */
+export const webSocketBufferedBytesMax = 262_144;
+/** The interval for polling the `bufferedAmount` of a WebSocket. */
+export const webSocketPollMs = 20;
+/** Longest wait for the answer to a PINGREQ. */
+export const pingAnswerMsMax = 30_000;
+export const packetIdMax = 65_535;
+/** The Session Expiry Interval of a session that never expires. */
+export const neverExpires = 0xffff_ffff;
+/** Upper bound on topics in the routing cache. */
+export const cachedTopicsMax = 10_000;
+/** Topics of this length or more are not cached. */
+export const cachedTopicLengthMax = 256;
+/** Upper bound on warnings of unknown names in one process. */
+export const warningsMax = 100;

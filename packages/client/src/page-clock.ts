@@ -15,13 +15,14 @@ let sharedClock: Clock | undefined;
 /** The page clock in a page, the system clock elsewhere. */
 export function defaultClock(): Clock {
   // A DOM that is simulated on Node is no page; a message channel would keep its process alive.
-  const isPage = 'document' in globalThis && 'Worker' in globalThis && !globalThis.process?.pid;
-  sharedClock ??= isPage ? pageClock() : plainClock;
+  sharedClock ??=
+    'document' in globalThis && 'Worker' in globalThis && !globalThis.process?.pid
+      ? pageClock()
+      : plainClock;
   return sharedClock;
 }
 
 function pageClock(): Clock {
-  const { after, monotonicMs } = plainClock;
   const script = URL.createObjectURL(new Blob(['setInterval(()=>postMessage(0),250)']));
   /** The deadline of each pending timer. */
   const timers = new Map<() => void, number>();
@@ -30,8 +31,7 @@ function pageClock(): Clock {
   (channel.port1 as unknown as Ticker).onmessage = () => deferred.shift()!();
   let worker: Ticker | undefined;
   const onTick = (): void => {
-    const now = monotonicMs();
-    for (const [fire, deadline] of timers) if (deadline < now) fire();
+    for (const [fire, deadline] of timers) if (deadline < plainClock.monotonicMs()) fire();
     if (timers.size > 0) return;
     worker?.terminate();
     worker = undefined;
@@ -48,8 +48,8 @@ function pageClock(): Clock {
         cancel();
         call();
       };
-      const timer = after(delayMs, fire);
-      timers.set(fire, monotonicMs() + delayMs);
+      const timer = plainClock.after(delayMs, fire);
+      timers.set(fire, plainClock.monotonicMs() + delayMs);
       try {
         worker ??= new Worker(script);
         worker.onmessage = onTick;

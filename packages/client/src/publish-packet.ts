@@ -10,9 +10,9 @@ import * as packetType from '@godwit/protocol/packet-types';
 import type { PublishInit } from './call-options.ts';
 import { milliseconds } from './check.ts';
 import { MqttError } from './errors.ts';
+import { neverExpires } from './limits.ts';
 
 const utf8 = new TextEncoder();
-const uint32Max = 0xffff_ffff;
 
 /**
  * @throws TypeError, RangeError for values that a packet cannot hold
@@ -24,16 +24,7 @@ export function publishPacket(
   payload: Uint8Array | string,
   init: PublishInit,
 ): PublishPacket {
-  const {
-    qos = 0,
-    retain,
-    expiryMs,
-    payloadFormatIndicator,
-    contentType,
-    responseTopic,
-    correlationData,
-    userProperties,
-  } = init;
+  const { qos = 0 } = init;
   checkTopicName(topic);
   checkInteger('qos', qos, 0, 2);
   return {
@@ -41,16 +32,16 @@ export function publishPacket(
     topic,
     payload: payloadBytes(payload),
     qos,
-    retain: !!retain,
+    retain: !!init.retain,
     dup: false,
     packetId: 0,
     properties: definedProperties(version, {
-      payloadFormatIndicator,
-      messageExpiryInterval: seconds('expiryMs', expiryMs),
-      contentType,
-      responseTopic,
-      correlationData,
-      userProperties,
+      payloadFormatIndicator: init.payloadFormatIndicator,
+      messageExpiryInterval: seconds('expiryMs', init.expiryMs),
+      contentType: init.contentType,
+      responseTopic: init.responseTopic,
+      correlationData: init.correlationData,
+      userProperties: init.userProperties,
     }),
   };
 }
@@ -84,7 +75,7 @@ export function definedProperties<P extends Properties>(
 export function seconds(name: string, valueMs: number | undefined): number | undefined {
   return valueMs === undefined
     ? valueMs
-    : Math.ceil(milliseconds(name, valueMs, 0, (uint32Max - 1) * 1000) / 1000);
+    : Math.ceil(milliseconds(name, valueMs, 0, (neverExpires - 1) * 1000) / 1000);
 }
 
 /** Converts milliseconds or 'never' to a Session Expiry Interval. */
@@ -92,7 +83,7 @@ export function expirySeconds(
   name: string,
   value: number | 'never' | undefined,
 ): number | undefined {
-  return value === 'never' ? uint32Max : seconds(name, value);
+  return value === 'never' ? neverExpires : seconds(name, value);
 }
 
 export function needsVersion5(what: string): MqttError {

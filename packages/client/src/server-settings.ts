@@ -6,10 +6,10 @@ import type {
   SubscribePacket,
   UnsubscribePacket,
 } from '@godwit/protocol/client';
+import { hasWildcard } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import { MqttError } from './errors.ts';
-
-const neverExpires = 0xffff_ffff;
+import { neverExpires } from './limits.ts';
 
 /** The settings of a connection: the server's CONNACK, with defaults filled in. */
 export interface ServerSettings {
@@ -70,7 +70,7 @@ export function supportedBy(
     if (filter.startsWith('$share/') && !server.sharedSubscriptionAvailable) {
       throw notSupported('shared subscriptions');
     }
-    if (/[+#]/.test(filter) && !server.wildcardSubscriptionAvailable) {
+    if (hasWildcard(filter) && !server.wildcardSubscriptionAvailable) {
       throw notSupported('wildcard subscriptions');
     }
   }

@@ -61,7 +61,7 @@ export class SessionClient implements Client {
   readonly #opened: Promise<void> | undefined;
 
   /** Starts connecting. @throws the same errors as `createClient` */
-  constructor(urls: readonly URL[], transport: Transport, options: EngineOptions) {
+  constructor(urls: URL[], transport: Transport, options: EngineOptions) {
     const session = new Session(options);
     const { use = [], session: { store } = {}, credentials } = options;
     const known = typeof credentials === 'function' ? {} : credentials;
@@ -158,6 +158,7 @@ export class SessionClient implements Client {
   }
 
   reauthenticate(options: CallOptions = {}): Promise<void> {
+    warnOfUnknownNames('call', options);
     return call(this.#session, options, settle => {
       this.ready()
         .then(() => {
@@ -176,6 +177,7 @@ export class SessionClient implements Client {
     options?: { signal?: AbortSignal; once?: boolean },
   ): () => void {
     warnOfUnknownNames('event', { [type]: listener });
+    warnOfUnknownNames('listener', options, ['signal', 'once']);
     return this.#session.on(type, listener, options);
   }
 

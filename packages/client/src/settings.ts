@@ -3,7 +3,6 @@
 import type { ConnectPacket } from '@godwit/protocol/client';
 import type { CloseOptions } from './call-options.ts';
 import type { ClientOptions, QueueOptions, ReconnectOptions } from './options.ts';
-import { warnOfUnknownNames } from './unknown-names.ts';
 
 export type Settings = ClientOptions &
   QueueOptions &
@@ -14,11 +13,3 @@ export const checks: {
   of?(settings: Settings): void;
   close?(options: CloseOptions, connect: ConnectPacket): void;
 } = {};
-
-/** @throws the errors of `checks` */
-export function settings(options: ClientOptions): Settings {
-  const flat = { ...options, ...options.queue, ...options.reconnect, ...options.topicAliases };
-  warnOfUnknownNames('client', options);
-  checks.of?.(flat);
-  return flat;
-}

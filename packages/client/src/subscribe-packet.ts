@@ -1,18 +1,14 @@
 /** Builds SUBSCRIBE from filters and options. */
-import {
-  type ProtocolVersion,
-  parseTopicFilter,
-  type SubscribePacket,
-} from '@godwit/protocol/client';
+import { filterForm, type ProtocolVersion, type SubscribePacket } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import type { SubscribeInit } from './call-options.ts';
 import { definedProperties, needsVersion5 } from './publish-packet.ts';
 
 /** @returns the filter without `$share/…/` @throws RangeError when it is not valid */
 export function pathOf(filter: string): string {
-  const parsed = parseTopicFilter(filter);
-  if (!parsed) throw new RangeError(`not a topic filter: ${JSON.stringify(filter)}`);
-  return parsed.filter;
+  const path = filterForm.exec(filter)?.[2];
+  if (!path) throw new RangeError(`not a topic filter: ${JSON.stringify(filter)}`);
+  return path;
 }
 
 /**

@@ -16,6 +16,7 @@ import type { Answered, Request, Requests } from './engine/requests.ts';
 import type { Session } from './engine/session.ts';
 import { type MqttError, SubscribeError } from './errors.ts';
 import { Inbox } from './inbox.ts';
+import { cachedTopicLengthMax, cachedTopicsMax } from './limits.ts';
 import { Message } from './message.ts';
 import type { Receipt } from './receipt.ts';
 import { RouteTree } from './route-tree.ts';
@@ -38,11 +39,6 @@ interface Route {
   /** Whether a renewal is pending, so that the server may not know the filter. */
   isRenewing?: boolean;
 }
-
-/** Upper bound on topics in the routing cache. */
-const cachedTopicsMax = 10_000;
-/** Topics of this length or more are not cached. */
-const cachedTopicLengthMax = 256;
 
 export class Subscriptions {
   readonly #session: Session;
@@ -79,10 +75,16 @@ export class Subscriptions {
     const inbox: Inbox = new Inbox(this.#session, options, until =>
       this.#endSubscription(inbox, until),
     );
-    const routes = packet.subscriptions.map((request, at): Route => {
-      const path = pathOf(request.filter);
-      return { name: names[at], path, request, packet, id, inbox };
-    });
+    const routes = packet.subscriptions.map(
+      (request, at): Route => ({
+        name: names[at],
+        path: pathOf(request.filter),
+        request,
+        packet,
+        id,
+        inbox,
+      }),
+    );
     // Messages may come before SUBACK, and those of a resumed session before SUBSCRIBE.
     this.#routes.set(inbox, routes);
     this.#cache.clear();
@@ -172,14 +174,13 @@ export class Subscriptions {
 
   #onAnswered(routes: readonly Route[], { reasonCodes, properties }: Answered): void {
     for (const [at, route] of routes.entries()) {
-      const { name, inbox } = route;
       const code = reasonCodes[at];
       route.isRenewing = false;
-      if (code < 0x80) inbox.granted.set(name, code as QoS);
+      if (code < 0x80) route.inbox.granted.set(route.name, code as QoS);
       else
         this.#onRefused(
           route,
-          new SubscribeError(new Map([[name, code]]), properties?.reasonString),
+          new SubscribeError(new Map([[route.name, code]]), properties?.reasonString),
         );
     }
   }
@@ -213,12 +214,13 @@ export class Subscriptions {
 
   /** Unsubscribes from those filters that no other subscription needs. */
   async #unsubscribeUnused(routes: readonly Route[], options: CallOptions): Promise<void> {
-    const filters = routes.flatMap(({ path, inbox, request: { filter } }) => {
-      const isNeeded = this.#tree
-        .match(path)
-        .some(other => other.inbox !== inbox && other.request.filter === filter);
-      return isNeeded ? [] : [filter];
-    });
+    const isNeeded = (route: Route): boolean =>
+      this.#tree
+        .match(route.path)
+        .some(
+          other => other.inbox !== route.inbox && other.request.filter === route.request.filter,
+        );
+    const filters = routes.filter(route => !isNeeded(route)).map(route => route.request.filter);
     if (filters.length > 0) await this.unsubscribe(filters, options);
   }
 

@@ -2,6 +2,7 @@
  * Warns of options and events that do not exist, once per name, and suggests what was meant. They
  * are not errors, because a program with a stray option may work well enough.
  */
+import { warningsMax } from './limits.ts';
 
 const message = [
   'qos',
@@ -15,7 +16,7 @@ const message = [
 ];
 
 /** The valid names: the options of the client and of calls, and the events. */
-const knownNames: Readonly<Record<NameKind, readonly string[]>> = {
+export const knownNames: Record<string, readonly string[]> = {
   client: [
     'signal',
     'timeoutMs',
@@ -72,10 +73,7 @@ const knownNames: Readonly<Record<NameKind, readonly string[]>> = {
   ],
   call: ['signal', 'timeoutMs'],
   event: ['up', 'down', 'subscriptionlost', 'unhandled', 'undelivered', 'oversized'],
-};
-
-/** The valid names inside the client options that are objects themselves. */
-export const groups: Record<string, readonly string[]> = {
+  // The members of those client options that are objects.
   credentials: ['username', 'password'],
   session: ['cleanStart', 'expiryMs', 'store'],
   reconnect: ['minMs', 'maxMs', 'jitter', 'resetAfterMs', 'retry', 'followServerReference'],
@@ -100,34 +98,35 @@ export const counterparts: Record<string, string> = {
   message: 'subscription.each()',
 };
 
-type NameKind = 'client' | 'publish' | 'subscribe' | 'each' | 'close' | 'call' | 'event';
-
-/** Upper bound on warnings in one process. */
-const warningsMax = 100;
 const warned: Set<string> = new Set();
 
 /**
- * Warns of each key of `given` that is not a valid name of this kind.
- * @param group the client option whose value `given` is, if any
+ * Warns of each key of `given` that is not in `names`.
+ * @param kind 'event', or the name of the call that got these options
+ * @param prefix the path of `given` among the options, such as `session.`
  */
-export function warnOfUnknownNames(kind: NameKind, given: object, group?: string): void {
-  const names = group ? groups[group] : knownNames[kind];
+export function warnOfUnknownNames(
+  kind: string,
+  given: object | undefined,
+  names: readonly string[] = knownNames[kind],
+  prefix: string = '',
+): void {
   for (const name in given) {
     const value = (given as Record<string, unknown>)[name];
     if (names.includes(name)) {
-      if (typeof value === 'object' && groups[name]) warnOfUnknownNames(kind, value!, name);
+      if (typeof value === 'object' && knownNames[name])
+        warnOfUnknownNames(kind, value!, knownNames[name], `${name}.`);
       continue;
     }
     // A received message may serve as the options that republish it.
     if (value === undefined || (kind === 'publish' && (given as { payload?: unknown }).payload))
       continue;
-    const prefix = group ? `${group}.` : '';
     const subject = `${kind === 'event' ? kind : `${kind} option`} '${prefix}${name}'`;
     if (warned.has(subject) || warned.size >= warningsMax) continue;
     warned.add(subject);
     const paths = names.flatMap(known => [
       prefix + known,
-      ...(groups[known] ?? []).map(member => `${known}.${member}`),
+      ...(knownNames[known] ?? []).map(member => `${known}.${member}`),
     ]);
     const meant = counterparts[name] ?? closest(name.toLowerCase(), paths);
     const warn = globalThis.process?.emitWarning ?? console.warn;

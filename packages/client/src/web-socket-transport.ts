@@ -3,24 +3,18 @@
  * event, so `bufferedAmount` is polled while it is high.
  */
 
-import { plainClock } from '@godwit/runtime';
+import * as limits from './limits.ts';
 import { listen } from './listen.ts';
+import { defaultClock } from './page-clock.ts';
 import type { ClientStream, Transport } from './transport.ts';
 
-/** Larger writes are split, because the receiver must buffer each WebSocket message whole. */
-const messageBytesMax = 65_536;
-/** While more bytes than this are buffered, a write does not complete. */
-const bufferedBytesMax = 262_144;
-/** The interval for polling `bufferedAmount`. */
-const pollMs = 20;
-
 /** Opens a `ws:` or `wss:` URL. Credentials in the URL are for MQTT and stay out of the request. */
-export const webSocketTransport: Transport = async (
-  { protocol, host, pathname, search },
-  { signal },
-) =>
+export const webSocketTransport: Transport = async (url, { signal }) =>
   // [MQTT-6.0.0-3] The handshake fails unless the server selects the subprotocol.
-  openWebSocket(new WebSocket(`${protocol}//${host}${pathname}${search}`, ['mqtt']), signal);
+  openWebSocket(
+    new WebSocket(`${url.protocol}//${url.host}${url.pathname}${url.search}`, ['mqtt']),
+    signal,
+  );
 
 /** Resolves with the stream of a connecting WebSocket once it is open. */
 export const openWebSocket = (socket: WebSocket, signal: AbortSignal): Promise<ClientStream> =>
@@ -48,13 +42,16 @@ export function streamOf(socket: WebSocket): ClientStream {
       };
     },
     write(bytes, done) {
-      for (let at = 0; at < bytes.length; at += messageBytesMax) {
+      for (let at = 0; at < bytes.length; at += limits.webSocketMessageBytesMax) {
         // `send` copies the bytes.
-        socket.send(bytes.subarray(at, at + messageBytesMax) as Uint8Array<ArrayBuffer>);
+        socket.send(
+          bytes.subarray(at, at + limits.webSocketMessageBytesMax) as Uint8Array<ArrayBuffer>,
+        );
       }
       const poll = (): void => {
-        const isBusy = socket.readyState === 1 && socket.bufferedAmount > bufferedBytesMax;
-        if (isBusy) plainClock.after(pollMs, poll);
+        const isBusy =
+          socket.readyState === 1 && socket.bufferedAmount > limits.webSocketBufferedBytesMax;
+        if (isBusy) defaultClock().after(limits.webSocketPollMs, poll);
         else done?.();
       };
       if (done) poll();

@@ -41,6 +41,6 @@ export {
   unspecifiedError,
   useAnotherServer,
 } from './packet/reasons.ts';
-export { checkTopicName } from './packet/topic-field.ts';
-export { parseTopicFilter } from './topic/topic-filter.ts';
+export { checkTopicName, hasWildcard } from './packet/topic-field.ts';
+export { filterForm, parseTopicFilter } from './topic/topic-filter.ts';
 export { isValidTopicName } from './topic/topic-name.ts';

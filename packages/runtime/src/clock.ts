@@ -30,24 +30,20 @@ export interface Clock {
   afterInput?(call: () => void): void;
 }
 
-const wallMs = (): number => Date.now();
-const monotonicMs = (): number => performance.now();
-const after = (delayMs: number, call: () => void): Timer => {
-  const handle = setTimeout(call, delayMs);
-  return { cancel: () => clearTimeout(handle) };
-};
-const defer = (call: () => void): void => void (globalThis.setImmediate ?? setTimeout)(call);
-
 /** The system's time without `afterInput`, which only servers use. */
-export const plainClock: Clock = { wallMs, monotonicMs, after, defer };
-
-/** The system's time. */
-export const systemClock: Clock = {
-  wallMs,
-  monotonicMs,
-  after,
-  defer,
-  afterInput(call) {
-    if (!addToInputBatch(call)) defer(call);
+export const plainClock: Clock = {
+  wallMs: () => Date.now(),
+  monotonicMs: () => performance.now(),
+  after(delayMs, call) {
+    const handle = setTimeout(call, delayMs);
+    return { cancel: () => clearTimeout(handle) };
   },
+  defer: call => void (globalThis.setImmediate ?? setTimeout)(call),
 };
+
+/** The system's time. Bundlers can drop a pure call, but not a spread. */
+export const systemClock: Clock = /* @__PURE__ */ Object.assign({}, plainClock, {
+  afterInput(call: () => void) {
+    if (!addToInputBatch(call)) plainClock.defer(call);
+  },
+});

@@ -3,5 +3,5 @@ export { type Clock, plainClock, systemClock, type Timer } from './clock.ts';
 export { beginInputBatch, endInputBatch } from './input-batch.ts';
 export { editDistance, nearest } from './nearest.ts';
 export { Portions } from './portions.ts';
-export { type Random, systemRandom } from './random.ts';
+export { type Random, systemIntegers, systemRandom } from './random.ts';
 export { timeoutAfter } from './timeout-after.ts';

@@ -10,8 +10,13 @@ export interface Random {
   bytes(length: number): Uint8Array;
 }
 
+/** The system's cryptographic source, for code that needs no bytes. */
+export const systemIntegers: Pick<Random, 'uint32'> = {
+  uint32: () => crypto.getRandomValues(new Uint32Array(1))[0],
+};
+
 /** The system's cryptographic source. */
 export const systemRandom: Random = {
-  uint32: () => crypto.getRandomValues(new Uint32Array(1))[0],
+  uint32: () => systemIntegers.uint32(),
   bytes: length => crypto.getRandomValues(new Uint8Array(length)),
 };

@@ -4,7 +4,7 @@ import * as limits from '../limits.ts';
 import type { ReconnectOptions } from '../options.ts';
 
 /** Returns a function that gives the next delay in milliseconds, 1 to `maxMs`. */
-export function backoff(options: ReconnectOptions, random: Random): () => number {
+export function backoff(options: ReconnectOptions, random: Pick<Random, 'uint32'>): () => number {
   const { jitter } = options;
   const minMs =
     options.minMs ?? Math.min(limits.reconnectMinMs, options.maxMs ?? limits.reconnectMinMs);

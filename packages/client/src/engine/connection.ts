@@ -23,6 +23,7 @@ import type { ClientStream } from '../transport.ts';
 import { Arrivals } from './arrivals.ts';
 import { type KeepAlive, keepAlive } from './keep-alive.ts';
 import { Outbox } from './outbox.ts';
+import * as phase from './phase.ts';
 import type { Session } from './session.ts';
 
 export interface ConnectionHandlers {
@@ -33,11 +34,6 @@ export interface ConnectionHandlers {
   /** Called once when the connection ends; without an error if the user closed it. */
   onDown(error: MqttError | undefined): void;
 }
-
-/**
- * In 'verifying', the server has accepted the client, which is still checking the server's proof.
- */
-type Phase = 'connecting' | 'verifying' | 'open' | 'ending' | 'down';
 
 const versionHint = 'for MQTT 3.1.1, set protocolVersion: 4';
 
@@ -54,7 +50,7 @@ export class Connection {
   readonly #connect: ConnectPacket;
   readonly #handlers: ConnectionHandlers;
   readonly #arrivals: Arrivals;
-  #phase: Phase = 'connecting';
+  #phase: number = phase.connecting;
   /** Holds back packets that arrived with CONNACK until the code that awaits it has run. */
   #isHeld = false;
   #serverPacketSize: number | undefined;
@@ -77,12 +73,7 @@ export class Connection {
     this.#connect = connect;
     this.#handlers = handlers;
     this.auth = authentication;
-    const { maximumPacketSize = limits.maximumPacketSize } = session.settings;
-    this.#arrivals = new Arrivals(
-      maximumPacketSize,
-      session.version,
-      session.version < 5 || !!session.adapter,
-    );
+    this.#arrivals = new Arrivals(session);
     this.outbox = new Outbox(session, stream);
     // Encoding may throw, so it comes before the stream is opened.
     this.send(connect);
@@ -111,7 +102,9 @@ export class Connection {
    */
   throttle(): void {
     const shouldPause =
-      this.#session.backlogs.size > 0 && this.#session.open.size === 0 && this.#phase === 'open';
+      this.#session.backlogs.size > 0 &&
+      this.#session.open.size === 0 &&
+      this.#phase === phase.open;
     if (shouldPause === this.isPaused || !this.#stream.pause) return;
     this.isPaused = shouldPause;
     if (shouldPause) this.#stream.pause();
@@ -120,7 +113,7 @@ export class Connection {
 
   /** Sends DISCONNECT after all earlier packets, then closes. */
   end(packet: DisconnectPacket): void {
-    this.#phase = 'ending';
+    this.#phase = phase.ending;
     this.#finish(packet);
   }
 
@@ -135,16 +128,20 @@ export class Connection {
   fail(error: unknown): void {
     if (this.#isClosing()) return;
     const failure = asMqttError(error);
-    const { code, reasonCode = 0x80 } = failure;
     this.#down(failure);
     // [MQTT-4.12.1-2]
-    const isLocalFault = /^(protocol|internal|auth)/.test(code) && this.#session.version === 5;
-    this.#finish(isLocalFault ? { type: packetType.disconnect, reasonCode } : undefined);
+    const isLocalFault =
+      /^(protocol|internal|auth)/.test(failure.code) && this.#session.version === 5;
+    this.#finish(
+      isLocalFault
+        ? { type: packetType.disconnect, reasonCode: failure.reasonCode ?? 0x80 }
+        : undefined,
+    );
     this.outbox.close();
   }
 
   #isClosing(): boolean {
-    return this.#phase === 'ending' || this.#phase === 'down';
+    return this.#phase >= phase.ending;
   }
 
   #append(packet: ClientPacket, onTaken?: () => void): boolean {
@@ -173,8 +170,8 @@ export class Connection {
   }
 
   #down(error: MqttError | undefined): void {
-    if (this.#phase === 'down') return;
-    this.#phase = 'down';
+    if (this.#phase === phase.down) return;
+    this.#phase = phase.down;
     this.keepAlive?.cancel();
     this.auth?.down(error ?? new MqttError('closed'));
     this.#handlers.onDown(error);
@@ -183,14 +180,14 @@ export class Connection {
   #onEnd(): void {
     this.#readHeld();
     // Some 3.1.1 servers answer a 5.0 CONNECT by closing the connection.
-    const isUnanswered = this.#phase === 'connecting' && this.#session.version === 5;
+    const isUnanswered = this.#phase === phase.connecting && this.#session.version === 5;
     this.fail(new MqttError('connection-lost', isUnanswered ? versionHint : undefined));
   }
 
   #onClose(cause: Error | null): void {
     this.#readHeld();
     this.#endTimer?.cancel();
-    const isRequested = this.#phase === 'ending';
+    const isRequested = this.#phase === phase.ending;
     this.#down(isRequested ? undefined : new MqttError('connection-lost', undefined, { cause }));
     this.outbox.close();
   }
@@ -200,8 +197,6 @@ export class Connection {
     this.keepAlive?.received();
     this.#arrivals.push(chunk);
     this.#read();
-    // The transport reuses the chunk's memory after this call.
-    this.#arrivals.keep();
   }
 
   /**
@@ -209,7 +204,7 @@ export class Connection {
    */
   #read(): void {
     try {
-      while (!this.#isHeld && (this.#phase === 'open' || this.#phase === 'connecting')) {
+      while (!this.#isHeld && (this.#phase === phase.open || this.#phase === phase.connecting)) {
         const packet = this.#arrivals.next();
         if (!packet) return;
         this.#session.adapter?.onReceive(packet);
@@ -223,7 +218,7 @@ export class Connection {
 
   #onPacket(packet: ServerPacket): void {
     const { type } = packet;
-    const isOpen = this.#phase === 'open';
+    const isOpen = this.#phase === phase.open;
     if (type === packetType.auth && this.auth) {
       this.auth.onAuth(packet, isOpen);
     } else if (!isOpen) {
@@ -242,7 +237,7 @@ export class Connection {
       throw protocolViolation('unexpected session');
     }
     if (this.auth) {
-      this.#phase = 'verifying';
+      this.#phase = phase.verifying;
       this.auth.onConnack(properties, this.#stream, () => this.#accept(packet));
     } else {
       // [MQTT-4.12.0-6]
@@ -255,7 +250,7 @@ export class Connection {
 
   #accept(packet: ConnackPacket): void {
     const server = serverSettings(this.#connect, packet);
-    this.#phase = 'open';
+    this.#phase = phase.open;
     this.#serverPacketSize = server.maximumPacketSize;
     if (server.keepAliveMs)
       this.keepAlive = keepAlive(this.#session.clock, server.keepAliveMs, this);

@@ -54,12 +54,7 @@ export class Dialer implements ConnectionHandlers {
   #connectedAt: number | undefined;
   #isEnding = false;
 
-  constructor(
-    session: Session,
-    urls: readonly URL[],
-    transport: Transport,
-    handlers: DialerHandlers,
-  ) {
+  constructor(session: Session, urls: URL[], transport: Transport, handlers: DialerHandlers) {
     this.#session = session;
     this.#transport = transport;
     this.#handlers = handlers;

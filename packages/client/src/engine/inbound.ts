@@ -91,13 +91,17 @@ export class Inbound {
     receipt?.answer(0);
   }
 
-  onPubrel({ packetId }: AcknowledgementPacket): void {
-    const receipt = this.#receipts.get(packetId);
+  onPubrel(packet: AcknowledgementPacket): void {
+    const receipt = this.#receipts.get(packet.packetId);
     if (receipt?.isSent === false) throw protocolViolation('unexpected PUBREL');
     if (receipt) this.#forget(receipt);
     // [MQTT-4.3.3-11]
     const reasonCode = receipt ? 0 : packetIdentifierNotFound;
-    this.#session.connection?.send({ type: packetType.pubcomp, packetId, reasonCode });
+    this.#session.connection?.send({
+      type: packetType.pubcomp,
+      packetId: packet.packetId,
+      reasonCode,
+    });
   }
 
   /** Handles a lost connection. The server will resend unacknowledged messages. */

@@ -5,10 +5,8 @@
 import * as packetType from '@godwit/protocol/packet-types';
 import type { Clock, Timer } from '@godwit/runtime';
 import { MqttError } from '../errors.ts';
+import { pingAnswerMsMax } from '../limits.ts';
 import type { Link } from './link.ts';
-
-/** Longest wait for the answer to a PINGREQ. */
-const answerMsMax = 30_000;
 
 export interface KeepAlive {
   /** Records that the server has sent something. */
@@ -31,7 +29,7 @@ export function keepAlive(clock: Clock, intervalMs: number, connection: Link): K
     if (answerBy || !timer) return;
     timer.cancel();
     connection.send({ type: packetType.pingreq });
-    answerBy = clock.monotonicMs() + Math.min(intervalMs, answerMsMax);
+    answerBy = clock.monotonicMs() + Math.min(intervalMs, pingAnswerMsMax);
     watch();
   };
   /** Waits for the deadline, then pings or times out. */

@@ -22,23 +22,22 @@ import type { Session } from './session.ts';
 const unrelatedReasons: readonly unknown[] = [0x89, 0x8b, 0x8e, 0x9c, 0x9d];
 
 export class Outbound {
-  /** Bytes of topics and payloads of all messages in the log. */
-  #bytes = 0;
   readonly #session: Session;
-  /** Messages in the log. */
-  #size = 0;
   /** Messages in the log that are not sent yet. */
   readonly #queue: Line<Publication> = new Line();
-
   /** Messages that wait for room in the log. */
   readonly #waiting: Line<Publication> = new Line();
-  #isAdmitting = false;
   /** QoS 0 messages that the transport has not taken yet. */
   readonly #writing: Line<Publication> = new Line();
   /** Messages from an earlier connection that must be resent. */
   readonly #toResend: Line<Publication> = new Line();
   /** Messages that occupy a slot in the server's window. */
   readonly #inWindow: Line<Publication> = new Line();
+  /** Bytes of topics and payloads of all messages in the log. */
+  #bytes = 0;
+  /** Messages in the log. */
+  #size = 0;
+  #isAdmitting = false;
   /** Writes to the current connection; undefined while nothing may be sent. */
   #write: PublishWriter | undefined;
   #onIdle: (() => void) | undefined;
@@ -95,7 +94,7 @@ export class Outbound {
       this.#bytes += publication.size;
       if (publication.wasSent) this.#session.begin(publication);
     }
-    this.#queueFirst(publications.filter(({ wasSent }) => !wasSent));
+    this.#queueFirst(publications.filter(publication => !publication.wasSent));
     for (const publication of recent) this.#store(publication);
   }
 
@@ -117,10 +116,9 @@ export class Outbound {
     if (!isSessionKept) this.#requeueAsNew();
     this.#write = publishWriter(this.#session);
     for (const publication of this.#sent()) {
-      const { received, packet } = publication;
       // [MQTT-4.4.0-1] PUBREL replaces the message and needs no slot in the window.
-      this.#move(publication, received ? undefined : this.#toResend);
-      if (received) this.#sendPubrel(packet.packetId, 0);
+      this.#move(publication, publication.received ? undefined : this.#toResend);
+      if (publication.received) this.#sendPubrel(publication.packet.packetId, 0);
     }
     this.#pump();
   }
@@ -209,19 +207,23 @@ export class Outbound {
     this.#session.connection?.send({ type: packetType.pubrel, packetId, reasonCode });
   }
 
-  #hasRoom({ size }: Publication): boolean {
+  #hasRoom(publication: Publication): boolean {
     const { messagesMax = limits.queueMessagesMax, bytesMax = limits.queueBytesMax } =
       this.#session.settings;
-    return this.#size < messagesMax && (this.#bytes === 0 || this.#bytes + size <= bytesMax);
+    return (
+      this.#size < messagesMax && (this.#bytes === 0 || this.#bytes + publication.size <= bytesMax)
+    );
   }
 
   /** Whether a message of QoS 1 or 2 may be sent now. */
-  #hasSlot({ packet }: Publication): boolean {
+  #hasSlot(publication: Publication): boolean {
     const inflightMax =
       this.#session.settings.inflightMax ??
       (this.#session.version === 5 ? Infinity : limits.inflightMax);
     const slotsMax = Math.min(this.#session.server!.receiveMaximum, inflightMax);
-    return this.#inWindow.size < slotsMax && (this.#session.hasRoom || packet.packetId > 0);
+    return (
+      this.#inWindow.size < slotsMax && (this.#session.hasRoom || publication.packet.packetId > 0)
+    );
   }
 
   /** Moves a message to `line`. A message is in at most one line. */

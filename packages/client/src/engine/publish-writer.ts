@@ -25,10 +25,10 @@ export function publishWriter(session: Session): PublishWriter {
   const aliases = new Map<string, number>();
   let lastAlias = 0;
   return ({ packet, expiresAt }, onTaken) => {
-    const { topic, qos, retain } = packet;
+    const { topic } = packet;
     // [MQTT-3.2.2-11] [MQTT-3.2.2-14]
-    if (qos > server.maximumQoS) return notSupported(`QoS ${qos}`);
-    if (retain && !server.retainAvailable) return notSupported('retained messages');
+    if (packet.qos > server.maximumQoS) return notSupported(`QoS ${packet.qos}`);
+    if (packet.retain && !server.retainAvailable) return notSupported('retained messages');
     let plain = packet;
     if (expiresAt < Infinity) {
       // A message that expired in flight is resent with 1 second left.

@@ -9,7 +9,6 @@ import {
   type UnsubackPacket,
   type UnsubscribePacket,
 } from '@godwit/protocol/client';
-import * as packetType from '@godwit/protocol/packet-types';
 import { call } from '../call.ts';
 import type { CallOptions } from '../call-options.ts';
 import { MqttError } from '../errors.ts';
@@ -68,13 +67,14 @@ export class Requests {
   onAnswer(answered: Answered): void {
     const { type, packetId, reasonCodes } = answered;
     const request = this.#session.open.get(packetId) as Request | undefined;
-    const packet = request?.packet;
-    // The packet type of an answer is that of its request plus one.
-    if (packet?.type !== type - 1) throw protocolViolation('unexpected acknowledgement');
-    const filters = packet.type === packetType.subscribe ? packet.subscriptions : packet.filters;
-    const isBare = type === packetType.unsuback && reasonCodes.length === 0;
-    // [MQTT-3.8.4-6] One reason code per filter. An MQTT 3.x UNSUBACK has none.
-    if (!isBare && reasonCodes.length !== filters.length) {
+    const packet = request?.packet as Partial<Omit<SubscribePacket, 'type'>> & UnsubscribePacket;
+    // The packet type of an answer is that of its request plus one. It has one reason code per
+    // filter [MQTT-3.8.4-6], except for an MQTT 3.x UNSUBACK, which has none.
+    if (
+      packet?.type !== type - 1 ||
+      (reasonCodes.length > 0 &&
+        reasonCodes.length !== (packet.subscriptions ?? packet.filters).length)
+    ) {
       throw protocolViolation('unexpected acknowledgement');
     }
     this.#end(request!);
@@ -83,23 +83,26 @@ export class Requests {
     this.pump();
   }
 
-  /** Queues the unanswered requests again after a lost connection. */
+  /** Queues the unanswered requests again after a lost connection; `pump` skips abandoned ones. */
   detach(): void {
     const sent = [...this.#sent];
     for (const request of sent) this.#end(request);
-    this.#waiting.unshift(sent.filter(request => !request.onLate));
+    this.#waiting.unshift(sent);
     for (const request of sent) request.onLate?.();
   }
 
   /** Rejects all requests because the client has ended. */
   close(error: MqttError): void {
-    for (const request of this.#waiting.drain()) if (!request.onLate) request.reject(error);
+    for (const request of this.#waiting.drain()) request.reject(error);
   }
 
   /** Sends queued requests, up to `requestsMax` in flight. */
   pump(): void {
-    const { connection, server, hasRoom } = this.#session;
-    while (connection && hasRoom && this.#sent.size < limits.requestsMax) {
+    while (
+      this.#session.connection &&
+      this.#session.hasRoom &&
+      this.#sent.size < limits.requestsMax
+    ) {
       const request = this.#waiting.shift();
       if (!request) return;
       // The caller gave up before the request was sent.
@@ -107,7 +110,7 @@ export class Requests {
       try {
         this.#session.begin(request);
         this.#sent.add(request);
-        if (!connection.send(supportedBy(server!, request.packet)))
+        if (!this.#session.connection.send(supportedBy(this.#session.server!, request.packet)))
           throw new MqttError('packet-too-large');
       } catch (error) {
         this.#end(request);

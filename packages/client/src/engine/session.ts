@@ -12,18 +12,18 @@ import type {
   SubscribePacket,
   UnsubscribePacket,
 } from '@godwit/protocol/client';
-import { type Clock, type Random, systemRandom } from '@godwit/runtime';
+import { type Clock, type Random, systemIntegers } from '@godwit/runtime';
 import { connectPacket } from '../connect-packet.ts';
 import type { MqttError } from '../errors.ts';
 import type { Journal } from '../journal/journal.ts';
+import { packetIdMax } from '../limits.ts';
 import { Listeners } from '../listeners.ts';
 import type { ClientOptions } from '../options.ts';
 import { defaultClock } from '../page-clock.ts';
 import type { ServerSettings } from '../server-settings.ts';
-import { type Settings, settings } from '../settings.ts';
+import { checks, type Settings } from '../settings.ts';
+import { warnOfUnknownNames } from '../unknown-names.ts';
 import type { Link } from './link.ts';
-
-const idsMax = 65_535;
 
 /** A message of QoS 1 or 2, a SUBSCRIBE or an UNSUBSCRIBE. */
 export interface Exchange {
@@ -33,7 +33,8 @@ export interface Exchange {
 
 /**
  * The hooks of the MQTT.js entry. A session with an adapter is lenient: it accepts Session Present
- * after a clean start, and skips oversized messages in MQTT 5.0 too.
+ * after a clean start, skips oversized messages in MQTT 5.0 too, and never copies a large payload
+ * in advance.
  */
 export interface Adapter {
   onSend(packet: ClientPacket): void;
@@ -45,7 +46,7 @@ export interface Adapter {
 export class Session extends Listeners {
   declare settings: Settings;
   declare readonly clock: Clock;
-  declare readonly random: Random;
+  declare readonly random: Pick<Random, 'uint32'>;
   declare version: ProtocolVersion;
   /** The CONNECT for the next connection, without credentials. */
   declare connect: ConnectPacket;
@@ -78,20 +79,22 @@ export class Session extends Listeners {
   constructor(options: ClientOptions) {
     super();
     this.clock = options.clock ?? defaultClock();
-    this.random = options.random ?? systemRandom;
+    this.random = options.random ?? systemIntegers;
     this.configure(options);
   }
 
   /** Sets the options for the next connection. @throws the same errors as `createClient` */
   configure(options: ClientOptions): void {
-    this.settings = settings(options);
+    warnOfUnknownNames('client', options);
+    this.settings = { ...options, ...options.queue, ...options.reconnect, ...options.topicAliases };
+    checks.of?.(this.settings);
     this.connect = connectPacket(options, this.random);
     this.version = this.connect.protocolVersion;
   }
 
   /** Whether a packet identifier is free. */
   get hasRoom(): boolean {
-    return this.open.size < idsMax;
+    return this.open.size < packetIdMax;
   }
 
   /** Makes the next connection resume the session of this client id. */
@@ -112,7 +115,7 @@ export class Session extends Listeners {
    * exchange from an earlier process keeps its identifier.
    */
   begin(exchange: Exchange): void {
-    do this.#lastId = (this.#lastId % idsMax) + 1;
+    do this.#lastId = (this.#lastId % packetIdMax) + 1;
     while (this.open.has(this.#lastId));
     exchange.packet.packetId ||= this.#lastId;
     this.#lastId = exchange.packet.packetId;
@@ -127,8 +130,8 @@ export class Session extends Listeners {
     this.connection?.throttle();
   }
 
-  end({ packet }: Exchange): void {
-    this.open.delete(packet.packetId);
-    packet.packetId = 0;
+  end(exchange: Exchange): void {
+    this.open.delete(exchange.packet.packetId);
+    exchange.packet.packetId = 0;
   }
 }

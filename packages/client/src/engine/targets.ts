@@ -3,7 +3,6 @@
  * from an encrypted connection to an unencrypted one.
  */
 import * as limits from '../limits.ts';
-import { parseUrl } from '../portable.ts';
 
 export class Targets {
   /** The URLs, rotated so that the current one is first. */
@@ -14,9 +13,9 @@ export class Targets {
   #redirects = 0;
   #tried = 0;
 
-  /** @param urls at least one */
-  constructor(urls: readonly URL[]) {
-    this.#urls = [...urls];
+  /** @param urls at least one; this object takes the array over */
+  constructor(urls: URL[]) {
+    this.#urls = urls;
   }
 
   get current(): URL {
@@ -53,16 +52,21 @@ export class Targets {
 
 /** The first acceptable address in a space-separated list of URLs or `host:port`. */
 function referredTo(reference: string, from: URL): URL | undefined {
-  const { protocol, username, password, pathname, search } = from;
   for (const address of reference.split(' ')) {
     const isUrl = address.includes('://');
-    const url = parseUrl(isUrl ? address : `${protocol}//${address}${pathname}${search}`);
-    // A redirect may change the scheme only to an encrypted one.
-    if (
-      url?.hostname &&
-      (url.protocol === protocol || /^(mqtts|wss|tls|ssl|https):$/.test(url.protocol))
-    ) {
-      return Object.assign(url, { username, password });
+    try {
+      const url = new URL(
+        isUrl ? address : `${from.protocol}//${address}${from.pathname}${from.search}`,
+      );
+      // A redirect may change the scheme only to an encrypted one.
+      if (
+        url.hostname &&
+        (url.protocol === from.protocol || /^(mqtts|wss|tls|ssl|https):$/.test(url.protocol))
+      ) {
+        return Object.assign(url, { username: from.username, password: from.password });
+      }
+    } catch {
+      // The address is invalid; try the next one.
     }
   }
   return undefined;

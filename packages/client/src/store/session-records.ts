@@ -8,15 +8,19 @@
  *
  * PUBLISH is in MQTT 5.0 format, with a placeholder identifier. Numbers are big-endian.
  */
-import { encodeClientPacket, type PublishPacket } from '@godwit/protocol/client';
+import {
+  decodeServerPacket,
+  encodeClientPacket,
+  fixedHeaderEnd,
+  type PublishPacket,
+  remainingLength,
+} from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import type { Clock } from '@godwit/runtime';
-import { Arrivals } from '../engine/arrivals.ts';
 import { Publication } from '../journal/publication.ts';
 
 const format = 1;
 const messageHeadBytes = 9;
-const frameBytesMax = 2 ** 28 + 4;
 
 const utf8 = { encoder: new TextEncoder(), decoder: new TextDecoder('utf-8', { fatal: true }) };
 
@@ -108,9 +112,9 @@ function storedMessage(value: Uint8Array, clock: Clock): Publication {
 }
 
 function publishOf(frame: Uint8Array): PublishPacket {
-  const arrivals = new Arrivals(frameBytesMax, 5);
-  arrivals.push(frame);
-  const packet = arrivals.next();
+  const start = fixedHeaderEnd(frame, 0, frame.length, { maximumPacketSize: Infinity, version: 5 });
+  const isWhole = start > 0 && start + remainingLength === frame.length;
+  const packet = isWhole ? decodeServerPacket(frame, frame[0], start, frame.length, 5) : undefined;
   if (packet?.type !== packetType.publish)
     throw new RangeError('a stored message is not a valid PUBLISH');
   packet.packetId = 0;

@@ -11,9 +11,9 @@ import { decodeUtf8 } from './utf8.ts';
 export class FieldReader {
   readonly #bytes: Uint8Array;
   /** Offset of the next field. */
-  at: number;
+  declare at: number;
   /** Offset after the last field. */
-  end: number;
+  declare end: number;
 
   constructor(bytes: Uint8Array, start: number, end: number) {
     this.#bytes = bytes;
@@ -63,8 +63,7 @@ export class FieldReader {
 
   /** The next `length` bytes: a view of the same memory, always a plain Uint8Array. */
   view(length: number): Uint8Array {
-    const { buffer, byteOffset } = this.#bytes;
-    return new Uint8Array(buffer, byteOffset + this.#skip(length), length);
+    return new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + this.#skip(length), length);
   }
 
   /** A copy, which outlives the bytes it was read from. */

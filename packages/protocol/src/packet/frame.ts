@@ -4,7 +4,7 @@
  */
 import { writeVariableByteInteger } from './field-writer.ts';
 import type { ProtocolVersion } from './packet-type.ts';
-import { connect, pubrel, subscribe, unsubscribe } from './packet-types.ts';
+import { connect, publish, pubrel, subscribe, unsubscribe } from './packet-types.ts';
 import { malformed, ProtocolError } from './protocol-error.ts';
 import { packetTooLarge } from './reasons.ts';
 
@@ -161,7 +161,7 @@ export class FrameReader {
   #bodyStart(bytes: Uint8Array, start: number, limit: number): number {
     const bodyStart = fixedHeaderEnd(bytes, start, limit, this);
     const size = bodyStart - start + remainingLength;
-    if (size > this.maximumOtherSize && bodyStart > 0 && !isPublish(bytes[start])) {
+    if (size > this.maximumOtherSize && bodyStart > 0 && bytes[start] >> 4 !== publish) {
       throw new ProtocolError(packetTooLarge, `larger than ${this.maximumOtherSize} bytes`);
     }
     return bodyStart;
@@ -279,7 +279,7 @@ export function fixedHeaderEnd(
   // 3.1 alone lets PUBREL, SUBSCRIBE and UNSUBSCRIBE carry DUP
   const checked = version === 3 && flags > 0 ? 0x07 : 0x0f;
   // [MQTT-2.1.3-1] reserved flags; type 0 is reserved
-  if (header < 0x10 || (!isPublish(header) && (header & checked) !== flags)) {
+  if (header < 0x10 || (header >> 4 !== publish && (header & checked) !== flags)) {
     throw malformed('reserved type or flags');
   }
   let position = start + 1;
@@ -306,10 +306,6 @@ export function fixedHeaderEnd(
 /** Whether the Remaining Length of the packet at `start` has more bytes than it needs. */
 function isPadded(bytes: Uint8Array, start: number, bodyStart: number): boolean {
   return bodyStart - start > 2 && bytes[bodyStart - 1] === 0;
-}
-
-function isPublish(header: number): boolean {
-  return header >> 4 === 3;
 }
 
 /** Flags in the first byte of all packets but PUBLISH, which has its own. */

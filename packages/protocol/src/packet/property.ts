@@ -138,15 +138,16 @@ const table: readonly Row[] = [
   [0x2a, 'sharedSubscriptionAvailable', flag, connack],
 ];
 
-export const propertyRules: readonly PropertyRule[] = /* @__PURE__ */ table.map(
-  ([id, name, type, contexts, zero]) => ({ id, name, type, contexts, zero }),
+/** The rule of each property, by its identifier and by its name. */
+export const ruleOf: ReadonlyMap<number | string, PropertyRule> = /* @__PURE__ */ new Map(
+  /* @__PURE__ */ table.flatMap(([id, name, type, contexts, zero]) =>
+    [id, name].map(key => [key, { id, name, type, contexts, zero }] as const),
+  ),
 );
 
-/** The rule of each property, by its identifier and by its name. */
-export const ruleOf: ReadonlyMap<number | string, PropertyRule> = /* @__PURE__ */ new Map<
-  number | string,
-  PropertyRule
->(propertyRules.flatMap(rule => [[rule.id, rule] as const, [rule.name, rule] as const]));
+export const propertyRules: readonly PropertyRule[] = /* @__PURE__ */ table.map(
+  row => ruleOf.get(row[0])!,
+);
 
 /** Whether a property may stand in `context`. */
 export function mayStandIn(context: PropertyContext, rule: PropertyRule | undefined): boolean {

@@ -8,7 +8,7 @@ import { malformedPacket, protocolError } from './reasons.ts';
  * `message` says what was wrong, for logs; it never holds peer data and is never sent.
  */
 export class ProtocolError extends Error {
-  readonly reasonCode: number;
+  declare readonly reasonCode: number;
 
   constructor(reasonCode: number, message: string) {
     super(message);

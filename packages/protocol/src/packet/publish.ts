@@ -55,11 +55,11 @@ export function decodePublishProperties(
 /** Writes all but the payload. @returns the flags of the fixed header */
 export function writePublish(
   writer: FieldWriter,
-  { topic, qos, dup, retain, packetId, properties }: PublishPacket,
+  packet: PublishPacket,
   version: ProtocolVersion,
 ): number {
-  writer.string(topic);
-  if (qos > 0) writer.integer('packetId', packetId, 2, 1);
-  if (version === 5) writeProperties(writer, properties, packetType.publish);
-  return (dup ? 8 : 0) | (qos << 1) | Number(retain);
+  writer.string(packet.topic);
+  if (packet.qos > 0) writer.integer('packetId', packet.packetId, 2, 1);
+  if (version === 5) writeProperties(writer, packet.properties, packet.type);
+  return (packet.dup ? 8 : 0) | (packet.qos << 1) | (packet.retain ? 1 : 0);
 }

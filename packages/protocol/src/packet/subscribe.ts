@@ -7,8 +7,6 @@ import type { SubscribePacket, SubscriptionRequest, UnsubscribePacket } from './
 import { readProperties, writeProperties } from './property-codec.ts';
 import { malformed, protocolViolation } from './protocol-error.ts';
 
-const sharePrefix = '$share/';
-
 export function decodeSubscribe(reader: FieldReader, version: ProtocolVersion): SubscribePacket {
   const packetId = reader.packetId();
   const properties = version === 5 ? readProperties(reader, packetType.subscribe) : undefined;
@@ -41,7 +39,7 @@ function readSubscription(reader: FieldReader, version: ProtocolVersion): Subscr
   }
   const noLocal = (options & 0x04) !== 0;
   // [MQTT-3.8.3-4]
-  if (noLocal && filter.startsWith(sharePrefix)) {
+  if (noLocal && filter.startsWith('$share/')) {
     throw protocolViolation('SUBSCRIBE has No Local on a shared subscription');
   }
   return {
@@ -91,7 +89,7 @@ function optionsOf(request: SubscriptionRequest): number {
   const { filter, qos, noLocal, retainAsPublished, retainHandling } = request;
   checkInteger('qos', qos, 0, 2);
   checkInteger('retainHandling', retainHandling, 0, 2);
-  if (noLocal && filter.startsWith(sharePrefix)) {
+  if (noLocal && filter.startsWith('$share/')) {
     throw new RangeError('noLocal is set on a shared subscription');
   }
   return qos | (noLocal ? 4 : 0) | (retainAsPublished ? 8 : 0) | (retainHandling << 4);

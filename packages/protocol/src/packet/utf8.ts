@@ -10,9 +10,7 @@ const maximumStringBytes = 65_535;
 const shortLength = 32;
 
 /** One array per length, so that `fromCharCode` is called without making a new one. */
-const characterCodes: number[][] = /* @__PURE__ */ Array.from({ length: shortLength + 1 }, (_, n) =>
-  new Array<number>(n).fill(0),
-);
+const characterCodes: number[][] = [];
 
 // [MQTT-1.5.4-3] EF BB BF is U+FEFF, never stripped
 const decoder = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
@@ -68,6 +66,7 @@ function isContinuation(byte: number): boolean {
 export function decodeUtf8(bytes: Uint8Array, start: number, end: number): string {
   const length = end - start;
   if (length <= shortLength) {
+    characterCodes[length] ??= [];
     const codes = characterCodes[length];
     let index = 0;
     for (; index < length; index += 1) {

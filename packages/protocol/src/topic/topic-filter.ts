@@ -18,7 +18,7 @@ export interface ParsedFilter {
  * A share name and what follows it, or nothing that looks like one [MQTT-4.8.2-1] [MQTT-4.8.2-2];
  * then levels, of which a wildcard is a whole one, and '#' the last [MQTT-4.7.1-1] [MQTT-4.7.1-2].
  */
-const form =
+export const filterForm: RegExp =
   /^(?:\$share\/([^/+#]+)\/(?=.)|(?!\$share\/))((?:(?:\+|[^/+#]*)\/)*(?:[+#]|[^/+#]*))$/s;
 
 /**
@@ -30,7 +30,7 @@ const form =
  * // { filter: 'jobs/#', share: 'workers', hasWildcard: true }
  */
 export function parseTopicFilter(filter: string): ParsedFilter | null {
-  const [, share = null, path] = (isValidTopicText(filter) && form.exec(filter)) || [];
+  const [, share = null, path] = (isValidTopicText(filter) && filterForm.exec(filter)) || [];
   return path === undefined ? null : { filter: path, share, hasWildcard: hasWildcard(path) };
 }
 
