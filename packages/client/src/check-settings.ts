@@ -2,7 +2,6 @@
 
 import { type ConnectPacket, checkInteger } from '@godwit/protocol/client';
 import type { CloseOptions } from './call-options.ts';
-import { oneOf } from './check.ts';
 import { timeoutMsMax, triesBeforeIsolation } from './limits.ts';
 import type { Settings } from './settings.ts';
 
@@ -55,4 +54,10 @@ export function checkClose(options: CloseOptions, { properties }: ConnectPacket)
   if (sessionExpiryMs && !properties?.sessionExpiryInterval) {
     throw new RangeError('sessionExpiryMs is above 0, but the session was opened with 0');
   }
+}
+
+/** @throws RangeError unless `value` is one of `choices` */
+function oneOf(name: string, value: unknown, choices: readonly unknown[]): void {
+  if (choices.includes(value)) return;
+  throw new RangeError(`${name} is ${value}; expected ${choices.join(', ')}`);
 }

@@ -1,4 +1,4 @@
-/** Validates single values. */
+/** Validates durations. */
 import { checkInteger } from '@godwit/protocol/client';
 import { timeoutMsMax } from './limits.ts';
 
@@ -12,10 +12,4 @@ export function milliseconds(
   const whole = Math.ceil(value);
   checkInteger(name, whole, min, max);
   return whole;
-}
-
-/** @throws RangeError unless `value` is one of `choices` */
-export function oneOf(name: string, value: unknown, choices: readonly unknown[]): void {
-  if (choices.includes(value)) return;
-  throw new RangeError(`${name} is ${value}; expected ${choices.join(', ')}`);
 }

@@ -2,7 +2,6 @@
 import type { PublishPacket } from '@godwit/protocol/client';
 import { call } from './call.ts';
 import type { PublishResult, Until } from './call-options.ts';
-import { oneOf } from './check.ts';
 import type { Outbound } from './engine/outbound.ts';
 import type { Session } from './engine/session.ts';
 import { PublishError } from './errors.ts';
@@ -27,19 +26,23 @@ export function publisher(
       options,
       settle => {
         const packet = publishPacket(session.version, topic, payload, options);
-        // An abort or a timeout settles the call while the transport may still hold a large payload.
-        if (
-          until !== 'acked' ||
-          (packet.payload.length >= uncopiedBytesMin && (options.signal || options.timeoutMs))
-        ) {
-          prepareFor(until, packet, !!session.settings.session?.store);
-        }
+        if (until !== 'acked')
+          checkUntil(until, !!session.settings.session?.store && packet.qos > 0);
+        // The transport reads a large payload in place, perhaps after an abort or a timeout. Programs
+        // for MQTT.js allow for that.
+        const mayOutliveCall =
+          packet.payload.length >= uncopiedBytesMin &&
+          (options.signal || options.timeoutMs) &&
+          !session.adapter;
+        if (until !== 'acked' || mayOutliveCall) copyBytes(packet);
         const expiresAt = session.clock.monotonicMs() + (expiryMs ?? Infinity);
         publication = new Publication(packet, expiresAt, until, settle);
         outbound.add(publication);
       },
       error => {
         const isUnsent = !publication || outbound.withdraw(publication);
+        // A message in flight may be resent after the caller has reused its memory.
+        if (!isUnsent) copyBytes(publication!.packet);
         return PublishError.from(error, isUnsent ? 'no' : 'maybe');
       },
     );
@@ -58,15 +61,16 @@ export function publisher(
   };
 }
 
-/**
- * Copies the caller's bytes, because this `publish` may settle while they are still needed.
- * @throws RangeError if `until` is invalid for this message
- */
-function prepareFor(until: Until, packet: PublishPacket, hasStore: boolean): void {
-  oneOf('until', until, ['acked', 'sent', 'stored']);
-  if (until === 'stored' && !(hasStore && packet.qos > 0)) {
-    throw new RangeError("until 'stored' needs a store, and QoS 1 or 2");
-  }
+/** @throws RangeError if `until` is invalid for this message */
+function checkUntil(until: Until, isStorable: boolean): void {
+  if (until === 'sent' || (until === 'stored' && isStorable)) return;
+  throw new RangeError(
+    `until is ${until}; expected acked, sent or stored; 'stored' needs a store, and QoS 1 or 2`,
+  );
+}
+
+/** Copies the caller's bytes, for a message that needs them after its `publish` has settled. */
+function copyBytes(packet: PublishPacket): void {
   packet.payload = new Uint8Array(packet.payload);
   if (packet.properties)
     packet.properties.correlationData &&= new Uint8Array(packet.properties.correlationData);
