@@ -5,7 +5,7 @@ import type { Middleware } from './middleware.ts';
 export interface OtelOptions {
     tracer?: Tracer;
 }
-export declare function otel({ tracer }?: OtelOptions): Middleware;
+export declare function otel(options?: OtelOptions): Middleware;
 export declare function traceContext(message: {
     readonly userProperties?: UserProperties;
 }): Context;

@@ -6,6 +6,10 @@ import { encodePacket, PacketType } from '@godwit/protocol';
 import { z } from 'zod';
 import { json } from './codec/codec.ts';
 import type { PublishError } from './errors.ts';
+import { compress } from './middleware/compress.ts';
+import { otel } from './middleware/otel.ts';
+import { Requester } from './request/requester.ts';
+import { scramSha256 } from './scram.ts';
 import { topic as typedTopic } from './topic/typed-topic.ts';
 import './explain.ts';
 import { tableStore } from './store/table-store.ts';
@@ -194,6 +198,32 @@ test('an unknown option or event gets one warning with a suggestion', async t =>
       "client option 'session.expiry'; did you mean 'session.expiryMs'?",
       "event 'connect'; did you mean 'up'?",
       "publish option 'QoS'; did you mean 'qos'?",
+    ],
+  );
+});
+
+test('every other call that takes options warns of unknown ones', async t => {
+  const warn = t.mock.method(process, 'emitWarning', () => {});
+  const { client, clock } = await meet(t);
+  const subscribing = client.subscribe('a');
+  await clock.settle();
+  void outcome((await subscribing).unsubscribe({ timeout: 1 } as object));
+  void outcome(client.reauthenticate({ singal: 1 } as object));
+  client.on('up', () => {}, { onse: true } as object);
+  void new Requester(client, { timeout: 1 } as object);
+  compress({ threshold: 1 } as object);
+  otel({ trace: 1 } as object);
+  scramSha256('a', 'b', { iterations: 1 } as object);
+  assert.deepEqual(
+    warn.mock.calls.map(call => String(call.arguments[0]).split('unknown ')[1]),
+    [
+      "call option 'timeout'; did you mean 'timeoutMs'?",
+      "call option 'singal'; did you mean 'signal'?",
+      "listener option 'onse'; did you mean 'once'?",
+      "Requester option 'timeout'; did you mean 'timeoutMs'?",
+      "compress option 'threshold'; did you mean 'thresholdBytes'?",
+      "otel option 'trace'; did you mean 'tracer'?",
+      "SCRAM option 'iterations'; did you mean 'iterationsMax'?",
     ],
   );
 });

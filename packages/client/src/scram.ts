@@ -8,6 +8,7 @@ import { type Random, systemRandom } from '@godwit/runtime';
 import { type EnhancedAuth, enhancedAuth } from './auth/enhanced-auth.ts';
 import { ScramExchange } from './scram/scram-exchange.ts';
 import { type ScramHash, type ScramKeys, scramKeys } from './scram/scram-keys.ts';
+import { warnOfUnknownNames } from './unknown-names.ts';
 
 export interface ScramOptions {
   /**
@@ -52,8 +53,10 @@ function scram(
   hash: ScramHash,
   username: string,
   password: string,
-  { iterationsMax = iterationsMaxDefault, random = systemRandom }: ScramOptions,
+  options: ScramOptions,
 ): EnhancedAuth {
+  warnOfUnknownNames('SCRAM', options, ['iterationsMax', 'random']);
+  const { iterationsMax = iterationsMaxDefault, random = systemRandom } = options;
   const name = prepared('username', username);
   const secret = prepared('password', password);
   if (!Number.isInteger(iterationsMax) || iterationsMax < 4_096 || iterationsMax >= 2 ** 31) {

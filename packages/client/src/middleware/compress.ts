@@ -5,6 +5,7 @@
 import { type PublishProperties, payloadFormatInvalid } from '@godwit/protocol/client';
 import type { UserProperties } from '../call-options.ts';
 import { MqttError, PublishError } from '../errors.ts';
+import { warnOfUnknownNames } from '../unknown-names.ts';
 import { coder, type Encoding } from './coder.ts';
 import { InOrder } from './in-order.ts';
 import type { Middleware, OutboundMessage } from './middleware.ts';
@@ -46,6 +47,12 @@ export interface Compress extends Middleware {
  * @throws RangeError for invalid options, or an encoding that the platform lacks
  */
 export function compress(options: CompressOptions = {}): Compress {
+  warnOfUnknownNames('compress', options, [
+    'encoding',
+    'thresholdBytes',
+    'expandedBytesMax',
+    'pendingBytesMax',
+  ]);
   return new Compressing(options);
 }
 

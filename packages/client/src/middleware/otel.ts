@@ -14,6 +14,7 @@ import {
   trace,
 } from '@opentelemetry/api';
 import type { UserProperties } from '../call-options.ts';
+import { warnOfUnknownNames } from '../unknown-names.ts';
 import type { Middleware } from './middleware.ts';
 
 export interface OtelOptions {
@@ -25,7 +26,9 @@ export interface OtelOptions {
  * A middleware that traces. A 'send' span ends when `publish` settles; a 'process' span ends when
  * the message is acknowledged (QoS 0: when it is delivered). Messages of 3.x carry no context.
  */
-export function otel({ tracer }: OtelOptions = {}): Middleware {
+export function otel(options: OtelOptions = {}): Middleware {
+  warnOfUnknownNames('otel', options, ['tracer']);
+  const { tracer } = options;
   const current = (): Tracer => tracer ?? trace.getTracer('@godwit/client');
   return {
     async publish(message, next) {

@@ -13,6 +13,7 @@ import * as limits from '../limits.ts';
 import type { Message } from '../message.ts';
 import { withResolvers } from '../portable.ts';
 import { needsVersion5 } from '../publish-packet.ts';
+import { warnOfUnknownNames } from '../unknown-names.ts';
 import { isFailure, RequestError } from './request-error.ts';
 
 const utf8 = new TextEncoder();
@@ -68,6 +69,13 @@ export class Requester {
 
   /** @throws RangeError for invalid options */
   constructor(client: Client, options: RequesterOptions = {}) {
+    warnOfUnknownNames('Requester', options, [
+      'responseTopic',
+      'outstandingMax',
+      'timeoutMs',
+      'clock',
+      'random',
+    ]);
     const { responseTopic, outstandingMax = limits.requestsOutstandingMax } = options;
     const { timeoutMs = limits.requestTimeoutMs, clock = systemClock } = options;
     const { random = systemRandom } = options;
