@@ -214,6 +214,30 @@ suite('chromium', {
     }, address);
   }
 
+  test('keep alive and large writes go on while timers fire only once a minute', {
+    timeout,
+  }, async t => {
+    t.after(() => browser.reopen());
+    await browser.slowTimers();
+    await stay('hidden', 1);
+    const events = await browser.page.evaluate(async () => {
+      await state.client.publish('large', new Uint8Array(900_000));
+      // The broker closes the connection if a ping is 0.5 s late.
+      await new Promise<void>(resolve => {
+        const { send } = WebSocket.prototype;
+        let pings = 0;
+        WebSocket.prototype.send = function (bytes: Uint8Array<ArrayBuffer>) {
+          send.call(this, bytes);
+          if (bytes[0] === 0xc0) pings += 1;
+          if (pings === 3) resolve();
+        };
+      });
+      await state.client.publish('small', 'still here', { qos: 1 });
+      return state.events;
+    });
+    deepEqual(events, []);
+  });
+
   test('a tab that is not run for a while goes on', { timeout }, async () => {
     await stay('sleeper', 1);
     const sleeping = browser.sleep();

@@ -3,10 +3,14 @@
  * page errors.
  */
 import { once } from 'node:events';
+import { mkdtempDisposable } from 'node:fs/promises';
 import { createServer, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { build } from 'esbuild';
 import { type Browser, type BrowserContext, chromium, type Page } from 'playwright-core';
+import { assembleClient } from '../../tools/distribution/client-package.ts';
 import { isInstalled } from './program.ts';
 
 /** A browser global, for the functions that `evaluate` runs in the page. */
@@ -23,15 +27,17 @@ export const chromiumMissing = isInstalled('test', '-x', executablePath)
   ? false
   : 'chromium is not installed';
 
-/** The client, with SCRAM and its store, as a script that sets the global `mqtt`. */
+/** The published client, with SCRAM and its store, as a script that sets the global `mqtt`. */
 async function bundledClient(): Promise<string> {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'godwit-page-'));
+  await assembleClient(join(folder.path, 'node_modules/@godwit/client'));
   const { outputFiles } = await build({
     stdin: {
       contents: `export * from '@godwit/client';
         export * from '@godwit/client/indexed-db';
         export * as mqttjs from '@godwit/client/mqttjs-page';
         export * from '@godwit/client/scram';`,
-      resolveDir: import.meta.dirname,
+      resolveDir: folder.path,
     },
     bundle: true,
     minify: true,
@@ -40,7 +46,6 @@ async function bundledClient(): Promise<string> {
     globalName: 'mqtt',
     platform: 'browser',
     target: 'es2022',
-    conditions: ['godwit-source'],
   });
   return outputFiles[0].text;
 }
@@ -100,6 +105,14 @@ export class BrowserPage implements AsyncDisposable {
       if (message.type() === 'error') this.complaints.push(message.text());
     });
     this.page.on('pageerror', error => this.complaints.push(String(error)));
+  }
+
+  /** Makes each new timer of the page take a minute, as in a background tab, until `reopen`. */
+  async slowTimers(): Promise<void> {
+    await this.page.evaluate(() => {
+      const { setTimeout } = globalThis;
+      Object.assign(globalThis, { setTimeout: (call: () => void) => setTimeout(call, 60_000) });
+    });
   }
 
   /** Blocks all timers and events in the page until `wake`, then resolves. */
