@@ -1,6 +1,7 @@
 /** Chooses Node's transport by the URL. */
 import { checkServerUrl, connectUrl, type TlsClientOptions } from '@godwit/transport/connect';
 import type { ServerUrls } from './connect.ts';
+import * as limits from './limits.ts';
 import type { ClientOptions } from './options.ts';
 import type { Transport } from './transport.ts';
 import { webSocketTransport } from './web-socket-transport.ts';
@@ -19,10 +20,9 @@ export interface NodeClientOptions extends ClientOptions {
 }
 
 /** @throws TypeError for a URL that is unsupported, or conflicts with the options */
-export function nodeTransport(
-  urls: ServerUrls,
-  { tls, headers, proxy }: Pick<NodeClientOptions, 'tls' | 'headers' | 'proxy'>,
-): Transport {
+export function nodeTransport(urls: ServerUrls, options: NodeClientOptions): Transport {
+  const { tls, headers, proxy } = options;
+  const messageBytesMax = webSocketMessageBytesMax(options);
   for (const url of [urls].flat()) {
     checkServerUrl(url, { proxy });
     if (needsStandardWebSocket(new URL(url)) && (tls ?? headers ?? proxy) !== undefined) {
@@ -32,7 +32,18 @@ export function nodeTransport(
   return (url, { signal }) =>
     needsStandardWebSocket(url)
       ? webSocketTransport(url, { signal })
-      : connectUrl(url, { tls, headers, proxy, signal });
+      : connectUrl(url, { tls, headers, proxy, messageBytesMax, signal });
+}
+
+/**
+ * A WebSocket message above this bound ends the connection, so the bound exceeds every packet that
+ * the server may send. A server of MQTT 3.x is not told `maximumPacketSize`.
+ */
+function webSocketMessageBytesMax(options: ClientOptions): number {
+  const { protocolVersion = 5, maximumPacketSize = limits.maximumPacketSize } = options;
+  const packetBytes = protocolVersion < 5 ? limits.packetBytesMax : maximumPacketSize;
+  // One message may hold several packets.
+  return packetBytes + limits.maximumPacketSize;
 }
 
 /** Bun's `ws` does not expose its socket, so Bun uses the standard WebSocket. */

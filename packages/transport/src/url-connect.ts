@@ -14,6 +14,8 @@ export interface ConnectUrlOptions extends AttemptOptions {
   readonly tls?: TlsClientOptions;
   /** HTTP request headers for `ws:` and `wss:`. */
   readonly headers?: Readonly<Record<string, string>>;
+  /** For `ws:` and `wss:`: upper bound on one WebSocket message, in bytes. Default: 16 MiB. */
+  readonly messageBytesMax?: number;
   /** As with `connectTcp`; not for `unix:`. */
   readonly proxy?: string | URL;
   /** As with `connectTcp`; for `mqtt:` only. */
@@ -41,7 +43,7 @@ export function checkServerUrl(
  */
 export async function connectUrl(url: URL, options: ConnectUrlOptions = {}): Promise<ByteStream> {
   checkServerUrl(url, options);
-  const { tls, headers, proxy, localAddress, ...attempt } = options;
+  const { tls, headers, proxy, localAddress, messageBytesMax, ...attempt } = options;
   const { transport, host, port, path } = serverPlace(url);
   if (transport === 'unix') return connectUnix({ path, ...attempt });
   if (transport === 'webSocket') {
@@ -49,7 +51,7 @@ export async function connectUrl(url: URL, options: ConnectUrlOptions = {}): Pro
     plain.username = '';
     plain.password = '';
     plain.hash = '';
-    return connectWebSocket({ url: plain.href, tls, headers, proxy, ...attempt });
+    return connectWebSocket({ url: plain.href, tls, headers, proxy, messageBytesMax, ...attempt });
   }
   if (transport === 'tls') return connectTls({ host, port, tls, proxy, ...attempt });
   return connectTcp({ host, port, proxy, localAddress, ...attempt });
