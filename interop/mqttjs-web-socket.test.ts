@@ -1,9 +1,10 @@
 /** The entry for MQTT.js programs against a WebSocket server that each test scripts. */
-import { deepEqual } from 'node:assert/strict';
+import { deepEqual, rejects } from 'node:assert/strict';
 import { once } from 'node:events';
-import type { AddressInfo } from 'node:net';
+import { Agent } from 'node:http';
+import { type AddressInfo, createServer } from 'node:net';
 import { suite, type TestContext, test } from 'node:test';
-import { connect } from '@godwit/client/mqttjs';
+import { connect, connectAsync } from '@godwit/client/mqttjs';
 import { createClient } from '@godwit/client/node';
 import { generate, type Packet } from 'mqtt-packet';
 import { WebSocketServer } from 'ws';
@@ -48,5 +49,39 @@ suite('a packet of 40 MB in one WebSocket message', { timeout: suiteMs }, () => 
       client.on('down', resolve);
     });
     deepEqual([outcome, client.state], ['a', 'connected']);
+  });
+});
+
+suite('wsOptions', { timeout: suiteMs }, () => {
+  test('shape the request, which an agent carries; compression is not offered', async t => {
+    const { server, url } = await serve(t, connack);
+    const agent = new Agent();
+    const carried = t.mock.method(agent, 'createConnection');
+    const wsOptions = { agent, origin: 'app', headers: { count: 1 }, perMessageDeflate: true };
+    const [[, { headers }], client] = await Promise.all([
+      once(server, 'connection'),
+      connectAsync(url, { wsOptions }),
+    ]);
+    await client.endAsync();
+    deepEqual(
+      [
+        carried.mock.callCount(),
+        headers.origin,
+        headers.count,
+        headers['sec-websocket-extensions'],
+      ],
+      [1, 'app', '1', undefined],
+    );
+  });
+
+  test('handshakeTimeout ends an attempt that the server does not answer', async t => {
+    const server = createServer(socket => t.after(() => socket.destroy()));
+    t.after(() => server.close());
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const url = `ws://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    await rejects(
+      connectAsync(url, { wsOptions: { handshakeTimeout: 10 } }),
+      /handshake has timed out/,
+    );
   });
 });

@@ -19,20 +19,30 @@ export interface NodeClientOptions extends ClientOptions {
   proxy?: string | URL;
 }
 
-/** @throws TypeError for a URL that is unsupported, or conflicts with the options */
-export function nodeTransport(urls: ServerUrls, options: NodeClientOptions): Transport {
+/**
+ * @param wsOptions options of the package `ws`, from a program for MQTT.js
+ * @throws TypeError for a URL that is unsupported, or conflicts with the options
+ */
+export function nodeTransport(
+  urls: ServerUrls,
+  options: NodeClientOptions,
+  wsOptions?: object,
+): Transport {
   const { tls, headers, proxy } = options;
   const messageBytesMax = webSocketMessageBytesMax(options);
   for (const url of [urls].flat()) {
     checkServerUrl(url, { proxy });
-    if (needsStandardWebSocket(new URL(url)) && (tls ?? headers ?? proxy) !== undefined) {
+    if (
+      needsStandardWebSocket(new URL(url)) &&
+      (tls ?? headers ?? proxy ?? wsOptions) !== undefined
+    ) {
       throw new TypeError('on Bun, a WebSocket does not support tls, headers or proxy');
     }
   }
   return (url, { signal }) =>
     needsStandardWebSocket(url)
       ? webSocketTransport(url, { signal })
-      : connectUrl(url, { tls, headers, proxy, messageBytesMax, signal });
+      : connectUrl(url, { tls, headers, proxy, messageBytesMax, wsOptions, signal });
 }
 
 /**

@@ -80,7 +80,7 @@ type NodeTlsOptions = Pick<
   | 'servername'
 >;
 
-/** Translates our TLS options to Node's. */
+/** Translates our TLS options to Node's. Any other option of `tls.connect` passes unchanged. */
 export function clientTlsOptions(
   { serverName, alpnProtocols, ca, cert, key, ...tls }: TlsClientOptions,
   host: string,

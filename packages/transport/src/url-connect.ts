@@ -16,6 +16,8 @@ export interface ConnectUrlOptions extends AttemptOptions {
   readonly headers?: Readonly<Record<string, string>>;
   /** For `ws:` and `wss:`: upper bound on one WebSocket message, in bytes. Default: 16 MiB. */
   readonly messageBytesMax?: number;
+  /** For `ws:` and `wss:`: options of the package `ws`, as with `connectWebSocket`. */
+  readonly wsOptions?: object;
   /** As with `connectTcp`; not for `unix:`. */
   readonly proxy?: string | URL;
   /** As with `connectTcp`; for `mqtt:` only. */
@@ -43,7 +45,7 @@ export function checkServerUrl(
  */
 export async function connectUrl(url: URL, options: ConnectUrlOptions = {}): Promise<ByteStream> {
   checkServerUrl(url, options);
-  const { tls, headers, proxy, localAddress, messageBytesMax, ...attempt } = options;
+  const { tls, headers, proxy, localAddress, messageBytesMax, wsOptions, ...attempt } = options;
   const { transport, host, port, path } = serverPlace(url);
   if (transport === 'unix') return connectUnix({ path, ...attempt });
   if (transport === 'webSocket') {
@@ -51,7 +53,8 @@ export async function connectUrl(url: URL, options: ConnectUrlOptions = {}): Pro
     plain.username = '';
     plain.password = '';
     plain.hash = '';
-    return connectWebSocket({ url: plain.href, tls, headers, proxy, messageBytesMax, ...attempt });
+    const webSocket = { url: plain.href, headers, messageBytesMax, wsOptions };
+    return connectWebSocket({ ...webSocket, tls, proxy, ...attempt });
   }
   if (transport === 'tls') return connectTls({ host, port, tls, proxy, ...attempt });
   return connectTcp({ host, port, proxy, localAddress, ...attempt });

@@ -19,13 +19,24 @@ export interface ConnectWebSocketOptions extends AttemptOptions {
   readonly headers?: Readonly<Record<string, string>>;
   /** Bytes of one message, which is kept until it is whole; 16 MiB by default. */
   readonly messageBytesMax?: number;
+  /**
+   * Options of the package `ws`, such as `agent` and `origin`. They override the options above.
+   * `perMessageDeflate` and `followRedirects` stay off.
+   */
+  readonly wsOptions?: object;
   /** The proxy's URL; see `connectTcp`. */
   readonly proxy?: string | URL;
 }
 
+/**
+ * Compression would read a block after the stream has released it. A redirect would take the TLS
+ * server name and the tunnel to a host that they were not made for.
+ */
+const fixedOptions: ClientOptions = { perMessageDeflate: false, followRedirects: false };
+
 /** Implements `connectWebSocket`, which is documented in connect-on-demand.ts. */
 export function connectWebSocket(options: ConnectWebSocketOptions): Promise<ByteStream> {
-  const { url, tls = {}, headers = {}, messageBytesMax, proxy } = options;
+  const { url, tls = {}, headers = {}, messageBytesMax, wsOptions, proxy } = options;
   const { protocol, hostname, port } = new URL(url);
   const host = hostname.replace(/^\[|\]$/g, '');
   const isSecure = protocol === 'wss:';
@@ -33,8 +44,8 @@ export function connectWebSocket(options: ConnectWebSocketOptions): Promise<Byte
   return attempt(options, ({ succeed, fail }) => {
     const open = (way: ClientOptions): WebSocket => {
       // [MQTT-6.0.0-3]
-      const wishes = { ...webSocketOptions(messageBytesMax), ...secrets, headers };
-      const webSocket = new WebSocket(url, ['mqtt'], { ...wishes, ...way });
+      const wishes = { ...webSocketOptions(messageBytesMax), ...secrets, headers, ...wsOptions };
+      const webSocket = new WebSocket(url, ['mqtt'], { ...wishes, ...fixedOptions, ...way });
       webSocket.on('error', (error: NodeJS.ErrnoException) => {
         error.code ??= 'EPROTO';
         fail(error);

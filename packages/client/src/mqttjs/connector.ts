@@ -22,7 +22,7 @@ import { platform } from './platform.ts';
 interface ConnectorHost extends Adapter {
   /** Starts an attempt; may change the options. @param referral where a server sent the client */
   onAttempt(referral: URL | undefined): void;
-  open(options: ClientOptions, signal: AbortSignal): Promise<ClientStream>;
+  open(signal: AbortSignal): Promise<ClientStream>;
   onMessage(message: InboundMessage): void;
   onAuth(packet: IAuthPacket, done: GenericCallback<IAuthPacket>): void;
 }
@@ -49,7 +49,7 @@ export class Connector {
     this.client = platform.createClient([url], {
       ...this.#engineOptions(''),
       use: [{ receive: host.onMessage }],
-      transport: (_, { signal }) => host.open(this.session.settings, signal),
+      transport: (_, { signal }) => host.open(signal),
       attach: (session, dialer, requests) => {
         session.adapter = host;
         this.session = session;

@@ -1,9 +1,8 @@
 /** Picks the URL and the transport for each connection attempt of an `MqttClient`. */
-import type { ClientOptions } from '../options.ts';
 import type { Transport } from '../transport.ts';
 import { webSocketTransport } from '../web-socket-transport.ts';
 import { customWebSocket } from './custom-web-socket.ts';
-import { type ConnectOptions, clientOptions, givenOptions } from './options.ts';
+import { type ConnectOptions, givenOptions } from './options.ts';
 import { platform } from './platform.ts';
 import { addressOptions, serverUrls } from './server-urls.ts';
 
@@ -30,7 +29,7 @@ export class Endpoint<Host extends { readonly options: EndpointOptions<Host> }> 
     else {
       this.url = target[0];
       // An unusable URL throws here, not in the first attempt.
-      platform.transport(target, clientOptions(host.options, ''));
+      platform.transport(target, host.options);
       host.options.defaultProtocol ??= protocol ?? 'mqtt';
       Object.assign(host.options, addressOptions(this.url));
     }
@@ -51,7 +50,7 @@ export class Endpoint<Host extends { readonly options: EndpointOptions<Host> }> 
     }
   }
 
-  transport(options: ClientOptions): Transport {
+  transport(): Transport {
     const target = this.#target;
     const { createWebsocket: create, forceNativeWebSocket } = this.#host.options;
     if (typeof target === 'function')
@@ -61,7 +60,7 @@ export class Endpoint<Host extends { readonly options: EndpointOptions<Host> }> 
         customWebSocket(create(href, ['mqtt'], this.#host.options), signal);
     }
     const isNative = isWebSocket(this.url) && forceNativeWebSocket && 'WebSocket' in globalThis;
-    return isNative ? webSocketTransport : platform.transport([this.url], options);
+    return isNative ? webSocketTransport : platform.transport([this.url], this.#host.options);
   }
 }
 

@@ -387,8 +387,7 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
         this.#events.onAttempt();
         this.#endpoint.advance(referral);
       },
-      open: (options, signal) =>
-        this.stream.open(this.#endpoint.transport(options), this.#endpoint.url, signal),
+      open: signal => this.stream.open(this.#endpoint.transport(), this.#endpoint.url, signal),
       onMessage: message => this.#onMessage(message),
       onAuth: (packet, done) => this.handleAuth(packet, done),
       onSend: packet => this.#events.onSend(packet),

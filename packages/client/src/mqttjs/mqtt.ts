@@ -36,7 +36,6 @@ export { MqttClient, MqttClient as Client, type StreamBuilder } from './mqtt-cli
 export type {
   ConnectOptions,
   IClientReconnectOptions,
-  ISecureClientOptions,
   MqttProtocol,
 } from './options.ts';
 export type {
@@ -53,3 +52,4 @@ export type { MqttJsPayload } from './payload.ts';
 export type { MqttJsProperties } from './properties.ts';
 export { ErrorWithReasonCode, ErrorWithSubackPacket, ReasonCodes } from './reason-error.ts';
 export { type IStore, Store, type StoredPacket } from './store.ts';
+export type { ISecureClientOptions } from './transport-options.ts';

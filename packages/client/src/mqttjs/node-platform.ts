@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { duplexStream } from '@godwit/transport/connect';
 import { createClient } from '../node.ts';
-import { type NodeClientOptions, nodeTransport } from '../node-transport.ts';
+import { nodeConnection } from './node-connection.ts';
 import { platform } from './platform.ts';
 
 platform.createClient = createClient;
 platform.hasOnlyWebSocket = false;
-platform.transport = (urls, options: NodeClientOptions) => nodeTransport(urls, options);
+platform.transport = nodeConnection;
 platform.adopt = async (stream, signal) => {
   const socket = stream as Socket;
   if (socket.connecting) {

@@ -15,8 +15,6 @@ test('options have the same meaning under other names', () => {
       connectTimeout: 5_000,
       queueQoSZero: false,
       protocolId: 'MQTT',
-      ca: [new TextEncoder().encode('PEM'), 'PEM'],
-      rejectUnauthorized: false,
       will: {
         topic: 'gone',
         payload: 'x',
@@ -24,8 +22,6 @@ test('options have the same meaning under other names', () => {
         properties: { willDelayInterval: 5, userProperties: { a: ['1', '2'] } },
       },
       properties: { sessionExpiryInterval: 60, topicAliasMaximum: 3 },
-      socksProxy: 'socks5://proxy',
-      wsOptions: { headers: { a: 'b' } },
     },
     'me',
   );
@@ -40,18 +36,9 @@ test('options have the same meaning under other names', () => {
     ['a', '1'],
     ['a', '2'],
   ]);
-  assert.deepEqual(mapped.tls, { ca: 'PEM\nPEM', rejectUnauthorized: false });
-  assert.equal(mapped.proxy, 'socks5://proxy');
-  assert.deepEqual(mapped.headers, { a: 'b' });
-  const { protocolVersion, session, tls } = clientOptions({}, 'me');
+  const { protocolVersion, session } = clientOptions({}, 'me');
   assert.equal(protocolVersion, 4);
   assert.equal(session?.cleanStart, true);
-  assert.equal(tls, undefined);
-});
-
-test('an agent for a proxy is taken for the proxy', () => {
-  const agent = { proxy: new URL('http://proxy:3128') };
-  assert.equal(clientOptions({ wsOptions: { agent } }, 'me').proxy, 'http://proxy:3128/');
 });
 
 test('before MQTT 5.0 its properties have no effect', () => {
@@ -68,7 +55,6 @@ test('what cannot be done is refused by name', () => {
   for (const [name, value] of [
     ['authPacket', {}],
     ['messageIdProvider', {}],
-    ['pfx', 'x'],
   ] as const) {
     assert.throws(() => connect('mqtt://127.0.0.1', { [name]: value }), {
       name: 'TypeError',
@@ -76,8 +62,8 @@ test('what cannot be done is refused by name', () => {
     });
   }
 
-  const wsOptions = { agent: {} };
-  assert.throws(() => connect({ wsOptions }), /wsOptions\.agent/);
+  const wsOptions = { followRedirects: true };
+  assert.throws(() => connect('ws://127.0.0.1:1', { wsOptions }), /wsOptions\.followRedirects/);
   assert.throws(() => connect('https://127.0.0.1'), /not of the form mqtt/);
   assert.throws(() => connect('127.0.0.1:1883'), /not of the form mqtt/);
   assert.throws(() => connect('mqtt://127.0.0.1', { clean: false }), /clientId/);

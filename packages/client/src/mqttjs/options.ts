@@ -5,6 +5,7 @@ import type { ClientOptions, WillOptions } from '../options.ts';
 import type { AckHandler } from './callbacks.ts';
 import { type MqttJsProperties, publishInit } from './properties.ts';
 import type { IStore } from './store.ts';
+import type { TlsOptions, WsOptions } from './transport-options.ts';
 
 export type MqttProtocol =
   | 'mqtt'
@@ -18,7 +19,7 @@ export type MqttProtocol =
   | 'tcp+unix';
 
 /** Options that mean the same as in MQTT.js. Unknown options are ignored. */
-export interface ConnectOptions {
+export interface ConnectOptions extends TlsOptions {
   /** `protocol`, `host`, `hostname`, `port` and `path` override the URL. */
   protocol?: MqttProtocol;
   host?: string;
@@ -83,31 +84,14 @@ export interface ConnectOptions {
   resubscribe?: boolean;
   autoUseTopicAlias?: boolean;
   autoAssignTopicAlias?: boolean;
-  ca?: Pem | readonly Pem[];
-  cert?: Pem | readonly Pem[];
-  key?: Pem;
-  passphrase?: string;
-  rejectUnauthorized?: boolean;
-  servername?: string;
-  minVersion?: 'TLSv1.2' | 'TLSv1.3';
-  ALPNProtocols?: readonly string[];
   /** `socks5://[user:password@]host[:1080]` */
   socksProxy?: string;
   /** Keeps QoS 1 and 2 messages across restarts until they are acknowledged. */
   outgoingStore?: IStore;
   /** Stays empty, because messages are delivered before they are acknowledged. */
   incomingStore?: IStore;
-  /** For a WebSocket: request headers, an agent from `https-proxy-agent`, and TLS options. */
-  wsOptions?: {
-    headers?: Readonly<Record<string, string>>;
-    agent?: object;
-    ca?: Pem | readonly Pem[];
-    cert?: Pem | readonly Pem[];
-    key?: Pem;
-    passphrase?: string;
-    rejectUnauthorized?: boolean;
-    servername?: string;
-  };
+  /** For a WebSocket on Node: options of the package `ws`. */
+  wsOptions?: WsOptions;
   /** Upper bound on filters in one SUBSCRIBE. Default: none. */
   subscribeBatchSize?: number | null;
   /** 'native' does without the worker that runs the timers of a background page. */
@@ -123,47 +107,7 @@ export interface ConnectOptions {
   log?: (...args: never[]) => void;
 }
 
-export type ISecureClientOptions = Pick<
-  ConnectOptions,
-  'ca' | 'cert' | 'key' | 'rejectUnauthorized' | 'ALPNProtocols'
->;
 export type IClientReconnectOptions = Pick<ConnectOptions, 'incomingStore' | 'outgoingStore'>;
-
-type Pem = string | Uint8Array;
-
-/** The TLS options of Node's entry, declared here because a page lacks Node's types. */
-interface MappedTls
-  extends Pick<ConnectOptions, 'passphrase' | 'rejectUnauthorized' | 'minVersion'> {
-  ca?: string;
-  cert?: string;
-  key?: string;
-  serverName?: string;
-  alpnProtocols?: readonly string[];
-}
-
-/** The options of Node's `createClient`. A page ignores `tls`, `headers` and `proxy`. */
-export interface MappedOptions extends ClientOptions {
-  tls?: MappedTls;
-  headers?: Readonly<Record<string, string>>;
-  proxy?: string;
-}
-
-/** Options that would change a program's behavior and that this client cannot honor. */
-const unsupportedOptions: ReadonlySet<string> = new Set([
-  ...['authPacket', 'messageIdProvider', 'pfx', 'checkServerIdentity'],
-  ...['secureContext', 'ciphers', 'maxVersion', 'crl'],
-]);
-const supportedWsOptions: readonly string[] = [
-  'headers',
-  'ca',
-  'cert',
-  'key',
-  'passphrase',
-  'rejectUnauthorized',
-  'servername',
-];
-
-const utf8 = new TextDecoder();
 
 /** The defaults of MQTT.js. */
 export const defaults: Required<
@@ -181,12 +125,12 @@ export const defaults: Required<
 };
 
 /** Removes null and undefined options, which programs pass for unset configuration. */
-export function givenOptions(options: ConnectOptions): ConnectOptions {
-  return Object.fromEntries(Object.entries(options).filter(([, value]) => value != null));
+export function givenOptions<T extends object>(options: T): T {
+  return Object.fromEntries(Object.entries(options).filter(([, value]) => value != null)) as T;
 }
 
 /** Translates the options for `createClient`. @throws TypeError for an unsupported option */
-export function clientOptions(options: ConnectOptions, clientId: string): MappedOptions {
+export function clientOptions(options: ConnectOptions, clientId: string): ClientOptions {
   requireSupported(options);
   const { protocolVersion, clean, keepalive, connectTimeout, will, ...rest } = {
     ...defaults,
@@ -220,31 +164,16 @@ export function clientOptions(options: ConnectOptions, clientId: string): Mapped
       userProperties: publishInit({ userProperties }).userProperties,
     }),
     ...(will !== undefined && { will: willOptions(will, isVersion5) }),
-    tls: tlsOptions({ ...options, ...options.wsOptions }),
-    headers: options.wsOptions?.headers,
-    proxy: options.socksProxy ?? proxyOf(options.wsOptions?.agent),
   };
 }
 
-function requireSupported({ wsOptions = {}, ...options }: ConnectOptions): void {
-  for (const name of Object.keys(options)) {
-    if (unsupportedOptions.has(name)) throw unsupported(`option '${name}'`);
-  }
-  // `createWebsocket` gets the options and may use any of them.
-  if ('createWebsocket' in options) return;
-  for (const [name, value] of Object.entries(wsOptions)) {
-    const isKnown =
-      supportedWsOptions.includes(name) || (name === 'agent' && proxyOf(value as object));
-    if (!isKnown) throw unsupported(`option 'wsOptions.${name}'`);
+function requireSupported(options: ConnectOptions): void {
+  for (const name of ['authPacket', 'messageIdProvider']) {
+    if (name in options) throw unsupported(`option '${name}'`);
   }
 }
 
-/** The URL of the proxy that an agent of `https-proxy-agent` goes through. */
-function proxyOf(agent: { proxy?: { href?: string } } | undefined): string | undefined {
-  return agent?.proxy?.href;
-}
-
-function unsupported(what: string): TypeError {
+export function unsupported(what: string): TypeError {
   return new TypeError(`${what} of MQTT.js is not supported; see the guide "Coming from MQTT.js"`);
 }
 
@@ -265,21 +194,4 @@ function willOptions(
     ...publishInit(rest),
     delayMs: willDelayInterval === undefined ? undefined : willDelayInterval * 1000,
   };
-}
-
-function tlsOptions(options: ConnectOptions): MappedTls | undefined {
-  const { ca, cert, key, rejectUnauthorized, servername, passphrase, minVersion } = options;
-  const tls = {
-    ...{ ca: pem(ca), cert: pem(cert), key: pem(key), rejectUnauthorized },
-    ...{ serverName: servername, passphrase, minVersion, alpnProtocols: options.ALPNProtocols },
-  };
-  const given = Object.entries(tls).filter(([, value]) => value !== undefined);
-  return given.length > 0 ? Object.fromEntries(given) : undefined;
-}
-
-/** Joins certificates into one PEM text. */
-function pem(value: Pem | readonly Pem[] | undefined): string | undefined {
-  if (value === undefined) return undefined;
-  const parts = typeof value === 'string' || value instanceof Uint8Array ? [value] : value;
-  return parts.map(part => (typeof part === 'string' ? part : utf8.decode(part))).join('\n');
 }

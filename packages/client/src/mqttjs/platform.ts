@@ -3,10 +3,10 @@
  */
 import type { Client } from '../client.ts';
 import { createClient } from '../connect.ts';
-import type { ClientOptions } from '../options.ts';
 import type { EngineOptions } from '../session-client.ts';
 import type { ClientStream, Transport } from '../transport.ts';
 import { requireWebSocket, webSocketTransport } from '../web-socket-transport.ts';
+import type { ConnectOptions } from './options.ts';
 import { PagePayload } from './page-payload.ts';
 import type { MqttJsPayload } from './payload.ts';
 
@@ -15,7 +15,7 @@ interface Platform {
   hasOnlyWebSocket: boolean;
   createClient(urls: readonly URL[], options: EngineOptions): Client;
   /** @throws TypeError if the platform cannot reach one of the URLs */
-  transport(urls: readonly URL[], options: ClientOptions): Transport;
+  transport(urls: readonly URL[], options: ConnectOptions): Transport;
   /**
    * Wraps a Node stream that the program made, once it is connected.
    * @throws TypeError in a page

@@ -89,13 +89,24 @@ function isGivenUp({ code, cause }: MqttError): boolean {
 /** Errors whose `cause` is more informative than they are. */
 const causes: readonly ErrorCode[] = ['connect-failed', 'connection-lost', 'aborted'];
 
+/** Errors that become an 'error' event although they have no system error code. */
+const reported: WeakSet<Error> = new WeakSet();
+
+/** Makes the error of a failed attempt an 'error' event, even without a `code`. Returns `error`. */
+export function markReported(error: unknown): unknown {
+  if (error instanceof Error) reported.add(error);
+  return error;
+}
+
 /**
  * Whether a connection ended without a system error code, as every WebSocket in a page does.
  * MQTT.js then emits only 'close'. That matters because many programs end the client on 'error'.
  */
 export function isPlainEnd({ code, cause }: MqttError): boolean {
   if (code === 'server-disconnected') return true;
-  return causes.includes(code) && !(cause instanceof Error && 'code' in cause);
+  return (
+    causes.includes(code) && !(cause instanceof Error && ('code' in cause || reported.has(cause)))
+  );
 }
 
 /**

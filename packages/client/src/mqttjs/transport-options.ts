@@ -1,0 +1,43 @@
+/**
+ * The TLS and WebSocket options of MQTT.js. A page ignores them. Types only; they compile without
+ * Node's type declarations.
+ */
+
+type Pem = string | Uint8Array;
+/** A key or a PKCS #12 archive with its own passphrase, as `tls.connect` takes them. */
+type Encrypted = ({ pem: Pem } | { buf: Pem }) & { passphrase?: string };
+
+export interface ISecureClientOptions {
+  ca?: Pem | readonly Pem[];
+  cert?: Pem | readonly Pem[];
+  key?: Pem | readonly (Pem | Encrypted)[];
+  rejectUnauthorized?: boolean;
+  /** A list of names, or bytes in ALPN's wire format. Default: `mqtt`, if the server accepts it. */
+  ALPNProtocols?: readonly Pem[] | Uint8Array;
+  /** Ignored: only the command line of MQTT.js reads it. */
+  keyPath?: string;
+  /** Ignored: only the command line of MQTT.js reads it. */
+  certPath?: string;
+  /** Ignored: only the command line of MQTT.js reads it. */
+  caPaths?: string | readonly string[];
+}
+
+/** Options with the meaning that they have in Node's `tls.connect`. */
+export interface TlsOptions extends ISecureClientOptions {
+  passphrase?: string;
+  servername?: string;
+  minVersion?: 'TLSv1' | 'TLSv1.1' | 'TLSv1.2' | 'TLSv1.3';
+  maxVersion?: 'TLSv1' | 'TLSv1.1' | 'TLSv1.2' | 'TLSv1.3';
+  pfx?: Pem | readonly (Pem | Encrypted)[];
+  crl?: Pem | readonly Pem[];
+  ciphers?: string;
+  secureContext?: object;
+  // biome-ignore lint/suspicious/noExplicitAny: Node's PeerCertificate, a type that a page lacks
+  checkServerIdentity?(hostname: string, certificate: any): Error | undefined;
+}
+
+/** Options of the package `ws`. They override the TLS options beside `wsOptions`. */
+export interface WsOptions {
+  // biome-ignore lint/suspicious/noExplicitAny: only `any` accepts the interfaces of `ws` and Node
+  [name: string]: any;
+}
