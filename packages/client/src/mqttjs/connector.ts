@@ -17,6 +17,7 @@ import type { GenericCallback } from './callbacks.ts';
 import { type ConnectOptions, clientOptions, defaults, givenOptions } from './options.ts';
 import type { IAuthPacket } from './packets.ts';
 import { platform } from './platform.ts';
+import { binaryData } from './properties.ts';
 
 /** What a connector needs from its `MqttClient`. */
 interface ConnectorHost extends Adapter {
@@ -123,7 +124,7 @@ export class Connector {
     const { authenticationMethod, authenticationData } = this.#options.properties ?? {};
     if (!authenticationMethod || this.#options.protocolVersion !== 5) return undefined;
     const answer = (data: Uint8Array | undefined): Promise<Uint8Array | undefined> =>
-      new Promise((resolve, reject) => {
+      new Promise<Uint8Array | undefined>((resolve, reject) => {
         const properties = {
           authenticationMethod,
           authenticationData: data && platform.payload(data),
@@ -133,10 +134,10 @@ export class Connector {
           (error, packet) =>
             error ? reject(error) : resolve(packet?.properties?.authenticationData),
         );
-      });
+      }).then(binaryData);
     return enhancedAuth({
       method: authenticationMethod,
-      begin: () => ({ first: () => authenticationData, answer, finish() {} }),
+      begin: () => ({ first: () => binaryData(authenticationData), answer, finish() {} }),
     });
   }
 }

@@ -355,3 +355,35 @@ test('a silent server causes the error text of MQTT.js', async t => {
   const { url } = await serve(t, () => []);
   await assert.rejects(connectAsync(url, { connectTimeout: 1 }), { message: 'connack timeout' });
 });
+
+test('authentication and correlation data may be strings', async t => {
+  const properties = { authenticationMethod: 'token' };
+  const { url, servers } = await serve(
+    t,
+    ({ type }) => {
+      if (type === PacketType.connect)
+        return [{ type: PacketType.auth, reasonCode: 0x18, properties }];
+      return type === PacketType.auth
+        ? [{ type: PacketType.connack, sessionPresent: false, reasonCode: 0, properties }]
+        : undefined;
+    },
+    5,
+  );
+  const client = connect(url, {
+    protocolVersion: 5,
+    properties: { ...properties, authenticationData: 'first' as never },
+  });
+  client.handleAuth = (packet, done) =>
+    done(undefined, { ...packet, properties: { authenticationData: 'second' as never } });
+  await client.publishAsync('a', '', { qos: 1, properties: { correlationData: 'é' as never } });
+  await client.endAsync();
+  const sent = [
+    servers[0].got(PacketType.connect)[0].properties?.authenticationData,
+    servers[0].got(PacketType.auth)[0].properties?.authenticationData,
+    servers[0].got(PacketType.publish)[0].properties?.correlationData,
+  ];
+  assert.deepEqual(
+    sent.map(data => new TextDecoder().decode(data)),
+    ['first', 'second', 'é'],
+  );
+});

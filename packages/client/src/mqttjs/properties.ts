@@ -1,6 +1,7 @@
 /** Converts properties between the form of MQTT.js and this client's form. */
 import type { Properties } from '@godwit/protocol/client';
 import type { PublishInit, UserProperties } from '../call-options.ts';
+import { payloadBytes } from '../publish-packet.ts';
 import { platform } from './platform.ts';
 
 export interface MqttJsProperties {
@@ -23,14 +24,19 @@ export function publishInit(properties: MqttJsProperties = {}): PublishInit {
     payloadFormatIndicator: isText === undefined ? undefined : isText ? 1 : 0,
     expiryMs: expiry === undefined ? undefined : expiry * 1000,
     responseTopic: properties.responseTopic,
-    correlationData: properties.correlationData,
+    correlationData: binaryData(properties.correlationData),
     contentType: properties.contentType,
     userProperties: userProperties(properties.userProperties),
   };
 }
 
+/** Converts a binary property, which programs also give as a string. @throws TypeError */
+export function binaryData(data: Uint8Array | string | undefined): Uint8Array | undefined {
+  return data == null ? undefined : payloadBytes(data);
+}
+
 function userProperties(byName: MqttJsProperties['userProperties']): UserProperties | undefined {
-  if (byName === undefined) return undefined;
+  if (!byName) return undefined;
   return Object.entries(byName).flatMap(([name, values]) =>
     [values].flat().map(value => [name, String(value)] as const),
   );
