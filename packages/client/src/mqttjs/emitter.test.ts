@@ -31,6 +31,27 @@ test("does as Node's", () => {
   assert.deepEqual(tried(new Emitter()), tried(new EventEmitter()));
 });
 
+test("calls and counts a `once` listener as Node's does", () => {
+  const counts = (emitter: EventEmitter): number[] => {
+    const calls = { both: 0, nested: 0 };
+    const both = (): number => calls.both++;
+    emitter
+      .once('a', both)
+      .on('a', both)
+      .on('a', () => {});
+    const registered = emitter.listenerCount('a', both);
+    for (let round = 0; round < 3; round++) emitter.emit('a');
+    emitter.once('b', () => emitter.emit('b')).once('b', () => calls.nested++);
+    emitter.emit('b');
+    return [registered, calls.both, calls.nested];
+  };
+  assert.deepEqual(counts(new Emitter()), counts(new EventEmitter()));
+});
+
+test('has a tag of its own, so that Vue does not wrap it in a Proxy', () => {
+  assert.equal(Object.prototype.toString.call(new Emitter()), '[object Emitter]');
+});
+
 test("is taken for one of Node's", async () => {
   const emitter = new Emitter();
   const asked: Promise<unknown[]> = EventEmitter.once(emitter as EventEmitter, 'a');

@@ -16,12 +16,22 @@ type ListenerOf<Events, E> = E extends keyof Events
 interface Entry {
   readonly listener: Listener;
   readonly isOnce: boolean;
+  /** Keeps a nested `emit` from calling a `once` listener a second time. */
+  isSpent?: boolean;
 }
 
 /** Works like EventEmitter, but never warns of many listeners; `setMaxListeners` does nothing. */
 export class Emitter<Events = Record<string, Listener>> {
   /** Listeners by event. A list is replaced, never changed, so `emit` can iterate safely. */
   readonly #entries: Map<EventName, readonly Entry[]> = new Map();
+
+  /**
+   * Vue wraps only objects with the default tag in a Proxy, through which private fields cannot be
+   * reached. This tag lets a program keep a client in `ref()` or `data()`.
+   */
+  get [Symbol.toStringTag](): string {
+    return 'Emitter';
+  }
 
   on<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this {
     return this.#set(event, [...this.#of(event), { listener, isOnce: false }]);
@@ -62,9 +72,16 @@ export class Emitter<Events = Record<string, Listener>> {
   /** @returns whether the event has listeners */
   emit(event: EventName, ...args: unknown[]): boolean {
     const entries = this.#of(event);
-    for (const { listener, isOnce } of entries) {
-      if (isOnce) this.off(event, listener as never);
-      listener.apply(this, args);
+    for (const entry of entries) {
+      if (entry.isOnce) {
+        if (entry.isSpent) continue;
+        entry.isSpent = true;
+        this.#set(
+          event,
+          this.#of(event).filter(other => other !== entry),
+        );
+      }
+      entry.listener.apply(this, args);
     }
     return entries.length > 0;
   }
@@ -81,8 +98,10 @@ export class Emitter<Events = Record<string, Listener>> {
     return this.listeners(event);
   }
 
-  listenerCount(event: EventName): number {
-    return this.#of(event).length;
+  /** @param listener counts only this listener */
+  listenerCount(event: EventName, listener?: Listener): number {
+    const entries = this.#of(event);
+    return (listener ? entries.filter(entry => entry.listener === listener) : entries).length;
   }
 
   setMaxListeners(_count: number): this {
