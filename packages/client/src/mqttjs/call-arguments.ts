@@ -1,8 +1,9 @@
 /** The arguments of the client's methods, in every form that MQTT.js accepts. */
 
-import type { QoS } from '@godwit/protocol/client';
+import type { ConnectPacket, QoS } from '@godwit/protocol/client';
 import { parseTopicFilter } from '@godwit/protocol/client';
 import type { CloseOptions } from '../call-options.ts';
+import { disconnectPacket } from '../connect-packet.ts';
 import { expiryMs } from './options.ts';
 import { type MqttJsProperties, publishInit } from './properties.ts';
 
@@ -82,14 +83,27 @@ function isList(filters: readonly string[] | ISubscriptionMap): filters is reado
   return Array.isArray(filters);
 }
 
-export function closeOptions({ reasonCode, properties = {} }: IDisconnectOptions): CloseOptions {
-  const { reasonString, sessionExpiryInterval: expiry } = properties;
-  return {
-    reasonCode,
-    userProperties: publishInit(properties).userProperties,
-    reasonString,
-    sessionExpiryMs: expiry === undefined ? undefined : expiryMs(expiry),
-  };
+/**
+ * The options for closing a connection that began with `connect`. Invalid options must not keep
+ * the client running, so they are left out and returned as `fault`.
+ */
+export function closeOptions(
+  { reasonCode, properties = {} }: IDisconnectOptions,
+  connect: ConnectPacket,
+): { closing: CloseOptions; fault?: unknown } {
+  if (connect.protocolVersion < 5) return { closing: {} };
+  try {
+    const closing = {
+      reasonCode,
+      userProperties: publishInit(properties).userProperties,
+      reasonString: properties.reasonString,
+      sessionExpiryMs: expiryMs(properties.sessionExpiryInterval),
+    };
+    disconnectPacket(connect, closing);
+    return { closing };
+  } catch (fault) {
+    return { closing: {}, fault };
+  }
 }
 
 /** Whether a topic filter is valid. */

@@ -14,6 +14,7 @@ import { ErrorWithReasonCode, isPlainEnd } from './reason-error.ts';
 interface EventHost extends ErrorHost {
   connected: boolean;
   reconnecting: boolean;
+  readonly disconnecting: boolean;
   stream: ConnectionStream;
   serverProperties: IConnackPacket['properties'];
 }
@@ -91,7 +92,8 @@ export class ConnectionEvents {
       error?.cause instanceof Error ? mqttJsError(this.#host, error) : undefined,
     );
     // A listener may have ended the client.
-    if (this.#client.state === 'closed') this.#host.reconnecting = false;
+    if (this.#client.state === 'closed' || this.#host.disconnecting)
+      this.#host.reconnecting = false;
     else if (!this.#host.reconnecting) {
       this.#host.emit('offline');
       this.#host.reconnecting = true;

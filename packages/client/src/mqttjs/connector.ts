@@ -10,8 +10,10 @@ import type { Dialer } from '../engine/dialer.ts';
 import type { Requests } from '../engine/requests.ts';
 import type { Adapter, Session } from '../engine/session.ts';
 import { MqttError } from '../errors.ts';
+import { closeTimeoutMs } from '../limits.ts';
 import type { InboundMessage } from '../middleware/middleware.ts';
 import type { ClientOptions, Credentials } from '../options.ts';
+import { withResolvers } from '../portable.ts';
 import type { ClientStream } from '../transport.ts';
 import type { GenericCallback } from './callbacks.ts';
 import { type ConnectOptions, clientOptions, defaults, givenOptions } from './options.ts';
@@ -39,6 +41,8 @@ export class Connector {
   readonly #options: ConnectOptions;
   readonly #host: ConnectorHost;
   readonly #url: URL;
+  /** Resolves on `end(true)`. */
+  readonly #forced: PromiseWithResolvers<void> = withResolvers();
   #dialer!: Dialer;
   #retriesAtOnce = false;
 
@@ -83,11 +87,23 @@ export class Connector {
 
   /** Closes without DISCONNECT, so that the server publishes the will. */
   destroy(): Promise<void> {
+    this.#forced.resolve();
     this.session.connection?.outbox.flush();
     // React Native has no AbortSignal.abort().
     const controller = new AbortController();
     controller.abort();
     return this.client.close({ signal: controller.signal });
+  }
+
+  /**
+   * Waits for the program's store. After `destroy`, it waits at most `closeTimeoutMs` and then
+   * resolves with undefined, so that a store that never calls back cannot block a forced end.
+   */
+  async unlessForced<T>(stored: Promise<T>): Promise<T | undefined> {
+    await Promise.race([stored, this.#forced.promise]);
+    const late = withResolvers<undefined>();
+    const timer = this.session.clock.after(closeTimeoutMs, () => late.resolve(undefined));
+    return Promise.race([stored, late.promise]).finally(() => timer.cancel());
   }
 
   #engineOptions(assignedId: string): ClientOptions {

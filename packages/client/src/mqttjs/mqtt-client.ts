@@ -8,7 +8,6 @@ import { isValidTopicName } from '@godwit/protocol/client';
 import { systemRandom } from '@godwit/runtime';
 import type { CloseOptions, PublishResult } from '../call-options.ts';
 import type { Client } from '../client.ts';
-import { disconnectPacket } from '../connect-packet.ts';
 import type { InboundMessage } from '../middleware/middleware.ts';
 import {
   closeOptions,
@@ -272,7 +271,8 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
 
   /**
    * Waits for acknowledgements while the connection lasts, then disconnects. `force` cuts the
-   * connection at once, even during an earlier `end`, and the server publishes the will.
+   * connection at once, even during an earlier `end`, and the server publishes the will. With
+   * invalid `options` the client still ends, and `done` gets the error.
    */
   end(done?: DoneCallback): this;
   end(force?: boolean, done?: DoneCallback): this;
@@ -289,9 +289,7 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     force: boolean | IDisconnectOptions = false,
     options: IDisconnectOptions = typeof force === 'object' ? force : {},
   ): Promise<void> {
-    const closing = this.#isVersion5 ? closeOptions(options ?? {}) : {};
-    // Invalid options throw before anything changes.
-    disconnectPacket(this.#connector.session.connect, closing);
+    const { closing, fault } = closeOptions(options ?? {}, this.#connector.session.connect);
     this.disconnecting = true;
     this.#connector.isEnding = true;
     this.#endCalls += 1;
@@ -301,6 +299,7 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     if (force === true) void this.#connector.destroy();
     else if (isFirst) void this.#drain(closing);
     await ended;
+    if (fault) throw fault;
   }
 
   /** Closes once the current connection or attempt has delivered everything, or is lost. */
@@ -318,12 +317,12 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
   }
 
   async #closeStores(): Promise<void> {
-    await this.#client.closed;
-    await this.#outgoing.settled();
+    const connector = this.#connector;
+    await connector.client.closed;
+    await connector.unlessForced(this.#outgoing.settled());
     const stores = [this.options.incomingStore, this.options.outgoingStore];
-    const results = await Promise.allSettled(
-      stores.map(async store => store && called(done => store.close(done))),
-    );
+    const closed = stores.map(async store => store && called(done => store.close(done)));
+    const results = (await connector.unlessForced(Promise.allSettled(closed))) ?? [];
     this.disconnected = true;
     this.emit('end');
     for (const result of results) if (result.status === 'rejected') throw result.reason;
