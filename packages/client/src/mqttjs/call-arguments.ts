@@ -72,11 +72,12 @@ export function filterEntries(
 ): [string, IClientSubscribeOptions][] {
   if (typeof filters === 'string') return [[filters, options]];
   if (isList(filters)) return filters.map(filter => [filter, options]);
-  return Object.entries(filters).flatMap(([filter, filterOptions]) =>
-    typeof filterOptions === 'object'
-      ? [[filter, { properties: options.properties, ...filterOptions }]]
-      : [],
-  );
+  return Object.entries(filters).flatMap(([filter, given]) => {
+    if (typeof given === 'boolean') return [];
+    // Older programs give the QoS alone.
+    const own = typeof given === 'number' ? { qos: given } : (given ?? options);
+    return [[filter, { properties: options.properties, ...own }]];
+  });
 }
 
 function isList(filters: readonly string[] | ISubscriptionMap): filters is readonly string[] {

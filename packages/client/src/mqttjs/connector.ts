@@ -10,7 +10,7 @@ import type { Dialer } from '../engine/dialer.ts';
 import type { Requests } from '../engine/requests.ts';
 import type { Adapter, Session } from '../engine/session.ts';
 import { MqttError } from '../errors.ts';
-import { closeTimeoutMs } from '../limits.ts';
+import { closeTimeoutMs, timeoutMsMax } from '../limits.ts';
 import type { InboundMessage } from '../middleware/middleware.ts';
 import type { ClientOptions, Credentials } from '../options.ts';
 import { withResolvers } from '../portable.ts';
@@ -20,6 +20,7 @@ import { type ConnectOptions, clientOptions, defaults, givenOptions } from './op
 import type { IAuthPacket } from './packets.ts';
 import { platform } from './platform.ts';
 import { binaryData } from './properties.ts';
+import { reporting } from './reason-error.ts';
 
 /** What a connector needs from its `MqttClient`. */
 interface ConnectorHost extends Adapter {
@@ -112,7 +113,8 @@ export class Connector {
       ...clientOptions(options, options.clientId || assignedId),
       auth: this.#auth(),
       reconnect: { retry: error => this.#retryDelay(error) },
-      credentials: ({ url }) => this.#onAttempt(url),
+      // Async, so that the first attempt fails only after the program has added its listeners.
+      credentials: async ({ url }) => reporting(() => this.#onAttempt(url)),
     };
   }
 
@@ -133,7 +135,7 @@ export class Connector {
       this.#options;
     // Unlike in MQTT.js, two clients with one id do not keep taking the session over (0x8E).
     const mayRetry = code === 'connect-refused' ? reconnectOnConnackError : reasonCode !== 0x8e;
-    return mayRetry && reconnectPeriod > 0 ? Number(reconnectPeriod) : false;
+    return mayRetry && reconnectPeriod > 0 ? Math.min(reconnectPeriod, timeoutMsMax) : false;
   }
 
   #auth(): EnhancedAuth | undefined {

@@ -4,6 +4,7 @@ import { webSocketTransport } from '../web-socket-transport.ts';
 import { customWebSocket } from './custom-web-socket.ts';
 import { type ConnectOptions, givenOptions } from './options.ts';
 import { platform } from './platform.ts';
+import { reporting } from './reason-error.ts';
 import { addressOptions, serverUrls } from './server-urls.ts';
 
 /** The servers, or a function that makes a Node stream for each attempt. */
@@ -54,13 +55,22 @@ export class Endpoint<Host extends { readonly options: EndpointOptions<Host> }> 
     const target = this.#target;
     const { createWebsocket: create, forceNativeWebSocket } = this.#host.options;
     if (typeof target === 'function')
-      return (_, { signal }) => platform.adopt(target(this.#host), signal);
+      return (_, { signal }) =>
+        platform.adopt(
+          reporting(() => target(this.#host)),
+          signal,
+        );
     if (isWebSocket(this.url) && create) {
       return ({ href }, { signal }) =>
-        customWebSocket(create(href, ['mqtt'], this.#host.options), signal);
+        customWebSocket(
+          reporting(() => create(href, ['mqtt'], this.#host.options)),
+          signal,
+        );
     }
     const isNative = isWebSocket(this.url) && forceNativeWebSocket && 'WebSocket' in globalThis;
-    return isNative ? webSocketTransport : platform.transport([this.url], this.#host.options);
+    return isNative
+      ? webSocketTransport
+      : reporting(() => platform.transport([this.url], this.#host.options));
   }
 }
 

@@ -387,3 +387,32 @@ test('authentication and correlation data may be strings', async t => {
     ['first', 'second', 'é'],
   );
 });
+
+test('a map of filters may give the QoS alone', async t => {
+  const { url } = await serve(t, () => undefined);
+  const client = await connectAsync(url);
+  assert.deepEqual(await client.subscribeAsync({ a: 1, b: 0 } as never), [
+    { topic: 'a', qos: 1 },
+    { topic: 'b', qos: 0 },
+  ]);
+  await client.endAsync();
+});
+
+test("an exception from the program's part of an attempt is an 'error' event", async () => {
+  const fail = (): never => {
+    throw new Error('no token');
+  };
+  const url = 'ws://127.0.0.1:1';
+  for (const start of [
+    () => connect(url, { transformWsUrl: fail, reconnectPeriod: Infinity }),
+    () => connect(url, { createWebsocket: fail }),
+    () => new MqttClient(fail, {}),
+  ]) {
+    const client = start();
+    const events: string[] = [];
+    client.on('error', ({ message }) => events.push(message));
+    await once(client, 'close');
+    await client.endAsync();
+    assert.deepEqual(events, ['no token']);
+  }
+});

@@ -97,7 +97,8 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
    */
   constructor(target: readonly URL[] | StreamBuilder, options: IClientOptions) {
     super();
-    this.options = { ...defaults, clientId: MqttClient.defaultId(), ...givenOptions(options) };
+    this.options = { ...defaults, ...givenOptions(options) };
+    if (typeof options.clientId !== 'string') this.options.clientId = MqttClient.defaultId();
     this.#endpoint = new Endpoint<MqttClient>(this, target, options.protocol);
     this.#filters = new SubscribedFilters(this.options, packet =>
       this.#connector.requests.ask(packet, {}),
@@ -183,7 +184,8 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     options?: IClientPublishOptions | null,
     convertsErrors: boolean = false,
   ): Promise<IAckPacket | undefined> {
-    const { qos = 0, retain = false, properties, cbStorePut } = options ?? {};
+    const { retain = false, properties, cbStorePut } = options ?? {};
+    const qos = options?.qos ?? 0;
     const payload = payloadOf(message);
     this.#requireOpen();
     const name = this.#aliases.topicOf(topic, properties?.topicAlias);

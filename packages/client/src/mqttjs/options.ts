@@ -1,4 +1,5 @@
 /** The options of MQTT.js and their translation into this client's options. */
+import type { QoS } from '@godwit/protocol/client';
 import { systemClock } from '@godwit/runtime';
 import { packetBytesMax } from '../limits.ts';
 import type { ClientOptions, WillOptions } from '../options.ts';
@@ -143,27 +144,28 @@ export function clientOptions(options: ConnectOptions, clientId: string): Client
   return {
     clientId,
     protocolVersion,
-    keepAliveMs: keepalive * 1000,
+    // `Number(process.env.KEEPALIVE)` may be NaN, which turns keep alive off in MQTT.js.
+    keepAliveMs: keepalive * 1000 || 0,
     connectTimeoutMs: connectTimeout,
-    session: { cleanStart: clean, ...(isVersion5 && { expiryMs: expiryMs(expiry) }) },
+    session: { cleanStart: !!clean, ...(isVersion5 && { expiryMs: expiryMs(expiry) }) },
     queue: {
       qos0Offline: queueQoSZero ? 'queue' : 'reject',
       // MQTT.js has no bound on its queue or on packets.
       messagesMax: Number.MAX_SAFE_INTEGER,
       bytesMax: Number.MAX_SAFE_INTEGER,
     },
-    maximumPacketSize: maximumPacketSize ?? packetBytesMax,
+    maximumPacketSize: maximumPacketSize || packetBytesMax,
     clock: options.timerVariant === 'native' ? systemClock : undefined,
     ...(isVersion5 && {
       topicAliases: {
         outbound: autoUseTopicAlias || autoAssignTopicAlias ? 'auto' : 'off',
         inboundMaximum: topicAliasMaximum,
       },
-      receiveMaximum: properties.receiveMaximum,
+      receiveMaximum: properties.receiveMaximum || undefined,
       requestResponseInformation: properties.requestResponseInformation,
       userProperties: publishInit({ userProperties }).userProperties,
     }),
-    ...(will !== undefined && { will: willOptions(will, isVersion5) }),
+    ...(will && { will: willOptions(will, isVersion5) }),
   };
 }
 
@@ -186,7 +188,7 @@ function willOptions(
   { topic, payload, qos, retain, properties = {} }: NonNullable<ConnectOptions['will']>,
   isVersion5: boolean,
 ): WillOptions {
-  const plain = { topic, payload: payload ?? '', qos, retain };
+  const plain = { topic, payload: payload ?? '', qos: Number(qos ?? 0) as QoS, retain };
   if (!isVersion5) return plain;
   const { willDelayInterval, ...rest } = properties;
   return {

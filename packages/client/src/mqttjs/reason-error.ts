@@ -98,6 +98,15 @@ export function markReported(error: unknown): unknown {
   return error;
 }
 
+/** Runs a step of an attempt that depends on the program. An exception becomes an 'error' event. */
+export function reporting<T>(step: () => T): T {
+  try {
+    return step();
+  } catch (error) {
+    throw markReported(error);
+  }
+}
+
 /**
  * Whether a connection ended without a system error code, as every WebSocket in a page does.
  * MQTT.js then emits only 'close'. That matters because many programs end the client on 'error'.

@@ -37,12 +37,8 @@ export function withUrl(options: ConnectOptions, url?: string): ConnectOptions {
 
 /** The URL of each server that the options name. @throws TypeError for an invalid address */
 export function serverUrls(options: ConnectOptions): URL[] {
-  const {
-    hostname = options.host ?? pageUrl()?.hostname ?? 'localhost',
-    port,
-    path = '',
-    protocol = 'mqtt',
-  } = options;
+  const { port, path = '', protocol = 'mqtt' } = options;
+  const hostname = options.hostname || options.host || pageUrl()?.hostname || 'localhost';
   const { servers, defaultProtocol = protocol } = options;
   if (options.unixSocket || protocol.includes('+unix')) {
     if (/^(mqtt|tcp)(\+unix)?:?$/.test(protocol)) return [new URL(`unix:${path}`)];

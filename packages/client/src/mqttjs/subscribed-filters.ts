@@ -54,7 +54,9 @@ export class SubscribedFilters {
   async subscribe(filters: Filters, options: IClientSubscribeOptions): Promise<SubscribeResult> {
     const entries = filterEntries(filters, options);
     requireValid(entries.map(([filter]) => filter));
-    const sendsAll = this.#options.resubscribe === false || isForced(filters);
+    const { resubscribe, reconnectPeriod } = this.#options;
+    // MQTT.js skips known filters only while it keeps them for an automatic reconnect.
+    const sendsAll = resubscribe === false || reconnectPeriod === 0 || isForced(filters);
     const missing = entries.filter(
       ([filter, { qos = 0 }]) => sendsAll || (this.#filters.get(filter)?.qos ?? -1) < qos,
     );
