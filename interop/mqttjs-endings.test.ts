@@ -38,14 +38,15 @@ async function printed(t: TestContext, answer: readonly number[], body: string):
 
 suite('a program ends', { timeout: suiteMs, concurrency: 2 }, () => {
   test('while a TLS or WebSocket handshake gets no answer', async t => {
-    const body = `for (const scheme of ['mqtts', 'ws', 'wss']) for (const force of [false, true]) {
-        const connecting = Promise.withResolvers();
-        const lookup = (_name, _options, done) => {
-          done(null, '127.0.0.1', 4);
-          setImmediate(connecting.resolve);
-        };
-        const client = mqtt.connect(url(scheme), { hostname: 'localhost', family: 4, lookup });
-        await connecting.promise;
+    const body = `import { once } from 'node:events';
+      import { createServer } from 'node:net';
+      // This server does not keep the process alive, but a client's open socket would.
+      const silent = createServer({ allowHalfOpen: true }, socket => socket.unref()).unref();
+      await once(silent.listen(0, '127.0.0.1'), 'listening');
+      for (const scheme of ['mqtts', 'ws', 'wss']) for (const force of [false, true]) {
+        const client = mqtt.connect(url(scheme), { port: silent.address().port });
+        const [socket] = await once(silent, 'connection');
+        await once(socket, 'data');
         await client.endAsync(force);
       }
       ended();`;
