@@ -22,7 +22,8 @@ export interface IClientSubscribeOptions {
   qos?: QoS;
   nl?: boolean;
   rap?: boolean;
-  rh?: 0 | 1 | 2;
+  /** Retain handling: 0, 1 or 2. */
+  rh?: number;
   properties?: Pick<MqttJsProperties, 'userProperties'> & { subscriptionIdentifier?: number };
 }
 
@@ -37,14 +38,17 @@ export interface IClientUnsubscribeProperties {
 }
 
 /** Options by filter. `resubscribe: true` also sends filters that are already subscribed. */
-export type ISubscriptionMap = Readonly<Record<string, IClientSubscribeOptions | boolean>>;
+export type ISubscriptionMap = Record<string, IClientSubscribeOptions | boolean>;
 
 /** The contents of DISCONNECT. Ignored in MQTT 3.x. */
 export interface IDisconnectOptions {
+  cmd?: 'disconnect';
   reasonCode?: number;
   properties?: {
     reasonString?: string;
     sessionExpiryInterval?: number;
+    /** Ignored: only a server refers to another server. */
+    serverReference?: string;
     userProperties?: MqttJsProperties['userProperties'];
   };
 }

@@ -30,6 +30,7 @@ export type OnPacketCallback = (packet: Packet) => void;
 export type GenericCallback<T> = (error?: Error, result?: T) => void;
 export type CloseCallback = (error?: Error) => void;
 export type VoidCallback = () => void;
+export type Callback = () => void;
 export type OnCloseCallback = () => void;
 export type StorePutCallback = () => void;
 /**

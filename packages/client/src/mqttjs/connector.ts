@@ -24,6 +24,8 @@ import { reporting } from './reason-error.ts';
 
 /** What a connector needs from its `MqttClient`. */
 interface ConnectorHost extends Adapter {
+  /** The current options. A program may change or replace them at any time. */
+  options(): ConnectOptions;
   /** Starts an attempt; may change the options. @param referral where a server sent the client */
   onAttempt(referral: URL | undefined): void;
   open(signal: AbortSignal): Promise<ClientStream>;
@@ -39,7 +41,6 @@ export class Connector {
   isStarted = false;
   /** Set by `end()`: no further attempt is made. */
   isEnding = false;
-  readonly #options: ConnectOptions;
   readonly #host: ConnectorHost;
   readonly #url: URL;
   /** Resolves on `end(true)`. */
@@ -48,9 +49,8 @@ export class Connector {
   #retriesAtOnce = false;
 
   /** @throws TypeError, RangeError for invalid or unsupported options */
-  constructor(url: URL, options: ConnectOptions, host: ConnectorHost) {
+  constructor(url: URL, host: ConnectorHost) {
     this.#url = url;
-    this.#options = options;
     this.#host = host;
     this.client = platform.createClient([url], {
       ...this.#engineOptions(''),
@@ -105,6 +105,10 @@ export class Connector {
     const late = withResolvers<undefined>();
     const timer = this.session.clock.after(closeTimeoutMs, () => late.resolve(undefined));
     return Promise.race([stored, late.promise]).finally(() => timer.cancel());
+  }
+
+  get #options(): ConnectOptions {
+    return this.#host.options();
   }
 
   #engineOptions(assignedId: string): ClientOptions {

@@ -416,3 +416,15 @@ test("an exception from the program's part of an attempt is an 'error' event", a
     assert.deepEqual(events, ['no token']);
   }
 });
+
+test('options that replace `client.options` apply from the next attempt', async t => {
+  const { url } = await serve(t, needsPassword);
+  const client = connect(url, { username: 'ada', password: 'wrong' });
+  await once(client, 'close');
+  client.options = { ...client.options, password: 'right' };
+  await once(client.reconnect(), 'connect');
+  client.options = { ...client.options, password: 'wrong' };
+  const refusal = await new Promise<Error>(resolve => client.reconnect().on('error', resolve));
+  assert.equal(refusal.message, 'Connection refused: Bad username or password');
+  await client.endAsync();
+});

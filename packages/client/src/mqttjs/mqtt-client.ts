@@ -5,6 +5,7 @@
 
 import type { PublishPacket } from '@godwit/protocol/client';
 import { isValidTopicName } from '@godwit/protocol/client';
+import * as packetType from '@godwit/protocol/packet-types';
 import { systemRandom } from '@godwit/runtime';
 import type { CloseOptions, PublishResult } from '../call-options.ts';
 import type { Client } from '../client.ts';
@@ -51,12 +52,17 @@ import type {
   Packet,
 } from './packets.ts';
 import { publishInit } from './properties.ts';
-import { called } from './store.ts';
+import { called, type IStore } from './store.ts';
 import { SubscribedFilters, type SubscribeResult } from './subscribed-filters.ts';
 import { TopicAliases } from './topic-aliases.ts';
 
+/** The version of MQTT.js whose behavior this entry follows. */
+export const MQTTJS_VERSION: string = '5.16.0';
+
+/** A Node duplex stream. */
+export type IStream = object;
 /** Makes the Node stream for one attempt. An 'error' on the stream ends the attempt. */
-export type StreamBuilder = (client: MqttClient) => object;
+export type StreamBuilder = (client: MqttClient, options?: IClientOptions) => IStream;
 
 type Topics = string | readonly string[];
 
@@ -69,12 +75,13 @@ export interface IClientOptions extends ConnectOptions {
 }
 
 export class MqttClient extends Emitter<MqttClientEventCallbacks> {
+  static readonly VERSION: string = MQTTJS_VERSION;
   connected = false;
   reconnecting = false;
   disconnecting = false;
   disconnected = false;
   /** The options. Changes apply from the next attempt on. */
-  readonly options: IClientOptions;
+  options: IClientOptions;
   /** The current attempt or connection. `destroy()` cuts it, and the client reconnects. */
   stream: ConnectionStream = new ConnectionStream();
   /** The CONNACK properties of the current connection, or of the latest refusal. */
@@ -100,9 +107,7 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     this.options = { ...defaults, ...givenOptions(options) };
     if (typeof options.clientId !== 'string') this.options.clientId = MqttClient.defaultId();
     this.#endpoint = new Endpoint<MqttClient>(this, target, options.protocol);
-    this.#filters = new SubscribedFilters(this.options, packet =>
-      this.#connector.requests.ask(packet, {}),
-    );
+    this.#filters = new SubscribedFilters(this, packet => this.#connector.requests.ask(packet, {}));
     this.#turns = new MessageTurns(
       (message, done) => handleMessage(this, shapeOf(message), done),
       isFull => this.#connector.session.setBacklog(this, isFull),
@@ -120,6 +125,16 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
   /** The keep alive in use, in seconds. */
   get keepalive(): number {
     return (this.connected && this.serverProperties?.serverKeepAlive) || this.options.keepalive!;
+  }
+
+  /** The option `outgoingStore`. There is no default store. */
+  get outgoingStore(): IStore | undefined {
+    return this.options.outgoingStore;
+  }
+
+  /** The option `incomingStore`. There is no default store. */
+  get incomingStore(): IStore | undefined {
+    return this.options.incomingStore;
   }
 
   /** How many messages wait to be sent. */
@@ -198,10 +213,15 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
       const { reasonCode } = await published;
       if (qos === 0) return undefined;
       if (this.disconnecting && this.#outgoing.isLast(messageId)) this.emit('outgoingEmpty');
-      return { ...packet, messageId, reasonCode };
+      return { ...packet, messageId, reasonCode } as IAckPacket;
     } catch (error) {
       throw convertsErrors ? mqttJsError(this, error as Error) : error;
     }
+  }
+
+  /** Sends PINGREQ if the client is connected. The answer is a 'packetreceive' event. */
+  sendPing(): void {
+    this.#connector.session.connection?.send({ type: packetType.pingreq });
   }
 
   /** The id of the latest QoS 1 or 2 message; 0 before the first. */
@@ -383,7 +403,8 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
   }
 
   #newConnector(): Connector {
-    const connector = new Connector(this.#endpoint.url, this.options, {
+    const connector = new Connector(this.#endpoint.url, {
+      options: () => this.options,
       onAttempt: referral => {
         this.#events.onAttempt();
         this.#endpoint.advance(referral);

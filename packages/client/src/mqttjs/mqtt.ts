@@ -15,6 +15,7 @@ export {
 } from './call-arguments.ts';
 export type {
   AckHandler,
+  Callback,
   ClientSubscribeCallback,
   CloseCallback,
   DoneCallback,
@@ -31,12 +32,26 @@ export type {
   VoidCallback,
 } from './callbacks.ts';
 export { connect, connectAsync } from './connect.ts';
-export type { IClientOptions } from './mqtt-client.ts';
-export { MqttClient, MqttClient as Client, type StreamBuilder } from './mqtt-client.ts';
+export {
+  DefaultMessageIdProvider,
+  type IMessageIdProvider,
+  UniqueMessageIdProvider,
+} from './message-id-providers.ts';
+export type { IClientOptions, IStream } from './mqtt-client.ts';
+export {
+  MQTTJS_VERSION,
+  MqttClient,
+  MqttClient as Client,
+  type StreamBuilder,
+} from './mqtt-client.ts';
 export type {
+  BaseMqttProtocol,
   ConnectOptions,
   IClientReconnectOptions,
   MqttProtocol,
+  MqttProtocolWithUnix,
+  Timer,
+  TimerVariant,
 } from './options.ts';
 export type {
   IAckPacket,

@@ -56,7 +56,8 @@ test('what cannot be done is refused by name', () => {
     ['authPacket', {}],
     ['messageIdProvider', {}],
   ] as const) {
-    assert.throws(() => connect('mqtt://127.0.0.1', { [name]: value }), {
+    const properties = { authenticationMethod: 'token' };
+    assert.throws(() => connect('mqtt://127.0.0.1:1', { [name]: value, properties }), {
       name: 'TypeError',
       message: new RegExp(name),
     });

@@ -4,20 +4,33 @@ import { systemClock } from '@godwit/runtime';
 import { packetBytesMax } from '../limits.ts';
 import type { ClientOptions, WillOptions } from '../options.ts';
 import type { AckHandler } from './callbacks.ts';
+import { type IMessageIdProvider, isBuiltInProvider } from './message-id-providers.ts';
+import type { IAuthPacket } from './packets.ts';
 import { type MqttJsProperties, publishInit } from './properties.ts';
 import type { IStore } from './store.ts';
 import type { TlsOptions, WsOptions } from './transport-options.ts';
 
-export type MqttProtocol =
+/** The mini-program protocols (`wx`, `wxs`, `ali`, `alis`) compile, but `connect` throws for them. */
+export type BaseMqttProtocol =
   | 'mqtt'
   | 'mqtts'
   | 'tcp'
   | 'ssl'
-  | 'tls'
   | 'ws'
   | 'wss'
-  | 'mqtt+unix'
-  | 'tcp+unix';
+  | 'wx'
+  | 'wxs'
+  | 'ali'
+  | 'alis';
+export type MqttProtocolWithUnix = `${BaseMqttProtocol}+unix`;
+export type MqttProtocol = BaseMqttProtocol | MqttProtocolWithUnix | 'tls';
+
+export type TimerVariant = 'auto' | 'worker' | 'native';
+/** A program's own interval timer. The option `timerVariant` accepts one and does not use it. */
+export interface Timer {
+  set(tick: () => void, intervalMs?: number): number;
+  clear(id: number): void;
+}
 
 /** Options that mean the same as in MQTT.js. Unknown options are ignored. */
 export interface ConnectOptions extends TlsOptions {
@@ -95,6 +108,10 @@ export interface ConnectOptions extends TlsOptions {
   wsOptions?: WsOptions;
   /** Upper bound on filters in one SUBSCRIBE. Default: none. */
   subscribeBatchSize?: number | null;
+  /** Only the two built-in providers are accepted. The client assigns packet identifiers itself. */
+  messageIdProvider?: IMessageIdProvider;
+  /** Throws if `properties.authenticationMethod` is set; use `client.handleAuth`. */
+  authPacket?: Partial<IAuthPacket>;
   /** 'native' does without the worker that runs the timers of a background page. */
   timerVariant?: unknown;
   /** Ignored, like all the options after it: this client has nothing that they could tune. */
@@ -105,7 +122,11 @@ export interface ConnectOptions extends TlsOptions {
   browserBufferTimeout?: number;
   writeCache?: boolean;
   encoding?: string;
-  log?: (...args: never[]) => void;
+  binary?: boolean;
+  objectMode?: boolean;
+  my?: unknown;
+  // biome-ignore lint/suspicious/noExplicitAny: programs give loggers with any parameters
+  log?(...args: any[]): void;
 }
 
 export type IClientReconnectOptions = Pick<ConnectOptions, 'incomingStore' | 'outgoingStore'>;
@@ -169,9 +190,11 @@ export function clientOptions(options: ConnectOptions, clientId: string): Client
   };
 }
 
-function requireSupported(options: ConnectOptions): void {
-  for (const name of ['authPacket', 'messageIdProvider']) {
-    if (name in options) throw unsupported(`option '${name}'`);
+function requireSupported({ authPacket, messageIdProvider, properties }: ConnectOptions): void {
+  // Without a method, MQTT.js ignores `authPacket` too.
+  if (authPacket && properties?.authenticationMethod) throw unsupported("option 'authPacket'");
+  if (messageIdProvider && !isBuiltInProvider(messageIdProvider)) {
+    throw unsupported("a custom 'messageIdProvider'");
   }
 }
 

@@ -19,7 +19,7 @@ const commands: readonly string[] = `connect connack publish puback pubrec pubre
 export function publishShape(packet: PublishPacket): IPublishPacket {
   const { topic, payload, qos, retain, dup, packetId } = packet;
   const properties = mqttJsProperties(packet.properties);
-  const shape: { -readonly [Name in keyof IPublishPacket]: IPublishPacket[Name] } = {
+  const shape: IPublishPacket = {
     cmd: 'publish',
     topic,
     payload: platform.payload(payload),

@@ -1,105 +1,122 @@
 /** Packets as MQTT.js passes them to listeners and callbacks. Types only. */
 
 import type { QoS } from '@godwit/protocol/client';
-import type { MqttJsPayload } from './payload.ts';
 import type { MqttJsProperties } from './properties.ts';
 
-export interface IPublishPacket {
-  readonly cmd: 'publish';
-  readonly topic: string;
-  readonly payload: MqttJsPayload;
-  readonly qos: QoS;
-  readonly retain: boolean;
-  readonly dup: boolean;
-  /** Only for QoS 1 and 2. */
-  readonly messageId?: number;
-  readonly properties?: MqttJsProperties;
+/**
+ * A Buffer on Node, a Uint8Array in a page. Programs treat these fields as `Buffer`, as
+ * `string | Buffer` or as `Uint8Array`, and only `any` fits all three.
+ */
+// biome-ignore lint/suspicious/noExplicitAny: the comment above gives the reason
+type Bytes = any;
+type UserProperties = Record<string, string | string[]>;
+
+interface BasePacket {
+  /** Only in packets that have an identifier. */
+  messageId?: number;
+  /** Never set; MQTT.js has the packet's remaining length here. */
+  length?: number;
+}
+
+interface PublishProperties extends MqttJsProperties {
+  correlationData?: Bytes;
+  userProperties?: UserProperties;
+  subscriptionIdentifier?: number | number[];
+}
+
+export interface IPublishPacket extends BasePacket {
+  cmd: 'publish';
+  topic: string;
+  payload: Bytes;
+  qos: QoS;
+  retain: boolean;
+  dup: boolean;
+  properties?: PublishProperties;
 }
 
 /** The properties of CONNACK. */
 export interface ServerProperties extends AckProperties {
-  readonly [name: string]: unknown;
-  readonly sessionExpiryInterval?: number;
-  readonly receiveMaximum?: number;
-  readonly maximumQoS?: number;
-  readonly maximumPacketSize?: number;
-  readonly topicAliasMaximum?: number;
-  readonly serverKeepAlive?: number;
-  readonly retainAvailable?: boolean;
-  readonly wildcardSubscriptionAvailable?: boolean;
-  readonly subscriptionIdentifiersAvailable?: boolean;
-  readonly sharedSubscriptionAvailable?: boolean;
-  readonly assignedClientIdentifier?: string;
-  readonly responseInformation?: string;
-  readonly serverReference?: string;
+  [name: string]: unknown;
+  sessionExpiryInterval?: number;
+  receiveMaximum?: number;
+  maximumQoS?: number;
+  maximumPacketSize?: number;
+  topicAliasMaximum?: number;
+  serverKeepAlive?: number;
+  retainAvailable?: boolean;
+  wildcardSubscriptionAvailable?: boolean;
+  subscriptionIdentifiersAvailable?: boolean;
+  sharedSubscriptionAvailable?: boolean;
+  assignedClientIdentifier?: string;
+  responseInformation?: string;
+  serverReference?: string;
 }
 
-interface AckProperties extends Pick<MqttJsProperties, 'userProperties'> {
-  readonly reasonString?: string;
+interface AckProperties {
+  userProperties?: UserProperties;
+  reasonString?: string;
 }
 
-export interface IConnackPacket {
-  readonly cmd: 'connack';
-  readonly sessionPresent: boolean;
+export interface IConnackPacket extends BasePacket {
+  cmd: 'connack';
+  sessionPresent: boolean;
   /** The result in MQTT 5.0. */
-  readonly reasonCode: number;
+  reasonCode: number;
   /** The result in MQTT 3.x. */
-  readonly returnCode: number;
-  readonly properties?: ServerProperties;
+  returnCode: number;
+  properties?: ServerProperties;
 }
 
-export interface IDisconnectPacket {
-  readonly cmd: 'disconnect';
-  readonly reasonCode?: number;
-  readonly properties?: {
-    readonly reasonString?: string;
-    readonly serverReference?: string;
-    readonly userProperties?: MqttJsProperties['userProperties'];
-  };
+export interface IDisconnectPacket extends BasePacket {
+  cmd: 'disconnect';
+  reasonCode?: number;
+  properties?: AckProperties & { serverReference?: string; sessionExpiryInterval?: number };
 }
 
 /** A published QoS 1 or 2 message with the server's reason code. */
-export interface IAckPacket extends Omit<IPublishPacket, 'payload'> {
-  readonly payload: string | Uint8Array;
-  readonly messageId: number;
-  readonly reasonCode: number;
+export interface IAckPacket extends IPublishPacket {
+  messageId: number;
+  reasonCode: number;
 }
 
 /** The server's result for one filter. */
 export interface ISubscriptionGrant {
-  readonly topic: string;
-  readonly qos: number;
-  readonly nl?: boolean;
-  readonly rap?: boolean;
-  readonly rh?: number;
+  topic: string;
+  qos: number;
+  nl?: boolean;
+  rap?: boolean;
+  rh?: number;
 }
 
-export interface ISubackPacket {
-  readonly cmd: 'suback';
-  readonly messageId: number;
+export interface ISubackPacket extends BasePacket {
+  cmd: 'suback';
+  messageId: number;
   /** The granted QoS or the reason code of each filter. */
-  readonly granted: number[];
-  readonly properties?: AckProperties;
+  granted: number[];
+  properties?: AckProperties;
 }
 
-export interface IAuthPacket {
-  readonly cmd: 'auth';
-  readonly reasonCode: number;
-  readonly properties?: { authenticationMethod?: string; authenticationData?: Uint8Array };
+export interface IAuthPacket extends BasePacket {
+  cmd: 'auth';
+  reasonCode: number;
+  properties?: AckProperties & { authenticationMethod?: string; authenticationData?: Bytes };
 }
 
 type OtherPacket =
   | {
       cmd: 'connect';
       clientId: string;
-      protocolVersion: number;
+      protocolId: 'MQTT' | 'MQIsdp';
+      protocolVersion: 3 | 4 | 5;
       clean: boolean;
       keepalive: number;
       username?: string;
+      password?: Bytes;
+      will?: Pick<IPublishPacket, 'topic' | 'payload' | 'qos' | 'retain' | 'properties'>;
     }
-  | { cmd: 'subscribe'; subscriptions: ISubscriptionGrant[] }
+  | { cmd: 'subscribe'; subscriptions: (ISubscriptionGrant & { qos: QoS })[] }
   | { cmd: 'unsubscribe'; unsubscriptions: string[] }
-  | { cmd: 'unsuback'; granted?: number[] }
+  | { cmd: 'unsuback'; granted: number[] }
   | { cmd: 'puback' | 'pubrec' | 'pubrel' | 'pubcomp'; reasonCode?: number }
   | { cmd: 'pingreq' | 'pingresp' };
 
@@ -112,4 +129,5 @@ export type Packet = (
   | ISubackPacket
   | IAuthPacket
   | (OtherPacket & { properties?: AckProperties })
-) & { readonly messageId?: number };
+) &
+  BasePacket;

@@ -2,6 +2,7 @@
 import type { Properties } from '@godwit/protocol/client';
 import type { PublishInit, UserProperties } from '../call-options.ts';
 import { payloadBytes } from '../publish-packet.ts';
+import type { IPublishPacket } from './packets.ts';
 import { platform } from './platform.ts';
 
 export interface MqttJsProperties {
@@ -10,7 +11,7 @@ export interface MqttJsProperties {
   messageExpiryInterval?: number;
   responseTopic?: string;
   correlationData?: Uint8Array;
-  userProperties?: Readonly<Record<string, string | readonly string[]>>;
+  userProperties?: Record<string, string | readonly string[]>;
   contentType?: string;
   /** 1 to 65,535. A later message with this alias and an empty topic goes to the same topic. */
   topicAlias?: number;
@@ -43,7 +44,7 @@ function userProperties(byName: MqttJsProperties['userProperties']): UserPropert
 }
 
 /** The properties of any packet in the form of MQTT.js; undefined if there are none. */
-export function mqttJsProperties(properties: Properties = {}): MqttJsProperties | undefined {
+export function mqttJsProperties(properties: Properties = {}): IPublishPacket['properties'] {
   let result: Record<string, unknown> | undefined;
   for (const name in properties) {
     const value = properties[name as keyof Properties];

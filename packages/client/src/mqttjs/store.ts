@@ -1,6 +1,7 @@
 /** MQTT.js-compatible stores for unacknowledged messages. */
 import type { QoS } from '@godwit/protocol/client';
 import { Emitter, type Listener } from './emitter.ts';
+import type { Packet } from './packets.ts';
 import type { MqttJsProperties } from './properties.ts';
 
 export interface StoredPacket {
@@ -20,8 +21,12 @@ type Done = (error?: Error | null, packet?: StoredPacket) => void;
 
 /** The interface of packages such as `mqtt-jsonl-store` and `mqtt-level-store`. */
 export interface IStore {
-  put(packet: StoredPacket, done: Done): unknown;
+  /** Gets a `StoredPacket`. */
+  // biome-ignore lint/suspicious/noExplicitAny: stores declare either `StoredPacket` or `Packet`
+  put(packet: any, done: Done): unknown;
   del(packet: Pick<StoredPacket, 'messageId'>, done: Done): unknown;
+  /** The client never calls it. */
+  get?(packet: Pick<StoredPacket, 'messageId'>, done: Done): unknown;
   /** A Readable, or anything else with the events 'data', 'end' and 'error'. */
   createStream(): { on(event: string, listener: Listener): unknown };
   close(done: Done): unknown;
@@ -36,8 +41,8 @@ export class Store implements IStore {
     this.#isClean = clean;
   }
 
-  put(packet: StoredPacket, done?: Done): this {
-    this.#packets.set(packet.messageId, packet);
+  put(packet: StoredPacket | Packet, done?: Done): this {
+    this.#packets.set(packet.messageId!, packet as StoredPacket);
     done?.();
     return this;
   }

@@ -33,7 +33,7 @@ export interface SubscribeResult {
 export class SubscribedFilters {
   /** Requests that await the server's answer. */
   readonly pending: Set<Promise<Answered>> = new Set();
-  readonly #options: ConnectOptions;
+  readonly #client: { readonly options: ConnectOptions };
   readonly #ask: Ask;
   /** Each filter's QoS and latest SUBSCRIBE. */
   readonly #filters: Map<string, { qos: number; packet: SubscribePacket }> = new Map();
@@ -41,8 +41,8 @@ export class SubscribedFilters {
   readonly #unanswered: Set<SubscribePacket> = new Set();
 
   /** @param ask sends a packet and resolves with the server's answer */
-  constructor(options: ConnectOptions, ask: Ask) {
-    this.#options = options;
+  constructor(client: { readonly options: ConnectOptions }, ask: Ask) {
+    this.#client = client;
     this.#ask = packet => {
       const answer = ask(packet);
       this.pending.add(answer);
@@ -54,7 +54,7 @@ export class SubscribedFilters {
   async subscribe(filters: Filters, options: IClientSubscribeOptions): Promise<SubscribeResult> {
     const entries = filterEntries(filters, options);
     requireValid(entries.map(([filter]) => filter));
-    const { resubscribe, reconnectPeriod } = this.#options;
+    const { resubscribe, reconnectPeriod } = this.#client.options;
     // MQTT.js skips known filters only while it keeps them for an automatic reconnect.
     const sendsAll = resubscribe === false || reconnectPeriod === 0 || isForced(filters);
     const missing = entries.filter(
@@ -101,7 +101,7 @@ export class SubscribedFilters {
    * Subscribes again, grouped as the first time, so that no packet outgrows the server's limits.
    */
   renew(): void {
-    if (this.#options.resubscribe === false) return;
+    if (this.#client.options.resubscribe === false) return;
     for (const packet of new Set(Array.from(this.#filters.values(), each => each.packet))) {
       if (this.#unanswered.has(packet)) continue;
       const subscriptions = packet.subscriptions.filter(
@@ -113,7 +113,7 @@ export class SubscribedFilters {
   }
 
   get #version(): number {
-    return this.#options.protocolVersion ?? 4;
+    return this.#client.options.protocolVersion ?? 4;
   }
 
   /** Sends SUBSCRIBE and remembers its filters, except those that fail. */
@@ -135,7 +135,7 @@ export class SubscribedFilters {
 
   /** Splits at `subscribeBatchSize`, and between filters that have different properties. */
   #batches(entries: readonly Entry[]): Entry[][] {
-    const sizeMax = this.#options.subscribeBatchSize || entries.length;
+    const sizeMax = this.#client.options.subscribeBatchSize || entries.length;
     const batches: Entry[][] = [];
     for (const entry of entries) {
       const last = batches.at(-1);
@@ -157,7 +157,7 @@ export class SubscribedFilters {
         qos,
         noLocal: this.#version === 5 && !!nl,
         retainAsPublished: !!rap,
-        retainHandling: rh ?? 0,
+        retainHandling: (rh ?? 0) as 0 | 1 | 2,
       })),
       properties: {
         userProperties: publishInit(properties).userProperties,
