@@ -1,5 +1,5 @@
 /** Uses the types of MQTT.js as programs do. `mqttjs-types.test.ts` compiles it for both libraries. */
-import { Agent } from 'node:https';
+import { Agent, type RequestOptions } from 'node:https';
 import { createConnection } from 'node:net';
 import { Readable } from 'node:stream';
 import mqtt, {
@@ -30,8 +30,13 @@ import mqtt, {
   UniqueMessageIdProvider,
 } from 'mqtt';
 import type * as packets from 'mqtt-packet';
+import type { ClientOptions } from 'ws';
 
-function options(protocol: BaseMqttProtocol, timer: Timer | TimerVariant): IClientOptions[] {
+function options(
+  protocol: BaseMqttProtocol,
+  timer: Timer | TimerVariant,
+  request: ClientOptions | RequestOptions,
+): IClientOptions[] {
   const pem = Buffer.from('');
   const protocols: MqttProtocol[] = [protocol, 'wxs', 'mqtts+unix'];
   return [
@@ -43,6 +48,7 @@ function options(protocol: BaseMqttProtocol, timer: Timer | TimerVariant): IClie
     { binary: true, objectMode: false, my: {}, authPacket: { reasonCode: 0x18 } },
     { wsOptions: { agent: new Agent(), origin: 'https://app', perMessageDeflate: false } },
     { wsOptions: { handshakeTimeout: 1, headers: { 'x-count': 1, cookie: ['a', 'b'] } } },
+    { wsOptions: request },
     { messageIdProvider: new mqtt.DefaultMessageIdProvider() },
     { customHandleAcks: (_topic, payload, packet, done) => done(payload[0] + packet.qos) },
   ];

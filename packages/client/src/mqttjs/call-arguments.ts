@@ -22,8 +22,8 @@ export interface IClientSubscribeOptions {
   qos?: QoS;
   nl?: boolean;
   rap?: boolean;
-  /** Retain handling: 0, 1 or 2. */
-  rh?: number;
+  /** Retain handling. MQTT.js declares any number; only these three are valid. */
+  rh?: 0 | 1 | 2 | (number & {});
   properties?: Pick<MqttJsProperties, 'userProperties'> & { subscriptionIdentifier?: number };
 }
 

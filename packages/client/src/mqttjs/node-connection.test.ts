@@ -18,7 +18,7 @@ test('TLS, WebSocket and proxy options go to their transports', () => {
 });
 
 test('unset options configure nothing', () => {
-  assert.deepEqual(transportOptions({ socksProxy: '', wsOptions: { agent: null } }), {
+  assert.deepEqual(transportOptions({ socksProxy: '', wsOptions: { ca: null } }), {
     tls: undefined,
     proxy: undefined,
     wsOptions: undefined,

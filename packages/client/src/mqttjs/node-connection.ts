@@ -4,7 +4,7 @@ import { type NodeClientOptions, nodeTransport } from '../node-transport.ts';
 import type { Transport } from '../transport.ts';
 import { type ConnectOptions, givenOptions, unsupported } from './options.ts';
 import { markReported } from './reason-error.ts';
-import type { TlsOptions } from './transport-options.ts';
+import type { TlsOptions, Untyped } from './transport-options.ts';
 
 /** The options that go to `tls.connect` unchanged. */
 const plainTlsNames: readonly string[] = `key passphrase pfx crl secureContext rejectUnauthorized
@@ -39,7 +39,7 @@ export function nodeConnection(urls: readonly URL[], options: ConnectOptions): T
 
 /** @throws TypeError for an unsupported option */
 export function transportOptions(options: ConnectOptions): TransportOptions {
-  const given = givenOptions(options.wsOptions ?? {});
+  const given: Record<string, Untyped> = givenOptions(options.wsOptions ?? {});
   // `tlsOptions` converts the certificates and the ALPN protocols.
   const { agent, ca, cert, ALPNProtocols, ...rest } = given;
   if (rest.followRedirects && !('createWebsocket' in options)) {

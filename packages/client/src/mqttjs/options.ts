@@ -8,9 +8,22 @@ import { type IMessageIdProvider, isBuiltInProvider } from './message-id-provide
 import type { IAuthPacket } from './packets.ts';
 import { type MqttJsProperties, publishInit } from './properties.ts';
 import type { IStore } from './store.ts';
-import type { TlsOptions, WsOptions } from './transport-options.ts';
+import type { TlsOptions, Untyped } from './transport-options.ts';
 
 /** The mini-program protocols (`wx`, `wxs`, `ali`, `alis`) compile, but `connect` throws for them. */
+export type MqttProtocol =
+  | 'mqtt'
+  | 'mqtts'
+  | 'tcp'
+  | 'ssl'
+  | 'tls'
+  | 'ws'
+  | 'wss'
+  | 'wx'
+  | 'wxs'
+  | 'ali'
+  | 'alis'
+  | MqttProtocolWithUnix;
 export type BaseMqttProtocol =
   | 'mqtt'
   | 'mqtts'
@@ -23,7 +36,6 @@ export type BaseMqttProtocol =
   | 'ali'
   | 'alis';
 export type MqttProtocolWithUnix = `${BaseMqttProtocol}+unix`;
-export type MqttProtocol = BaseMqttProtocol | MqttProtocolWithUnix | 'tls';
 
 export type TimerVariant = 'auto' | 'worker' | 'native';
 /** A program's own interval timer. The option `timerVariant` accepts one and does not use it. */
@@ -104,8 +116,12 @@ export interface ConnectOptions extends TlsOptions {
   outgoingStore?: IStore;
   /** Stays empty, because messages are delivered before they are acknowledged. */
   incomingStore?: IStore;
-  /** For a WebSocket on Node: options of the package `ws`. */
-  wsOptions?: WsOptions;
+  /** For a WebSocket on Node: options of the package `ws`. They override the TLS options. */
+  wsOptions?: {
+    headers?: Readonly<Record<string, Untyped>>;
+    agent?: object | boolean;
+    [name: string]: Untyped;
+  };
   /** Upper bound on filters in one SUBSCRIBE. Default: none. */
   subscribeBatchSize?: number | null;
   /** Only the two built-in providers are accepted. The client assigns packet identifiers itself. */

@@ -70,7 +70,12 @@ export interface IConnackPacket extends BasePacket {
 export interface IDisconnectPacket extends BasePacket {
   cmd: 'disconnect';
   reasonCode?: number;
-  properties?: AckProperties & { serverReference?: string; sessionExpiryInterval?: number };
+  properties?: {
+    reasonString?: string;
+    serverReference?: string;
+    sessionExpiryInterval?: number;
+    userProperties?: UserProperties;
+  };
 }
 
 /** A published QoS 1 or 2 message with the server's reason code. */

@@ -1,7 +1,11 @@
 /**
- * The TLS and WebSocket options of MQTT.js. A page ignores them. Types only; they compile without
+ * The TLS options of MQTT.js. A page ignores them. Types only; they compile without
  * Node's type declarations.
  */
+
+/** A value whose type belongs to Node or to `ws`. */
+// biome-ignore lint/suspicious/noExplicitAny: only `any` accepts their interfaces without naming them
+export type Untyped = any;
 
 type Pem = string | Uint8Array;
 /** A key or a PKCS #12 archive with its own passphrase, as `tls.connect` takes them. */
@@ -32,12 +36,5 @@ export interface TlsOptions extends ISecureClientOptions {
   crl?: Pem | readonly Pem[];
   ciphers?: string;
   secureContext?: object;
-  // biome-ignore lint/suspicious/noExplicitAny: Node's PeerCertificate, a type that a page lacks
-  checkServerIdentity?(hostname: string, certificate: any): Error | undefined;
-}
-
-/** Options of the package `ws`. They override the TLS options beside `wsOptions`. */
-export interface WsOptions {
-  // biome-ignore lint/suspicious/noExplicitAny: only `any` accepts the interfaces of `ws` and Node
-  [name: string]: any;
+  checkServerIdentity?(hostname: string, certificate: Untyped): Error | undefined;
 }
