@@ -428,3 +428,13 @@ test('options that replace `client.options` apply from the next attempt', async 
   assert.equal(refusal.message, 'Connection refused: Bad username or password');
   await client.endAsync();
 });
+
+test("a refusal is one 'error' event, however many calls without a callback it fails", async t => {
+  const { url } = await serve(t, needsPassword);
+  const client = connect(url).subscribe('a').publish('a', '').publish('a', '', { qos: 1 });
+  const codes: unknown[] = [];
+  client.on('error', ({ code }) => codes.push(code));
+  await assert.rejects(client.publishAsync('a', '', { qos: 1 }), { code: 4 });
+  await client.endAsync();
+  assert.deepEqual(codes, [4]);
+});

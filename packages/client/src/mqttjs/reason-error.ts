@@ -130,4 +130,7 @@ export function isForCallbackOnly(error: Error): boolean {
 const callbackOnlyCodes: readonly ErrorCode[] = [
   ...(['closed', 'aborted', 'offline', 'expired', 'connection-lost'] as const),
   ...(['publish-refused', 'subscribe-refused'] as const),
+  // The connection reports these once. Each pending call fails with the same code.
+  ...(['connect-failed', 'connect-refused', 'timeout', 'keep-alive-timeout'] as const),
+  ...(['server-disconnected', 'protocol-error', 'authentication-failed'] as const),
 ];
