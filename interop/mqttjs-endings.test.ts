@@ -53,6 +53,28 @@ suite('a program ends', { timeout: suiteMs, concurrency: 2 }, () => {
     equal(await printed(t, answers.nothing, body), 'ended well');
   });
 
+  test('when handleMessage is stuck and the server has stopped reading', async t => {
+    const body = `import { once } from 'node:events';
+      import { createServer } from 'node:net';
+      import { generate } from 'mqtt-packet';
+      const large = Buffer.alloc(17_000_000);
+      const message = generate({ cmd: 'publish', topic: 'a', payload: large });
+      const deaf = createServer({ pauseOnConnect: true }, socket => {
+        socket.unref().on('error', () => {});
+        socket.write(Buffer.concat([Buffer.from([${answers.connack}]), message, message]));
+      }).unref();
+      await once(deaf.listen(0, '127.0.0.1'), 'listening');
+      const client = mqtt.connect(url(), { port: deaf.address().port, keepalive: 1 });
+      client.handleMessage = () => {};
+      let received = 0;
+      client.on('packetreceive', ({ cmd }) => {
+        // The second message fills the backlog, and reading pauses.
+        if (cmd !== 'publish' || ++received < 2) return;
+        queueMicrotask(() => client.publish('a', large).publish('a', large).end(ended));
+      });`;
+    equal(await printed(t, answers.nothing, body), 'ended well');
+  });
+
   for (const method of ['put', 'close']) {
     test(`by force while the store's ${method} never calls back`, async t => {
       const body = `const outgoingStore = new mqtt.Store();

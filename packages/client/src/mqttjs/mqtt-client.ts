@@ -110,7 +110,7 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     this.#filters = new SubscribedFilters(this, packet => this.#connector.requests.ask(packet, {}));
     this.#turns = new MessageTurns(
       (message, done) => handleMessage(this, shapeOf(message), done),
-      isFull => this.#connector.session.setBacklog(this, isFull),
+      isFull => this.#connector.session.setBacklog(this, isFull && !this.disconnecting),
     );
     this.#connector = this.#newConnector();
     this.#outgoing = this.#openOutgoing();
@@ -328,6 +328,8 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
   async #drain(options: CloseOptions): Promise<void> {
     const client = this.#client;
     const { handedOver } = this.#outgoing;
+    // While reading is paused, keep alive cannot notice that the server is gone.
+    this.#connector.session.setBacklog(this, false);
     if (this.#events.isOpen && handedOver) await handedOver;
     const { pending } = this.#filters;
     if (this.connected && pending.size > 0) await Promise.allSettled(pending);
