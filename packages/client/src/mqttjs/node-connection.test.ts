@@ -6,7 +6,7 @@ test('TLS, WebSocket and proxy options go to their transports', () => {
   const mapped = transportOptions({
     ca: [new TextEncoder().encode('PEM'), 'PEM'],
     rejectUnauthorized: false,
-    username: 'ada',
+    keyPath: 'ignored.pem',
     socksProxy: 'socks5://proxy',
     wsOptions: { headers: { a: 'b' } },
   });

@@ -2,9 +2,9 @@
 import { packetBytesMax } from '../limits.ts';
 import { type NodeClientOptions, nodeTransport } from '../node-transport.ts';
 import type { Transport } from '../transport.ts';
-import { type ConnectOptions, givenOptions, unsupported } from './options.ts';
+import { givenOptions, unsupported } from './options.ts';
 import { markReported } from './reason-error.ts';
-import type { TlsOptions, Untyped } from './transport-options.ts';
+import type { TlsOptions, TransportOptions, Untyped } from './transport-options.ts';
 
 /** The options that go to `tls.connect` unchanged. */
 const plainTlsNames: readonly string[] = `key passphrase pfx crl secureContext rejectUnauthorized
@@ -12,14 +12,14 @@ const plainTlsNames: readonly string[] = `key passphrase pfx crl secureContext r
   pskCallback lookup family localAddress`.split(/\s+/);
 
 /** The arguments of `nodeTransport`. */
-interface TransportOptions extends Pick<NodeClientOptions, 'tls' | 'proxy'> {
+interface NodeArguments extends Pick<NodeClientOptions, 'tls' | 'proxy'> {
   wsOptions?: object;
 }
 
 /** @throws TypeError for an unusable URL or an unsupported option */
-export function nodeConnection(urls: readonly URL[], options: ConnectOptions): Transport {
+export function nodeConnection(urls: readonly URL[], options: TransportOptions): Transport {
   const { tls, proxy, wsOptions } = transportOptions(options);
-  const transport = (tls: TransportOptions['tls']): Transport =>
+  const transport = (tls: NodeArguments['tls']): Transport =>
     nodeTransport(urls, { tls, proxy, maximumPacketSize: packetBytesMax }, wsOptions);
   const open = transport(tls);
   return async (url, attempt) => {
@@ -38,7 +38,7 @@ export function nodeConnection(urls: readonly URL[], options: ConnectOptions): T
 }
 
 /** @throws TypeError for an unsupported option */
-export function transportOptions(options: ConnectOptions): TransportOptions {
+export function transportOptions(options: TransportOptions): NodeArguments {
   const given: Record<string, Untyped> = givenOptions(options.wsOptions ?? {});
   // `tlsOptions` converts the certificates and the ALPN protocols.
   const { agent, ca, cert, ALPNProtocols, ...rest } = given;
@@ -54,7 +54,7 @@ export function transportOptions(options: ConnectOptions): TransportOptions {
   };
 }
 
-function tlsOptions(options: TlsOptions): TransportOptions['tls'] {
+function tlsOptions(options: TlsOptions): NodeArguments['tls'] {
   const { ca, cert, servername, ALPNProtocols: alpn } = options;
   const plain = Object.entries(options).filter(([name]) => plainTlsNames.includes(name));
   const tls = unlessEmpty({

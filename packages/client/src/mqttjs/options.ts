@@ -8,7 +8,7 @@ import { type IMessageIdProvider, isBuiltInProvider } from './message-id-provide
 import type { IAuthPacket } from './packets.ts';
 import { type MqttJsProperties, publishInit } from './properties.ts';
 import type { IStore } from './store.ts';
-import type { TlsOptions, Untyped } from './transport-options.ts';
+import type { TransportOptions } from './transport-options.ts';
 
 /** The mini-program protocols (`wx`, `wxs`, `ali`, `alis`) compile, but `connect` throws for them. */
 export type MqttProtocol =
@@ -45,7 +45,7 @@ export interface Timer {
 }
 
 /** Options that mean the same as in MQTT.js. Unknown options are ignored. */
-export interface ConnectOptions extends TlsOptions {
+export interface ConnectOptions extends TransportOptions {
   /** `protocol`, `host`, `hostname`, `port` and `path` override the URL. */
   protocol?: MqttProtocol;
   host?: string;
@@ -110,18 +110,10 @@ export interface ConnectOptions extends TlsOptions {
   resubscribe?: boolean;
   autoUseTopicAlias?: boolean;
   autoAssignTopicAlias?: boolean;
-  /** `socks5://[user:password@]host[:1080]` */
-  socksProxy?: string;
   /** Keeps QoS 1 and 2 messages across restarts until they are acknowledged. */
   outgoingStore?: IStore;
   /** Stays empty, because messages are delivered before they are acknowledged. */
   incomingStore?: IStore;
-  /** For a WebSocket on Node: options of the package `ws`. They override the TLS options. */
-  wsOptions?: {
-    headers?: Readonly<Record<string, Untyped>>;
-    agent?: object | boolean;
-    [name: string]: Untyped;
-  };
   /** Upper bound on filters in one SUBSCRIBE. Default: none. */
   subscribeBatchSize?: number | null;
   /** Only the two built-in providers are accepted. The client assigns packet identifiers itself. */

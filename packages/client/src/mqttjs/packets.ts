@@ -1,14 +1,9 @@
 /** Packets as MQTT.js passes them to listeners and callbacks. Types only. */
 
 import type { QoS } from '@godwit/protocol/client';
-import type { MqttJsProperties } from './properties.ts';
+import type { Bytes } from './payload.ts';
+import type { PublishProperties } from './properties.ts';
 
-/**
- * A Buffer on Node, a Uint8Array in a page. Programs treat these fields as `Buffer`, as
- * `string | Buffer` or as `Uint8Array`, and only `any` fits all three.
- */
-// biome-ignore lint/suspicious/noExplicitAny: the comment above gives the reason
-type Bytes = any;
 type UserProperties = Record<string, string | string[]>;
 
 interface BasePacket {
@@ -16,12 +11,6 @@ interface BasePacket {
   messageId?: number;
   /** Never set; MQTT.js has the packet's remaining length here. */
   length?: number;
-}
-
-interface PublishProperties extends MqttJsProperties {
-  correlationData?: Bytes;
-  userProperties?: UserProperties;
-  subscriptionIdentifier?: number | number[];
 }
 
 export interface IPublishPacket extends BasePacket {

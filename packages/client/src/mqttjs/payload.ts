@@ -8,3 +8,10 @@ export type MessagePayload =
   typeof globalThis extends Record<'Buffer', { concat(list: never): infer Bytes }>
     ? Bytes
     : MqttJsPayload;
+
+/**
+ * The binary fields of packets. Programs treat them as Node's buffer class, as that class or a
+ * string, or as `Uint8Array`, and only `any` fits all three.
+ */
+// biome-ignore lint/suspicious/noExplicitAny: the comment above gives the reason
+export type Bytes = any;

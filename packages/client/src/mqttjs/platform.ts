@@ -6,16 +6,16 @@ import { createClient } from '../connect.ts';
 import type { EngineOptions } from '../session-client.ts';
 import type { ClientStream, Transport } from '../transport.ts';
 import { requireWebSocket, webSocketTransport } from '../web-socket-transport.ts';
-import type { ConnectOptions } from './options.ts';
 import { PagePayload } from './page-payload.ts';
 import type { MqttJsPayload } from './payload.ts';
+import type { TransportOptions } from './transport-options.ts';
 
 interface Platform {
   /** Whether `mqtt://` means `ws://`, as it does for MQTT.js in a page. */
   hasOnlyWebSocket: boolean;
   createClient(urls: readonly URL[], options: EngineOptions): Client;
   /** @throws TypeError if the platform cannot reach one of the URLs */
-  transport(urls: readonly URL[], options: ConnectOptions): Transport;
+  transport(urls: readonly URL[], options: TransportOptions): Transport;
   /**
    * Wraps a Node stream that the program made, once it is connected.
    * @throws TypeError in a page

@@ -2,7 +2,7 @@
 import type { Properties } from '@godwit/protocol/client';
 import type { PublishInit, UserProperties } from '../call-options.ts';
 import { payloadBytes } from '../publish-packet.ts';
-import type { IPublishPacket } from './packets.ts';
+import type { Bytes } from './payload.ts';
 import { platform } from './platform.ts';
 
 export interface MqttJsProperties {
@@ -17,6 +17,13 @@ export interface MqttJsProperties {
   topicAlias?: number;
   /** Only in received messages. */
   subscriptionIdentifier?: number | readonly number[];
+}
+
+/** The properties of a PUBLISH packet, as listeners and callbacks get them. */
+export interface PublishProperties extends MqttJsProperties {
+  correlationData?: Bytes;
+  userProperties?: Record<string, string | string[]>;
+  subscriptionIdentifier?: number | number[];
 }
 
 export function publishInit(properties: MqttJsProperties = {}): PublishInit {
@@ -44,7 +51,7 @@ function userProperties(byName: MqttJsProperties['userProperties']): UserPropert
 }
 
 /** The properties of any packet in the form of MQTT.js; undefined if there are none. */
-export function mqttJsProperties(properties: Properties = {}): IPublishPacket['properties'] {
+export function mqttJsProperties(properties: Properties = {}): PublishProperties | undefined {
   let result: Record<string, unknown> | undefined;
   for (const name in properties) {
     const value = properties[name as keyof Properties];

@@ -1,5 +1,5 @@
 /**
- * The TLS options of MQTT.js. A page ignores them. Types only; they compile without
+ * The TLS, WebSocket and proxy options of MQTT.js. A page ignores them. Types only; they compile without
  * Node's type declarations.
  */
 
@@ -37,4 +37,16 @@ export interface TlsOptions extends ISecureClientOptions {
   ciphers?: string;
   secureContext?: object;
   checkServerIdentity?(hostname: string, certificate: Untyped): Error | undefined;
+}
+
+/** The options that Node's transports read. */
+export interface TransportOptions extends TlsOptions {
+  /** `socks5://[user:password@]host[:1080]` */
+  socksProxy?: string;
+  /** For a WebSocket on Node: options of the package `ws`. They override the TLS options. */
+  wsOptions?: {
+    headers?: Readonly<Record<string, Untyped>>;
+    agent?: object | boolean;
+    [name: string]: Untyped;
+  };
 }
