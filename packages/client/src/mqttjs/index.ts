@@ -60,6 +60,8 @@ export {
   type StreamBuilder,
   type Timer,
   type TimerVariant,
+  type TlsOptions,
+  type TransportOptions,
   UniqueMessageIdProvider,
   type VoidCallback,
   validateTopic,

@@ -67,4 +67,4 @@ export type { MqttJsPayload } from './payload.ts';
 export type { MqttJsProperties } from './properties.ts';
 export { ErrorWithReasonCode, ErrorWithSubackPacket, ReasonCodes } from './reason-error.ts';
 export { type IStore, Store, type StoredPacket } from './store.ts';
-export type { ISecureClientOptions } from './transport-options.ts';
+export type { ISecureClientOptions, TlsOptions, TransportOptions } from './transport-options.ts';
