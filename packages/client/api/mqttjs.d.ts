@@ -1,26 +1,28 @@
 // mqttjs/index.d.ts
 import './node-platform.ts';
 import * as mqtt from './mqtt.ts';
-export { type AckHandler, Client, type ClientSubscribeCallback, type CloseCallback, type ConnectOptions, connect, connectAsync, type DoneCallback, ErrorWithReasonCode, ErrorWithSubackPacket, type GenericCallback, type IAckPacket, type IAuthPacket, type IClientOptions, type IClientPublishOptions, type IClientReconnectOptions, type IClientSubscribeOptions, type IClientSubscribeProperties, type IClientUnsubscribeProperties, type IConnackPacket, type IDisconnectOptions, type IDisconnectPacket, type IPublishPacket, type ISecureClientOptions, type IStore, type ISubackPacket, type ISubscriptionGrant, type ISubscriptionMap, type ISubscriptionRequest, MqttClient, type MqttClientEventCallbacks, type MqttJsPayload, type MqttJsProperties, type MqttProtocol, type OnCloseCallback, type OnConnectCallback, type OnDisconnectCallback, type OnErrorCallback, type OnMessageCallback, type OnPacketCallback, type Packet, type PacketCallback, type QoS, ReasonCodes, Store, type StoredPacket, type StorePutCallback, type StreamBuilder, type VoidCallback, validateTopic, validateTopics, } from './mqtt.ts';
+export { type AckHandler, type BaseMqttProtocol, type Callback, Client, type ClientSubscribeCallback, type CloseCallback, type ConnectOptions, connect, connectAsync, DefaultMessageIdProvider, type DoneCallback, ErrorWithReasonCode, ErrorWithSubackPacket, type GenericCallback, type IAckPacket, type IAuthPacket, type IClientOptions, type IClientPublishOptions, type IClientReconnectOptions, type IClientSubscribeOptions, type IClientSubscribeProperties, type IClientUnsubscribeProperties, type IConnackPacket, type IDisconnectOptions, type IDisconnectPacket, type IMessageIdProvider, type IPublishPacket, type ISecureClientOptions, type IStore, type IStream, type ISubackPacket, type ISubscriptionGrant, type ISubscriptionMap, type ISubscriptionRequest, MQTTJS_VERSION, MqttClient, type MqttClientEventCallbacks, type MqttJsPayload, type MqttJsProperties, type MqttProtocol, type MqttProtocolWithUnix, type OnCloseCallback, type OnConnectCallback, type OnDisconnectCallback, type OnErrorCallback, type OnMessageCallback, type OnPacketCallback, type Packet, type PacketCallback, type QoS, ReasonCodes, Store, type StoredPacket, type StorePutCallback, type StreamBuilder, type Timer, type TimerVariant, type TlsOptions, type TransportOptions, UniqueMessageIdProvider, type VoidCallback, validateTopic, validateTopics, } from './mqtt.ts';
 export { mqtt as default };
 
 // mqttjs/mqtt.d.ts
 export type { QoS } from '@godwit/protocol/client';
 export type { IClientPublishOptions, IClientSubscribeOptions, IDisconnectOptions, ISubscriptionMap, } from './call-arguments.ts';
 export { type IClientSubscribeProperties, type IClientUnsubscribeProperties, type ISubscriptionRequest, validateTopic, validateTopics, } from './call-arguments.ts';
-export type { AckHandler, ClientSubscribeCallback, CloseCallback, DoneCallback, GenericCallback, MqttClientEventCallbacks, OnCloseCallback, OnConnectCallback, OnDisconnectCallback, OnErrorCallback, OnMessageCallback, OnPacketCallback, PacketCallback, StorePutCallback, VoidCallback, } from './callbacks.ts';
+export type { AckHandler, Callback, ClientSubscribeCallback, CloseCallback, DoneCallback, GenericCallback, MqttClientEventCallbacks, OnCloseCallback, OnConnectCallback, OnDisconnectCallback, OnErrorCallback, OnMessageCallback, OnPacketCallback, PacketCallback, StorePutCallback, VoidCallback, } from './callbacks.ts';
 export { connect, connectAsync } from './connect.ts';
-export type { IClientOptions } from './mqtt-client.ts';
-export { MqttClient, MqttClient as Client, type StreamBuilder } from './mqtt-client.ts';
-export type { ConnectOptions, IClientReconnectOptions, ISecureClientOptions, MqttProtocol, } from './options.ts';
+export { DefaultMessageIdProvider, type IMessageIdProvider, UniqueMessageIdProvider, } from './message-id-providers.ts';
+export type { IClientOptions, IStream } from './mqtt-client.ts';
+export { MQTTJS_VERSION, MqttClient, MqttClient as Client, type StreamBuilder, } from './mqtt-client.ts';
+export type { BaseMqttProtocol, ConnectOptions, IClientReconnectOptions, MqttProtocol, MqttProtocolWithUnix, Timer, TimerVariant, } from './options.ts';
 export type { IAckPacket, IAuthPacket, IConnackPacket, IDisconnectPacket, IPublishPacket, ISubackPacket, ISubscriptionGrant, Packet, } from './packets.ts';
 export type { MqttJsPayload } from './payload.ts';
 export type { MqttJsProperties } from './properties.ts';
 export { ErrorWithReasonCode, ErrorWithSubackPacket, ReasonCodes } from './reason-error.ts';
 export { type IStore, Store, type StoredPacket } from './store.ts';
+export type { ISecureClientOptions, TlsOptions, TransportOptions } from './transport-options.ts';
 
 // mqttjs/call-arguments.d.ts
-import type { QoS } from '@godwit/protocol/client';
+import type { ConnectPacket, QoS } from '@godwit/protocol/client';
 import type { CloseOptions } from '../call-options.ts';
 import { type MqttJsProperties } from './properties.ts';
 export interface IClientPublishOptions {
@@ -34,7 +36,7 @@ export interface IClientSubscribeOptions {
     qos?: QoS;
     nl?: boolean;
     rap?: boolean;
-    rh?: 0 | 1 | 2;
+    rh?: 0 | 1 | 2 | (number & {});
     properties?: Pick<MqttJsProperties, 'userProperties'> & {
         subscriptionIdentifier?: number;
     };
@@ -46,12 +48,14 @@ export type IClientSubscribeProperties = Pick<IClientSubscribeOptions, 'properti
 export interface IClientUnsubscribeProperties {
     properties?: Pick<MqttJsProperties, 'userProperties'>;
 }
-export type ISubscriptionMap = Readonly<Record<string, IClientSubscribeOptions | boolean>>;
+export type ISubscriptionMap = Record<string, IClientSubscribeOptions | boolean>;
 export interface IDisconnectOptions {
+    cmd?: 'disconnect';
     reasonCode?: number;
     properties?: {
         reasonString?: string;
         sessionExpiryInterval?: number;
+        serverReference?: string;
         userProperties?: MqttJsProperties['userProperties'];
     };
 }
@@ -60,7 +64,10 @@ export type Payload = string | Uint8Array | null | undefined;
 export declare function payloadOf(message: Payload): string | Uint8Array;
 export declare function isForced(filters: Filters): boolean;
 export declare function filterEntries(filters: Filters, options: IClientSubscribeOptions): [string, IClientSubscribeOptions][];
-export declare function closeOptions({ reasonCode, properties }: IDisconnectOptions): CloseOptions;
+export declare function closeOptions({ reasonCode, properties }: IDisconnectOptions, connect: ConnectPacket): {
+    closing: CloseOptions;
+    fault?: unknown;
+};
 export declare function validateTopic(filter: string): boolean;
 export declare function validateTopics(filters: readonly string[]): string | null;
 
@@ -120,18 +127,34 @@ export interface PublishResult {
 // mqttjs/properties.d.ts
 import type { Properties } from '@godwit/protocol/client';
 import type { PublishInit } from '../call-options.ts';
+import type { Bytes } from './payload.ts';
 export interface MqttJsProperties {
     payloadFormatIndicator?: boolean;
     messageExpiryInterval?: number;
     responseTopic?: string;
     correlationData?: Uint8Array;
-    userProperties?: Readonly<Record<string, string | readonly string[]>>;
+    userProperties?: Record<string, string | readonly string[]>;
     contentType?: string;
     topicAlias?: number;
     subscriptionIdentifier?: number | readonly number[];
 }
+export interface PublishProperties extends MqttJsProperties {
+    correlationData?: Bytes;
+    userProperties?: Record<string, string | string[]>;
+    subscriptionIdentifier?: number | number[];
+}
 export declare function publishInit(properties?: MqttJsProperties): PublishInit;
-export declare function mqttJsProperties(properties?: Properties): MqttJsProperties | undefined;
+export declare function binaryData(data: Uint8Array | string | undefined): Uint8Array | undefined;
+export declare function mqttJsProperties(properties?: Properties): PublishProperties | undefined;
+
+// mqttjs/payload.d.ts
+export type MqttJsPayload = Uint8Array & {
+    toString(encoding?: string): string;
+};
+export type MessagePayload = typeof globalThis extends Record<'Buffer', {
+    concat(list: never): infer Bytes;
+}> ? Bytes : MqttJsPayload;
+export type Bytes = any;
 
 // mqttjs/callbacks.d.ts
 import type { IAckPacket, IConnackPacket, IDisconnectPacket, IPublishPacket, ISubackPacket, ISubscriptionGrant, Packet } from './packets.ts';
@@ -147,6 +170,7 @@ export type OnPacketCallback = (packet: Packet) => void;
 export type GenericCallback<T> = (error?: Error, result?: T) => void;
 export type CloseCallback = (error?: Error) => void;
 export type VoidCallback = () => void;
+export type Callback = () => void;
 export type OnCloseCallback = () => void;
 export type StorePutCallback = () => void;
 export type AckHandler = (topic: string, payload: MessagePayload, packet: IPublishPacket, done: (error: Error | number | null, code?: number) => void) => void;
@@ -168,95 +192,105 @@ export interface MqttClientEventCallbacks {
 
 // mqttjs/packets.d.ts
 import type { QoS } from '@godwit/protocol/client';
-import type { MqttJsPayload } from './payload.ts';
-import type { MqttJsProperties } from './properties.ts';
-export interface IPublishPacket {
-    readonly cmd: 'publish';
-    readonly topic: string;
-    readonly payload: MqttJsPayload;
-    readonly qos: QoS;
-    readonly retain: boolean;
-    readonly dup: boolean;
-    readonly messageId?: number;
-    readonly properties?: MqttJsProperties;
+import type { Bytes } from './payload.ts';
+import type { PublishProperties } from './properties.ts';
+type UserProperties = Record<string, string | string[]>;
+interface BasePacket {
+    messageId?: number;
+    length?: number;
+}
+export interface IPublishPacket extends BasePacket {
+    cmd: 'publish';
+    topic: string;
+    payload: Bytes;
+    qos: QoS;
+    retain: boolean;
+    dup: boolean;
+    properties?: PublishProperties;
 }
 export interface ServerProperties extends AckProperties {
-    readonly [name: string]: unknown;
-    readonly sessionExpiryInterval?: number;
-    readonly receiveMaximum?: number;
-    readonly maximumQoS?: number;
-    readonly maximumPacketSize?: number;
-    readonly topicAliasMaximum?: number;
-    readonly serverKeepAlive?: number;
-    readonly retainAvailable?: boolean;
-    readonly wildcardSubscriptionAvailable?: boolean;
-    readonly subscriptionIdentifiersAvailable?: boolean;
-    readonly sharedSubscriptionAvailable?: boolean;
-    readonly assignedClientIdentifier?: string;
-    readonly responseInformation?: string;
-    readonly serverReference?: string;
+    [name: string]: unknown;
+    sessionExpiryInterval?: number;
+    receiveMaximum?: number;
+    maximumQoS?: number;
+    maximumPacketSize?: number;
+    topicAliasMaximum?: number;
+    serverKeepAlive?: number;
+    retainAvailable?: boolean;
+    wildcardSubscriptionAvailable?: boolean;
+    subscriptionIdentifiersAvailable?: boolean;
+    sharedSubscriptionAvailable?: boolean;
+    assignedClientIdentifier?: string;
+    responseInformation?: string;
+    serverReference?: string;
 }
-interface AckProperties extends Pick<MqttJsProperties, 'userProperties'> {
-    readonly reasonString?: string;
+interface AckProperties {
+    userProperties?: UserProperties;
+    reasonString?: string;
 }
-export interface IConnackPacket {
-    readonly cmd: 'connack';
-    readonly sessionPresent: boolean;
-    readonly reasonCode: number;
-    readonly returnCode: number;
-    readonly properties?: ServerProperties;
+export interface IConnackPacket extends BasePacket {
+    cmd: 'connack';
+    sessionPresent: boolean;
+    reasonCode: number;
+    returnCode: number;
+    properties?: ServerProperties;
 }
-export interface IDisconnectPacket {
-    readonly cmd: 'disconnect';
-    readonly reasonCode?: number;
-    readonly properties?: {
-        readonly reasonString?: string;
-        readonly serverReference?: string;
-        readonly userProperties?: MqttJsProperties['userProperties'];
+export interface IDisconnectPacket extends BasePacket {
+    cmd: 'disconnect';
+    reasonCode?: number;
+    properties?: {
+        reasonString?: string;
+        serverReference?: string;
+        sessionExpiryInterval?: number;
+        userProperties?: UserProperties;
     };
 }
-export interface IAckPacket extends Omit<IPublishPacket, 'payload'> {
-    readonly payload: string | Uint8Array;
-    readonly messageId: number;
-    readonly reasonCode: number;
+export interface IAckPacket extends IPublishPacket {
+    messageId: number;
+    reasonCode: number;
 }
 export interface ISubscriptionGrant {
-    readonly topic: string;
-    readonly qos: number;
-    readonly nl?: boolean;
-    readonly rap?: boolean;
-    readonly rh?: number;
+    topic: string;
+    qos: number;
+    nl?: boolean;
+    rap?: boolean;
+    rh?: number;
 }
-export interface ISubackPacket {
-    readonly cmd: 'suback';
-    readonly messageId: number;
-    readonly granted: number[];
-    readonly properties?: AckProperties;
+export interface ISubackPacket extends BasePacket {
+    cmd: 'suback';
+    messageId: number;
+    granted: number[];
+    properties?: AckProperties;
 }
-export interface IAuthPacket {
-    readonly cmd: 'auth';
-    readonly reasonCode: number;
-    readonly properties?: {
+export interface IAuthPacket extends BasePacket {
+    cmd: 'auth';
+    reasonCode: number;
+    properties?: AckProperties & {
         authenticationMethod?: string;
-        authenticationData?: Uint8Array;
+        authenticationData?: Bytes;
     };
 }
 type OtherPacket = {
     cmd: 'connect';
     clientId: string;
-    protocolVersion: number;
+    protocolId: 'MQTT' | 'MQIsdp';
+    protocolVersion: 3 | 4 | 5;
     clean: boolean;
     keepalive: number;
     username?: string;
+    password?: Bytes;
+    will?: Pick<IPublishPacket, 'topic' | 'payload' | 'qos' | 'retain' | 'properties'>;
 } | {
     cmd: 'subscribe';
-    subscriptions: ISubscriptionGrant[];
+    subscriptions: (ISubscriptionGrant & {
+        qos: QoS;
+    })[];
 } | {
     cmd: 'unsubscribe';
     unsubscriptions: string[];
 } | {
     cmd: 'unsuback';
-    granted?: number[];
+    granted: number[];
 } | {
     cmd: 'puback' | 'pubrec' | 'pubrel' | 'pubcomp';
     reasonCode?: number;
@@ -265,18 +299,8 @@ type OtherPacket = {
 };
 export type Packet = (IPublishPacket | IConnackPacket | IDisconnectPacket | IAckPacket | ISubackPacket | IAuthPacket | (OtherPacket & {
     properties?: AckProperties;
-})) & {
-    readonly messageId?: number;
-};
+})) & BasePacket;
 export {};
-
-// mqttjs/payload.d.ts
-export type MqttJsPayload = Uint8Array & {
-    toString(encoding?: string): string;
-};
-export type MessagePayload = typeof globalThis extends Record<'Buffer', {
-    concat(list: never): infer Bytes;
-}> ? Bytes : MqttJsPayload;
 
 // mqttjs/connect.d.ts
 import { type IClientOptions, MqttClient } from './mqtt-client.ts';
@@ -290,7 +314,10 @@ import { ConnectionStream } from './connection-stream.ts';
 import { Emitter } from './emitter.ts';
 import { type ConnectOptions, type IClientReconnectOptions } from './options.ts';
 import type { IAckPacket, IAuthPacket, IConnackPacket, IPublishPacket, ISubscriptionGrant, Packet } from './packets.ts';
-export type StreamBuilder = (client: MqttClient) => object;
+import { type IStore } from './store.ts';
+export declare const MQTTJS_VERSION: string;
+export type IStream = object;
+export type StreamBuilder = (client: MqttClient, options?: IClientOptions) => IStream;
 type Topics = string | readonly string[];
 export interface IClientOptions extends ConnectOptions {
     transformWsUrl?: (url: string, options: IClientOptions, client: MqttClient) => string;
@@ -298,16 +325,19 @@ export interface IClientOptions extends ConnectOptions {
 }
 export declare class MqttClient extends Emitter<MqttClientEventCallbacks> {
     #private;
+    static readonly VERSION: string;
     connected: boolean;
     reconnecting: boolean;
     disconnecting: boolean;
     disconnected: boolean;
-    readonly options: IClientOptions;
+    options: IClientOptions;
     stream: ConnectionStream;
     serverProperties: IConnackPacket['properties'];
     constructor(target: readonly URL[] | StreamBuilder, options: IClientOptions);
     static defaultId(): string;
     get keepalive(): number;
+    get outgoingStore(): IStore | undefined;
+    get incomingStore(): IStore | undefined;
     get queue(): {
         readonly length: number;
     };
@@ -317,6 +347,7 @@ export declare class MqttClient extends Emitter<MqttClientEventCallbacks> {
     publish(topic: string, message: Payload, done?: PacketCallback): this;
     publish(topic: string, message: Payload, options?: IClientPublishOptions | null, done?: PacketCallback): this;
     publishAsync(topic: string, message: Payload, options?: IClientPublishOptions | null): Promise<IAckPacket | undefined>;
+    sendPing(): void;
     getLastMessageId(): number;
     removeOutgoingMessage(messageId: number): this;
     subscribe(filters: Filters, done?: ClientSubscribeCallback): this;
@@ -360,6 +391,7 @@ type EventName = string | symbol;
 type ListenerOf<Events, E> = E extends keyof Events ? Extract<Events[E], Listener> : string extends E ? Listener : E extends symbol ? Listener : never;
 export declare class Emitter<Events = Record<string, Listener>> {
     #private;
+    get [Symbol.toStringTag](): string;
     on<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this;
     once<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this;
     off<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this;
@@ -372,7 +404,7 @@ export declare class Emitter<Events = Record<string, Listener>> {
     eventNames(): EventName[];
     listeners(event: EventName): Listener[];
     rawListeners(event: EventName): Listener[];
-    listenerCount(event: EventName): number;
+    listenerCount(event: EventName, listener?: Listener): number;
     setMaxListeners(_count: number): this;
     getMaxListeners(): number;
 }
@@ -381,10 +413,20 @@ export {};
 // mqttjs/options.d.ts
 import type { ClientOptions } from '../options.ts';
 import type { AckHandler } from './callbacks.ts';
+import { type IMessageIdProvider } from './message-id-providers.ts';
+import type { IAuthPacket } from './packets.ts';
 import { type MqttJsProperties } from './properties.ts';
 import type { IStore } from './store.ts';
-export type MqttProtocol = 'mqtt' | 'mqtts' | 'tcp' | 'ssl' | 'tls' | 'ws' | 'wss' | 'mqtt+unix' | 'tcp+unix';
-export interface ConnectOptions {
+import type { TransportOptions } from './transport-options.ts';
+export type MqttProtocol = 'mqtt' | 'mqtts' | 'tcp' | 'ssl' | 'tls' | 'ws' | 'wss' | 'wx' | 'wxs' | 'ali' | 'alis' | MqttProtocolWithUnix;
+export type BaseMqttProtocol = 'mqtt' | 'mqtts' | 'tcp' | 'ssl' | 'ws' | 'wss' | 'wx' | 'wxs' | 'ali' | 'alis';
+export type MqttProtocolWithUnix = `${BaseMqttProtocol}+unix`;
+export type TimerVariant = 'auto' | 'worker' | 'native';
+export interface Timer {
+    set(tick: () => void, intervalMs?: number): number;
+    clear(id: number): void;
+}
+export interface ConnectOptions extends TransportOptions {
     protocol?: MqttProtocol;
     host?: string;
     hostname?: string;
@@ -435,28 +477,11 @@ export interface ConnectOptions {
     resubscribe?: boolean;
     autoUseTopicAlias?: boolean;
     autoAssignTopicAlias?: boolean;
-    ca?: Pem | readonly Pem[];
-    cert?: Pem | readonly Pem[];
-    key?: Pem;
-    passphrase?: string;
-    rejectUnauthorized?: boolean;
-    servername?: string;
-    minVersion?: 'TLSv1.2' | 'TLSv1.3';
-    ALPNProtocols?: readonly string[];
-    socksProxy?: string;
     outgoingStore?: IStore;
     incomingStore?: IStore;
-    wsOptions?: {
-        headers?: Readonly<Record<string, string>>;
-        agent?: object;
-        ca?: Pem | readonly Pem[];
-        cert?: Pem | readonly Pem[];
-        key?: Pem;
-        passphrase?: string;
-        rejectUnauthorized?: boolean;
-        servername?: string;
-    };
     subscribeBatchSize?: number | null;
+    messageIdProvider?: IMessageIdProvider;
+    authPacket?: Partial<IAuthPacket>;
     timerVariant?: unknown;
     protocolId?: string;
     reschedulePings?: boolean;
@@ -465,28 +490,17 @@ export interface ConnectOptions {
     browserBufferTimeout?: number;
     writeCache?: boolean;
     encoding?: string;
-    log?: (...args: never[]) => void;
+    binary?: boolean;
+    objectMode?: boolean;
+    my?: unknown;
+    log?(...args: any[]): void;
 }
-export type ISecureClientOptions = Pick<ConnectOptions, 'ca' | 'cert' | 'key' | 'rejectUnauthorized' | 'ALPNProtocols'>;
 export type IClientReconnectOptions = Pick<ConnectOptions, 'incomingStore' | 'outgoingStore'>;
-type Pem = string | Uint8Array;
-interface MappedTls extends Pick<ConnectOptions, 'passphrase' | 'rejectUnauthorized' | 'minVersion'> {
-    ca?: string;
-    cert?: string;
-    key?: string;
-    serverName?: string;
-    alpnProtocols?: readonly string[];
-}
-export interface MappedOptions extends ClientOptions {
-    tls?: MappedTls;
-    headers?: Readonly<Record<string, string>>;
-    proxy?: string;
-}
 export declare const defaults: Required<Pick<ConnectOptions, 'keepalive' | 'clean' | 'protocolVersion' | 'reconnectPeriod' | 'connectTimeout' | 'resubscribe'>>;
-export declare function givenOptions(options: ConnectOptions): ConnectOptions;
-export declare function clientOptions(options: ConnectOptions, clientId: string): MappedOptions;
+export declare function givenOptions<T extends object>(options: T): T;
+export declare function clientOptions(options: ConnectOptions, clientId: string): ClientOptions;
+export declare function unsupported(what: string): TypeError;
 export declare function expiryMs(seconds: number | undefined): number | 'never' | undefined;
-export {};
 
 // options.d.ts
 import type { Clock, Random } from '@godwit/runtime';
@@ -763,9 +777,36 @@ export interface Middleware {
     receive?(message: InboundMessage, next: () => void): void;
 }
 
+// mqttjs/message-id-providers.d.ts
+export interface IMessageIdProvider {
+    allocate(): number | null;
+    getLastAllocated(): number | null;
+    register(id: number): boolean;
+    deallocate(id: number): void;
+    clear(): void;
+}
+export declare class DefaultMessageIdProvider implements IMessageIdProvider {
+    #private;
+    allocate(): number;
+    getLastAllocated(): number;
+    register(_id: number): boolean;
+    deallocate(_id: number): void;
+    clear(): void;
+}
+export declare class UniqueMessageIdProvider implements IMessageIdProvider {
+    #private;
+    allocate(): number | null;
+    getLastAllocated(): number | null;
+    register(id: number): boolean;
+    deallocate(id: number): void;
+    clear(): void;
+}
+export declare function isBuiltInProvider({ constructor: type }: IMessageIdProvider): boolean;
+
 // mqttjs/store.d.ts
 import type { QoS } from '@godwit/protocol/client';
 import { Emitter, type Listener } from './emitter.ts';
+import type { Packet } from './packets.ts';
 import type { MqttJsProperties } from './properties.ts';
 export interface StoredPacket {
     readonly cmd: string;
@@ -779,8 +820,9 @@ export interface StoredPacket {
 }
 type Done = (error?: Error | null, packet?: StoredPacket) => void;
 export interface IStore {
-    put(packet: StoredPacket, done: Done): unknown;
+    put(packet: any, done: Done): unknown;
     del(packet: Pick<StoredPacket, 'messageId'>, done: Done): unknown;
+    get?(packet: Pick<StoredPacket, 'messageId'>, done: Done): unknown;
     createStream(): {
         on(event: string, listener: Listener): unknown;
     };
@@ -791,13 +833,54 @@ export declare class Store implements IStore {
     constructor({ clean }?: {
         clean?: boolean;
     });
-    put(packet: StoredPacket, done?: Done): this;
+    put(packet: StoredPacket | Packet, done?: Done): this;
     get({ messageId }: Pick<StoredPacket, 'messageId'>, done: Done): this;
     del(packet: Pick<StoredPacket, 'messageId'>, done: Done): this;
     createStream(): Emitter;
     close(done?: Done): this;
 }
 export declare function called(act: (done: Done) => void): Promise<void>;
+export {};
+
+// mqttjs/transport-options.d.ts
+export type Untyped = any;
+type Pem = string | Uint8Array;
+type Encrypted = ({
+    pem: Pem;
+} | {
+    buf: Pem;
+}) & {
+    passphrase?: string;
+};
+export interface ISecureClientOptions {
+    ca?: Pem | readonly Pem[];
+    cert?: Pem | readonly Pem[];
+    key?: Pem | readonly (Pem | Encrypted)[];
+    rejectUnauthorized?: boolean;
+    ALPNProtocols?: readonly Pem[] | Uint8Array;
+    keyPath?: string;
+    certPath?: string;
+    caPaths?: string | readonly string[];
+}
+export interface TlsOptions extends ISecureClientOptions {
+    passphrase?: string;
+    servername?: string;
+    minVersion?: 'TLSv1' | 'TLSv1.1' | 'TLSv1.2' | 'TLSv1.3';
+    maxVersion?: 'TLSv1' | 'TLSv1.1' | 'TLSv1.2' | 'TLSv1.3';
+    pfx?: Pem | readonly (Pem | Encrypted)[];
+    crl?: Pem | readonly Pem[];
+    ciphers?: string;
+    secureContext?: object;
+    checkServerIdentity?(hostname: string, certificate: Untyped): Error | undefined;
+}
+export interface TransportOptions extends TlsOptions {
+    socksProxy?: string;
+    wsOptions?: {
+        headers?: Readonly<Record<string, Untyped>>;
+        agent?: object | boolean;
+        [name: string]: Untyped;
+    };
+}
 export {};
 
 // mqttjs/reason-error.d.ts
@@ -814,5 +897,7 @@ export declare class ErrorWithSubackPacket extends ErrorWithReasonCode {
 export declare const ReasonCodes: Readonly<Record<number, string>>;
 export declare function returnCodeOf(reasonCode: number): number;
 export declare function toMqttJsError(error: Error, protocolVersion: number): Error;
+export declare function markReported(error: unknown): unknown;
+export declare function reporting<T>(step: () => T): T;
 export declare function isPlainEnd({ code, cause }: MqttError): boolean;
 export declare function isForCallbackOnly(error: Error): boolean;

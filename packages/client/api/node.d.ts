@@ -499,7 +499,7 @@ export interface NodeClientOptions extends ClientOptions {
     headers?: Readonly<Record<string, string>>;
     proxy?: string | URL;
 }
-export declare function nodeTransport(urls: ServerUrls, { tls, headers, proxy }: Pick<NodeClientOptions, 'tls' | 'headers' | 'proxy'>): Transport;
+export declare function nodeTransport(urls: ServerUrls, options: NodeClientOptions, wsOptions?: object): Transport;
 
 // file-store/file-store.d.ts
 import type { SessionStore } from '../journal/journal.ts';
