@@ -1,10 +1,11 @@
 /**
  * The processor time that one message costs the client, beside MQTT.js: on Node over TCP and in
- * Chromium over WebSocket, for small and large messages. Prints medians of alternating rounds.
+ * Chromium over WebSocket, for small and large messages. Prints medians of alternating rounds,
+ * and the median of each round's ratio to MQTT.js.
  *
  *     npm run build && node --conditions=godwit-source bench/client-cost.ts [rounds] [row pattern]
  */
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,19 +13,20 @@ import { promisify } from 'node:util';
 import { createBroker } from '@godwit/broker/node';
 import { connect } from '@godwit/client/node';
 import { build } from 'esbuild';
-import { chromium } from 'playwright-core';
 import { assembleClient } from '../tools/distribution/client-package.ts';
+import { Chromium } from './chromium.ts';
 import type { Workload } from './client-cost-load.ts';
-import { table } from './report.ts';
+import { canPin, loadCore, pinned, serverCore } from './pinning.ts';
+import { median, shortNumber, table } from './report.ts';
 
-const rounds = Number(process.argv[2] ?? 3);
+const rounds = Number(process.argv[2] ?? 7);
 const pattern = new RegExp(process.argv[3] ?? '');
 const load = join(import.meta.dirname, 'client-cost-load.ts');
 const published = mkdtempSync(join(tmpdir(), 'godwit-client-'));
 const workloads: readonly Workload[] = (['publish', 'receive'] as const).flatMap(direction => [
   { direction, qos: 0, bytes: 16, messages: 120_000 },
-  { direction, qos: 1, bytes: 16, messages: 20_000 },
-  { direction, qos: 1, bytes: 262_144, messages: 1_000 },
+  { direction, qos: 1, bytes: 16, messages: 40_000 },
+  { direction, qos: 1, bytes: 262_144, messages: 2_000 },
 ]);
 
 /** Microseconds per message in a new process, after a warm-up. */
@@ -37,17 +39,18 @@ async function onNode(module: string, workload: Workload): Promise<number> {
     await work();
     const { user, system } = process.cpuUsage(before);
     process.stdout.write(String(user + system));`;
-  const { stdout } = await promisify(execFile)(
+  const [command, ...args] = pinned(loadCore, [
     process.execPath,
-    ['--input-type=module', '-e', program],
-    { cwd: import.meta.dirname },
-  );
+    '--input-type=module',
+    '-e',
+    program,
+  ]);
+  const { stdout } = await promisify(execFile)(command, args, { cwd: import.meta.dirname });
   return Number(stdout) / workload.messages;
 }
 
 /** Microseconds per message in the process of a new page, after a warm-up. */
-async function inChromium(module: string, full: Workload): Promise<number> {
-  const workload = { ...full, messages: full.messages / 5 };
+async function inChromium(module: string, workload: Workload): Promise<number> {
   const contents = `import ${module === 'mqtt' ? '' : '* as'} library from '${module}';
     import { run } from '${load}';
     globalThis.work = () => run(library, '${webSocket.url}', ${JSON.stringify(workload)});`;
@@ -56,23 +59,15 @@ async function inChromium(module: string, full: Workload): Promise<number> {
     bundle: true,
     write: false,
   });
-  await using page = await browser.newPage();
-  await page.addScriptTag({ content: outputFiles[0].text });
-  const tools = await page.context().newCDPSession(page);
-  await tools.send('Performance.enable');
-  const secondsAfterWork = async (): Promise<number> => {
-    await page.evaluate('work()');
-    const { metrics } = await tools.send('Performance.getMetrics');
-    return metrics.find(({ name }) => name === 'ProcessTime')!.value;
-  };
-  const before = await secondsAfterWork();
-  return (((await secondsAfterWork()) - before) * 1e6) / workload.messages;
+  return (await browser.measure(`${outputFiles[0].text}; work()`, 'work()')) / workload.messages;
 }
 
+// This process runs the broker.
+if (canPin) execFileSync('taskset', ['-apc', String(serverCore), String(process.pid)]);
 await using broker = await createBroker();
 const tcp = await broker.listen('mqtt://127.0.0.1:0');
 const webSocket = await broker.listen('ws://127.0.0.1:0/mqtt');
-await using browser = await chromium.launch({ executablePath: '/usr/bin/chromium' });
+await using browser = new Chromium();
 // The feeder publishes the messages that a receiving client orders.
 await using feeder = await connect(tcp.url);
 void (await feeder.subscribe('order')).each(async order => {
@@ -97,7 +92,12 @@ try {
         for (const [at, module] of modules.entries())
           costs[at].push(await measure(module, workload));
       }
-      rows.push([title, ...costs.map(each => each.sort((a, b) => a - b)[rounds >> 1].toFixed(1))]);
+      const [own, entry, peer] = costs;
+      const compared = (ours: number[]): string => {
+        const ratio = median(ours.map((cost, round) => cost / peer[round]));
+        return `${shortNumber(median(ours))} (${ratio.toFixed(2)})`;
+      };
+      rows.push([title, compared(own), compared(entry), shortNumber(median(peer))]);
     }
   }
   table(['µs per message', '@godwit/client', 'its MQTT.js entry', 'MQTT.js'], rows);
