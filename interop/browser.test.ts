@@ -214,11 +214,11 @@ suite('chromium', {
     }, address);
   }
 
-  test('keep alive and large writes go on while timers fire only once a minute', {
+  test('keep alive and large writes go on while the timers of the page do not fire', {
     timeout,
   }, async t => {
     t.after(() => browser.reopen());
-    await browser.slowTimers();
+    await browser.page.evaluate('void (globalThis.setTimeout = () => 0)');
     await stay('hidden', 1);
     const events = await browser.page.evaluate(async () => {
       await state.client.publish('large', new Uint8Array(900_000));

@@ -107,14 +107,6 @@ export class BrowserPage implements AsyncDisposable {
     this.page.on('pageerror', error => this.complaints.push(String(error)));
   }
 
-  /** Makes each new timer of the page take a minute, as in a background tab, until `reopen`. */
-  async slowTimers(): Promise<void> {
-    await this.page.evaluate(() => {
-      const { setTimeout } = globalThis;
-      Object.assign(globalThis, { setTimeout: (call: () => void) => setTimeout(call, 60_000) });
-    });
-  }
-
   /** Blocks all timers and events in the page until `wake`, then resolves. */
   sleep(): Promise<void> {
     return this.page.evaluate(() => {

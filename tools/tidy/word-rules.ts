@@ -25,12 +25,9 @@ const CLOCK_CALLS: readonly Ban[] = [
   { pattern: /\bMath\.random\b/g, instead: 'Random' },
 ];
 
-/**
- * Files that may use system time and randomness: the adapters, code outside the product, and the
- * test page, which replaces a browser's timers.
- */
+/** Files that may use system time and randomness: the adapters, and code outside the product. */
 const MAY_ASK_THE_SYSTEM =
-  /^packages\/(runtime\/src\/(clock|random)(\.test)?|testkit\/src\/virtual-clock)\.ts$|^interop\/support\/browser-page\.ts$|^(bench|tools)\/|\/bench\//;
+  /^packages\/(runtime\/src\/(clock|random)(\.test)?|testkit\/src\/virtual-clock)\.ts$|^(bench|tools)\/|\/bench\//;
 
 /** Time and randomness are injected, so that tests and the simulator control them. */
 export function noSystemCalls(file: SourceFile): string[] {
