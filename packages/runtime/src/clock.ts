@@ -41,9 +41,13 @@ export const plainClock: Clock = {
   defer: call => void (globalThis.setImmediate ?? setTimeout)(call),
 };
 
-/** The system's time. Bundlers can drop a pure call, but not a spread. */
-export const systemClock: Clock = /* @__PURE__ */ Object.assign({}, plainClock, {
-  afterInput(call: () => void) {
+/** The system's time. It does not spread `plainClock`, because bundlers could then not drop it. */
+export const systemClock: Clock = {
+  wallMs: () => plainClock.wallMs(),
+  monotonicMs: () => plainClock.monotonicMs(),
+  after: (delayMs, call) => plainClock.after(delayMs, call),
+  defer: call => plainClock.defer(call),
+  afterInput(call) {
     if (!addToInputBatch(call)) plainClock.defer(call);
   },
-});
+};
