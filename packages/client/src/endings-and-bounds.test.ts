@@ -228,6 +228,14 @@ test('every other call that takes options warns of unknown ones', async t => {
   );
 });
 
+test('correlation data that is given as text is sent as UTF-8', async t => {
+  const { client, server, clock } = await meet(t);
+  void client.publish('a', '', { correlationData: 'é' } as object);
+  await clock.settle();
+  const [{ properties }] = server.got(PacketType.publish);
+  assert.deepEqual(properties?.correlationData, Uint8Array.of(0xc3, 0xa9));
+});
+
 test('a message with a schema keeps its place', async t => {
   const { client, server, clock } = await meet(t);
   void typedTopic('first', { codec: json(), schema: z.number() }).publish(client, {}, 1);

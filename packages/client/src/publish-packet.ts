@@ -40,7 +40,11 @@ export function publishPacket(
       messageExpiryInterval: seconds('expiryMs', init.expiryMs),
       contentType: init.contentType,
       responseTopic: init.responseTopic,
-      correlationData: init.correlationData,
+      // A program in JavaScript may give text.
+      correlationData:
+        typeof init.correlationData === 'string'
+          ? utf8.encode(init.correlationData)
+          : init.correlationData,
       userProperties: init.userProperties,
     }),
   };
