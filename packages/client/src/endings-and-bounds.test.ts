@@ -5,16 +5,18 @@ import { test } from 'node:test';
 import { encodePacket, PacketType } from '@godwit/protocol';
 import { z } from 'zod';
 import { json } from './codec/codec.ts';
+import { createClient } from './connect.ts';
 import type { PublishError } from './errors.ts';
 import { compress } from './middleware/compress.ts';
 import { otel } from './middleware/otel.ts';
 import { Requester } from './request/requester.ts';
 import { scramSha256 } from './scram.ts';
 import { topic as typedTopic } from './topic/typed-topic.ts';
+import type { Transport } from './transport.ts';
 import './explain.ts';
 import { tableStore } from './store/table-store.ts';
 import { answering, ScriptedNetwork, welcoming } from './testing/scripted-network.ts';
-import { accepting, meet, outcome, publish } from './testing/scripted-server.ts';
+import { accepting, meet, outcome, publish, stage } from './testing/scripted-server.ts';
 
 const session = { cleanStart: false, expiryMs: 600_000 };
 
@@ -133,6 +135,32 @@ test("whenFull 'pause' loses no message and keeps the connection usable", async 
   });
   await clock.settle();
   assert.deepEqual([isRead, handled], [true, 4]);
+});
+
+test('a drain ends although reading was paused and the server has stopped reading', async t => {
+  const { server, clock, options } = stage();
+  let isDeaf = false;
+  const transport: Transport = async (url, attempt) => {
+    const stream = await options.transport(url, attempt);
+    const write = stream.write.bind(stream);
+    t.mock.method(
+      stream,
+      'write',
+      (bytes: Uint8Array, done?: () => void) => isDeaf || write(bytes, done),
+    );
+    return stream;
+  };
+  const client = createClient('memory://server', { ...options, transport, keepAliveMs: 1_000 });
+  void client.subscribe('a/b', { whenFull: 'pause', qos0MessagesMax: 1 });
+  await clock.settle();
+  server.send(publish(), publish());
+  await clock.settle();
+  isDeaf = true;
+  const sent = outcome(client.publish('out', ''));
+  void client.close({ drain: true });
+  await clock.advance(10_000);
+  assert.equal(client.state, 'closed');
+  assert.equal(((await sent) as PublishError).code, 'keep-alive-timeout');
 });
 
 for (const chunkBytes of [999, 65_536, 1_000_000]) {

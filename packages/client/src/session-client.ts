@@ -193,6 +193,7 @@ export class SessionClient implements Client {
       void this.closed.then(() => resolve());
       if (this.#session.ended) return;
       this.#session.closeError = new MqttError('closed');
+      this.#session.connection?.throttle();
       if (!options.drain) end();
       else {
         if (!options.signal && !options.timeoutMs) this.#whenServerIsGone(end);

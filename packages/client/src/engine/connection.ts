@@ -98,12 +98,14 @@ export class Connection {
 
   /**
    * Pauses reading while a consumer is full, and resumes it otherwise. Reading never pauses while
-   * an acknowledgement is outstanding, because the consumer may be waiting for it.
+   * an acknowledgement is outstanding, because the consumer may be waiting for it, nor while the
+   * client closes, because keep alive must then notice a silent server.
    */
   throttle(): void {
     const shouldPause =
       this.#session.backlogs.size > 0 &&
       this.#session.open.size === 0 &&
+      !this.#session.closeError &&
       this.#phase === phase.open;
     if (shouldPause === this.isPaused || !this.#stream.pause) return;
     this.isPaused = shouldPause;
