@@ -8,6 +8,7 @@ import type { CallOptions } from './call-options.ts';
 import type { Client } from './client.ts';
 import { connect as connectOver, createClient as createOver, type ServerUrls } from './connect.ts';
 import { type NodeClientOptions, nodeTransport } from './node-transport.ts';
+import { nodeWebSocket } from './node-web-socket.ts';
 import type { ClientOptions } from './options.ts';
 
 export async function connect(
@@ -24,7 +25,8 @@ export function createClient(urls: ServerUrls, options: ClientOptions = {}): Cli
 function withTransport<O extends ClientOptions>(urls: ServerUrls, options: O): O {
   if (options.transport !== undefined) return options;
   const isWebSocket = [urls].flat().every(url => /^wss?:$/.test(new URL(url).protocol));
-  if (isWebSocket && typeof WebSocket !== 'undefined') return options;
+  if (isWebSocket && typeof WebSocket !== 'undefined')
+    return { ...options, transport: nodeWebSocket };
   const nodeOptions: NodeClientOptions = options;
   return { ...options, transport: nodeTransport(urls, nodeOptions) };
 }

@@ -1,6 +1,5 @@
 /** Picks the URL and the transport for each connection attempt of an `MqttClient`. */
 import type { Transport } from '../transport.ts';
-import { webSocketTransport } from '../web-socket-transport.ts';
 import { customWebSocket } from './custom-web-socket.ts';
 import { type ConnectOptions, givenOptions } from './options.ts';
 import { platform } from './platform.ts';
@@ -69,7 +68,7 @@ export class Endpoint<Host extends { readonly options: EndpointOptions<Host> }> 
     }
     const isNative = isWebSocket(this.url) && forceNativeWebSocket && 'WebSocket' in globalThis;
     return isNative
-      ? webSocketTransport
+      ? platform.webSocket
       : reporting(() => platform.transport([this.url], this.#host.options));
   }
 }

@@ -3,12 +3,14 @@ import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { duplexStream } from '@godwit/transport/connect';
 import { createClient } from '../node.ts';
+import { nodeWebSocket } from '../node-web-socket.ts';
 import { nodeConnection } from './node-connection.ts';
 import { platform } from './platform.ts';
 
 platform.createClient = createClient;
 platform.hasOnlyWebSocket = false;
 platform.transport = nodeConnection;
+platform.webSocket = nodeWebSocket;
 platform.adopt = async (stream, signal) => {
   const socket = stream as Socket;
   if (socket.connecting) {

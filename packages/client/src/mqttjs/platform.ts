@@ -16,6 +16,8 @@ interface Platform {
   createClient(urls: readonly URL[], options: EngineOptions): Client;
   /** @throws TypeError if the platform cannot reach one of the URLs */
   transport(urls: readonly URL[], options: TransportOptions): Transport;
+  /** The transport over the global WebSocket. */
+  webSocket: Transport;
   /**
    * Wraps a Node stream that the program made, once it is connected.
    * @throws TypeError in a page
@@ -32,6 +34,7 @@ export const platform: Platform = {
     urls.forEach(requireWebSocket);
     return webSocketTransport;
   },
+  webSocket: webSocketTransport,
   adopt: async () => {
     throw new TypeError('a page cannot use Node streams; use createWebsocket');
   },
