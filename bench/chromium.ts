@@ -1,6 +1,6 @@
 /**
  * A headless Chromium for benchmarks. Playwright does not fit: it turns on the network inspector,
- * which copies and encodes each WebSocket message and so costs far more than the code under test.
+ * which copies and encodes each WebSocket message and so can cost more than the code under test.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';

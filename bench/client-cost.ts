@@ -19,7 +19,7 @@ import type { Workload } from './client-cost-load.ts';
 import { canPin, loadCore, pinned, serverCore } from './pinning.ts';
 import { median, shortNumber, table } from './report.ts';
 
-const rounds = Number(process.argv[2] ?? 7);
+const rounds = Number(process.argv[2] ?? 9);
 const pattern = new RegExp(process.argv[3] ?? '');
 const load = join(import.meta.dirname, 'client-cost-load.ts');
 const published = mkdtempSync(join(tmpdir(), 'godwit-client-'));
