@@ -51,9 +51,8 @@ export async function connect(
  * @throws TypeError, RangeError for an invalid URL or option
  */
 export function createClient(urls: ServerUrls, options: ClientOptions = {}): Client {
-  const { transport } = options;
   const parsed = [urls].flat().map(url => new URL(url));
   if (parsed.length === 0) throw new TypeError('no URL was given');
-  if (!transport) parsed.forEach(requireWebSocket);
-  return new SessionClient(parsed, transport ?? webSocketTransport, options);
+  if (!options.transport) parsed.forEach(requireWebSocket);
+  return new SessionClient(parsed, options.transport ?? webSocketTransport, options);
 }

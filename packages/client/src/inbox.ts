@@ -29,8 +29,8 @@ export class Inbox implements Subscription {
   readonly #leave: (options: CallOptions) => Promise<void>;
   readonly #messages: Fifo<Message> = new Fifo();
   #qos0Messages = 0;
-  #qos0Bytes = 0;
   #readers: Reader[] = [];
+  #qos0Bytes = 0;
   #isEnded = false;
   #error: MqttError | undefined;
   #unsubscribed: Promise<void> | undefined;

@@ -50,7 +50,7 @@ export const oversizedHeadBytes = 131_072;
 /** A larger buffer for received bytes is released after its packet is read. */
 export const readBufferBytesMax = 4_194_304;
 /** A larger buffer for outgoing bytes is not kept for the next write. */
-export const writeBufferBytesMax = 262_144;
+export const writeBufferBytesMax = 524_288;
 /** Larger writes are split, because the receiver must buffer each WebSocket message whole. */
 export const webSocketMessageBytesMax = 65_536;
 /** While a WebSocket buffers more bytes than this, a write does not complete. */

@@ -26,19 +26,19 @@ export class Message implements Readonly<PublishInit> {
   #receipt: Receipt | null | undefined;
 
   constructor(packet: PublishPacket, receipt?: Receipt | null) {
-    const { properties = {} } = packet;
-    const expiry = properties.messageExpiryInterval;
+    const { properties } = packet;
+    const expiry = properties?.messageExpiryInterval;
     this.topic = packet.topic;
     this.payload = packet.payload;
     this.qos = packet.qos;
     this.retain = packet.retain;
     this.dup = packet.dup;
-    this.payloadFormatIndicator = properties.payloadFormatIndicator;
+    this.payloadFormatIndicator = properties?.payloadFormatIndicator;
     this.expiryMs = expiry && expiry * 1000;
-    this.contentType = properties.contentType;
-    this.responseTopic = properties.responseTopic;
-    this.correlationData = properties.correlationData;
-    this.userProperties = properties.userProperties ?? [];
+    this.contentType = properties?.contentType;
+    this.responseTopic = properties?.responseTopic;
+    this.correlationData = properties?.correlationData;
+    this.userProperties = properties?.userProperties ?? [];
     this.#receipt = receipt;
   }
 

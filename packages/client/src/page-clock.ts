@@ -31,7 +31,8 @@ function pageClock(): Clock {
   (channel.port1 as unknown as Ticker).onmessage = () => deferred.shift()!();
   let worker: Ticker | undefined;
   const onTick = (): void => {
-    for (const [fire, deadline] of timers) if (deadline < plainClock.monotonicMs()) fire();
+    const now = plainClock.monotonicMs();
+    for (const [fire, deadline] of timers) if (deadline < now) fire();
     if (timers.size > 0) return;
     worker?.terminate();
     worker = undefined;

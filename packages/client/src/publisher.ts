@@ -18,7 +18,7 @@ export function publisher(
   pending: Set<Promise<PublishResult>>,
 ): PublishNext {
   const enqueue: PublishNext = ({ topic, payload, options }) => {
-    const { expiryMs, until = 'acked' } = options;
+    const { until = 'acked' } = options;
     let publication: Publication | undefined;
     return call(
       // A message published before `close` may still be sent.
@@ -35,7 +35,7 @@ export function publisher(
           (options.signal || options.timeoutMs) &&
           !session.adapter;
         if (until !== 'acked' || mayOutliveCall) copyBytes(packet);
-        const expiresAt = session.clock.monotonicMs() + (expiryMs ?? Infinity);
+        const expiresAt = session.clock.monotonicMs() + (options.expiryMs ?? Infinity);
         publication = new Publication(packet, expiresAt, until, settle);
         outbound.add(publication);
       },

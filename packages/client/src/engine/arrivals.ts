@@ -5,6 +5,7 @@
 import {
   decodeServerPacket,
   fixedHeaderEnd,
+  type ProtocolVersion,
   type PublishPacket,
   remainingLength,
   type ServerPacket,
@@ -22,6 +23,9 @@ import type { Session } from './session.ts';
 export type ArrivedPublish = PublishPacket & { skippedBytes?: number };
 
 export class Arrivals {
+  /** The size limit for the packet being read, as `fixedHeaderEnd` expects it. */
+  declare maximumPacketSize: number;
+  declare readonly version: ProtocolVersion;
   readonly #session: Session;
   #bytes: Uint8Array = new Uint8Array(0);
   /** The unread bytes are `#bytes[#at..#end)`. While a packet is skipped, `#at` is past `#end`. */
@@ -30,6 +34,7 @@ export class Arrivals {
 
   constructor(session: Session) {
     this.#session = session;
+    this.version = session.version;
   }
 
   /** Adds a copy of a chunk. */
@@ -58,19 +63,25 @@ export class Arrivals {
     const start = this.#at;
     if (start + 2 > this.#end) return undefined;
     const header = bytes[start];
-    const { version } = this.#session;
     const bytesMax = this.#session.settings.maximumPacketSize ?? defaultBytesMax;
     // Only an MQTT 5.0 server is told the limit, so only there is a larger message an error.
-    const maySkip = (version < 5 || this.#session.adapter) && header >> 4 === packetType.publish;
-    const maximumPacketSize = maySkip ? packetBytesMax : bytesMax;
-    const bodyStart = fixedHeaderEnd(bytes, start, this.#end, { maximumPacketSize, version });
+    const maySkip =
+      (this.version < 5 || this.#session.adapter) && header >> 4 === packetType.publish;
+    this.maximumPacketSize = maySkip ? packetBytesMax : bytesMax;
+    const bodyStart = fixedHeaderEnd(bytes, start, this.#end, this);
     const size = bodyStart + remainingLength - start;
     const end = start + Math.min(size, Math.max(bytesMax, oversizedHeadBytes));
     if (bodyStart === 0 || end > this.#end) return undefined;
     this.#at += size;
     // A 3.1.1 server refuses a 5.0 CONNECT with a CONNACK in its own format: return code 1.
     const isOldRefusal = header >> 4 === packetType.connack && size === 4 && bytes[end - 1] === 1;
-    const packet = decodeServerPacket(bytes, header, bodyStart, end, isOldRefusal ? 3 : version);
+    const packet = decodeServerPacket(
+      bytes,
+      header,
+      bodyStart,
+      end,
+      isOldRefusal ? 3 : this.version,
+    );
     if (size > bytesMax) (packet as ArrivedPublish).skippedBytes = size;
     return packet;
   }

@@ -12,10 +12,10 @@ export class Outbox {
   declare writtenAt: number;
   readonly #session: Session;
   readonly #stream: ClientStream;
-  #filling: Uint8Array = new Uint8Array(0);
+  #filling: Uint8Array = new Uint8Array();
   #filled = 0;
   /** The other buffer, which the transport may still be reading. */
-  #spare: Uint8Array = new Uint8Array(0);
+  #spare: Uint8Array = new Uint8Array();
   /** The start of the next write: large payloads, and the parts of `#filling` between them. */
   #parts: Uint8Array[] = [];
   /** Bytes of `#filling` that are already in `#parts`. */
@@ -74,7 +74,7 @@ export class Outbox {
     this.#cut = 0;
     const waiters = this.#waiters.splice(0);
     this.#filling = this.#spare;
-    this.#spare = block.length > writeBufferBytesMax ? new Uint8Array(0) : block;
+    this.#spare = block.length > writeBufferBytesMax ? new Uint8Array() : block;
     this.#filled = 0;
     this.#isWriting = true;
     this.writtenAt = this.#session.clock.monotonicMs();

@@ -67,13 +67,15 @@ export class Requests {
   onAnswer(answered: Answered): void {
     const { type, packetId, reasonCodes } = answered;
     const request = this.#session.open.get(packetId) as Request | undefined;
-    const packet = request?.packet as Partial<Omit<SubscribePacket, 'type'>> & UnsubscribePacket;
+    const packet = request?.packet as
+      | { type: number; subscriptions?: readonly unknown[]; filters?: readonly unknown[] }
+      | undefined;
     // The packet type of an answer is that of its request plus one. It has one reason code per
     // filter [MQTT-3.8.4-6], except for an MQTT 3.x UNSUBACK, which has none.
     if (
       packet?.type !== type - 1 ||
       (reasonCodes.length > 0 &&
-        reasonCodes.length !== (packet.subscriptions ?? packet.filters).length)
+        reasonCodes.length !== (packet.subscriptions ?? packet.filters!).length)
     ) {
       throw protocolViolation('unexpected acknowledgement');
     }

@@ -3,6 +3,7 @@
  * from an encrypted connection to an unencrypted one.
  */
 import * as limits from '../limits.ts';
+import { parseUrl } from '../portable.ts';
 
 export class Targets {
   /** The URLs, rotated so that the current one is first. */
@@ -54,19 +55,15 @@ export class Targets {
 function referredTo(reference: string, from: URL): URL | undefined {
   for (const address of reference.split(' ')) {
     const isUrl = address.includes('://');
-    try {
-      const url = new URL(
-        isUrl ? address : `${from.protocol}//${address}${from.pathname}${from.search}`,
-      );
-      // A redirect may change the scheme only to an encrypted one.
-      if (
-        url.hostname &&
-        (url.protocol === from.protocol || /^(mqtts|wss|tls|ssl|https):$/.test(url.protocol))
-      ) {
-        return Object.assign(url, { username: from.username, password: from.password });
-      }
-    } catch {
-      // The address is invalid; try the next one.
+    const url = parseUrl(
+      isUrl ? address : `${from.protocol}//${address}${from.pathname}${from.search}`,
+    );
+    // A redirect may change the scheme only to an encrypted one.
+    if (
+      url?.hostname &&
+      (url.protocol === from.protocol || /^(mqtts|wss|tls|ssl|https):$/.test(url.protocol))
+    ) {
+      return Object.assign(url, { username: from.username, password: from.password });
     }
   }
   return undefined;

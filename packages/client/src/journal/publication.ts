@@ -23,16 +23,16 @@ export class Publication {
   /** Whether the message was ever sent, so that the server may have it. */
   wasSent = false;
   /** The queue that holds the message now. */
-  declare line: Line<Publication> | undefined;
+  line: Line<Publication> | undefined;
   /** Fails the message if it expires while waiting. */
-  declare timer: Timer | undefined;
+  timer: Timer | undefined;
   isSettled = false;
   /** Whether `publish` has already resolved. A failure then raises 'undelivered'. */
   isAnswered = false;
   /** The position in the store's log, from 1; 0 if the message is not stored. */
   sequence = 0;
   /** The PUBREC of a QoS 2 message. It carries the result; PUBCOMP only confirms it. */
-  declare received: AcknowledgementPacket | undefined;
+  received: AcknowledgementPacket | undefined;
 
   constructor(packet: PublishPacket, expiresAt: number, until: Until, waiter?: Waiter) {
     this.packet = packet;

@@ -2,8 +2,7 @@
  * The packet identifier providers that MQTT.js exports. The client accepts them as an option but
  * never calls them: its own identifiers are always unique, which is all that either promises.
  */
-
-const idMax = 65_535;
+import { packetIdMax } from '../limits.ts';
 
 export interface IMessageIdProvider {
   /** Returns an identifier from 1 to 65,535, or null if none is free. */
@@ -20,12 +19,12 @@ export class DefaultMessageIdProvider implements IMessageIdProvider {
   #last = 0;
 
   allocate(): number {
-    this.#last = (this.#last % idMax) + 1;
+    this.#last = (this.#last % packetIdMax) + 1;
     return this.#last;
   }
 
   getLastAllocated(): number {
-    return this.#last || idMax;
+    return this.#last || packetIdMax;
   }
 
   register(_id: number): boolean {
@@ -44,7 +43,7 @@ export class UniqueMessageIdProvider implements IMessageIdProvider {
   #last: number | null = null;
 
   allocate(): number | null {
-    if (this.#used.size >= idMax) return null;
+    if (this.#used.size >= packetIdMax) return null;
     do this.#last = this.#counter.allocate();
     while (!this.register(this.#last));
     return this.#last;

@@ -101,11 +101,11 @@ function reasonCode(reader: FieldReader, type: PacketType, version: ProtocolVers
  */
 export function writeReason(
   writer: FieldWriter,
-  { type, reasonCode, properties }: AcknowledgementPacket | DisconnectPacket | AuthPacket,
+  packet: AcknowledgementPacket | DisconnectPacket | AuthPacket,
 ): void {
   const start = writer.at;
-  writer.integer('', reasonCode, 1);
-  writeProperties(writer, properties, type);
+  writer.integer('', packet.reasonCode, 1);
+  writeProperties(writer, packet.properties, packet.type);
   // sections 3.4.2.1, 3.14.2.1: no properties need no length, and then 0x00 need not be said
-  if (writer.at === start + 2) writer.at = reasonCode > 0 ? start + 1 : start;
+  if (writer.at === start + 2) writer.at = packet.reasonCode > 0 ? start + 1 : start;
 }

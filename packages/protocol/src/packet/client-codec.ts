@@ -86,7 +86,7 @@ export function encodeClientPacket(
   writer.begin();
   if (type === publish) {
     flags = writePublish(writer, packet, version);
-    ({ payload } = packet);
+    payload = packet.payload;
   } else if (type === connect) writeConnect(writer, packet);
   else if (type === subscribe || type === unsubscribe) writeSubscribe(writer, packet, version);
   else if ('reasonCode' in packet) {

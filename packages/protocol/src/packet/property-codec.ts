@@ -106,6 +106,8 @@ function writeValue(writer: FieldWriter, { name, type, zero }: PropertyRule, val
 }
 
 /** Authentication Data stands beside a method only. */
-export function lacksMethod({ authenticationData, authenticationMethod }: Properties): boolean {
-  return authenticationData !== undefined && authenticationMethod === undefined;
+export function lacksMethod(properties: Properties): boolean {
+  return (
+    properties.authenticationData !== undefined && properties.authenticationMethod === undefined
+  );
 }

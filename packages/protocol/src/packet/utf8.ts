@@ -147,7 +147,6 @@ export function writeUtf8(into: Uint8Array, at: number, value: string): number {
     }
     if (index === units) return at + units;
   }
-  if (/[\0\ud800-\udfff]/u.test(value))
-    throw new RangeError('a string has U+0000 or a lone surrogate');
+  if (!isWellFormed(value)) throw new RangeError('a string has U+0000 or a lone surrogate');
   return at + encoder.encodeInto(value, into.subarray(at)).written;
 }
