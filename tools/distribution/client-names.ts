@@ -5,10 +5,10 @@
  */
 export const internalNames: readonly string[] = `
   adapter ask askFirst backlogs closeError current cut deliver dial follow hasMore hasRoom hasSlot
-  inbox isAnswered isDoubtful isManual isReleased isRenewing isSent isSettled onAnswer onAuth onClosed
-  onConnack onDown onLate onPacket onPublish onPubrel onReceive onSend onUp outbox peek pump putBack
-  renew routes setBacklog skippedBytes throttle topicName unacked unanswered timer waiter wasSent wake whenIdle withdraw
-  writtenAt
+  inbox isAnswered isDoubtful isManual isReleased isRenewing isSent isSettled onAnswer onAuth
+  onClosed onConnack onDown onLate onPacket onPublish onPubrel onReceive onSend onUp outbox peek
+  pump putBack renew routes setBacklog skippedBytes throttle timer topicName unacked unanswered
+  waiter wake wasSent whenIdle withdraw writtenAt
 `
   .trim()
   .split(/\s+/);

@@ -93,7 +93,7 @@ export async function assembleClient(folder: string): Promise<void> {
     conditions: ['godwit-source'],
     external: Object.keys(manifest.peerDependencies),
     plugins: [builtins, mainOnNode],
-    // Inline constants, but keep names and lines for stack traces.
+    // Inline constants, but keep lines and most names for stack traces.
     minifySyntax: true,
     mangleProps: new RegExp(`^(${internalNames.join('|')})$`),
     // Build `ws` without its native add-ons, which users would have to install.

@@ -47,24 +47,25 @@ export const packetBytesMax = 268_435_460;
 export const uncopiedBytesMin = 16_384;
 /** Bytes of an oversized PUBLISH that are decoded: enough for the longest topic, and properties. */
 export const oversizedHeadBytes = 131_072;
-/** A larger buffer for received bytes is released after its packet is read. */
+/** A read buffer above this size is released once its packet has been read. */
 export const readBufferBytesMax = 4_194_304;
-/** A larger buffer for outgoing bytes is not kept for the next write. */
+/** A write buffer above this size is not kept for the next write. */
 export const writeBufferBytesMax = 524_288;
-/** Larger writes are split, because the receiver must buffer each WebSocket message whole. */
-export const webSocketMessageBytesMax = 65_536;
+/** Upper bound on a sent WebSocket message, because the receiver must buffer each one whole. */
+export const webSocketSendBytesMax = 65_536;
 /** While a WebSocket buffers more bytes than this, a write does not complete. */
 export const webSocketBufferedBytesMax = 262_144;
-/** The interval for polling the `bufferedAmount` of a WebSocket. */
+/** How often a pending write checks whether the WebSocket's buffer has drained. */
 export const webSocketPollMs = 20;
 /** Longest wait for the answer to a PINGREQ. */
 export const pingAnswerMsMax = 30_000;
+/** The highest packet identifier; also the upper bound on open exchanges. */
 export const packetIdMax = 65_535;
 /** The Session Expiry Interval of a session that never expires. */
 export const neverExpires = 0xffff_ffff;
 /** Upper bound on topics in the routing cache. */
 export const cachedTopicsMax = 10_000;
-/** Topics of this length or more are not cached. */
+/** Topics of this length or more stay out of the routing cache. */
 export const cachedTopicLengthMax = 256;
 /** Upper bound on warnings of unknown names in one process. */
 export const warningsMax = 100;

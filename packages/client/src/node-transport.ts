@@ -29,7 +29,7 @@ export function nodeTransport(
   wsOptions?: object,
 ): Transport {
   const { tls, headers, proxy } = options;
-  const messageBytesMax = webSocketMessageBytesMax(options);
+  const messageBytesMax = receivedMessageBytesMax(options);
   for (const url of [urls].flat()) {
     checkServerUrl(url, { proxy });
     if (
@@ -49,7 +49,7 @@ export function nodeTransport(
  * A WebSocket message above this bound ends the connection, so the bound exceeds every packet that
  * the server may send. A server of MQTT 3.x is not told `maximumPacketSize`.
  */
-function webSocketMessageBytesMax(options: ClientOptions): number {
+function receivedMessageBytesMax(options: ClientOptions): number {
   const { protocolVersion = 5, maximumPacketSize = limits.maximumPacketSize } = options;
   const packetBytes = protocolVersion < 5 ? limits.packetBytesMax : maximumPacketSize;
   // One message may hold several packets.

@@ -13,7 +13,7 @@ interface Report {
   readonly socket?: Socket;
 }
 
-/** Any other global WebSocket, such as Deno's or a mock, reports nothing and is only closed. */
+/** Opens the global WebSocket. If it is not Node's own, as in Deno or a mock, it cannot be cut. */
 export const nodeWebSocket: Transport = async (url, attempt) => {
   let request: object | undefined;
   let socket: Socket | undefined;

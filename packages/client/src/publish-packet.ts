@@ -40,7 +40,7 @@ export function publishPacket(
       messageExpiryInterval: seconds('expiryMs', init.expiryMs),
       contentType: init.contentType,
       responseTopic: init.responseTopic,
-      // A program in JavaScript may give text.
+      // Untyped programs pass strings, which would otherwise be sent as zero bytes.
       correlationData:
         typeof init.correlationData === 'string'
           ? utf8.encode(init.correlationData)

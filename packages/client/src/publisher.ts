@@ -28,8 +28,8 @@ export function publisher(
         const packet = publishPacket(session.version, topic, payload, options);
         if (until !== 'acked')
           checkUntil(until, !!session.settings.session?.store && packet.qos > 0);
-        // The transport reads a large payload in place, perhaps after an abort or a timeout. Programs
-        // for MQTT.js allow for that.
+        // The transport reads a large payload in place, perhaps after an abort or a timeout. The
+        // MQTT.js entry skips the copy, as MQTT.js does.
         const mayOutliveCall =
           packet.payload.length >= uncopiedBytesMin &&
           (options.signal || options.timeoutMs) &&

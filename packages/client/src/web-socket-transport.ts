@@ -42,10 +42,10 @@ export function streamOf(socket: WebSocket): ClientStream {
       };
     },
     write(bytes, done) {
-      for (let at = 0; at < bytes.length; at += limits.webSocketMessageBytesMax) {
+      for (let at = 0; at < bytes.length; at += limits.webSocketSendBytesMax) {
         // `send` copies the bytes.
         socket.send(
-          bytes.subarray(at, at + limits.webSocketMessageBytesMax) as Uint8Array<ArrayBuffer>,
+          bytes.subarray(at, at + limits.webSocketSendBytesMax) as Uint8Array<ArrayBuffer>,
         );
       }
       const poll = (): void => {

@@ -10,7 +10,7 @@ export interface Random {
   bytes(length: number): Uint8Array;
 }
 
-/** The system's cryptographic source, for code that needs no bytes. */
+/** Cryptographically random integers. A browser bundle imports these without `systemRandom`. */
 export const systemIntegers: Pick<Random, 'uint32'> = {
   uint32: () => crypto.getRandomValues(new Uint32Array(1))[0],
 };

@@ -37,7 +37,7 @@ export class Arrivals {
     this.version = session.version;
   }
 
-  /** Adds a copy of a chunk. */
+  /** Copies received bytes into the read buffer, so that the transport may reuse its memory. */
   push(chunk: Uint8Array): void {
     const { length } = this.#bytes;
     if (this.#at > 0 || this.#end + chunk.length > length) {

@@ -14,7 +14,7 @@ export class Outbox {
   readonly #stream: ClientStream;
   #filling: Uint8Array = new Uint8Array();
   #filled = 0;
-  /** The other buffer, which the transport may still be reading. */
+  /** The buffer of the previous write. It takes the place of `#filling` at the next flush. */
   #spare: Uint8Array = new Uint8Array();
   /** The start of the next write: large payloads, and the parts of `#filling` between them. */
   #parts: Uint8Array[] = [];

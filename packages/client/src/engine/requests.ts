@@ -85,7 +85,7 @@ export class Requests {
     this.pump();
   }
 
-  /** Queues the unanswered requests again after a lost connection; `pump` skips abandoned ones. */
+  /** Queues the unanswered requests again after a lost connection; `pump` skips cancelled calls. */
   detach(): void {
     const sent = [...this.#sent];
     for (const request of sent) this.#end(request);

@@ -14,7 +14,7 @@ export class Targets {
   #redirects = 0;
   #tried = 0;
 
-  /** @param urls at least one; this object takes the array over */
+  /** @param urls at least one; the array is rotated in place */
   constructor(urls: URL[]) {
     this.#urls = urls;
   }

@@ -98,7 +98,7 @@ export class Emitter<Events = Record<string, Listener>> {
     return this.listeners(event);
   }
 
-  /** @param listener counts only this listener */
+  /** How many listeners the event has or, given `listener`, how often that one was added. */
   listenerCount(event: EventName, listener?: Listener): number {
     const entries = this.#of(event);
     return (listener ? entries.filter(entry => entry.listener === listener) : entries).length;

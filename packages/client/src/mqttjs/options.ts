@@ -10,7 +10,7 @@ import { type MqttJsProperties, publishInit } from './properties.ts';
 import type { IStore } from './store.ts';
 import type { TransportOptions } from './transport-options.ts';
 
-/** The mini-program protocols (`wx`, `wxs`, `ali`, `alis`) compile, but `connect` throws for them. */
+/** URL schemes. `connect` throws for those of WeChat and Alipay apps (`wx`, `wxs`, `ali`, `alis`). */
 export type MqttProtocol =
   | 'mqtt'
   | 'mqtts'
@@ -120,7 +120,7 @@ export interface ConnectOptions extends TransportOptions {
   messageIdProvider?: IMessageIdProvider;
   /** Throws if `properties.authenticationMethod` is set; use `client.handleAuth`. */
   authPacket?: Partial<IAuthPacket>;
-  /** 'native' does without the worker that runs the timers of a background page. */
+  /** 'native' runs keep alive on the page's own timers, which a background tab slows down. */
   timerVariant?: unknown;
   /** Ignored, like all the options after it: this client has nothing that they could tune. */
   protocolId?: string;

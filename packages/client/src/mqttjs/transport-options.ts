@@ -43,7 +43,7 @@ export interface TlsOptions extends ISecureClientOptions {
 export interface TransportOptions extends TlsOptions {
   /** `socks5://[user:password@]host[:1080]` */
   socksProxy?: string;
-  /** For a WebSocket on Node: options of the package `ws`. They override the TLS options. */
+  /** For a WebSocket on Node: options of the package `ws`. Its TLS options override top-level ones. */
   wsOptions?: {
     headers?: Readonly<Record<string, Untyped>>;
     agent?: object | boolean;
