@@ -162,11 +162,13 @@ suite('behind a proxy', { skip: skipWhereMissing(missing), timeout: 2 * suiteMs 
       '/etc/haproxy/devices.crt': file('ca.crt'),
     });
     await writeFile(file('haproxy.cfg'), config);
-    const proxy = new Program('haproxy', ['-db', '-f', file('haproxy.cfg')]);
+    // HAProxy reports the state of its servers on standard error.
+    const proxy = new Program('sh', ['-c', 'exec haproxy -db -f "$0" 2>&1', file('haproxy.cfg')]);
     try {
       await listening(proxy, port);
       await two.stop();
-      // Until its checks have failed, a client may find nobody there.
+      // Until HAProxy marks a stopped server as down, it may send a client there and then cut it off.
+      await proxy.line(/brokers\/two is DOWN/);
       await reaches(one, plain(port));
       await exchange(plain(port));
       const [subscriber, publisher] = await one.clients.take(2);
