@@ -6,10 +6,10 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { systemClock as clock } from '@godwit/runtime';
-import { pause } from '../interop/crash/strand.ts';
-import { runIsolated } from '../systems/cluster/isolated.ts';
-import type { Machine, Service } from '../systems/cluster/machine.ts';
-import { clientOf, Site, until } from '../systems/cluster/site.ts';
+import { pause } from '../test/support/crash/strand.ts';
+import { runIsolated } from '../test/system/cluster/isolated.ts';
+import type { Machine, Service } from '../test/system/cluster/machine.ts';
+import { clientOf, Site, until } from '../test/system/cluster/site.ts';
 import { median } from './report.ts';
 
 const payload = Buffer.alloc(100, 'x');

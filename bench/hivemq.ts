@@ -5,7 +5,7 @@
  */
 import { dirname } from 'node:path';
 import { freePort } from '@godwit/testkit/free-port';
-import { mavenClassPath } from '../systems/support/install.ts';
+import { mavenClassPath } from '../test/support/install.ts';
 import { type Broker, type RunningBroker, running, scratchFile } from './broker-process.ts';
 import { load } from './measurement.ts';
 

@@ -8,15 +8,15 @@ import { connect } from 'node:net';
 import type { Position, Target } from '@godwit/flows';
 import { createClient } from '@redis/client';
 import { Client } from 'pg';
-import { startPostgres } from '../interop/remotes/support/postgres.ts';
-import { startRedis } from '../interop/remotes/support/redis.ts';
+import { startPostgres } from '../test/support/remotes/postgres.ts';
+import { startRedis } from '../test/support/remotes/redis.ts';
 import {
   openTarget,
   password,
   positionOf,
   range,
   recordOf,
-} from '../interop/remotes/support/test-remote.ts';
+} from '../test/support/remotes/test-remote.ts';
 import { median } from './report.ts';
 
 type Way = () => Promise<unknown>;

@@ -1,6 +1,6 @@
 /**
  * Forbids import cycles, type imports included: between files, and between the folders of a
- * package. A file that lies directly in `src` counts as a folder of its own.
+ * package. A file that lies beside folders counts as a folder of its own.
  */
 import { dirname, join } from 'node:path/posix';
 import type { SourceFile } from './source-file.ts';
@@ -21,7 +21,14 @@ export function noFileCycles(files: readonly SourceFile[]): string[] {
 /** Reports one import for each cycle between folders of a package. Tests may import any folder. */
 export function noFolderCycles(files: readonly SourceFile[]): string[] {
   const sources = files.filter(file => file.packageName !== undefined && !file.isTest);
-  return cycleFaults(arrowsOf(sources, path => path.split('/', 4).join('/')));
+  const depthMax = Math.max(0, ...sources.map(({ path }) => path.split('/').length));
+  const faults: string[] = [];
+  // The first three parts of a path are `packages/NAME/src`. Each depth compares siblings only.
+  for (let depth = 4; depth < Math.max(5, depthMax); depth += 1) {
+    const arrows = arrowsOf(sources, path => path.split('/', depth).join('/'));
+    faults.push(...cycleFaults(arrows.filter(({ from, to }) => dirname(from) === dirname(to))));
+  }
+  return faults;
 }
 
 function arrowsOf(files: readonly SourceFile[], nodeOf: (path: string) => string): Arrow[] {

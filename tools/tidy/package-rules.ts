@@ -67,14 +67,14 @@ export function packageManifests(tree: Tree): string[] {
   });
 }
 
-/** Test-only files are not published. */
+/** Test-only files are not published, unless the package exports them for others' tests. */
 export function publishedFiles(tree: Tree): string[] {
   return packagesOf(tree).flatMap(name => {
     const path = `packages/${name}/package.json`;
-    const { files = [] } = readJson<Manifest>(tree, path);
-    const hasTesting = [...tree.keys()].some(key =>
-      key.startsWith(`packages/${name}/src/testing/`),
-    );
+    const { files = [], exports = {} } = readJson<Manifest>(tree, path);
+    const hasTesting =
+      !JSON.stringify(exports).includes('/testing/') &&
+      [...tree.keys()].some(key => key.startsWith(`packages/${name}/src/testing/`));
     return ['dist', '!dist/**/*.test.*', ...(hasTesting ? ['!dist/testing'] : [])]
       .filter(entry => !files.includes(entry))
       .map(entry => `${path}: 'files' lacks '${entry}'`);

@@ -37,7 +37,7 @@ export class SourceFile {
 
   /** Whether it is a test or serves tests and benchmarks only: not part of what is published. */
   get isTest(): boolean {
-    return /\.test\.ts$|\/(interop|bench|testing)\//.test(this.path);
+    return /\.test\.ts$|\/(integration|bench|testing)\/|^test\//.test(this.path);
   }
 
   /** The folder name of the package whose source this is, if any. */

@@ -13,7 +13,7 @@ import { boundConnections } from './http/bound-connections.ts';
 import { EventStreams } from './http/events.ts';
 import { listenHttp } from './http/listen-http.ts';
 import { type AdminUser, Logins } from './http/logins.ts';
-import { MqttDoor } from './http/mqtt-door.ts';
+import { MqttEndpoint } from './http/mqtt-endpoint.ts';
 import { Pager } from './http/pager.ts';
 import { StreamServer } from './http/stream-server.ts';
 import { AlarmPublisher } from './stats/alarm-publisher.ts';
@@ -119,7 +119,7 @@ function httpServer(options: HandlerOptions): { server: Server; running: readonl
   const events = new EventStreams(system);
   const view = new View(system, options.home);
   const { process, stats } = view;
-  const mqtt = new MqttDoor(system, access);
+  const mqtt = new MqttEndpoint(system, access);
   const credentials = options.watchCredentials?.((newTokens, newUsers) => {
     access.replaceCredentials(newTokens, newUsers);
     // Streams outlive the check of their credentials, so their readers have to connect again.

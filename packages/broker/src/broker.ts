@@ -18,7 +18,7 @@ import { ConnectionTable } from './lifecycle/connection-table.ts';
 import type { Drains } from './lifecycle/drains.ts';
 import { Lifecycle } from './lifecycle/lifecycle.ts';
 import type { Load } from './load/load-monitor.ts';
-import { Home } from './mesh/home.ts';
+import { MeshHome } from './mesh/mesh-home.ts';
 import type { MessageInit } from './message/encode-message.ts';
 import type { Latencies } from './metrics/latencies.ts';
 import type { MessageCounts } from './metrics/message-counts.ts';
@@ -106,7 +106,7 @@ export class Broker {
     this.#clients = new ClientControl(context, this.#connections.all);
     const home =
       options.mesh &&
-      new Home(context, options.mesh, {
+      new MeshHome(context, options.mesh, {
         publishWill: will => this.#publisher.publishWill(will),
         onKept: topic => this.#delayed.expect(topic),
         onGained: () => {
@@ -231,7 +231,7 @@ export class Broker {
     const fixed = fixedLimits.find(name => changed[name] !== this.limits[name]);
     if (fixed !== undefined) throw new RangeError(`limits.${fixed}: holds until the broker ends`);
     Object.assign(this.limits, changed);
-    this.#context.durability?.shares.configure(limits);
+    this.#context.durability?.quotas.configure(limits);
     this.#clients.limitConnected();
   }
 

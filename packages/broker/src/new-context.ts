@@ -155,7 +155,7 @@ export function newContext(options: BrokerOptions): BrokerParts {
   if (options.engine !== undefined) {
     parts.durability = new Durability(options.engine, parts);
     parts.durability.heldWills.graceMs = options.willGraceMs ?? 0;
-    parts.durability.shares.configure(options.limits ?? {});
+    parts.durability.quotas.configure(options.limits ?? {});
   }
   return parts;
 }

@@ -1,4 +1,4 @@
-/** A few seeds of each fate; interop has them all. */
+/** A few seeds of each fate; the integration tests have them all. */
 import { test } from 'node:test';
 import { fates, tryModel } from './testing/model.ts';
 

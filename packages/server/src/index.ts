@@ -1,3 +1,5 @@
+export { explain } from './access/explain.ts';
+export { Security } from './access/security.ts';
 export type { AuthConfig, Config, ListenerConfig, LogConfig } from './config/config.ts';
 export { defaultConfig, portMax } from './config/config.ts';
 export { type ConfigChange, configDiff } from './config/config-diff.ts';
@@ -5,9 +7,7 @@ export { ConfigError, type ConfigIssue } from './config/config-error.ts';
 export type { ConfigSources, LoadedConfig } from './config/config-sources.ts';
 export { isLiveKey } from './config/live-keys.ts';
 export { loadConfig, readConfig } from './config/load-config.ts';
-export { explain } from './explain.ts';
-export { ListenError } from './listen-error.ts';
+export { StorageError } from './data/storage-error.ts';
+export { ListenError } from './listeners/listen-error.ts';
 export type { Log, LogFields, LogStream } from './log/log.ts';
-export { Security } from './security.ts';
 export { Server } from './server.ts';
-export { StorageError } from './storage-error.ts';

@@ -10,8 +10,11 @@ import { Broker, type BrokerOptions, fixedLimits, type Limits } from '@godwit/br
 import type { Flows } from '@godwit/flows';
 import { type Clock, systemClock } from '@godwit/runtime';
 import type { ByteStream } from '@godwit/transport';
-import { AccessKeeper, securityOf, warnOfClosedListeners } from './access-keeper.ts';
-import { changeBans } from './change-bans.ts';
+import { AccessKeeper, securityOf, warnOfClosedListeners } from './access/access-keeper.ts';
+import { changeBans } from './access/change-bans.ts';
+import { Observers } from './access/observers.ts';
+import type { Security } from './access/security.ts';
+import { logObserver, serverHooks } from './access/server-hooks.ts';
 import type {
   AdminConfig,
   Config,
@@ -23,23 +26,20 @@ import { configDiff } from './config/config-diff.ts';
 import type { LoadedConfig } from './config/config-sources.ts';
 import { isLiveKey } from './config/live-keys.ts';
 import { demandsThreads } from './config/threads-rules.ts';
-import { entranceOptions } from './entrance-options.ts';
-import { FrontEnd } from './front-end.ts';
-import { ListenError } from './listen-error.ts';
-import type { Listeners } from './listeners.ts';
+import { warnOfMisplacedData } from './data/misplaced-data.ts';
+import type { OpenStorage } from './data/open-storage.ts';
+import { StorageError } from './data/storage-error.ts';
+import { checkedReaders, openFlows } from './home/open-flows.ts';
+import { withoutQueueDefaults } from './home/queue-limits.ts';
+import type { ServerHost } from './home/server-host.ts';
+import { SysTopics } from './home/sys-topics.ts';
+import { entranceOptions } from './listeners/entrance-options.ts';
+import { FrontEnd } from './listeners/front-end.ts';
+import { ListenError } from './listeners/listen-error.ts';
+import type { Listeners } from './listeners/listeners.ts';
+import type { ServerMetrics } from './listeners/server-metrics.ts';
 import { Log, type LogStream } from './log/log.ts';
-import { warnOfMisplacedData } from './misplaced-data.ts';
-import { Observers } from './observers.ts';
-import { checkedReaders, openFlows } from './open-flows.ts';
-import type { OpenStorage } from './open-storage.ts';
-import { withoutQueueDefaults } from './queue-limits.ts';
-import type { Rereads } from './rereads.ts';
-import type { Security } from './security.ts';
-import { logObserver, serverHooks } from './server-hooks.ts';
-import type { ServerHost } from './server-host.ts';
-import type { ServerMetrics } from './server-metrics.ts';
-import { StorageError } from './storage-error.ts';
-import { SysTopics } from './sys-topics.ts';
+import type { Reloader } from './reload/reloader.ts';
 
 export class Server {
   readonly broker: Broker;
@@ -72,7 +72,7 @@ export class Server {
   /** Null where there are neither authenticators nor rules. */
   readonly #security: Security | null;
   readonly #access: AccessKeeper;
-  readonly #rereads: Rereads;
+  readonly #reloader: Reloader;
   /** Null unless a cluster node or a thread runs this server. */
   readonly #host: ServerHost | null;
 
@@ -193,7 +193,7 @@ export class Server {
     const front = host?.front ?? new FrontEnd(log, clock, this);
     this.metrics = front.metrics;
     this.#faults = front.faults;
-    this.#rereads = front.rereads;
+    this.#reloader = front.reloader;
     this.#listeners = front.listeners;
     this.#security = security;
     this.#access = new AccessKeeper(security, this.broker, front);
@@ -389,8 +389,8 @@ export class Server {
    * handshakes; users and rules also revoke existing access. An unusable file changes nothing.
    */
   reload(): Promise<void> {
-    return this.#rereads.next(async () => {
-      this.#rereads.reloadTracked();
+    return this.#reloader.next(async () => {
+      this.#reloader.reloadTracked();
       await this.#listeners.reload();
       await this.#access.reload();
     });
@@ -420,15 +420,15 @@ export class Server {
 
   async #joinHomes(): Promise<void> {
     if (this.broker.mesh === undefined) return;
-    const { openHomeAdmin } = await import('./open-admin.ts');
+    const { openHomeAdmin } = await import('./admin/open-admin.ts');
     this.#homeAdmin = openHomeAdmin(this, this.broker.mesh);
     this.#sys.join(this.#homeAdmin);
   }
 
   /** Opens the admin listener. Runs before the slow startup steps, so their progress is visible. */
   async #administrate(config: AdminConfig): Promise<void> {
-    const { openAdmin } = await import('./open-admin.ts');
-    const front = { log: this.log, rereads: this.#rereads };
+    const { openAdmin } = await import('./admin/open-admin.ts');
+    const front = { log: this.log, reloader: this.#reloader };
     this.#admin = await openAdmin(config, this, front).catch(cause => {
       throw new ListenError(config, cause);
     });
@@ -451,7 +451,7 @@ export class Server {
 
   async #trace(config: TelemetryConfig): Promise<void> {
     if (config.endpoint === undefined) return;
-    const { openTelemetry } = await import('./open-telemetry.ts');
+    const { openTelemetry } = await import('./home/open-telemetry.ts');
     this.#stopTelemetry = await openTelemetry(config, this.broker, this.log);
   }
 
@@ -492,7 +492,7 @@ async function storageOf(
 ): Promise<OpenStorage | null> {
   const { dataDir } = config;
   if (dataDir === undefined) return null;
-  const { openStorage } = await import('./open-storage.ts');
+  const { openStorage } = await import('./data/open-storage.ts');
   try {
     return await openStorage(dataDir, config, host?.disk, host?.home?.storagePart);
   } catch (error) {

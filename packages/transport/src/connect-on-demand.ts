@@ -3,10 +3,10 @@
  * some 40 ms sooner without them.
  */
 
-import type { ByteStream } from './byte-stream.ts';
 import { importWithRequire } from './import-with-require.ts';
-import type { ConnectTlsOptions } from './tls-connect.ts';
-import type { ConnectWebSocketOptions } from './web-socket-connect.ts';
+import type { ByteStream } from './stream/byte-stream.ts';
+import type { ConnectTlsOptions } from './tls/tls-connect.ts';
+import type { ConnectWebSocketOptions } from './web-socket/web-socket-connect.ts';
 
 /**
  * Connects, asking for the protocol `mqtt` (ALPN).
@@ -16,7 +16,7 @@ import type { ConnectWebSocketOptions } from './web-socket-connect.ts';
  *   with the signal's reason as its `cause`
  */
 export async function connectTls(options: ConnectTlsOptions): Promise<ByteStream> {
-  const module = await import('./tls-connect.ts');
+  const module = await import('./tls/tls-connect.ts');
   return module.connectTls(options);
 }
 
@@ -29,6 +29,6 @@ export async function connectTls(options: ConnectTlsOptions): Promise<ByteStream
  *   reason as its `cause`
  */
 export async function connectWebSocket(options: ConnectWebSocketOptions): Promise<ByteStream> {
-  const module = await importWithRequire(() => import('./web-socket-connect.ts'));
+  const module = await importWithRequire(() => import('./web-socket/web-socket-connect.ts'));
   return module.connectWebSocket(options);
 }

@@ -1,9 +1,9 @@
+export { MemoryNetwork } from './memory/memory-network.ts';
+export { type MemoryPairOptions, memoryPair } from './memory/memory-stream.ts';
 export type {
   ByteStream,
   HttpRequest,
   Listener,
   PeerCertificate,
   StreamHandlers,
-} from './byte-stream.ts';
-export { MemoryNetwork } from './memory-network.ts';
-export { type MemoryPairOptions, memoryPair } from './memory-stream.ts';
+} from './stream/byte-stream.ts';

@@ -1,13 +1,13 @@
 /** Listening for TLS and WebSocket, loaded when it is first done, as in connect-on-demand.ts. */
 
 import type { Server } from 'node:http';
-import type { AttachOptions } from './attach-web-socket.ts';
-import type { ByteStream } from './byte-stream.ts';
-import { guardOnStream } from './guard-on-stream.ts';
 import { importWithRequire } from './import-with-require.ts';
-import type { ListenTlsOptions, TlsListener } from './tls-listener.ts';
-import type { Upgrade } from './upgrade.ts';
-import type { ListenWebSocketOptions } from './web-socket-listener.ts';
+import type { ByteStream } from './stream/byte-stream.ts';
+import { guardOnStream } from './stream/guard-on-stream.ts';
+import type { ListenTlsOptions, TlsListener } from './tls/tls-listener.ts';
+import type { AttachOptions } from './web-socket/attach-web-socket.ts';
+import type { Upgrade } from './web-socket/upgrade.ts';
+import type { ListenWebSocketOptions } from './web-socket/web-socket-listener.ts';
 
 /**
  * Binds and listens. The protocol is `mqtt` to clients that ask (ALPN).
@@ -20,7 +20,7 @@ export async function listenTls(
   options: ListenTlsOptions,
   onStream: (stream: ByteStream) => void,
 ): Promise<TlsListener> {
-  const module = await import('./tls-listener.ts');
+  const module = await import('./tls/tls-listener.ts');
   return module.listenTls(options, guardOnStream(onStream));
 }
 
@@ -35,7 +35,7 @@ export async function listenWebSocket(
   options: ListenWebSocketOptions,
   onStream: (stream: ByteStream) => void,
 ): Promise<TlsListener> {
-  const module = await importWithRequire(() => import('./web-socket-listener.ts'));
+  const module = await importWithRequire(() => import('./web-socket/web-socket-listener.ts'));
   return module.listenWebSocket(options, guardOnStream(onStream));
 }
 
@@ -57,7 +57,7 @@ export async function acceptWebSocket(
   const { socket } = upgrade;
   // The HTTP server no longer handles this socket's errors.
   socket.on('error', () => socket.destroy());
-  const module = await importWithRequire(() => import('./web-socket-upgrade.ts'));
+  const module = await importWithRequire(() => import('./web-socket/web-socket-upgrade.ts'));
   module.acceptWebSocket(upgrade, guardOnStream(onStream));
 }
 
@@ -74,6 +74,6 @@ export async function attachWebSocket(
   options: AttachOptions,
   onStream: (stream: ByteStream) => void,
 ): Promise<() => void> {
-  const module = await importWithRequire(() => import('./attach-web-socket.ts'));
+  const module = await importWithRequire(() => import('./web-socket/attach-web-socket.ts'));
   return module.attachWebSocket(server, options, guardOnStream(onStream));
 }

@@ -3,14 +3,14 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { Listener } from './byte-stream.ts';
-import { listenTcp } from './tcp-listener.ts';
-import { certificatesMissing, sharedCertificates } from './test-certificates.ts';
-import type { TlsClientOptions } from './tls-connect.ts';
-import { listenTls } from './tls-listener.ts';
-import { listenUnix } from './unix-listener.ts';
+import { listenTcp } from './socket/tcp-listener.ts';
+import { listenUnix } from './socket/unix-listener.ts';
+import type { Listener } from './stream/byte-stream.ts';
+import { certificatesMissing, sharedCertificates } from './testing/test-certificates.ts';
+import type { TlsClientOptions } from './tls/tls-connect.ts';
+import { listenTls } from './tls/tls-listener.ts';
 import { checkServerUrl, connectUrl } from './url-connect.ts';
-import { listenWebSocket } from './web-socket-listener.ts';
+import { listenWebSocket } from './web-socket/web-socket-listener.ts';
 
 const host = '127.0.0.1';
 

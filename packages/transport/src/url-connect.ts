@@ -1,12 +1,13 @@
 /** Opens the stream that the URL of a server stands for, whatever the transport. */
-import type { AttemptOptions } from './attempt.ts';
-import type { ByteStream } from './byte-stream.ts';
+
 import { connectTls, connectWebSocket } from './connect-on-demand.ts';
 import { proxyAddress } from './proxy/proxy-address.ts';
-import { serverPlace } from './server-url.ts';
-import { connectTcp } from './tcp-connect.ts';
-import type { TlsClientOptions } from './tls-connect.ts';
-import { connectUnix } from './unix-connect.ts';
+import { connectTcp } from './socket/tcp-connect.ts';
+import { connectUnix } from './socket/unix-connect.ts';
+import type { AttemptOptions } from './stream/attempt.ts';
+import type { ByteStream } from './stream/byte-stream.ts';
+import { serverPlace } from './stream/server-url.ts';
+import type { TlsClientOptions } from './tls/tls-connect.ts';
 
 /** Options of {@link connectUrl}. A transport ignores the options that it does not use. */
 export interface ConnectUrlOptions extends AttemptOptions {

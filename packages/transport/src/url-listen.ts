@@ -1,12 +1,13 @@
 /** Listens on a server URL of any transport; the counterpart of `connectUrl`. */
-import type { AcceptOptions } from './bound-server.ts';
-import type { ByteStream, Listener } from './byte-stream.ts';
+
 import { listenTls, listenWebSocket } from './listen-on-demand.ts';
-import { serverPlace } from './server-url.ts';
-import { listenTcp } from './tcp-listener.ts';
-import type { TlsServerOptions } from './tls-acceptor.ts';
-import { listenUnix } from './unix-listener.ts';
-import type { UpgradeOptions } from './upgrades.ts';
+import type { AcceptOptions } from './socket/bound-server.ts';
+import { listenTcp } from './socket/tcp-listener.ts';
+import { listenUnix } from './socket/unix-listener.ts';
+import type { ByteStream, Listener } from './stream/byte-stream.ts';
+import { serverPlace } from './stream/server-url.ts';
+import type { TlsServerOptions } from './tls/tls-acceptor.ts';
+import type { UpgradeOptions } from './web-socket/upgrades.ts';
 
 /** Options of {@link listenUrl}. A transport ignores the options that it does not use. */
 export interface ListenUrlOptions extends AcceptOptions, Omit<UpgradeOptions, 'path'> {

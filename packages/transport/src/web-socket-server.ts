@@ -1,7 +1,8 @@
 /** The rules that every WebSocket listener shares, for listeners in other packages. */
-export { forwardedClient } from './forwarded-client.ts';
-export { cookiesOf } from './http-request.ts';
-export type { Peer } from './peer.ts';
+
+export type { Peer } from './stream/peer.ts';
+export { forwardedClient } from './web-socket/forwarded-client.ts';
+export { cookiesOf } from './web-socket/http-request.ts';
 export {
   chooseSubprotocol,
   closeMs,
@@ -12,4 +13,4 @@ export {
   sharedMessageBytes,
   strangerMessageBytes,
   tooLargeCause,
-} from './web-socket-rules.ts';
+} from './web-socket/web-socket-rules.ts';

@@ -2,7 +2,7 @@
 import { serialize } from 'hono/utils/cookie';
 import { z } from 'zod';
 import { addressOf, type Caller, cookieName, isSameOrigin } from '../http/access.ts';
-import { clientIdPrefix } from '../http/mqtt-door.ts';
+import { clientIdPrefix } from '../http/mqtt-endpoint.ts';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
 import { scopes } from '../http/scope.ts';

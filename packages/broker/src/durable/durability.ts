@@ -21,7 +21,7 @@ import { Acceptor, type AcceptorContext, type AcceptorHandlers } from './accepto
 import { DurableSession, durableOf } from './durable-session.ts';
 import { HeldWills } from './held-wills.ts';
 import { LateMessages } from './late-messages.ts';
-import { QueueShares } from './queue-shares.ts';
+import { QueueQuotas } from './queue-quotas.ts';
 import { Records, type RecordsContext } from './records.ts';
 import { Recovery, type RecoveryContext } from './recovery.ts';
 import { RetainedSaver } from './retained-saver.ts';
@@ -41,7 +41,7 @@ export class Durability implements SessionStorage<Session> {
   readonly records: Records;
   readonly late: LateMessages;
   readonly wills: WillStore;
-  readonly shares: QueueShares;
+  readonly quotas: QueueQuotas;
   readonly #time: TimeSaver;
   readonly heldWills: HeldWills;
   /** Resolves when the sessions that have ended so far have passed on their shared messages. */
@@ -74,7 +74,7 @@ export class Durability implements SessionStorage<Session> {
     this.acceptor = new Acceptor(accepts, handlers, context);
     this.records = new Records(engine, context, session => this.#refuse(session));
     this.wills = new WillStore(engine);
-    this.shares = new QueueShares(accepts, this.acceptor.sessions, machineBytes());
+    this.quotas = new QueueQuotas(accepts, this.acceptor.sessions, machineBytes());
     this.#time = new TimeSaver(context.clock, context.wheel, accepts);
     this.late = new LateMessages(context, this.acceptor, waiter => this.room(waiter));
     this.heldWills = new HeldWills(context.wheel);
@@ -194,7 +194,7 @@ export class Durability implements SessionStorage<Session> {
       session,
       number,
       this.engine.accepts,
-      this.shares,
+      this.quotas,
       this.acceptor,
     );
     session.makeDurable(durable);

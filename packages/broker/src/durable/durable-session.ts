@@ -10,7 +10,7 @@ import type { Message } from '../message/message.ts';
 import { StoredDelivery } from '../session/delivery.ts';
 import type { Session } from '../session/session.ts';
 import type { SessionStore } from '../session/session-store.ts';
-import type { QueueShares } from './queue-shares.ts';
+import type { QueueQuotas } from './queue-quotas.ts';
 import type { SessionReader } from './session-reader.ts';
 import { placeOf } from './stored-delivery.ts';
 import { type QueueLedger, StoredQueue } from './stored-queue.ts';
@@ -23,7 +23,7 @@ interface Collector {
     qos: QoS,
     retain: boolean,
     identifiers: Uint8Array | null,
-    share: string | null,
+    groupFilter: string | null,
   ): boolean;
 }
 
@@ -64,11 +64,11 @@ export class DurableSession implements SessionStore, QueueLedger {
     session: Session,
     number: number,
     log: AcceptLog,
-    shares: QueueShares,
+    quotas: QueueQuotas,
     collector: Collector,
   ) {
     this.number = number;
-    this.queue = new StoredQueue(session, log, shares, this);
+    this.queue = new StoredQueue(session, log, quotas, this);
     this.reader = null;
     this.restoredUpTo = 0;
     this.isRecorded = false;
@@ -100,9 +100,9 @@ export class DurableSession implements SessionStore, QueueLedger {
     qos: QoS,
     retain: boolean,
     identifiers: Uint8Array | null,
-    share: string | null,
+    groupFilter: string | null,
   ): boolean {
-    return this.#collector.add(this, message, qos, retain, identifiers, share);
+    return this.#collector.add(this, message, qos, retain, identifiers, groupFilter);
   }
 
   progressed(): void {

@@ -13,7 +13,7 @@ import { Outcome } from '../session/outcome.ts';
 import type { Outlet } from '../session/outlet.ts';
 import type { QueueOwner, SessionQueue } from '../session/session-queue.ts';
 import { DeliveryList } from './delivery-list.ts';
-import type { QueueShares } from './queue-shares.ts';
+import type { QueueQuotas } from './queue-quotas.ts';
 import { isSharedPlace, offsetOf, packetIdOf, placeOf, qosOf } from './stored-delivery.ts';
 
 /** A durable session as its queue sees it. */
@@ -24,7 +24,7 @@ export interface QueueLedger {
     qos: QoS,
     retain: boolean,
     identifiers: Uint8Array | null,
-    share: string | null,
+    groupFilter: string | null,
   ): boolean;
   /** A delivery was sent or has ended, so the session's mark is out of date. */
   progressed(): void;
@@ -40,7 +40,7 @@ export class StoredQueue implements SessionQueue {
   nextNumber: number;
   readonly #session: QueueOwner;
   readonly #log: AcceptLog;
-  readonly #shares: QueueShares;
+  readonly #quotas: QueueQuotas;
   readonly #ledger: QueueLedger;
   /** Messages that are in the log but not durable yet. They count as queued. */
   #offered: number;
@@ -56,9 +56,9 @@ export class StoredQueue implements SessionQueue {
   /** Packet identifier of the resend that waits for the disk; 0 for none. */
   #stalledId: number;
 
-  constructor(session: QueueOwner, log: AcceptLog, shares: QueueShares, ledger: QueueLedger) {
-    this.#shares = shares;
-    this.waiting = new DeliveryList(this.#shares.total);
+  constructor(session: QueueOwner, log: AcceptLog, quotas: QueueQuotas, ledger: QueueLedger) {
+    this.#quotas = quotas;
+    this.waiting = new DeliveryList(this.#quotas.total);
     this.nextNumber = 1;
     this.#session = session;
     this.#log = log;
@@ -85,14 +85,14 @@ export class StoredQueue implements SessionQueue {
 
   get messagesMax(): number {
     return (
-      this.#session.ownLimits?.limits.queueMessagesMax ?? this.#shares.messagesMax(this.length)
+      this.#session.ownLimits?.limits.queueMessagesMax ?? this.#quotas.messagesMax(this.length)
     );
   }
 
   get bytesMax(): number {
     return (
       this.#session.ownLimits?.limits.queueBytesMax ??
-      this.#shares.bytesMax(this.length, this.bytes)
+      this.#quotas.bytesMax(this.length, this.bytes)
     );
   }
 
@@ -101,7 +101,7 @@ export class StoredQueue implements SessionQueue {
     const { length, messagesMax } = this;
     const ownMax = this.#session.ownLimits?.limits.queueBytesMax;
     const fits =
-      this.bytes + size <= (ownMax ?? this.#shares.bytesMax(length + 1, this.bytes + size));
+      this.bytes + size <= (ownMax ?? this.#quotas.bytesMax(length + 1, this.bytes + size));
     if (fits && length < messagesMax) return true;
     // Messages that will be sent as soon as they are durable do not count against the limit.
     const isFlowing = outlet !== null && this.waiting.length === 0;
@@ -116,10 +116,10 @@ export class StoredQueue implements SessionQueue {
     qos: QoS,
     retain: boolean,
     identifiers: Uint8Array | null,
-    share: string | null,
+    groupFilter: string | null,
   ): Outcome {
     if (!this.#session.makeRoom(message.size)) return Outcome.queueFull;
-    const isTaken = this.#ledger.store(message, qos, retain, identifiers, share);
+    const isTaken = this.#ledger.store(message, qos, retain, identifiers, groupFilter);
     return isTaken ? Outcome.accepted : Outcome.storageFull;
   }
 
@@ -279,7 +279,7 @@ export class StoredQueue implements SessionQueue {
     id: number,
     isAgain: boolean,
   ): void {
-    const { message, qos, retain, identifiers, share, isQos0 } = entry;
+    const { message, qos, retain, identifiers, share: groupFilter, isQos0 } = entry;
     const { router, clock } = this.#session.context;
     entry.readMessage();
     const header = isQos0 ? publishHeader(0, retain, false) : publishHeader(qos, retain, isAgain);
@@ -290,9 +290,9 @@ export class StoredQueue implements SessionQueue {
     // [MQTT-3.1.2-25]
     this.#session.outbound.release(id);
     if (!isSent) {
-      if (share === null || (isAgain && qos === 2)) {
+      if (groupFilter === null || (isAgain && qos === 2)) {
         this.#session.dropped(message, isAllowed ? Outcome.tooLarge : Outcome.unauthorized);
-      } else router.redeliver(message.copy(), share, this.#session, clock.wallMs());
+      } else router.redeliver(message.copy(), groupFilter, this.#session, clock.wallMs());
     }
     this.release(delivery);
     this.#ledger.progressed();

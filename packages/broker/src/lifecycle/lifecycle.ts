@@ -3,7 +3,7 @@ import { EngineError } from '@godwit/storage';
 import type { Durability } from '../durable/durability.ts';
 import { homeOwner } from '../format/session-record.ts';
 import type { HookRunner } from '../hooks/hook-runner.ts';
-import type { Home } from '../mesh/home.ts';
+import type { MeshHome } from '../mesh/mesh-home.ts';
 import type { CloseOptions } from '../options/broker-options.ts';
 import type { ReaderTable } from '../reader/reader-table.ts';
 import type { SessionTable } from '../session/session-table.ts';
@@ -27,7 +27,7 @@ export class Lifecycle {
   readonly #context: LifecycleContext;
   readonly #connections: ConnectionTable;
   readonly #readers: ReaderTable;
-  readonly #home: Home | undefined;
+  readonly #home: MeshHome | undefined;
   /** Set by the first {@link close}, or by {@link fail}. */
   #closing: Promise<void> | null = null;
   /** The stored data is loaded, or there is no engine. */
@@ -37,7 +37,7 @@ export class Lifecycle {
     context: LifecycleContext,
     connections: ConnectionTable,
     readers: ReaderTable,
-    home: Home | undefined,
+    home: MeshHome | undefined,
   ) {
     this.#home = home;
     this.#context = context;

@@ -11,7 +11,7 @@ import {
   Kind,
   Lane,
   meshProtocol,
-  writeCrossing,
+  writeForwarded,
   writeParcel,
 } from './wire/frames.ts';
 
@@ -21,11 +21,11 @@ function frame(kind: Kind, body: Uint8Array): Buffer {
   return bytes;
 }
 
-function crossing(number: number, fields: unknown, text: string): Buffer {
+function forwarded(number: number, fields: unknown, text: string): Buffer {
   const packets = encodePacket(publishOf('t', text, { qos: 1 }), 5)!;
   const envelope = JSON.stringify(fields);
   const body = Buffer.alloc(crossingHeadBytes + envelope.length + packets.length);
-  writeCrossing(body, 0, {
+  writeForwarded(body, 0, {
     lane: Lane.stored,
     number,
     ageMs: 0,
@@ -33,7 +33,7 @@ function crossing(number: number, fields: unknown, text: string): Buffer {
     withProperties: true,
     packets,
   });
-  return frame(Kind.crossing, body);
+  return frame(Kind.forwarded, body);
 }
 
 const hello = { protocol: meshProtocol, from: 'a', to: 'b', leaseMs: 3000 };
@@ -54,9 +54,9 @@ function conversation(vary: (value: unknown) => unknown): Buffer {
     parcel(Kind.ping, 1),
     parcel(Kind.pong, 0),
     frame(Kind.direct4, encodePacket(publishOf('t', 'direct'), 4)!),
-    crossing(1, vary({ plain: true, keep: 3, publisher: 'p' }), 'numbered'),
-    crossing(1, { plain: true }, 'duplicate'),
-    crossing(2, vary({ groups: [['$share/g/t', 1]], hops: 1, except: [] }), 'shared'),
+    forwarded(1, vary({ plain: true, keep: 3, publisher: 'p' }), 'numbered'),
+    forwarded(1, { plain: true }, 'duplicate'),
+    forwarded(2, vary({ groups: [['$share/g/t', 1]], hops: 1, except: [] }), 'shared'),
     frame(Kind.confirm, new Uint8Array(12)),
     parcel(Kind.rewind, null),
     parcel(Kind.answer, [99, 'error']),

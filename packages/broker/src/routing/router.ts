@@ -28,7 +28,7 @@ export interface RouterObserver {
   /** A subscription has been added (1) or is about to be removed (-1). */
   count(subscription: Subscription, change: 1 | -1): void;
   /** Takes the place of `Router.redeliver`, because the next member may be on another home. */
-  redeliver(message: Message, share: string, from: Receiver | null): void;
+  redeliver(message: Message, groupFilter: string, from: Receiver | null): void;
 }
 
 export class Router {
@@ -182,18 +182,18 @@ export class Router {
    * member is tried once; if none takes the message, it is dropped. `from` is null if the receiver
    * no longer exists. (Section 4.8.2)
    */
-  redeliver(message: Message, share: string, from: Receiver | null, wallMs: number): void {
+  redeliver(message: Message, groupFilter: string, from: Receiver | null, wallMs: number): void {
     const metrics = this.#metrics;
     if (message.isExpired(wallMs)) {
       metrics.messagesDroppedExpired += 1;
-      this.onSharedDrop?.('expired', share.split('/')[1], message.topic);
+      this.onSharedDrop?.('expired', groupFilter.split('/')[1], message.topic);
       return;
     }
     if (this.observer !== null) {
-      this.observer.redeliver(message, share, from);
+      this.observer.redeliver(message, groupFilter, from);
       return;
     }
-    const { filter, share: name } = splitFilter(share);
+    const { filter, share: name } = splitFilter(groupFilter);
     const group = this.#filters.get(filter)?.groups?.get(name!);
     const { bytes, topicStart, topicEnd } = message;
     const topicHash = hashBytes(bytes, topicStart, topicEnd);

@@ -11,20 +11,20 @@ export class Delivery {
   /** Encoded Subscription Identifier properties, or null. */
   readonly identifiers: Uint8Array | null;
   /** The shared filter that matched, including `$share/`, for passing the message on; or null. */
-  readonly share: string | null;
+  readonly groupFilter: string | null;
 
   constructor(
     message: Message,
     qos: QoS,
     retain: boolean,
     identifiers: Uint8Array | null,
-    share: string | null = null,
+    groupFilter: string | null = null,
   ) {
     this.message = message.kept();
     this.qos = qos;
     this.retain = retain;
     this.identifiers = identifiers;
-    this.share = share;
+    this.groupFilter = groupFilter;
   }
 }
 

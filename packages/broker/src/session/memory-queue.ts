@@ -50,13 +50,13 @@ export class MemoryQueue implements SessionQueue {
     qos: QoS,
     retain: boolean,
     identifiers: Uint8Array | null,
-    share: string | null,
+    groupFilter: string | null,
   ): Outcome {
     const session = this.#session;
     const { outlet, outbound, context } = session;
     if (outlet !== null && session.takesMore) {
-      const kept = this.#mustKeep(qos, share)
-        ? new Delivery(message, qos, retain, identifiers, share)
+      const kept = this.#mustKeep(qos, groupFilter)
+        ? new Delivery(message, qos, retain, identifiers, groupFilter)
         : undefined;
       const packetId = qos === 0 ? 0 : outbound.send(qos, kept);
       const header = publishHeader(qos, retain, false);
@@ -70,7 +70,7 @@ export class MemoryQueue implements SessionQueue {
     }
     if (!session.makeRoom(message.size)) return Outcome.queueFull;
     this.#waiting ??= new DeliveryQueue(context.queued);
-    this.#waiting.push(new Delivery(message, qos, retain, identifiers, share));
+    this.#waiting.push(new Delivery(message, qos, retain, identifiers, groupFilter));
     return Outcome.accepted;
   }
 
@@ -86,7 +86,7 @@ export class MemoryQueue implements SessionQueue {
     const wallMs = context.clock.wallMs();
     while (waiting.length > 0 && outbound.hasRoom && !outlet.isFull) {
       const delivery = waiting.shift()!;
-      const { message, qos, retain, identifiers, share } = delivery;
+      const { message, qos, retain, identifiers, groupFilter } = delivery;
       if (message.isExpired(wallMs)) {
         context.metrics.messagesDroppedExpired += 1;
         session.recordDrop('expired', message.topic);
@@ -97,7 +97,7 @@ export class MemoryQueue implements SessionQueue {
         continue;
       }
       const packetId =
-        qos === 0 ? 0 : outbound.send(qos, this.#mustKeep(qos, share) ? delivery : undefined);
+        qos === 0 ? 0 : outbound.send(qos, this.#mustKeep(qos, groupFilter) ? delivery : undefined);
       const header = publishHeader(qos, retain, false);
       if (!this.#write(outlet, message, packetId, header, identifiers)) {
         this.#lost(delivery, Outcome.tooLarge);
@@ -147,16 +147,16 @@ export class MemoryQueue implements SessionQueue {
       const delivery = kept as Delivery | undefined;
       // A QoS 2 delivery that has begun must not go to another member. [MQTT-4.8.2-5]
       if (state !== OutboundState.awaitingPuback) return;
-      if (delivery !== undefined && delivery.share !== null) shared.push(delivery);
+      if (delivery !== undefined && delivery.groupFilter !== null) shared.push(delivery);
     });
-    shared.push(...this.first(this.length).filter(({ share }) => share !== null));
+    shared.push(...this.first(this.length).filter(({ groupFilter }) => groupFilter !== null));
     this.#waiting?.clear();
     return shared;
   }
 
   /** Whether a sent message may be needed again, for a later connection or another member. */
-  #mustKeep(qos: QoS, share: string | null): boolean {
-    return this.#session.expirySeconds !== 0 || (share !== null && qos === 1);
+  #mustKeep(qos: QoS, groupFilter: string | null): boolean {
+    return this.#session.expirySeconds !== 0 || (groupFilter !== null && qos === 1);
   }
 
   /**
@@ -178,9 +178,9 @@ export class MemoryQueue implements SessionQueue {
    * Drops an undeliverable message. Another member may get it, unless QoS 2 has begun.
    * [MQTT-3.1.2-25]
    */
-  #lost({ message, share }: Delivery, outcome: Outcome, isBegun = false): void {
+  #lost({ message, groupFilter }: Delivery, outcome: Outcome, isBegun = false): void {
     const { router, clock } = this.#session.context;
-    if (share === null || isBegun) this.#session.dropped(message, outcome);
-    else router.redeliver(message, share, this.#session, clock.wallMs());
+    if (groupFilter === null || isBegun) this.#session.dropped(message, outcome);
+    else router.redeliver(message, groupFilter, this.#session, clock.wallMs());
   }
 }

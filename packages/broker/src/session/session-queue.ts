@@ -55,14 +55,14 @@ export interface SessionQueue {
   /**
    * Sends or queues `message`, or returns the reason why not. The caller counts a drop.
    * @param identifiers encoded Subscription Identifiers, or null
-   * @param share the shared filter that matched, or null
+   * @param groupFilter the shared filter that matched, or null
    */
   take(
     message: Message,
     qos: QoS,
     retain: boolean,
     identifiers: Uint8Array | null,
-    share: string | null,
+    groupFilter: string | null,
   ): Outcome;
   /** Drops the oldest queued message. @returns false if there is none to drop */
   dropOldest(): boolean;

@@ -132,8 +132,8 @@ export class SessionTable {
     context.durability?.end(session, isReplaced);
     const shared = session.clear();
     const wallMs = context.clock.wallMs();
-    for (const { message, share } of shared) {
-      context.router.redeliver(message, share!, session, wallMs);
+    for (const { message, groupFilter } of shared) {
+      context.router.redeliver(message, groupFilter!, session, wallMs);
     }
     // Publish the will last, so that the session's own subscriptions do not get it.
     session.will?.publish();

@@ -294,16 +294,16 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     qos: QoS,
     retain: boolean,
     identifiers: Uint8Array | null,
-    share: string | null,
+    groupFilter: string | null,
   ): Outcome {
     const { outlet } = this;
     if (this.#withdrawn !== null && this.load === 0) this.#forgetWithdrawn(this.#withdrawn);
     if (!this.mayReceive(message)) return Outcome.unauthorized;
-    if (qos > 0) return this.queue.take(message, qos, retain, identifiers, share);
+    if (qos > 0) return this.queue.take(message, qos, retain, identifiers, groupFilter);
     if ((outlet === null || this.#isCatchingUp) && this.#queuesQos0()) {
       // QoS 0 never evicts a message that was acknowledged.
       if (!this.queue.hasRoomFor(message.size)) return Outcome.queueFull;
-      return this.queue.take(message, 0, retain, identifiers, share);
+      return this.queue.take(message, 0, retain, identifiers, groupFilter);
     }
     if (outlet === null) return Outcome.away;
     if (outlet.isFull) return Outcome.slowClient;

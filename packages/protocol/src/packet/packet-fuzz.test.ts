@@ -1,4 +1,4 @@
-/** A few thousand inputs; interop has many more. */
+/** A few thousand inputs; the integration tests have many more. */
 import { suite, test } from 'node:test';
 import { decodeMutants } from './testing/mutated-packets.ts';
 

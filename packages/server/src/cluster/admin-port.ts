@@ -6,11 +6,11 @@
 import { DoorAdmin } from '@godwit/admin';
 import type { ByteStream } from '@godwit/transport';
 import { listenTcp } from '@godwit/transport/node';
+import { adminAccess } from '../admin/open-admin.ts';
 import type { AdminConfig } from '../config/config.ts';
-import { ListenError } from '../listen-error.ts';
-import { adminAccess } from '../open-admin.ts';
-import type { NodeParts } from './node-parts.ts';
-import { WaitingRoom } from './waiting-room.ts';
+import { ListenError } from '../listeners/listen-error.ts';
+import { WaitingRoom } from './door/waiting-room.ts';
+import type { NodeParts } from './failover/node-parts.ts';
 
 const waitingMax = 256;
 const healthRequest = /^(GET|HEAD) \/(livez|readyz)[ ?]/;

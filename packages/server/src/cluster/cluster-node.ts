@@ -13,15 +13,15 @@ import { configDiff } from '../config/config-diff.ts';
 import type { LoadedConfig } from '../config/config-sources.ts';
 import { Log, type LogStream } from '../log/log.ts';
 import type { AdminPort } from './admin-port.ts';
-import { Door } from './door.ts';
-import { Homes } from './homes.ts';
-import { LinkPort } from './link-port.ts';
-import { NodeAlarms, type NodeContext, NodeCounters } from './node-context.ts';
-import type { NodeParts } from './node-parts.ts';
-import { NodeSettings } from './node-settings.ts';
-import { Peers } from './peers.ts';
-import { Reporter } from './reporter.ts';
-import { ShareLog } from './share-log.ts';
+import { Door } from './door/door.ts';
+import { LinkPort } from './door/link-port.ts';
+import { NodeHomes } from './failover/node-homes.ts';
+import type { NodeParts } from './failover/node-parts.ts';
+import { NodeAlarms, type NodeContext, NodeCounters } from './membership/node-context.ts';
+import { NodeSettings } from './membership/node-settings.ts';
+import { Peers } from './membership/peers.ts';
+import { ShareLog } from './membership/share-log.ts';
+import { Reporter } from './status/reporter.ts';
 
 /** A door passes all other settings to its next server. */
 const restartKeys = /^(cluster\.|admin\.(?!users|tokens)|storage\.dataDir$|log\.format$)/;
@@ -33,7 +33,7 @@ export class ClusterNode {
   readonly #onFailure: (error: Error) => void;
   readonly #started: Config;
   readonly #parts: NodeParts;
-  readonly #homes: Homes;
+  readonly #homes: NodeHomes;
   readonly #reporter: Reporter;
   readonly #stopping = new AbortController();
   #admin: AdminPort | null = null;
@@ -85,7 +85,7 @@ export class ClusterNode {
     };
     setMaxListeners(0, context.stopping);
     const door = new Door(context, () => settings.config);
-    const linkPort = new LinkPort(context, door.front.rereads);
+    const linkPort = new LinkPort(context, door.front.reloader);
     this.log = log;
     this.failed = failure.promise;
     this.#onFailure = error => {
@@ -104,7 +104,7 @@ export class ClusterNode {
       view: { status: () => this.status(), stats: () => this.#reporter.stats() },
       roomBytes: () => this.#reporter.roomBytes(),
     };
-    this.#homes = new Homes(this.#parts, this.#onFailure);
+    this.#homes = new NodeHomes(this.#parts, this.#onFailure);
     this.#reporter = new Reporter(this.#parts, this.#homes);
   }
 
@@ -131,7 +131,7 @@ export class ClusterNode {
     const { settings, door, linkPort } = this.#parts;
     const { source, servers } = settings;
     linkPort.reload();
-    door.front.rereads.reloadTracked();
+    door.front.reloader.reloadTracked();
     for (const { parts } of this.#homes.all) parts.alarms.set('term', null);
     if (servers.length > 0) return (await Promise.all(servers.map(server => server.reread())))[0];
     if (!('again' in source)) return [];
@@ -142,7 +142,7 @@ export class ClusterNode {
     });
     door.front.faults.delete('configuration');
     settings.source = loaded;
-    door.front.rereads.reloadTracked();
+    door.front.reloader.reloadTracked();
     await this.log.setLevel(loaded.config.log.level);
     await door.changeListeners(loaded.config.listeners);
     await door.front.listeners.reload();

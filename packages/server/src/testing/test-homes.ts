@@ -10,10 +10,10 @@ import { SimulatedDisk } from '@godwit/storage-local/simulated-disk';
 import { RawClient, SeededRandom } from '@godwit/testkit';
 import { MemoryNetwork } from '@godwit/transport';
 import { connectTcp } from '@godwit/transport/node';
+import { openAdmin } from '../admin/open-admin.ts';
 import { readConfig } from '../config/load-config.ts';
-import { FrontEnd } from '../front-end.ts';
+import { FrontEnd } from '../listeners/front-end.ts';
 import { Log } from '../log/log.ts';
-import { openAdmin } from '../open-admin.ts';
 import { Server } from '../server.ts';
 import { callApi, type Json } from './call-api.ts';
 

@@ -4,7 +4,7 @@ import { systemClock } from '@godwit/runtime';
 import type { ByteStream } from '@godwit/transport';
 import type { Link } from '@godwit/transport/link';
 import type { ListenerConfig } from '../config/config.ts';
-import { ConnectRouter, type RouterParts } from '../homes/connect-router.ts';
+import { ConnectRouter, type RouterParts } from '../listeners/connect-router.ts';
 
 /**
  * The way to one home.

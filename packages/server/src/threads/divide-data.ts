@@ -15,7 +15,7 @@ import {
 } from '@godwit/broker';
 import { DataDirectory, NodeDisk } from '@godwit/storage-local';
 import type { LoadedConfig } from '../config/config-sources.ts';
-import { refuseNodeFolder } from '../copy-marker.ts';
+import { refuseNodeFolder } from '../data/copy-marker.ts';
 import { withEngine } from '../data/data-folder.ts';
 import {
   folderOf,

@@ -1,10 +1,10 @@
 /** The entry of a door thread. */
 import { parentPort, workerData } from 'node:worker_threads';
 import { dedicateThread, nativeMissing } from '@godwit/transport-linux';
-import { Door, type DoorOwner } from './door.ts';
+import { type DoorOwner, DoorThread } from './door-thread.ts';
 import { Remote } from './thread.ts';
 
-const door = new Door(workerData, {
+const door = new DoorThread(workerData, {
   log: (...record) => main.tell('log', ...record),
   report: (...report) => main.tell('report', ...report),
 });

@@ -4,8 +4,8 @@ import type { ShareMap } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
 import { dedicateThread, nativeMissing } from '@godwit/transport-linux';
 import type { LoadedConfig } from '../config/config-sources.ts';
-import { FrontEnd } from '../front-end.ts';
-import { Home, type HomeParts } from './home.ts';
+import { FrontEnd } from '../listeners/front-end.ts';
+import { type HomeParts, HomeThread } from './home-thread.ts';
 import { Remote } from './thread.ts';
 import { type LogSink, ThreadLog } from './thread-log.ts';
 
@@ -25,7 +25,7 @@ export interface HomeOwner extends Pick<HomeParts, 'dial'> {
 
 /** A home, as the main thread sees it. */
 export interface HomeWorker
-  extends Pick<Home, 'pipeForPeer' | 'pipeForClients' | 'adopt' | 'expectStop' | 'close'> {
+  extends Pick<HomeThread, 'pipeForPeer' | 'pipeForClients' | 'adopt' | 'expectStop' | 'close'> {
   start(): Promise<void>;
   /** Applies the configuration that the main thread has read. */
   configure(settings: Settings): Promise<void>;
@@ -34,7 +34,7 @@ export interface HomeWorker
 const { number, map, config, places }: HomeData = workerData;
 let source: LoadedConfig = { config, places, again: async () => source };
 const log = new ThreadLog(config.log, (...record) => main.tell('log', ...record));
-const home = new Home({
+const home = new HomeThread({
   number,
   map,
   front: new FrontEnd(log, systemClock),

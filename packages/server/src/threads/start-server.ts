@@ -9,10 +9,10 @@ import { ConfigError } from '../config/config-error.ts';
 import type { LoadedConfig } from '../config/config-sources.ts';
 import { demandsThreads } from '../config/threads-rules.ts';
 import { isDivided } from '../data/home-folders.ts';
+import { warnOfMisplacedData } from '../data/misplaced-data.ts';
+import { StorageError } from '../data/storage-error.ts';
 import { Log, type LogStream } from '../log/log.ts';
-import { warnOfMisplacedData } from '../misplaced-data.ts';
 import { Server } from '../server.ts';
-import { StorageError } from '../storage-error.ts';
 import { doorCount } from './door-count.ts';
 
 export type RunningServer = Pick<

@@ -5,29 +5,29 @@
 import type { AdminServer } from '@godwit/admin';
 import type { Broker, ShareMap } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
-import type { Administered } from '../admin-system.ts';
-import { bindListener } from '../bind-listener.ts';
+import type { Administered } from '../admin/admin-system.ts';
 import type { Config, ListenerConfig } from '../config/config.ts';
 import { ConfigError } from '../config/config-error.ts';
 import type { LoadedConfig } from '../config/config-sources.ts';
 import { threadsIssues } from '../config/threads-rules.ts';
-import { FrontEnd } from '../front-end.ts';
-import { ListenError } from '../listen-error.ts';
-import type { ConnectionTarget } from '../listeners.ts';
+import { bindListener } from '../listeners/bind-listener.ts';
+import { FrontEnd } from '../listeners/front-end.ts';
+import { ListenError } from '../listeners/listen-error.ts';
+import type { ConnectionTarget } from '../listeners/listeners.ts';
 import type { Log } from '../log/log.ts';
 import type { Server } from '../server.ts';
 import { Dispatcher } from './dispatcher.ts';
 import { suitsDoors } from './door-count.ts';
-import { Doors } from './doors.ts';
-import { Homes } from './homes.ts';
+import { DoorThreads } from './door-threads.ts';
+import { HomeThreads } from './home-threads.ts';
 
 export class ThreadedServer {
   readonly log: Log;
   /** Resolves with the error if a home's storage fails or its thread dies. */
   readonly failed: Promise<Error>;
   readonly #front: FrontEnd;
-  readonly #homes: Homes;
-  readonly #doors: Doors;
+  readonly #homes: HomeThreads;
+  readonly #doors: DoorThreads;
   readonly #dispatcher: Dispatcher;
   readonly #target: ConnectionTarget & { broker?: Broker };
   /** The configuration that was read last. */
@@ -84,7 +84,7 @@ export class ThreadedServer {
         metrics[name as keyof typeof own] += count;
     };
     this.#front = front;
-    this.#homes = new Homes({
+    this.#homes = new HomeThreads({
       front,
       map,
       changeListeners: wanted => this.#onReload(wanted),
@@ -94,7 +94,7 @@ export class ThreadedServer {
     });
     this.#dispatcher = new Dispatcher(map, this.#homes.ways, { config, counters: metrics });
     const pipes = (): Promise<number[]> => this.#homes.pipesForClients();
-    this.#doors = new Doors({ count: doors, front, map, config, pipes, addCounts });
+    this.#doors = new DoorThreads({ count: doors, front, map, config, pipes, addCounts });
   }
 
   get urls(): readonly string[] {
@@ -161,7 +161,7 @@ export class ThreadedServer {
   async #administrate(first: Administered): Promise<void> {
     const { admin } = first.config;
     if (admin.port === undefined) return;
-    const { openAdmin } = await import('../open-admin.ts');
+    const { openAdmin } = await import('../admin/open-admin.ts');
     this.#admin = await openAdmin(admin, first, this.#front).catch(cause => {
       throw new ListenError(admin, cause);
     });

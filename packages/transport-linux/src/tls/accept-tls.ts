@@ -9,7 +9,7 @@ import type {
 } from '@godwit/transport/node';
 import { secureContextOptions } from '@godwit/transport/tls-server';
 import { loadSockets } from '../load-sockets.ts';
-import { acceptNewcomers } from '../newcomers.ts';
+import { acceptHandshakes } from '../native-handshakes.ts';
 import { Handshake, type HandshakeContext } from './handshake.ts';
 import { HandshakeQueue } from './handshake-queue.ts';
 import { loadTlsCodec } from './tls-codec.ts';
@@ -41,8 +41,8 @@ export async function acceptTls(
     onSecure,
     credentials: compile(tls, tls, protocol),
   };
-  const listener = await acceptNewcomers(options, (fd, newcomer) =>
-    new Handshake(context, fd, newcomer).start(),
+  const listener = await acceptHandshakes(options, (fd, pending) =>
+    new Handshake(context, fd, pending).start(),
   );
   return {
     ...listener,

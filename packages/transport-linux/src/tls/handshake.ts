@@ -8,8 +8,8 @@ import {
   isRecordWhole,
   requiresTrust,
 } from '@godwit/transport/tls-server';
+import type { NativeHandshake } from '../native-handshakes.ts';
 import { NativeStream } from '../native-stream.ts';
-import type { Newcomer } from '../newcomers.ts';
 import { type SocketOwner, type Sockets, Watch } from '../sockets.ts';
 import { systemError } from '../system-error.ts';
 import type { HandshakeQueue, HandshakeStep } from './handshake-queue.ts';
@@ -22,8 +22,8 @@ export interface HandshakeContext {
   readonly codec: TlsCodec;
   readonly queue: HandshakeQueue;
   readonly tls: TlsServerOptions;
-  /** Takes over the connection, and either finishes the newcomer or starts its next handshake. */
-  readonly onSecure: (stream: NativeStream, newcomer: Newcomer) => void;
+  /** Takes over the connection, and either finishes the pending handshake or starts its next handshake. */
+  readonly onSecure: (stream: NativeStream, pending: NativeHandshake) => void;
   credentials: object;
 }
 
@@ -33,20 +33,20 @@ export class Handshake implements SocketOwner, HandshakeStep {
   readonly fd: number;
   readonly #context: HandshakeContext;
   readonly #socket: TlsSocket;
-  readonly #newcomer: Newcomer;
+  readonly #pending: NativeHandshake;
   /** The input of the next or the running step. */
   #input = nothing;
   #isBegun = false;
 
-  constructor(context: HandshakeContext, fd: number, newcomer: Newcomer) {
+  constructor(context: HandshakeContext, fd: number, pending: NativeHandshake) {
     this.fd = fd;
     this.#context = context;
     this.#socket = new TlsSocket(context.sockets, context.codec, fd);
-    this.#newcomer = newcomer;
+    this.#pending = pending;
   }
 
   start(): void {
-    this.#newcomer.closeSocket = () => {
+    this.#pending.closeSocket = () => {
       this.#context.queue.remove(this);
       this.#socket.close(this.fd);
     };
@@ -57,7 +57,7 @@ export class Handshake implements SocketOwner, HandshakeStep {
   received(chunk: Uint8Array): void {
     this.#input = Buffer.concat([this.#input, chunk]);
     if (!this.#isBegun && this.#input[0] !== handshakeRecord) {
-      this.#newcomer.refuse(new Error('does not speak TLS'));
+      this.#pending.refuse(new Error('does not speak TLS'));
       return;
     }
     // OpenSSL gets no memory for a client that has not even sent its first record.
@@ -68,11 +68,11 @@ export class Handshake implements SocketOwner, HandshakeStep {
 
   peerEnded(): void {
     const missing = this.#isBegun ? 'its handshake was over' : 'its ClientHello was whole';
-    this.#newcomer.refuse(new Error(`closed before ${missing}`));
+    this.#pending.refuse(new Error(`closed before ${missing}`));
   }
 
   failed(code: number): void {
-    this.#newcomer.refuse(systemError(code, 'read'));
+    this.#pending.refuse(systemError(code, 'read'));
   }
 
   writable(): void {}
@@ -81,20 +81,20 @@ export class Handshake implements SocketOwner, HandshakeStep {
 
   beforeStep(): void {
     const { codec, credentials } = this.#context;
-    if (this.#newcomer.isOver) return;
+    if (this.#pending.isOver) return;
     try {
       if (!this.#isBegun) codec.native.create(this.fd, credentials);
       this.#isBegun = true;
       codec.native.feed(this.fd, this.#input);
     } catch (error) {
-      this.#newcomer.refuse(error as Error);
+      this.#pending.refuse(error as Error);
     }
   }
 
   afterStep(): void {
     const { codec } = this.#context;
     // After a close, the file descriptor may belong to another connection.
-    if (this.#newcomer.isOver) return;
+    if (this.#pending.isOver) return;
     const input = this.#input;
     this.#input = nothing;
     try {
@@ -102,11 +102,11 @@ export class Handshake implements SocketOwner, HandshakeStep {
       const { failure, unreadBytes } = outcome;
       this.#socket.sendOutput();
       if (failure !== undefined)
-        this.#newcomer.refuse(new Error(`TLS handshake failed: ${failure}`));
+        this.#pending.refuse(new Error(`TLS handshake failed: ${failure}`));
       else if (unreadBytes === undefined) this.#watch(Watch.read);
       else this.#admit(outcome, input.subarray(input.length - unreadBytes));
     } catch (error) {
-      this.#newcomer.refuse(error as Error);
+      this.#pending.refuse(error as Error);
     }
   }
 
@@ -119,16 +119,11 @@ export class Handshake implements SocketOwner, HandshakeStep {
     }
     const certificate =
       trustedCertificate && describeCertificate(new X509Certificate(trustedCertificate));
-    if (this.#newcomer.isOver) return;
+    if (this.#pending.isOver) return;
     this.#socket.secure(early);
-    const stream = new TlsStream(
-      this.#socket,
-      this.fd,
-      this.#newcomer.address,
-      this.#newcomer.port,
-    );
+    const stream = new TlsStream(this.#socket, this.fd, this.#pending.address, this.#pending.port);
     stream.peerCertificate = certificate;
-    onSecure(stream, this.#newcomer);
+    onSecure(stream, this.#pending);
   }
 
   #watch(what: number): void {

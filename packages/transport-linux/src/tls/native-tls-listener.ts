@@ -28,8 +28,8 @@ export function listenNativeTls(
   onStream: (stream: ByteStream) => void,
 ): Promise<TlsListener> {
   const serve = guardOnStream(onStream);
-  return acceptTls(options, 'mqtt', (stream, newcomer) => {
-    newcomer.finish();
+  return acceptTls(options, 'mqtt', (stream, pending) => {
+    pending.finish();
     serve(stream);
   });
 }

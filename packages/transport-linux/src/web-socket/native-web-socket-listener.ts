@@ -7,8 +7,8 @@ import {
   type TlsServerOptions,
 } from '@godwit/transport/node';
 import { loadSockets } from '../load-sockets.ts';
+import { acceptHandshakes, type NativeHandshake } from '../native-handshakes.ts';
 import { NativeStream } from '../native-stream.ts';
-import { acceptNewcomers, type Newcomer } from '../newcomers.ts';
 import { acceptTls, type ListenNativeTlsOptions } from '../tls/accept-tls.ts';
 import { Upgrade, type UpgradeContext, type UpgradeRules } from './upgrade.ts';
 
@@ -36,11 +36,11 @@ export async function listenNativeWebSocket(
     proxies: new Networks(forwardedFor),
     onStream: guardOnStream(onStream),
   };
-  const upgrade = (stream: NativeStream, newcomer: Newcomer): void =>
-    stream.open(new Upgrade(context, stream, newcomer));
+  const upgrade = (stream: NativeStream, pending: NativeHandshake): void =>
+    stream.open(new Upgrade(context, stream, pending));
   if (tls !== undefined) return acceptTls({ ...options, tls }, 'http/1.1', upgrade);
-  const listener = await acceptNewcomers(options, (fd, newcomer) =>
-    upgrade(new NativeStream(loadSockets(), fd, newcomer.address, newcomer.port), newcomer),
+  const listener = await acceptHandshakes(options, (fd, pending) =>
+    upgrade(new NativeStream(loadSockets(), fd, pending.address, pending.port), pending),
   );
   return {
     ...listener,

@@ -11,8 +11,8 @@ import {
   isForPath,
   noSubprotocol,
 } from '@godwit/transport/web-socket-server';
+import type { NativeHandshake } from '../native-handshakes.ts';
 import type { NativeStream } from '../native-stream.ts';
-import type { Newcomer } from '../newcomers.ts';
 import { FramedStream } from './framed-stream.ts';
 import { parseRequestHead, type RequestHead } from './request-head.ts';
 
@@ -51,15 +51,15 @@ const acceptSuffix = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
 export class Upgrade implements StreamHandlers {
   readonly #context: UpgradeContext;
   readonly #stream: NativeStream;
-  readonly #newcomer: Newcomer;
+  readonly #pending: NativeHandshake;
   /** The request so far, as Latin-1. */
   #text = '';
 
-  constructor(context: UpgradeContext, stream: NativeStream, newcomer: Newcomer) {
+  constructor(context: UpgradeContext, stream: NativeStream, pending: NativeHandshake) {
     this.#context = context;
     this.#stream = stream;
-    this.#newcomer = newcomer;
-    newcomer.closeSocket = () => stream.destroy();
+    this.#pending = pending;
+    pending.closeSocket = () => stream.destroy();
   }
 
   onData(chunk: Uint8Array): void {
@@ -79,14 +79,14 @@ export class Upgrade implements StreamHandlers {
   }
 
   onEnd(): void {
-    this.#newcomer.close();
+    this.#pending.close();
   }
 
   onDrain(): void {}
 
   onClose(error: Error | null): void {
-    if (error === null) this.#newcomer.close();
-    else this.#newcomer.refuse(error);
+    if (error === null) this.#pending.close();
+    else this.#pending.refuse(error);
   }
 
   #check({ method, url, headers }: RequestHead): Refused | null {
@@ -120,7 +120,7 @@ export class Upgrade implements StreamHandlers {
   }
 
   #accept({ url, headers }: RequestHead, early: Uint8Array): void {
-    if (!this.#newcomer.finish()) return;
+    if (!this.#pending.finish()) return;
     const { rules, proxies, onStream } = this.#context;
     const stream = this.#stream;
     const accept = hash('sha1', headers['sec-websocket-key'] + acceptSuffix, 'base64');
@@ -142,7 +142,7 @@ export class Upgrade implements StreamHandlers {
   #refuse([status, reason]: Refused): void {
     this.#answer(`${status}\r\nConnection: close\r\nContent-Length: 0`);
     this.#stream.end();
-    this.#newcomer.report(reason === undefined ? null : new Error(reason));
+    this.#pending.report(reason === undefined ? null : new Error(reason));
   }
 
   #answer(head: string): void {

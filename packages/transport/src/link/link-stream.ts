@@ -2,7 +2,12 @@
  * One end of a stream inside a link. Each stream has its own window of credit, so a reader that
  * pauses slows down its own writer and no other stream.
  */
-import type { ByteStream, HttpRequest, PeerCertificate, StreamHandlers } from '../byte-stream.ts';
+import type {
+  ByteStream,
+  HttpRequest,
+  PeerCertificate,
+  StreamHandlers,
+} from '../stream/byte-stream.ts';
 import { ByteQueue } from './byte-queue.ts';
 import {
   bodyBytesMax,

@@ -3,7 +3,7 @@
  * node that serves them. A link opens no socket and knows nothing of MQTT.
  */
 import type { Clock, Timer } from '@godwit/runtime';
-import type { ByteStream } from '../byte-stream.ts';
+import type { ByteStream } from '../stream/byte-stream.ts';
 import { ByteQueue } from './byte-queue.ts';
 import {
   bodyBytesMax,

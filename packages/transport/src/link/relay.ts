@@ -1,5 +1,5 @@
 /** Copies bytes between a client's connection and its stream in a link, with backpressure. */
-import type { ByteStream } from '../byte-stream.ts';
+import type { ByteStream } from '../stream/byte-stream.ts';
 import type { LinkStream } from './link-stream.ts';
 
 export function relay(client: ByteStream, linked: LinkStream): void {

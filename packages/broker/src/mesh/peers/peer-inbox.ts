@@ -1,28 +1,28 @@
 /**
- * The receiving end of a peer's queue. It skips the crossings that it has seen, and confirms the
+ * The receiving end of a peer's queue. It skips the messages that it has seen, and confirms the
  * others once everything that they caused is durable.
  */
 import type { DurableSession } from '../../durable/durable-session.ts';
-import { type Crossing, Lane, type Position } from '../wire/frames.ts';
+import { type ForwardedMessage, Lane, type Position } from '../wire/frames.ts';
 import type { MeshContext } from './mesh-context.ts';
 
 export interface CrossingSource {
   confirm(position: Position): void;
-  /** Asks the sender to resume with its first unconfirmed crossing. */
+  /** Asks the sender to resume with its first unconfirmed message. */
   rewind(): void;
 }
 
-/** Delivers a crossing. It returns a promise if it has to wait for room on the disk. */
-export type Deliver = (crossing: Crossing) => Promise<void> | undefined;
+/** Delivers a message. It returns a promise if it has to wait for room on the disk. */
+export type Deliver = (forwarded: ForwardedMessage) => Promise<void> | undefined;
 
 export class PeerInbox {
   readonly #context: MeshContext;
   readonly #durable: DurableSession | null;
   readonly #deliver: Deliver;
   readonly #handled: Position;
-  /** Null while crossings are ignored, because the sender will repeat them after it resumes. */
+  /** Null while messages are ignored, because the sender will repeat them after it resumes. */
   #source: CrossingSource | null = null;
-  /** The crossing that waits for the disk; null for none. */
+  /** The message that waits for the disk; null for none. */
   #stalled: Promise<void> | null = null;
   /** An earlier run of this home may have handled the memory lane up to this number. */
   #doubtfulUpTo = Number.POSITIVE_INFINITY;
@@ -46,10 +46,10 @@ export class PeerInbox {
     else void this.#stalled.then(() => source.rewind());
   }
 
-  receive(crossing: Crossing): void {
-    const { lane, number } = crossing;
+  receive(forwarded: ForwardedMessage): void {
+    const { lane, number } = forwarded;
     const source = this.#source;
-    if (lane === Lane.none) void this.#deliver(crossing);
+    if (lane === Lane.none) void this.#deliver(forwarded);
     if (lane === Lane.none || source === null) return;
     const handled = this.#handled;
     if (!this.#isScheduled) this.#context.flusher.add(this);
@@ -60,8 +60,8 @@ export class PeerInbox {
       lane === Lane.memory &&
       this.#durable !== null &&
       number <= this.#doubtfulUpTo &&
-      crossing.envelope === null;
-    const waiting = isObsolete ? undefined : this.#deliver(crossing);
+      forwarded.envelope === null;
+    const waiting = isObsolete ? undefined : this.#deliver(forwarded);
     if (lane === Lane.stored) handled.stored = number;
     else handled.memory = number;
     if (waiting === undefined) return;
@@ -72,7 +72,7 @@ export class PeerInbox {
     });
   }
 
-  /** Confirms the crossings of this turn. */
+  /** Confirms the messages of this turn. */
   flush(): void {
     this.#isScheduled = false;
     const source = this.#source;

@@ -11,16 +11,16 @@ import { EntryView } from '../../format/entry-format.ts';
 import type { OutboundProgress } from '../../format/progress-mark.ts';
 import type { Message } from '../../message/message.ts';
 import type { PublishRun } from '../../message/publish-run.ts';
-import { type Crossing, demand, Lane, type Position, packetOf } from '../wire/frames.ts';
+import { demand, type ForwardedMessage, Lane, type Position, packetOf } from '../wire/frames.ts';
 import { Fifo } from './fifo.ts';
 import type { MeshContext } from './mesh-context.ts';
 
 export interface CrossingSink {
-  sendCrossing(crossing: Crossing): void;
+  sendForwarded(forwarded: ForwardedMessage): void;
   flush(): void;
 }
 
-interface MemoryItem extends Crossing {
+interface MemoryItem extends ForwardedMessage {
   readonly lane: typeof Lane.memory;
   ageMs: number;
   /** The wall time from which the age counts. */
@@ -187,10 +187,10 @@ export class PeerQueue implements SessionReader {
       const item = this.#inFlight.at(this.#resent) ?? this.#takeNext();
       if (item === undefined) break;
       if (item.lane === Lane.memory) item.ageMs = Math.max(0, nowMs - item.sinceMs);
-      const crossing = item.lane === Lane.memory ? item : this.#load(item);
-      if (crossing === null) break;
+      const forwarded = item.lane === Lane.memory ? item : this.#load(item);
+      if (forwarded === null) break;
       this.#resent += 1;
-      this.#sink.sendCrossing(crossing);
+      this.#sink.sendForwarded(forwarded);
     }
     this.#sink?.flush();
   }
@@ -215,7 +215,7 @@ export class PeerQueue implements SessionReader {
   }
 
   /** @returns null if sending continues after a read from the disk */
-  #load({ lane, number, at, place }: StoredItem): Crossing | null {
+  #load({ lane, number, at, place }: StoredItem): ForwardedMessage | null {
     const entry = this.#read(at);
     if (entry === null) return null;
     view.read(entry);

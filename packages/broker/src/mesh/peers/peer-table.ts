@@ -1,7 +1,7 @@
 /** A home's view of its mesh: the share map, the peers, and which of them it knows the filters of. */
 import { isLocalTopic } from '../../routing/reserved-topic.ts';
 import { homeOf, type ShareMap, shareOf } from '../../shares/share-map.ts';
-import { type Crossing, Kind } from '../wire/frames.ts';
+import { type ForwardedMessage, Kind } from '../wire/frames.ts';
 import { HomeRecords } from './home-records.ts';
 import type { MeshContext, MeshSettings } from './mesh-context.ts';
 import { Peer, type Routing } from './peer.ts';
@@ -10,7 +10,7 @@ import { PeerQueue } from './peer-queue.ts';
 import { Signal, Timers } from './waiting.ts';
 
 export interface TableHandlers {
-  deliver(from: Peer, crossing: Crossing): Promise<void> | undefined;
+  deliver(from: Peer, forwarded: ForwardedMessage): Promise<void> | undefined;
   onAdded(peer: Peer): void;
   onRemoved(peer: Peer): void;
   /** A lease has begun or ended. */
@@ -145,7 +145,10 @@ export class PeerTable {
     this.#isDeciding = isPossible;
     const rewind = (): void => {
       if (!this.#isDeciding) return;
-      const sent = queue.resume({ sendCrossing: crossing => inbox.receive(crossing), flush() {} });
+      const sent = queue.resume({
+        sendForwarded: forwarded => inbox.receive(forwarded),
+        flush() {},
+      });
       inbox.resume({ confirm: position => queue.confirm(position), rewind }, sent);
     };
     if (isPossible) rewind();
@@ -190,8 +193,8 @@ export class PeerTable {
     const { context, routing, settings } = this;
     const durable = await this.records.open(recordPrefix + name);
     const queue = new PeerQueue(context, durable, settings.queueBytesMax, () => this.update());
-    const inbox = new PeerInbox(context, durable, crossing =>
-      this.#handlers.deliver(peer, crossing),
+    const inbox = new PeerInbox(context, durable, forwarded =>
+      this.#handlers.deliver(peer, forwarded),
     );
     const peer: Peer = new Peer(context, { name, durable, queue, inbox, routing });
     return peer;

@@ -140,7 +140,7 @@ export class Peer implements Receiver {
   }
 
   #sendOnce(message: Message, envelope: Envelope): void {
-    this.#linkFor(1)?.sendCrossing({
+    this.#linkFor(1)?.sendForwarded({
       lane: Lane.none,
       number: 0,
       ageMs: 0,

@@ -17,7 +17,7 @@ import {
   Lane,
   meshProtocol,
   type Position,
-  readCrossing,
+  readForwarded,
   readParcel,
   textOf,
 } from '../wire/frames.ts';
@@ -220,8 +220,8 @@ export class PeerLinks {
         });
         break;
       }
-      case Kind.crossing:
-        peer.inbox.receive(readCrossing(body, link.delayMs));
+      case Kind.forwarded:
+        peer.inbox.receive(readForwarded(body, link.delayMs));
         break;
       case Kind.confirm:
         demand(body.length === 12, 'confirmation');

@@ -9,13 +9,13 @@ import type { PublishRun } from '../../message/publish-run.ts';
 import type { Flusher } from '../../output/flusher.ts';
 import { causeText } from './cause-text.ts';
 import {
-  type Crossing,
   crossingHeadBytes,
   demand,
+  type ForwardedMessage,
   Kind,
   type Position,
   packetSize,
-  writeCrossing,
+  writeForwarded,
   writePacket,
   writeParcel,
 } from './frames.ts';
@@ -106,11 +106,11 @@ export class FrameStream {
     writePacket(this.#block, at, message);
   }
 
-  sendCrossing(crossing: Crossing): void {
-    const { envelope, packets } = crossing;
+  sendForwarded(forwarded: ForwardedMessage): void {
+    const { envelope, packets } = forwarded;
     const envelopeBytes = envelope === null ? 0 : Buffer.byteLength(envelope);
-    const at = this.#frame(Kind.crossing, crossingHeadBytes + envelopeBytes + packets.length);
-    writeCrossing(this.#block, at, crossing);
+    const at = this.#frame(Kind.forwarded, crossingHeadBytes + envelopeBytes + packets.length);
+    writeForwarded(this.#block, at, forwarded);
   }
 
   confirm({ stored, memory }: Position): void {

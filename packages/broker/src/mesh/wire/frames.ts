@@ -4,7 +4,7 @@
  *     frame      length of the body u32, kind u8, body
  *     time       the sender's steady time u48; the first frame of each write
  *     direct     PUBLISH packets with QoS 0
- *     crossing   lane u8, MQTT 5 u8, number u48, ageMs u48, length u32, envelope, PUBLISH packets
+ *     message   lane u8, MQTT 5 u8, number u48, ageMs u48, length u32, envelope, PUBLISH packets
  *     confirm    stored u48, memory u48
  *     parcel     {length u32, bytes} for the JSON and for each block
  */
@@ -20,7 +20,7 @@ export const Kind = {
   time: 0,
   direct4: 1,
   direct5: 2,
-  crossing: 3,
+  forwarded: 3,
   confirm: 4,
   hello: 5,
   map: 6,
@@ -36,7 +36,7 @@ export const Kind = {
 } as const;
 export type Kind = (typeof Kind)[keyof typeof Kind];
 
-/** Where the sender keeps a crossing until it is confirmed. Each lane has its own numbers. */
+/** Where the sender keeps a message until it is confirmed. Each lane has its own numbers. */
 export const Lane = { none: 0, memory: 1, stored: 2 } as const;
 export type Lane = (typeof Lane)[keyof typeof Lane];
 
@@ -47,7 +47,7 @@ export interface Position {
 }
 
 /** One message or one run on its way to another home. */
-export interface Crossing {
+export interface ForwardedMessage {
   readonly lane: Lane;
   readonly number: number;
   /** Time that counts against Message Expiry. The homes' clocks need not agree. */
@@ -88,8 +88,8 @@ export function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
-export function writeCrossing(into: Buffer, start: number, crossing: Crossing): void {
-  const { lane, number, ageMs, envelope, withProperties, packets } = crossing;
+export function writeForwarded(into: Buffer, start: number, forwarded: ForwardedMessage): void {
+  const { lane, number, ageMs, envelope, withProperties, packets } = forwarded;
   into[start] = lane;
   into[start + 1] = withProperties ? 1 : 0;
   const at = writeUint48(into, writeUint48(into, start + 2, number), ageMs);
@@ -97,9 +97,9 @@ export function writeCrossing(into: Buffer, start: number, crossing: Crossing): 
   into.set(packets, writeUint32(into, at, length) + length);
 }
 
-export function readCrossing(body: Uint8Array, delayMs: number): Crossing {
+export function readForwarded(body: Uint8Array, delayMs: number): ForwardedMessage {
   const end = crossingHeadBytes + readUint32(body, 14);
-  demand(end < body.length && body[0] <= Lane.stored, 'crossing');
+  demand(end < body.length && body[0] <= Lane.stored, 'forwarded');
   return {
     lane: body[0] as Lane,
     number: readUint48(body, 2),

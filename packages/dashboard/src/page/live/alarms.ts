@@ -2,7 +2,7 @@
 import { type Signal, signal } from '@preact/signals';
 import type { Alarm } from '../api/answers.ts';
 import { api } from '../api/api.ts';
-import { useResource } from '../parts/resource.ts';
+import { useResource } from './resource.ts';
 
 const refreshMs = 5_000;
 

@@ -5,9 +5,9 @@ import type { AuditEntry } from '../api/answers.ts';
 import { api } from '../api/api.ts';
 import { apiUrl } from '../api/request.ts';
 import { clockTime, shortTime } from '../format/times.ts';
+import { useResource } from '../live/resource.ts';
 import { useStream } from '../live/stream.ts';
 import { Listed } from '../parts/listed.tsx';
-import { useResource } from '../parts/resource.ts';
 import { SimpleTable } from '../parts/simple-table.tsx';
 import { linkTo } from '../router.ts';
 

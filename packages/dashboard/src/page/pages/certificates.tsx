@@ -1,7 +1,7 @@
 /** The certificates in use and their expiry; nothing for a broker without TLS. */
 import { request } from '../api/request.ts';
 import { fullTime } from '../format/times.ts';
-import { useResource } from '../parts/resource.ts';
+import { useResource } from '../live/resource.ts';
 import { SimpleTable } from '../parts/simple-table.tsx';
 
 interface Certificate extends Readonly<Record<'file' | 'names' | 'state', string>> {

@@ -1,9 +1,9 @@
 /** Shows a client's attributes and their sources. */
 import type { Attribute } from '../api/answers.ts';
 import { api } from '../api/api.ts';
+import { useResource } from '../live/resource.ts';
 import { Listed } from '../parts/listed.tsx';
 import { attempt } from '../parts/notices.tsx';
-import { useResource } from '../parts/resource.ts';
 import { textOf } from '../parts/side-form.tsx';
 import { SimpleTable } from '../parts/simple-table.tsx';
 import { TextField } from '../parts/text-field.tsx';

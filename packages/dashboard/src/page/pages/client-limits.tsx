@@ -1,9 +1,9 @@
 /** Lists and edits the limits of single clients, users and groups. */
 import { request } from '../api/request.ts';
 import { bytes, count } from '../format/units.ts';
+import { useResource } from '../live/resource.ts';
 import { Listed } from '../parts/listed.tsx';
 import { attempt } from '../parts/notices.tsx';
-import { useResource } from '../parts/resource.ts';
 import { SideForm, textOf } from '../parts/side-form.tsx';
 import { type SimpleColumn, SimpleTable } from '../parts/simple-table.tsx';
 import { TextField } from '../parts/text-field.tsx';

@@ -7,8 +7,8 @@ import {
 } from '../api/cluster.ts';
 import { bytes, count } from '../format/units.ts';
 import '../parts/alarms.css';
+import { useResource } from '../live/resource.ts';
 import { Icon } from '../parts/icon.tsx';
-import { useResource } from '../parts/resource.ts';
 import { type SimpleColumn, SimpleTable } from '../parts/simple-table.tsx';
 import { Empty, Failed, Loading } from '../parts/states.tsx';
 import { Homes } from './homes.tsx';

@@ -5,10 +5,10 @@ import { type DeadLetter, type Flow, type FlowSample, flowsApi } from '../api/fl
 import { fullTime } from '../format/times.ts';
 import { bytes, count, counted, duration, rate } from '../format/units.ts';
 import { History } from '../live/history.ts';
+import { useResource } from '../live/resource.ts';
 import { ActionButton } from '../parts/action-button.tsx';
 import { type Fact, Facts } from '../parts/facts.tsx';
 import { notify } from '../parts/notices.tsx';
-import { useResource } from '../parts/resource.ts';
 import { type SimpleColumn, SimpleTable } from '../parts/simple-table.tsx';
 import { Failed, Loading } from '../parts/states.tsx';
 import { Strip } from '../parts/strip.tsx';

@@ -1,9 +1,9 @@
 /** The list of all flows, with their rate, backlog and current error. */
 import { type Flow, flowsApi } from '../api/flows.ts';
 import { count, duration, rate } from '../format/units.ts';
+import { useResource } from '../live/resource.ts';
 import { ActionButton } from '../parts/action-button.tsx';
 import { Amount } from '../parts/amount.tsx';
-import { useResource } from '../parts/resource.ts';
 import { type SimpleColumn, SimpleTable } from '../parts/simple-table.tsx';
 import { Empty, Failed, Loading } from '../parts/states.tsx';
 import { linkTo } from '../router.ts';

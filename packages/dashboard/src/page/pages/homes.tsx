@@ -3,7 +3,7 @@ import type { ComponentChildren } from 'preact';
 import type { Sample } from '../api/answers.ts';
 import { request } from '../api/request.ts';
 import { count, latency } from '../format/units.ts';
-import { useResource } from '../parts/resource.ts';
+import { useResource } from '../live/resource.ts';
 import { type SimpleColumn, SimpleTable } from '../parts/simple-table.tsx';
 
 /** A home that is not up has only `home` and `isUp`. */

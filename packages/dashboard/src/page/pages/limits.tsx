@@ -2,12 +2,12 @@
 import type { Limit } from '../api/answers.ts';
 import { api } from '../api/api.ts';
 import { bytes, count, duration, latency } from '../format/units.ts';
+import { useResource } from '../live/resource.ts';
 import { Alarms } from '../parts/alarms.tsx';
 import { Amount } from '../parts/amount.tsx';
 import { Explained } from '../parts/explained.tsx';
 import { Listed } from '../parts/listed.tsx';
 import { attempt } from '../parts/notices.tsx';
-import { useResource } from '../parts/resource.ts';
 import { textOf } from '../parts/side-form.tsx';
 import { SimpleTable } from '../parts/simple-table.tsx';
 import { linkTo } from '../router.ts';

@@ -3,10 +3,10 @@
 import { useSignal } from '@preact/signals';
 import { api } from '../api/api.ts';
 import { bytes, count, duration, latency, rate } from '../format/units.ts';
+import { useResource } from '../live/resource.ts';
 import { type SeriesName, updates } from '../live/updates.ts';
 import { Alarms } from '../parts/alarms.tsx';
 import { Choice } from '../parts/choice.tsx';
-import { useResource } from '../parts/resource.ts';
 import { type Line, Strip } from '../parts/strip.tsx';
 import { Certificates } from './certificates.tsx';
 import { Homes } from './homes.tsx';

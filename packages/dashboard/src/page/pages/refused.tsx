@@ -4,9 +4,9 @@ import { useSignal } from '@preact/signals';
 import { request } from '../api/request.ts';
 import { shortTime } from '../format/times.ts';
 import { count } from '../format/units.ts';
+import { useResource } from '../live/resource.ts';
 import { Choice } from '../parts/choice.tsx';
 import { Listed } from '../parts/listed.tsx';
-import { useResource } from '../parts/resource.ts';
 import { SimpleTable } from '../parts/simple-table.tsx';
 import { linkTo } from '../router.ts';
 

@@ -3,8 +3,8 @@ import type { Session } from '../api/answers.ts';
 import { api } from '../api/api.ts';
 import { ago } from '../format/times.ts';
 import { bytes, count } from '../format/units.ts';
+import { useResource } from '../live/resource.ts';
 import { Listed } from '../parts/listed.tsx';
-import { useResource } from '../parts/resource.ts';
 import { SimpleTable } from '../parts/simple-table.tsx';
 import { linkTo } from '../router.ts';
 

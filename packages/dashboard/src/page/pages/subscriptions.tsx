@@ -2,10 +2,10 @@
 import type { Subscription } from '../api/answers.ts';
 import { api } from '../api/api.ts';
 import { count } from '../format/units.ts';
+import { useResource } from '../live/resource.ts';
 import { Amount } from '../parts/amount.tsx';
 import { Listed } from '../parts/listed.tsx';
 import { type Column, LongList } from '../parts/long-list.tsx';
-import { useResource } from '../parts/resource.ts';
 import { SimpleTable } from '../parts/simple-table.tsx';
 import { Empty } from '../parts/states.tsx';
 import { linkTo, place, refine } from '../router.ts';

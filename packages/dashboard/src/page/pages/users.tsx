@@ -2,10 +2,10 @@
 import { useSignal } from '@preact/signals';
 import type { User } from '../api/answers.ts';
 import { api } from '../api/api.ts';
+import { useResource } from '../live/resource.ts';
 import { type Column, LongList } from '../parts/long-list.tsx';
 import { attempt } from '../parts/notices.tsx';
 import { ask } from '../parts/question.tsx';
-import { useResource } from '../parts/resource.ts';
 import { SideForm, textOf } from '../parts/side-form.tsx';
 import { Empty, Failed, Loading } from '../parts/states.tsx';
 import { TextField } from '../parts/text-field.tsx';

@@ -1,6 +1,6 @@
 /** Renders a fetched list, or the reason why it has no rows. */
 import type { ComponentChildren } from 'preact';
-import type { Resource } from './resource.ts';
+import type { Resource } from '../live/resource.ts';
 import { Failed, Loading } from './states.tsx';
 
 interface Props<T> {

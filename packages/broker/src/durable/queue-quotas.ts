@@ -1,0 +1,73 @@
+/**
+ * The bounds of stored queues. A bound that the user has set holds as it is. In place of the others,
+ * each queue gets a share of a memory pool and of a disk pool.
+ */
+import type { AcceptLog } from '@godwit/storage';
+import { ITEM_BYTES } from '@godwit/storage/adapter';
+import type { Limits } from '../settings/limits.ts';
+
+/** Fraction of the machine's memory that forms the memory pool. */
+const memoryFraction = 0.4;
+/** Memory per queued message: its row in each queue, and its place in the log's index at worst. */
+const rowBytes = 24;
+const indexBytes = 104;
+/** A smaller log is not divided. It refuses publishers when it is full, which loses nothing. */
+const diskPoolBytesMin = 512 * 1024 ** 2;
+/** The disk pool of an engine that does not report its capacity. */
+const diskPoolBytesDefault = 8 * 1024 ** 3;
+
+/**
+ * How much of a pool one queue may use: half if it is alone, less when others use some. The last
+ * quarter is only handed out in equal parts, so long queues cannot take it from short ones.
+ */
+export function quotaOf(pool: number, usedByOthers: number, queues: number): number {
+  const others = Math.max(0, usedByOthers);
+  const equalPart = Math.max(pool - others, pool / 64) / (queues + 1);
+  return Math.max(pool / 2 - (2 * others) / 3, equalPart);
+}
+
+type Usage = Pick<AcceptLog, 'usage'>;
+
+export class QueueQuotas {
+  /** Messages that wait in all stored queues. A message counts once for each queue. */
+  readonly total: { length: number } = { length: 0 };
+  readonly #log: Usage;
+  readonly #queues: { readonly size: number };
+  readonly #memoryPoolBytes: number;
+  #messagesMax: number | undefined;
+  #bytesMax: number | undefined;
+
+  constructor(log: Usage, queues: { readonly size: number }, machineBytes: number) {
+    this.#log = log;
+    this.#queues = queues;
+    this.#memoryPoolBytes = machineBytes * memoryFraction;
+  }
+
+  /** Takes over the bounds that the user has set. An explicit `undefined` restores the share. */
+  configure(limits: Partial<Limits>): void {
+    if ('queueMessagesMax' in limits) this.#messagesMax = limits.queueMessagesMax;
+    if ('queueBytesMax' in limits) this.#bytesMax = limits.queueBytesMax;
+  }
+
+  /** Upper bound on the messages of a queue that now has `length` of them. */
+  messagesMax(length: number): number {
+    if (this.#messagesMax !== undefined) return this.#messagesMax;
+    const rows = this.total.length;
+    const entries = this.#log.usage?.entries ?? rows;
+    const others = (rows - length) * rowBytes + (entries - length) * indexBytes;
+    const quota = quotaOf(this.#memoryPoolBytes, others, this.#queues.size);
+    return Math.ceil(quota / (rowBytes + indexBytes));
+  }
+
+  /** Upper bound on the bytes of a queue that now has `length` messages with `bytes` in all. */
+  bytesMax(length: number, bytes: number): number {
+    if (this.#bytesMax !== undefined) return this.#bytesMax;
+    const { usage } = this.#log;
+    const pool = Math.max(diskPoolBytesMin, usage?.capacityBytes ?? diskPoolBytesDefault);
+    const used = usage === undefined ? 0 : usage.entryBytes + usage.entries * ITEM_BYTES;
+    const overhead = length * ITEM_BYTES;
+    const quota = quotaOf(pool, used - bytes - overhead, this.#queues.size);
+    // The share also pays for each entry's overhead, in proportion to what the queue holds now.
+    return Math.floor(length === 0 ? quota : (quota * bytes) / (bytes + overhead));
+  }
+}

@@ -1,0 +1,243 @@
+/**
+ * Delivers the messages that come from peers. Their publishers have been acknowledged, so nothing is
+ * refused here: a limit is exceeded instead, and the peers are told to refuse further messages.
+ */
+import { FrameReader, PacketType, PublishView } from '@godwit/protocol';
+import { Accepted } from '../../durable/acceptor.ts';
+import { Message } from '../../message/message.ts';
+import { PublishRun } from '../../message/publish-run.ts';
+import { SharedBlock } from '../../message/shared-block.ts';
+import type { Route } from '../../routing/route.ts';
+import type { Subscription } from '../../routing/subscription.ts';
+import { commitLater, type MeshContext } from '../peers/mesh-context.ts';
+import type { Peer } from '../peers/peer.ts';
+import type { PeerTable } from '../peers/peer-table.ts';
+import { causeText } from '../wire/cause-text.ts';
+import {
+  demand,
+  type Envelope,
+  type ForwardedMessage,
+  Lane,
+  readEnvelope,
+} from '../wire/frames.ts';
+import type { Forwarder } from './forwarder.ts';
+import type { LocalInterest } from './local-interest.ts';
+
+export interface ArrivalHandlers {
+  /** Subscribers get a message with the RETAIN flag. */
+  onLive(message: Message): void;
+  /** A message has become the retained message of this topic. */
+  onKept(topic: string): void;
+}
+
+const packetBytesMax = 268_435_460;
+const plainOnly: Envelope = { plain: true };
+/** A run of at least this size to this many receivers is copied once and shared by all. */
+const sharedRunBytes = 2048;
+const sharedReceivers = 4;
+
+export class PeerDelivery {
+  readonly #table: PeerTable;
+  readonly #context: MeshContext;
+  readonly #local: LocalInterest;
+  readonly #forwarder: Forwarder;
+  readonly #handlers: ArrivalHandlers;
+  #reader = new FrameReader(packetBytesMax);
+  readonly #view = new PublishView();
+  readonly #message = new Message('live');
+  readonly #run = new PublishRun();
+  /** The route of the run that is being collected; null for none. */
+  #runRoute: Route | null = null;
+  /** Reads a run again for the receivers that decline it. */
+  readonly #runReader = new FrameReader(packetBytesMax);
+  readonly #runView = new PublishView();
+
+  constructor(
+    table: PeerTable,
+    local: LocalInterest,
+    forwarder: Forwarder,
+    handlers: ArrivalHandlers,
+  ) {
+    this.#table = table;
+    this.#context = table.context;
+    this.#local = local;
+    this.#forwarder = forwarder;
+    this.#handlers = handlers;
+  }
+
+  /** @returns a promise if the message has to wait for room; it resolves when the message is delivered */
+  deliver(from: Peer, forwarded: ForwardedMessage): Promise<void> | undefined {
+    if (!this.#reader.isEmpty) this.#reader = new FrameReader(packetBytesMax);
+    try {
+      return this.#deliverPackets(from, forwarded);
+    } finally {
+      this.#flushRun();
+    }
+  }
+
+  #deliverPackets(from: Peer, forwarded: ForwardedMessage): Promise<void> | undefined {
+    const { router, queueGate } = this.#context;
+    const { withProperties, ageMs } = forwarded;
+    const envelope = forwarded.envelope === null ? plainOnly : readEnvelope(forwarded.envelope);
+    const reader = this.#reader;
+    const view = this.#view;
+    let route: Route | null = null;
+    reader.push(forwarded.packets);
+    while (reader.next()) {
+      from.counters.messagesReceived += 1;
+      if (this.#runRoute !== null && this.#run.repeat(reader, packetBytesMax)) continue;
+      const { bytes, header } = reader;
+      demand(header >> 4 === PacketType.publish, 'packet');
+      view.read(bytes, header, reader.bodyStart, reader.end, withProperties ? 5 : 4);
+      const { topicStart, topicEnd, qos } = view;
+      if (route?.isOf(bytes, topicStart, topicEnd)) router.refresh(route);
+      else route = router.route(bytes, topicStart, topicEnd);
+      const isUnchanged = envelope === plainOnly && !view.retain && view.messageExpiryAt < 0;
+      if (isUnchanged && qos <= route.plainQoS && (qos === 0 || !queueGate.isOn)) {
+        if (route === this.#runRoute && this.#run.extend(reader, view)) continue;
+        this.#flushRun();
+        this.#run.begin(reader, view, withProperties);
+        this.#runRoute = route;
+        continue;
+      }
+      this.#flushRun();
+      const message = this.#message;
+      message.setView(view, route.topic, envelope.publisher ?? '', reader.start, withProperties);
+      if (view.messageExpiryAt >= 0) message.startExpiry(this.#context.clock.wallMs() - ageMs);
+      const isPostponed = qos > 0 && this.#mustWait(route, message.size);
+      const waiting = isPostponed
+        ? this.#table.changed.next()
+        : this.#accept(from, forwarded, envelope, route);
+      if (waiting === undefined) continue;
+      if (isPostponed) from.counters.messagesReceived -= 1;
+      const packets = new Uint8Array(isPostponed ? bytes.subarray(reader.start) : reader.rest);
+      return waiting.then(() => this.#deliverRest(from, { ...forwarded, packets }));
+    }
+    demand(reader.isEmpty, 'packet');
+    return undefined;
+  }
+
+  #deliverRest(from: Peer, rest: ForwardedMessage): Promise<void> | undefined {
+    try {
+      return this.#table.timers.isStopped ? undefined : this.deliver(from, rest);
+    } catch (error) {
+      from.link?.close(causeText(error));
+      return undefined;
+    }
+  }
+
+  #flushRun(): void {
+    const route = this.#runRoute;
+    if (route === null) return;
+    this.#runRoute = null;
+    const run = this.#run;
+    const { subscriptions } = route;
+    if (run.qos === 0 && this.#context.load.isOverloaded) {
+      this.#context.metrics.messagesDroppedOverload += run.count;
+      return;
+    }
+    if (run.qos === 0 && subscriptions.length >= sharedReceivers && run.size >= sharedRunBytes) {
+      run.shared = new SharedBlock(new Uint8Array(run.bytes.subarray(run.start, run.end)));
+    }
+    let others: Subscription[] | undefined;
+    for (const subscription of subscriptions) {
+      const { receiver } = subscription;
+      if (receiver.isRemote || receiver.offerRun(run, subscription)) continue;
+      others ??= [];
+      others.push(subscription);
+    }
+    if (others !== undefined) this.#offerOneByOne(route.topic, others);
+    run.clear();
+  }
+
+  #offerOneByOne(topic: string, subscriptions: readonly Subscription[]): void {
+    const { bytes, start, end, withProperties } = this.#run;
+    const reader = this.#runReader;
+    const view = this.#runView;
+    reader.push(bytes.subarray(start, end));
+    while (reader.next()) {
+      view.read(reader.bytes, reader.header, reader.bodyStart, reader.end, withProperties ? 5 : 4);
+      this.#message.setView(view, topic, '', reader.start, withProperties);
+      for (const terms of subscriptions) terms.receiver.offer(this.#message, terms);
+    }
+  }
+
+  /** Delivers the current message. One log entry holds all its effects and the message's number. */
+  #accept(
+    from: Peer,
+    { lane, number, ageMs }: ForwardedMessage,
+    envelope: Envelope,
+    route: Route,
+  ): Promise<void> | undefined {
+    const { durability, metrics, clock } = this.#context;
+    // A live message is sent byte for byte. A copy is sent with its remaining expiry interval.
+    const isAged = ageMs > 0 && this.#message.expiresAtMs !== 0;
+    const message = isAged ? this.#message.copy() : this.#message;
+    const isKept = envelope.keep !== undefined;
+    message.account = envelope.keep ?? 0;
+    durability?.acceptor.begin(message);
+    // An expiry of 0 reaches connected subscribers on one broker, so a short hop does not count.
+    if (ageMs < 1000 || !message.isExpired(clock.wallMs())) {
+      if (envelope.plain) this.#offerPlain(message, route);
+      if (envelope !== plainOnly) this.#offerGroups(message, route, envelope);
+    } else if (envelope.except === undefined) metrics.messagesDroppedExpired += 1;
+    if (isKept) this.#keep(message);
+    const sender = lane === Lane.stored ? from.durable : null;
+    const hop = sender === null ? 0 : number;
+    if (durability?.acceptor.commit(message, isKept, sender, hop) !== Accepted.refused)
+      return undefined;
+    if (lane !== Lane.none)
+      return commitLater(durability, durability.acceptor.refused(message, isKept, sender, hop));
+    metrics.messagesDroppedStorageFull += 1;
+    return undefined;
+  }
+
+  /** An overloaded home lets a message wait on its sender rather than exceed a queue's limit. */
+  #mustWait({ subscriptions, groups }: Route, size: number): boolean {
+    const { queueGate, load } = this.#context;
+    if (!queueGate.isOn || !load.isOverloaded) return false;
+    const isFull = ({ receiver, qos }: Subscription): boolean =>
+      qos > 0 && queueGate.isRefusing(receiver, size);
+    return subscriptions.some(isFull) || groups.some(({ members }) => members.every(isFull));
+  }
+
+  /** No Local needs no check: a publisher's session is on the home that it publishes to. */
+  #offerPlain(message: Message, { subscriptions }: Route): void {
+    const { queueGate } = this.#context;
+    if (message.retain) this.#handlers.onLive(message);
+    queueGate.isForced = true;
+    for (const subscription of subscriptions) {
+      const { receiver, qos } = subscription;
+      if (receiver.isRemote) continue;
+      receiver.offer(message, subscription);
+      if (message.qos > 0 && qos > 0 && queueGate.isRefusing(receiver, message.size)) {
+        receiver.reportFullQueue?.();
+        this.#local.reportFull(subscription, message.size);
+      }
+    }
+    queueGate.isForced = false;
+  }
+
+  #offerGroups(message: Message, route: Route, { groups = [], except, hops = 0 }: Envelope): void {
+    for (const [filter, number] of groups) {
+      const member = this.#local.chosen(filter, number);
+      if (member?.receiver.isReady && member.receiver.take(message, member)) continue;
+      this.#forwarder.place(message, filter, null, hops + 1);
+    }
+    if (except !== undefined) {
+      for (const { members } of route.groups) {
+        const { filter } = members[0];
+        if (except.includes(filter) || !this.#table.lateGroups.has(filter)) continue;
+        this.#forwarder.place(message, filter, null, 0);
+      }
+    }
+    this.#forwarder.dispatch(message, hops + 1);
+  }
+
+  #keep(message: Message): void {
+    const { retained, clock } = this.#context;
+    if (!retained.fits(message)) this.#local.reportFullAccount(message.account, message.size);
+    retained.force(message, Math.floor(clock.calendarMs() / 1000));
+    this.#handlers.onKept(message.topic);
+  }
+}

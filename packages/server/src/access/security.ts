@@ -1,0 +1,354 @@
+/**
+ * The configured authenticators and access rules, reloaded when the configuration or their files
+ * change. They make the decisions at the broker's hooks.
+ */
+import { setMaxListeners } from 'node:events';
+import { isDeepStrictEqual } from 'node:util';
+import {
+  Acl,
+  type AclRefusal,
+  type Authenticator,
+  AuthenticatorChain,
+  Authorizer,
+  type ChainDecision,
+  Gate,
+  identityOf,
+  joinedMethod,
+  UserStore,
+  type UserTable,
+} from '@godwit/auth';
+import type { AuthMethod, ClientInfo, ConnectAttempt, ConnectRequest, Hooks } from '@godwit/broker';
+import { ReasonCode } from '@godwit/protocol';
+import type {
+  AclConfig,
+  AuthConfig,
+  AuthenticatorConfig,
+  Config,
+  ListenerConfig,
+} from '../config/config.ts';
+import { type Access, hasOwnAccess } from '../config/live-keys.ts';
+import { readAcl } from '../config/security-files.ts';
+import { isLocalClient } from '../loopback.ts';
+import { digestOfFiles } from '../reload/file-watch.ts';
+import { openAuthenticator } from './open-authenticator.ts';
+
+/** An authenticator with what it was opened from. */
+interface Opened {
+  readonly config: AuthenticatorConfig;
+  /** Hash of the files that it reads only when it is opened. */
+  readonly digest: string;
+  readonly authenticator: Authenticator;
+}
+
+/** Who may connect to a listener, and what they may do there. */
+interface Policy {
+  readonly authenticators: readonly Authenticator[];
+  readonly chain: AuthenticatorChain;
+  readonly authorizer: Authorizer;
+  readonly hooks: Authorizer['hooks'];
+}
+
+const nothingAllowed = new Authorizer(new Acl({ stages: [] }));
+
+/** For the clients of a listener that a reload has removed, together with its rules. */
+const closed: Policy = {
+  authenticators: [],
+  chain: new AuthenticatorChain({ links: [], allowsAnonymous: () => false }),
+  authorizer: nothingAllowed,
+  hooks: { ...nothingAllowed.hooks, isStillWelcome: () => false },
+};
+
+export class Security {
+  /** The rules of `[acl]`, for listeners without their own. */
+  readonly authorizer: Authorizer;
+  /** Called for each publish, subscription or delivery that the rules refuse. */
+  onRefusal?: (refusal: AclRefusal) => void;
+  readonly #auth: AuthConfig;
+  readonly #gate: Gate;
+  readonly #store: UserStore;
+  /** The user store's table, from when storage is open until it is loaded; otherwise null. */
+  #table: UserTable | null;
+  #access: Access;
+  /** The open authenticators, in the order of `#access`. */
+  #opened: readonly Opened[] = [];
+  /** By the listener's name; undefined stands for all listeners without a name. */
+  #policies: ReadonlyMap<string | undefined, Policy> = new Map();
+  /** The rules of the listeners that have their own. */
+  #listenerRules: ReadonlyMap<ListenerConfig, Authorizer> = new Map();
+  /** The chain of each pending login. A reload may have replaced that chain. */
+  readonly #deciding = new Map<Promise<ChainDecision>, AuthenticatorChain>();
+  readonly #closing = new AbortController();
+  /** Mutated in place, because the broker holds a reference to this array. */
+  readonly #authMethods: AuthMethod[];
+
+  /** @throws Error when something that the configuration names cannot be used */
+  static async open(config: Config): Promise<Security> {
+    const security = new Security(config);
+    await security.use(config);
+    return security;
+  }
+
+  private constructor({ auth, acl }: Config) {
+    const { checksMax, checksWaitingMax, timeoutMs } = auth;
+    this.authorizer = this.#newAuthorizer(acl);
+    this.#auth = auth;
+    // Each request to another service listens to the signal.
+    setMaxListeners(0, this.#closing.signal);
+    this.#gate = new Gate({
+      runningMax: checksMax,
+      waitingMax: checksWaitingMax,
+      waitMs: timeoutMs,
+    });
+    this.#store = new UserStore(this.#gate);
+    this.#table = null;
+    this.#access = { acl, authenticators: [] };
+    this.#authMethods = [];
+  }
+
+  /**
+   * Switches to other authenticators, rules and listeners, all in one step.
+   * An authenticator that stays as it was keeps what it knows.
+   *
+   * @throws Error when one cannot be used; then all stay
+   */
+  async use(access: Access): Promise<void> {
+    const { listeners = this.#access.listeners ?? [] } = access;
+    if (listeners.some(one => one.name === undefined && hasOwnAccess(one))) {
+      throw new Error('a listener with allowAnonymous or its own rules needs a name');
+    }
+    const unnamed = (all: readonly ListenerConfig[] = []): number =>
+      all.filter(({ name }) => name === undefined).length;
+    const hasNewName = listeners.some(({ name }) => !this.#policies.has(name));
+    if (hasNewName && unnamed(listeners) < unnamed(this.#access.listeners)) {
+      // Its connected clients carry no name, so they would escape the listener's rules.
+      throw new Error('giving a running listener a name needs a restart');
+    }
+    const opened = await Promise.all(access.authenticators.map(one => this.#open(one)));
+    const rules = listeners
+      .filter(one => one.aclFile ?? one.mosquittoAclFile)
+      .map(one => [one, this.#newAuthorizer(aclOf(one))] as const);
+    await this.#readUsers(access);
+    if (!isDeepStrictEqual(access.acl, this.#access.acl)) {
+      this.authorizer.replace(readAcl(access.acl));
+    }
+    this.#access = { ...access, listeners };
+    this.#listenerRules = new Map(rules);
+    this.#install(opened);
+  }
+
+  /** Authenticates `request` and reports which authenticator decided. */
+  async decide(request: ConnectRequest, attempt?: ConnectAttempt): Promise<ChainDecision> {
+    const { chain } = this.#policyOf(request);
+    const decision = chain.decide(request, attempt);
+    this.#deciding.set(decision, chain);
+    try {
+      return await decision;
+    } finally {
+      this.#deciding.delete(decision);
+    }
+  }
+
+  /** Ends the pending logins. Call it after the broker has closed. */
+  close(): void {
+    for (const chain of new Set(this.#deciding.values())) chain.close();
+    this.#closing.abort();
+  }
+
+  /** The rules of the client's listener. */
+  authorizerOf(client: ClientInfo): Authorizer {
+    return this.#policyOf(client).authorizer;
+  }
+
+  /** The rules of `[acl]`, then those of each listener; null if there are none. */
+  get rules(): Authorizer['rules'] {
+    const lists = [this.authorizer, ...this.#listenerRules.values()].map(({ rules }) => rules);
+    return lists.length === 1 ? lists[0] : lists.flatMap(rules => rules ?? []);
+  }
+
+  /** Whether an authenticated user may use a client identifier. */
+  mayTake(clientId: string, username: string): boolean {
+    if (this.#auth.clientIds === 'any') return true;
+    // An identifier that the broker assigned cannot belong to another user.
+    const [, prefix] = /^(.+)[\da-f]{32}$/.exec(clientId) ?? [];
+    const prefixes = this.#access.listeners?.flatMap(one => one.assignedClientIdPrefix ?? []) ?? [];
+    if (prefix === 'godwit-' || prefixes.includes(prefix)) return true;
+    return clientId === username || clientId.startsWith(`${username}/`);
+  }
+
+  /** The user store; null if no authenticator uses it. */
+  get users(): UserStore | null {
+    return hasStore(this.#access) ? this.#store : null;
+  }
+
+  /** Calls `listener` for each user of the store who is changed or removed. */
+  onUserChange(listener: (username: string) => void): void {
+    this.#store.onChange(listener);
+  }
+
+  /** Sets the user store's table. Rejects if the users cannot be read. */
+  async openUsers(table: UserTable): Promise<void> {
+    this.#table = table;
+    await this.#readUsers(this.#access);
+  }
+
+  async #readUsers(access: Access): Promise<void> {
+    const table = this.#table;
+    if (table === null || !hasStore(access)) return;
+    await this.#store.open(table);
+    this.#table = null;
+  }
+
+  /** The files to watch for changes. */
+  get files(): readonly string[] {
+    const { acl, authenticators } = this.#access;
+    const keys = authenticators.flatMap(one => [
+      one.file,
+      one.secretFile,
+      one.keyFile,
+      ...filesReadOnce(one),
+    ]);
+    const rules = [acl, ...this.#listenerRules.keys().map(aclOf)];
+    return [...keys, ...rules.map(one => one.mosquittoFile ?? one.file)].filter(
+      file => file !== undefined,
+    );
+  }
+
+  get hooks(): Hooks {
+    const of = (client: ClientInfo): Policy['hooks'] => this.#policyOf(client).hooks;
+    return {
+      authorizePublish: (client, request) => of(client).authorizePublish(client, request),
+      authorizeSubscribe: (client, request) => of(client).authorizeSubscribe(client, request),
+      authorizeReceive: client => of(client).authorizeReceive(client),
+      isStillWelcome: client => this.#vouchesFor(client) && of(client).isStillWelcome(client),
+      authMethods: this.#authMethods,
+    };
+  }
+
+  /** Whether the client's identifier is its own, and its listener still accepts its way in. */
+  #vouchesFor(client: ClientInfo): boolean {
+    const { clientId, username } = client;
+    const identity = identityOf(client);
+    if (identity?.isAnonymous) {
+      // With authenticators, an unchecked name must not keep the rules of that user.
+      const { authenticators, authorizer } = this.#policyOf(client);
+      if (username !== undefined && authenticators.length > 0 && authorizer.trustsNames)
+        return false;
+      const listener = this.#access.listeners?.find(({ name }) => name === client.listener);
+      return allowsAnonymous(listener?.allowAnonymous ?? 'always', client);
+    }
+    if (username !== undefined && !this.mayTake(clientId, username)) return false;
+    if (identity === undefined) return true;
+    return this.#policyOf(client).authenticators.some(({ name }) => name === identity.source);
+  }
+
+  /**
+   * Reloads all files. An unusable file leaves its previous contents in force.
+   * @returns the errors of the unusable files
+   */
+  async reload(): Promise<readonly string[]> {
+    const faults: string[] = [];
+    const attempt = async (read: () => unknown): Promise<void> => {
+      try {
+        await read();
+      } catch (error) {
+        faults.push(error instanceof Error ? error.message : String(error));
+      }
+    };
+    for (const old of this.#opened) {
+      await attempt(async () => {
+        const fresh = await this.#open(old.config);
+        if (fresh.authenticator === old.authenticator) await old.authenticator.reload?.();
+        else this.#install(this.#opened.map(one => (one === old ? fresh : one)));
+      });
+    }
+    await attempt(() => this.authorizer.replace(readAcl(this.#access.acl)));
+    for (const [listener, authorizer] of this.#listenerRules) {
+      await attempt(() => authorizer.replace(readAcl(aclOf(listener))));
+    }
+    return faults;
+  }
+
+  #policyOf({ listener }: ClientInfo): Policy {
+    return this.#policies.get(listener) ?? closed;
+  }
+
+  #newAuthorizer(acl: AclConfig): Authorizer {
+    return new Authorizer(readAcl(acl), refusal => this.onRefusal?.(refusal));
+  }
+
+  /** Reuses an open authenticator if its settings and secrets are unchanged. */
+  async #open(config: AuthenticatorConfig): Promise<Opened> {
+    const { onError } = config;
+    const digest = digestOfFiles(filesReadOnce(config));
+    const same = this.#opened.find(
+      one => one.digest === digest && isDeepStrictEqual({ ...one.config, onError }, config),
+    );
+    const authenticator =
+      same?.authenticator ??
+      (await openAuthenticator(
+        config,
+        this.#gate,
+        this.#store,
+        this.#auth.timeoutMs,
+        this.#closing.signal,
+      ));
+    return { config, digest, authenticator };
+  }
+
+  #install(opened: readonly Opened[]): void {
+    this.#opened = opened;
+    const named = this.#access.listeners?.filter(({ name }) => name !== undefined) ?? [];
+    this.#policies = new Map([undefined, ...named].map(one => [one?.name, this.#newPolicy(one)]));
+    const methods = opened.flatMap(({ authenticator }) => authenticator.authMethods ?? []);
+    const names = [...new Set(methods.map(({ name }) => name))];
+    this.#authMethods.splice(0, this.#authMethods.length, ...names.map(name => this.#method(name)));
+  }
+
+  #newPolicy(listener: ListenerConfig | undefined): Policy {
+    const links = this.#opened
+      .filter(({ config }) => config.listeners?.some(name => name === listener?.name) ?? true)
+      .map(({ config, authenticator }) => ({ authenticator, onError: config.onError }));
+    const mode =
+      listener?.allowAnonymous ??
+      this.#auth.allowAnonymous ??
+      (this.#opened.length > 0 ? 'never' : 'loopback');
+    const chain = new AuthenticatorChain({
+      links,
+      allowsAnonymous: request => allowsAnonymous(mode, request),
+      timeoutMs: this.#auth.timeoutMs,
+    });
+    const authorizer = (listener && this.#listenerRules.get(listener)) ?? this.authorizer;
+    const authenticators = links.map(({ authenticator }) => authenticator);
+    return { authenticators, chain, authorizer, hooks: authorizer.hooks };
+  }
+
+  /** A method of enhanced authentication that asks the authenticators of the client's listener. */
+  #method(name: string): AuthMethod {
+    const begin: AuthMethod['begin'] = request => {
+      const methods = this.#policyOf(request)
+        .authenticators.flatMap(one => one.authMethods ?? [])
+        .filter(method => method.name === name);
+      // Tokens may come from several issuers. SCRAM never refuses at its first step, so the first
+      // password file handles it.
+      if (methods.length > 0) return joinedMethod(methods).begin(request);
+      return { next: () => ({ reasonCode: ReasonCode.notAuthorized }) };
+    };
+    return { name, begin };
+  }
+}
+
+function allowsAnonymous(mode: AuthConfig['allowAnonymous'], client: ClientInfo): boolean {
+  return mode === 'always' || (mode === 'loopback' && isLocalClient(client));
+}
+
+function aclOf({ aclFile, mosquittoAclFile }: ListenerConfig): AclConfig {
+  return { file: aclFile, mosquittoFile: mosquittoAclFile };
+}
+
+function filesReadOnce({ bearerFile, bindPasswordFile, ca }: AuthenticatorConfig): string[] {
+  return [bearerFile, bindPasswordFile, ca].filter(file => file !== undefined);
+}
+
+function hasStore({ authenticators }: Access): boolean {
+  return authenticators.some(({ type }) => type === 'store');
+}

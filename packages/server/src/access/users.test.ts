@@ -1,0 +1,70 @@
+import { deepEqual, equal } from 'node:assert/strict';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { argon2Hash } from '@godwit/auth';
+import { PacketType, ReasonCode } from '@godwit/protocol';
+import { systemClock } from '@godwit/runtime';
+import { RawClient } from '@godwit/testkit';
+import { connectTcp } from '@godwit/transport/node';
+import { type Config, defaultConfig, defaultListener } from '../config/config.ts';
+import { Server } from '../server.ts';
+
+async function connected(server: Server, password: string): Promise<[RawClient, number]> {
+  const { hostname: host, port } = new URL(server.urls[0]);
+  const client = new RawClient(await connectTcp({ host, port: Number(port) }), {
+    clock: systemClock,
+  });
+  const asked = { clientId: 'c', username: 'ada', password: Buffer.from(password) };
+  const { reasonCode } = await client.connect(asked);
+  return [client, reasonCode];
+}
+
+function subscription(filter: string): object {
+  return { filter, qos: 0, noLocal: false, retainAsPublished: false, retainHandling: 0 };
+}
+
+test('users and bans of the data directory: changed while clients are there, kept', async t => {
+  const folder = await mkdtemp(join(tmpdir(), 'godwit-users-'));
+  t.after(() => rm(folder, { recursive: true }));
+  const rules = join(folder, 'acl.toml');
+  await writeFile(rules, '[[rules]]\ngroup = "staff"\nallow = "subscribe"\ntopics = "a"\n');
+  const config: Config = {
+    ...defaultConfig,
+    listeners: [{ ...defaultListener, port: 0 }],
+    authenticators: [{ type: 'store', onError: 'refuse' }],
+    acl: { file: rules },
+    storage: { ...defaultConfig.storage, dataDir: join(folder, 'data') },
+    log: { level: 'silent', format: 'json' },
+  };
+  const hash = await argon2Hash('engine', { memoryKiB: 8, passes: 1 });
+  const first = await Server.start(config, { write: () => {} });
+  await first.users?.put('ada', { hash });
+  const [client, code] = await connected(first, 'engine');
+  equal(code, 0);
+  const subscribe = async (packetId: number): Promise<readonly number[]> => {
+    const subscriptions = [subscription('a')];
+    client.send({ type: PacketType.subscribe, packetId, subscriptions } as never);
+    return (await client.expect(PacketType.suback)).reasonCodes;
+  };
+  deepEqual(await subscribe(1), [ReasonCode.notAuthorized]);
+  await first.users?.put('ada', { groups: ['staff'] });
+  deepEqual(await subscribe(2), [0], 'the group counts at once');
+  await first.users?.put('ada', { hash: await argon2Hash('new', { memoryKiB: 8, passes: 1 }) });
+  await client.expect({ type: PacketType.disconnect, reasonCode: ReasonCode.notAuthorized });
+  await first.broker.ban({ kind: 'username', value: 'eve' });
+  await first.close();
+
+  const second = await Server.start(config, { write: () => {} });
+  t.after(() => second.close());
+  deepEqual([...(second.users?.list() ?? [])], [{ name: 'ada', groups: ['staff'] }]);
+  deepEqual(
+    second.broker.bans.map(({ value }) => value),
+    ['eve'],
+  );
+  equal((await connected(second, 'engine'))[1], ReasonCode.badUserNameOrPassword);
+  const [last, welcome] = await connected(second, 'new');
+  equal(welcome, 0);
+  last.stream.destroy();
+});

@@ -1,0 +1,77 @@
+/** The tokens and users of the admin listener, kept up to date with their files and settings. */
+import { isDeepStrictEqual } from 'node:util';
+import type { AdminOptions, AdminUser } from '@godwit/admin';
+import { Gate, userOf } from '@godwit/auth';
+import { tokenHash, userHash } from '../config/admin-rules.ts';
+import type { AdminConfig } from '../config/config.ts';
+import type { Log } from '../log/log.ts';
+
+/** Upper bounds on running and on waiting password checks. */
+const checksMax = 2;
+const checksWaitingMax = 32;
+
+/** A hash that no token or password has. Removing the last entry instead would open the listener. */
+const revoked = '0'.repeat(64);
+
+export class AdminCredentials {
+  tokens: AdminOptions['tokens'] = [];
+  users: readonly (AdminUser & { readonly hash: string })[] = [];
+  #config: AdminConfig;
+  readonly #gate = new Gate({ runningMax: checksMax, waitingMax: checksWaitingMax });
+
+  /** @throws Error if a file cannot be used */
+  constructor(config: AdminConfig) {
+    this.#config = config;
+    this.#read((_, hash) => hash());
+  }
+
+  get files(): string[] {
+    return [...this.#config.tokens, ...this.#config.users].flatMap(({ file }) => file ?? []);
+  }
+
+  /**
+   * Applies `config` and reads the files again. A secret whose file cannot be used stops working
+   * until it is fixed.
+   * @returns whether a secret has changed
+   */
+  reload(config: AdminConfig, log: Log): boolean {
+    this.#config = config;
+    const before = [this.tokens, this.users];
+    this.#read((name, hash) => {
+      try {
+        return hash();
+      } catch (error) {
+        log.error('an admin secret is disabled', {
+          name,
+          error: `file ${(error as Error).message}`,
+        });
+        return revoked;
+      }
+    });
+    if (before.flat().length > 0 && this.tokens.length + this.users.length === 0) {
+      log.warn('no admin user or token is left; the admin API stays closed until a restart');
+      this.tokens = [{ name: '', sha256: revoked, scopes: [] }];
+    }
+    return !isDeepStrictEqual(before, [this.tokens, this.users]);
+  }
+
+  #read(attempt: (name: string, hash: () => string) => string): void {
+    this.tokens = this.#config.tokens.map(token => ({
+      name: token.name,
+      sha256: attempt(token.name, () => tokenHash(token)),
+      scopes: token.scopes,
+      expiresAtMs: token.expires === undefined ? undefined : Date.parse(token.expires),
+    }));
+    this.users = this.#config.users.map(config => {
+      const { name, scopes } = config;
+      const hash = attempt(name, () => userHash(config));
+      // An unchanged user keeps its object, and with it its logins.
+      const known = this.users.find(user => user.name === name);
+      if (known?.hash === hash && isDeepStrictEqual(known.scopes, scopes)) return known;
+      const user = userOf(hash);
+      const check = async (password: string): Promise<boolean> =>
+        user !== null && (await this.#gate.run(() => user.check(Buffer.from(password))));
+      return { name, scopes, hash, check };
+    });
+  }
+}

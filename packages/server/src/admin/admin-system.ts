@@ -1,0 +1,103 @@
+/** Adapts a server to the interface that the admin listener uses. */
+import type {
+  AccessRule,
+  AdminSystem,
+  CertificateInfo,
+  Configuration,
+  FlowControl,
+  HomeAdmin,
+} from '@godwit/admin';
+import type { AclRule } from '@godwit/auth';
+import type { Limits } from '@godwit/broker';
+import { systemClock } from '@godwit/runtime';
+import type { Observers } from '../access/observers.ts';
+import type { Config } from '../config/config.ts';
+import { ConfigError } from '../config/config-error.ts';
+import type { LoadedConfig } from '../config/config-sources.ts';
+import { checkAgain, configValues } from '../config/config-values.ts';
+import { shownConfig } from '../config/shown-config.ts';
+import type { ServerMetrics } from '../listeners/server-metrics.ts';
+import type { Log } from '../log/log.ts';
+import { version } from '../version.ts';
+
+const apiSource = 'the HTTP API';
+
+/** The members of `Server` that the admin listener uses. */
+export interface Administered extends Pick<AdminSystem, 'broker' | 'users' | 'explain'> {
+  readonly log: Log;
+  /** Undefined unless the broker is part of a mesh. */
+  readonly homeAdmin?: HomeAdmin | undefined;
+  readonly flows: FlowControl | null;
+  readonly observers: Observers;
+  readonly metrics: ServerMetrics;
+  readonly urls: readonly string[];
+  readonly certificates: readonly CertificateInfo[];
+  readonly isNative: boolean;
+  readonly faults: readonly string[];
+  readonly engineStats: Readonly<Record<string, number>> | null;
+  readonly rules: readonly AclRule[] | null;
+  readonly config: Config;
+  readonly places: ReadonlyMap<string, string>;
+  readonly loaded: LoadedConfig | null;
+  setLimits(changes: Partial<Limits>, by: string): void;
+  reread(): Promise<readonly string[]>;
+}
+
+export function adminSystem(server: Administered): AdminSystem {
+  return {
+    broker: server.broker,
+    clock: systemClock,
+    version: version(),
+    urls: () => server.urls,
+    isNative: () => server.isNative,
+    flows: () => server.flows,
+    areFlowsLoading: () => Boolean(server.config.flows?.length) && !server.flows?.list().length,
+    certificates: () => server.certificates,
+    publishesAlarms: () => server.config.sys.alarms === true,
+    faults: () => server.faults,
+    engineStats: () => server.engineStats,
+    serverStats: () => ({ ...server.metrics }),
+    observe: observer => server.observers.add(observer),
+    audit: (message, fields) => server.log.info(message, fields),
+    configuration: configurationOf(server),
+    get users() {
+      return server.users;
+    },
+    rules: () => server.rules?.map(shownRule) ?? null,
+    explain: question => server.explain(question),
+  };
+}
+
+function shownRule(rule: AclRule): AccessRule {
+  const { place, isDeny, actions, topics, qosMax, retain, shared, ...subject } = rule;
+  return { place, isDeny, actions, topics, qosMax, retain, shared, subject };
+}
+
+function configurationOf(server: Administered): Configuration {
+  const check: NonNullable<Configuration['sources']>['check'] = () =>
+    checkAgain(server.config, server.loaded!);
+  return {
+    shown: async () => shownConfig(server.config),
+    values: async () => configValues(server),
+    setLimits: async changes => server.setLimits(changes, apiSource),
+    limits: () => ({
+      values: { ...server.config.limits },
+      changed: Object.keys(server.config.limits).filter(
+        name => server.places.get(`limits.${name}`) === apiSource,
+      ),
+    }),
+    sources: server.loaded && {
+      check,
+      async reload() {
+        const report = await check();
+        try {
+          await server.reread();
+          return report;
+        } catch (error) {
+          if (!(error instanceof ConfigError)) throw error;
+          return { issues: error.issues, changes: [] };
+        }
+      },
+    },
+  };
+}

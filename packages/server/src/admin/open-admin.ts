@@ -1,0 +1,79 @@
+/** Opens the admin listener from its configuration. */
+import {
+  type AdminAccess,
+  AdminHandler,
+  AdminServer,
+  type ClusterView,
+  HomeAdmin,
+} from '@godwit/admin';
+import type { Mesh } from '@godwit/broker';
+import { dashboardFolder } from '@godwit/dashboard';
+import type { AdminConfig } from '../config/config.ts';
+import type { FrontEnd } from '../listeners/front-end.ts';
+import { AdminCredentials } from './admin-credentials.ts';
+import { type Administered, adminSystem } from './admin-system.ts';
+
+type Reloading = Pick<FrontEnd, 'log' | 'reloader'>;
+
+/** @throws Error from the system, or for an unusable token file */
+export async function openAdmin(
+  config: AdminConfig,
+  server: Administered,
+  front: Reloading,
+): Promise<AdminServer> {
+  const { host, port = 0 } = config;
+  const system = adminSystem(server);
+  return AdminServer.listen({
+    ...adminAccess(config, front, () => server.config.admin),
+    system,
+    home: server.homeAdmin,
+    host,
+    port,
+    pages: dashboardFolder(),
+  });
+}
+
+/** The API and the dashboard of a cluster's active node; the nodes bring the connections. */
+export function adminHandler(
+  config: AdminConfig,
+  server: Administered,
+  cluster: ClusterView,
+  front: Reloading,
+): AdminHandler {
+  const serverStats = (): Record<string, number> => ({ ...server.metrics, ...cluster.stats() });
+  const system = Object.assign(adminSystem(server), { cluster, serverStats });
+  return new AdminHandler({
+    ...adminAccess(config, front, () => server.config.admin),
+    system,
+    home: server.homeAdmin,
+    pages: dashboardFolder(),
+  });
+}
+
+export function openHomeAdmin(server: Administered, mesh: Mesh): HomeAdmin {
+  return new HomeAdmin(adminSystem(server), mesh, server.config.cluster?.node ?? null);
+}
+
+/**
+ * @param current gives the configuration after a reload
+ * @throws Error about a token's file
+ */
+export function adminAccess(
+  config: AdminConfig,
+  { log, reloader }: Reloading,
+  current: () => AdminConfig = () => config,
+): AdminAccess {
+  const { loginSeconds, requestsPerSecondMax } = config;
+  const credentials = new AdminCredentials(config);
+  const { tokens, users } = credentials;
+  const watchCredentials: AdminAccess['watchCredentials'] = replace =>
+    reloader.track(
+      () => credentials.files,
+      () => {
+        if (!credentials.reload(current(), log)) return;
+        replace(credentials.tokens, credentials.users);
+        log.info('admin secrets were reloaded');
+      },
+    );
+  return { tokens, users, watchCredentials, loginSeconds, requestsPerSecondMax };
+}

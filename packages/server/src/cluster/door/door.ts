@@ -1,0 +1,149 @@
+/**
+ * A node's client ports. It passes each connection to its home, here or on another node. Clients
+ * whose home is out of reach wait. If that lasts for most homes, the ports close, since many
+ * balancers only test whether a port is open.
+ */
+
+import { shareOf } from '@godwit/broker';
+import type { Timer } from '@godwit/runtime';
+import type { NodeDrain } from '@godwit/storage-local/replicated';
+import type { ByteStream } from '@godwit/transport';
+import type { Config, ListenerConfig } from '../../config/config.ts';
+import { ConnectRouter } from '../../listeners/connect-router.ts';
+import { FrontEnd } from '../../listeners/front-end.ts';
+import type { NodeContext } from '../membership/node-context.ts';
+import { FailedHandshakes } from './failed-handshakes.ts';
+import { Routes } from './routes.ts';
+import { WaitingRoom } from './waiting-room.ts';
+
+const waitingMax = 10_000;
+const closePortsMs = 8_000;
+
+export class Door {
+  readonly front: FrontEnd;
+  readonly failedHandshakes: FailedHandshakes = new FailedHandshakes();
+  readonly routes: Routes = new Routes(() => this.#onRouteChange());
+  readonly router: ConnectRouter;
+  readonly #context: NodeContext;
+  readonly #waiting: WaitingRoom;
+  #wanted: readonly ListenerConfig[] = [];
+  #closingPorts: Timer | null = null;
+  #arePortsOpen = true;
+  #drain: NodeDrain | undefined;
+  #changing: Promise<void> = Promise.resolve();
+
+  constructor(context: NodeContext, config: () => Config) {
+    const { log, clock, counters } = context;
+    this.#context = context;
+    this.front = new FrontEnd(log, clock, this);
+    this.router = new ConnectRouter({
+      clock,
+      config,
+      entrance: listener => {
+        const pass = this.#passer(listener);
+        return (stream, clientId) => {
+          const share = clientId === null ? undefined : shareOf(clientId);
+          if (!pass(stream, share)) this.#waiting.add(stream, fresh => pass(fresh, share));
+        };
+      },
+    });
+    this.#waiting = new WaitingRoom(clock, waitingMax, () => {
+      counters.clusterWaitsEnded += 1;
+    });
+  }
+
+  /** @throws ListenError */
+  async open(listeners: readonly ListenerConfig[]): Promise<void> {
+    this.#wanted = listeners;
+    for (const listener of listeners) await this.front.listeners.open(listener);
+    this.#onRouteChange();
+  }
+
+  entrance(listener: ListenerConfig): (stream: ByteStream) => void {
+    const { routes } = this;
+    const passToAny = this.#passer(listener);
+    const readConnect = this.router.entrance(listener);
+    const pass = (stream: ByteStream): boolean => {
+      if (!routes.hasSeveralHomes) return passToAny(stream);
+      readConnect(stream);
+      return true;
+    };
+    return stream => {
+      // A door waits for the first bytes, so that a balancer's port probe costs the home nothing.
+      const mayPass = routes.hasSeveralHomes || routes.first?.isLocal;
+      if (!mayPass || !pass(stream)) this.#waiting.add(stream, pass);
+    };
+  }
+
+  onFailedHandshake(remoteAddress: string, detail: string): void {
+    this.failedHandshakes.add(remoteAddress, detail);
+  }
+
+  get isDraining(): boolean {
+    return this.#drain !== undefined;
+  }
+
+  /** A drain closes the ports, unless the home is to redirect new clients. */
+  setDrain(drain: NodeDrain | undefined): void {
+    if (JSON.stringify(drain) === JSON.stringify(this.#drain)) return;
+    this.#drain = drain;
+    const alarm = 'a drain keeps new clients out until "godwit ctl undrain" or a restart';
+    this.#context.alarms.set('drain', drain ? alarm : null);
+    void this.#setPorts(this.#arePortsOpen);
+  }
+
+  changeListeners(wanted: readonly ListenerConfig[]): Promise<void> {
+    this.#wanted = wanted;
+    return this.#setPorts(this.#arePortsOpen);
+  }
+
+  async close(): Promise<void> {
+    this.#closingPorts?.cancel();
+    await this.#changing;
+    await this.front.listeners.close();
+    this.router.close();
+    this.#waiting.close();
+  }
+
+  /** Returns a function that passes a connection on, or returns false if its home is out of reach. */
+  #passer(listener: ListenerConfig): (stream: ByteStream, share?: number) => boolean {
+    const settings = JSON.stringify({ ...listener, host: '', cert: undefined, key: undefined });
+    const { messageBytesMax } = listener;
+    return (stream, share) => {
+      const route = this.routes.forShare(share);
+      route?.serve(stream, settings, { messageBytesMax, share });
+      return route !== null;
+    };
+  }
+
+  #onRouteChange(): void {
+    const { clock, stopping } = this.#context;
+    if (stopping.aborted) return;
+    this.#waiting.retry();
+    if (!this.routes.isReady) {
+      this.#closingPorts ??= clock.after(closePortsMs, () => void this.#setPorts(false));
+      return;
+    }
+    this.#closingPorts?.cancel();
+    this.#closingPorts = null;
+    if (!this.#arePortsOpen) void this.#setPorts(true);
+  }
+
+  #setPorts(areOpen: boolean): Promise<void> {
+    const { alarms, stopping } = this.#context;
+    this.#arePortsOpen = areOpen;
+    const cause = this.routes.hasSeveralHomes
+      ? 'most homes are out of reach'
+      : 'no home (active node) is in reach';
+    alarms.set('ports', areOpen ? null : `${cause}; client ports are closed`);
+    const isListening = areOpen && (!this.#drain || this.#drain.serverReference !== undefined);
+    // An inherited socket and a port that the system chose could not be opened again.
+    const wanted = this.#wanted.filter(
+      ({ fd, port, type }) => isListening || fd !== undefined || (port === 0 && type !== 'unix'),
+    );
+    this.#changing = this.#changing.then(async () => {
+      if (!stopping.aborted) await this.front.listeners.change(wanted);
+    });
+    return this.#changing;
+  }
+}

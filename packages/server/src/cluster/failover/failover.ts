@@ -1,0 +1,205 @@
+/** A node's roles for one home: it keeps a copy as a door, takes over, and is a door again. */
+import { EngineError } from '@godwit/storage';
+import {
+  type DiskCopy,
+  HomeLease,
+  isLocked,
+  pause,
+  StaleCopyError,
+} from '@godwit/storage-local/replicated';
+import { ClusterRefusal } from '../membership/node-context.ts';
+import { type HomeReport, silentMs } from '../membership/peers.ts';
+import { HomeTerm } from './home-term.ts';
+import { checkIdentity, lostLogsAlarm } from './join-cluster.ts';
+import type { HomeParts } from './node-parts.ts';
+
+const stepMs = 100;
+/** A node that is draining, has a wrong clock or failed its last term lets the others go first. */
+const holdBackMs = 3_000;
+/** The head start of the preferred node. With one home, that is the node that started last. */
+const headStartMs = 1_500;
+/** A handover waits this long, so that the last report of a dead node cannot cause one. */
+const handOverMs = silentMs + 1_000;
+/** After a fault of its own, a node is given no running home for this long. */
+const distrustMs = 600_000;
+const copyRetryMs = 5_000;
+const copyAlarmMs = 15_000;
+const adoptingAlarm =
+  '"godwit cluster adopt" has not finished; if it was interrupted, run it again with --replace';
+
+/** What the placement of several homes asks of this node, for one home. */
+export interface Duty {
+  /** `spare`: keep an existing copy up to date until the standbys have theirs. */
+  readonly copy: 'wanted' | 'spare' | 'unwanted';
+  /** This node should run the home. */
+  readonly isTarget: boolean;
+  /** Another node should run the home, and is ready to. */
+  readonly hasHeir: boolean;
+}
+
+export class Failover {
+  /** Monotonic time until which the node counts as unhealthy, after a term that failed. */
+  distrustedUntilMs = 0;
+  /** Null unless this node is the home. */
+  term: HomeTerm | null = null;
+  readonly #parts: HomeParts;
+  readonly #startedAtMs: number;
+  /** Null while the cluster has one home. */
+  #duty: Duty | null = null;
+  #heirSinceMs: number | null = null;
+  #hasCopyFailed = false;
+  #copiedMs = 0;
+  #dueSinceMs: number | null = null;
+  #hasFailed = false;
+
+  constructor(parts: HomeParts) {
+    this.#parts = parts;
+    this.#startedAtMs = parts.clock.wallMs();
+  }
+
+  get canTakeOver(): boolean {
+    return this.term === null && this.#parts.folder.isComplete && !this.#isCopyLate;
+  }
+
+  /** Null if the node neither runs the home nor keeps a copy. */
+  get report(): HomeReport | null {
+    const { key, folder } = this.#parts;
+    const { position } = this.term ?? folder;
+    if (this.term !== null) return { key, position, state: 'running' };
+    if (!this.#isCopying) return null;
+    if (this.canTakeOver) return { key, position, state: 'ready' };
+    const hasFailed = this.#hasCopyFailed || folder.isComplete;
+    return { key, position, state: hasFailed ? 'failed' : 'building' };
+  }
+
+  /** Called several times a second. */
+  assign(duty: Duty | null): void {
+    const { clock, watch } = this.#parts;
+    const nowMs = clock.monotonicMs();
+    this.#duty = duty;
+    watch.isStandby = this.#isCopying;
+    this.#heirSinceMs = duty?.hasHeir ? (this.#heirSinceMs ?? nowMs) : null;
+    if (nowMs - (this.#heirSinceMs ?? nowMs) > handOverMs) this.term?.handOver();
+  }
+
+  /** Runs until the node stops. Rejects when the node must not be part of the cluster. */
+  async run(): Promise<void> {
+    const { clock, stopping, door, home } = this.#parts;
+    this.#copiedMs = clock.monotonicMs();
+    while (!stopping.aborted) {
+      const copy = await this.#follow();
+      if (door.routes.to(home) !== null) this.#hasFailed = false;
+      if (copy !== null && !stopping.aborted) await this.#takeOverIfDue(copy);
+      await pause(clock, stepMs, stopping);
+    }
+  }
+
+  get candidateSinceMs(): number | undefined {
+    return this.canTakeOver && !this.holdsBack ? this.#startedAtMs : undefined;
+  }
+
+  get holdsBack(): boolean {
+    return this.#hasFailed || this.#parts.peers.isOutvoted || this.#parts.door.isDraining;
+  }
+
+  get #isCopying(): boolean {
+    const copy = this.#duty?.copy ?? 'wanted';
+    return copy === 'wanted' || (copy === 'spare' && this.#parts.folder.isComplete);
+  }
+
+  get #isCopyLate(): boolean {
+    return this.#parts.clock.monotonicMs() - this.#copiedMs > copyAlarmMs;
+  }
+
+  /** Returns the copy if it is up to date. */
+  async #follow(): Promise<DiskCopy | null> {
+    const { watch, folder, alarms, clock, stopping } = this.#parts;
+    if (watch.seen === undefined) return null;
+    const home = watch.seen?.record;
+    if (home === undefined || home.phase === 'adopting') {
+      alarms.set('data', home === undefined ? lostLogsAlarm : adoptingAlarm);
+      return null;
+    }
+    alarms.set('data', null);
+    checkIdentity(this.#parts, home);
+    try {
+      if (this.#duty?.copy === 'unwanted') await folder.discard(home.clusterId);
+      const copy = this.#isCopying ? await folder.catchUp(home) : null;
+      this.#hasCopyFailed = false;
+      this.#copiedMs = clock.monotonicMs();
+      alarms.set('copy', null);
+      return copy;
+    } catch (error) {
+      const { message } = error as Error;
+      const code = error instanceof EngineError ? error.code : undefined;
+      if (code === 'version') throw new ClusterRefusal(message);
+      if (stopping.aborted) return null;
+      const isPassing = code === 'io' || error instanceof StaleCopyError;
+      if (code !== 'io') folder.restart();
+      if (error instanceof StaleCopyError)
+        this.#parts.log.info(`${this.#parts.label}rebuilding the copy`, { reason: message });
+      if (!isPassing || this.#isCopyLate) alarms.set('copy', `cannot update the copy: ${message}`);
+      this.#hasCopyFailed ||= !isPassing;
+      if (!isPassing) await pause(clock, copyRetryMs, stopping);
+      return null;
+    }
+  }
+
+  async #takeOverIfDue(copy: DiskCopy): Promise<void> {
+    const { watch, clock, peers, homeLogs, cluster, log, label, alarms } = this.#parts;
+    const { seen, takeoverReason: reason } = watch;
+    if (!seen || reason === null) {
+      this.#dueSinceMs = null;
+      return;
+    }
+    this.#dueSinceMs ??= clock.monotonicMs();
+    // In a rolling restart, a node that has had its turn will not hand over again.
+    const hasYounger = peers.reports.some(peer => (peer.candidateSinceMs ?? 0) > this.#startedAtMs);
+    const yields = this.#duty === null ? reason === 'no home' && hasYounger : !this.#duty.isTarget;
+    const yieldMs = yields ? headStartMs : 0;
+    const waitMs = this.holdsBack ? holdBackMs : yieldMs;
+    if (clock.monotonicMs() - this.#dueSinceMs < waitMs) return;
+    const { node, link } = cluster;
+    // If this fails, another node was first or the quorum is gone; the watch will show which.
+    const lease = await HomeLease.claim(homeLogs.home, clock, seen, { node, link }).catch(
+      () => null,
+    );
+    if (lease === null) return;
+    this.#dueSinceMs = null;
+    log.info(`${label}taking over`, { reason, previous: seen.record.node || undefined });
+    alarms.set('term', null);
+    await this.#serve(lease, copy, reason === 'home is isolated');
+  }
+
+  async #serve(lease: HomeLease, copy: DiskCopy, isRescue: boolean): Promise<void> {
+    const parts = this.#parts;
+    const { log, counters, folder, alarms, clock, label, stopping } = parts;
+    const term = new HomeTerm(parts, lease);
+    counters.clusterTakeovers += 1;
+    this.term = term;
+    this.#hasFailed = false;
+    try {
+      await term.run(copy, isRescue);
+      if (!stopping.aborted) {
+        counters.clusterHandovers += 1;
+        log.info(`${label}this node has handed the home over`);
+      }
+    } catch (error) {
+      const { message } = error as Error;
+      counters.clusterHomeFailures += 1;
+      this.#hasFailed = !isLocked(error);
+      log.warn(`${label}this node is no longer the home and has stopped writing`, {
+        reason: message,
+      });
+      const isOwnFault = error !== lease.error || lease.record.isIsolated;
+      this.distrustedUntilMs = clock.monotonicMs() + (isOwnFault ? distrustMs : 0);
+      // A fault of the node itself, such as a missing file, would spoil its next takeover too.
+      if (error !== lease.error) alarms.set('term', `its last term as the home failed: ${message}`);
+    }
+    this.term = null;
+    this.#copiedMs = clock.monotonicMs();
+    // The files may hold writes that never reached the logs.
+    folder.restart();
+    folder.updatedAtMs = clock.wallMs();
+  }
+}

@@ -1,0 +1,265 @@
+/** One term of a node as a home: it takes over the data, and runs a server until the term ends. */
+
+import type { AdminHandler } from '@godwit/admin';
+import type { Clock } from '@godwit/runtime';
+import {
+  type DiskCopy,
+  type HomeLease,
+  type HomeRecord,
+  pause,
+  type ReplicatedDisk,
+} from '@godwit/storage-local/replicated';
+import { type ByteStream, memoryPair } from '@godwit/transport';
+import type { LinkFields } from '@godwit/transport/link';
+import type { ListenerConfig } from '../../config/config.ts';
+import { FrequentLog } from '../../log/frequent-log.ts';
+import { isLoopback } from '../../loopback.ts';
+import { Server } from '../../server.ts';
+import { adminEntrance, peerEntrance } from '../door/link-port.ts';
+import type { ClientDetails, HomeRoute } from '../door/routes.ts';
+import { nodesMax } from '../membership/peers.ts';
+import { firstHome } from '../membership/share-log.ts';
+import { Maintenance } from './maintenance.ts';
+import { MeshMember } from './mesh-member.ts';
+import type { HomeParts } from './node-parts.ts';
+import { Resizer } from './resizer.ts';
+import { isolatedMs } from './takeover-reason.ts';
+
+const tendMs = 1_000;
+const placeLeadersMs = 3_000;
+const entrancesMax = 4_096;
+
+export class HomeTerm implements HomeRoute {
+  readonly isLocal = true;
+  /** Null until the data is recovered. */
+  server: Server | null = null;
+  /** Names of the log servers that lead a log, and of those that stay behind. */
+  leaders: readonly string[] = [];
+  behind: readonly string[] = [];
+  readonly #parts: HomeParts;
+  readonly #lease: HomeLease;
+  readonly #often: FrequentLog;
+  readonly #ending = new AbortController();
+  readonly #entrances = new Map<string, (stream: ByteStream, node: string) => void>();
+  readonly #stopped = Promise.withResolvers<null>();
+  /** Null if the home runs alone. */
+  #member: MeshMember | null = null;
+  #isServing = false;
+  #disk: ReplicatedDisk | null = null;
+  #admin: AdminHandler | null = null;
+  #maintenance: Maintenance | null = null;
+
+  constructor(parts: HomeParts, lease: HomeLease) {
+    this.#parts = parts;
+    this.#lease = lease;
+    this.#often = new FrequentLog(parts.log);
+  }
+
+  get position(): number {
+    return this.#disk?.position ?? this.#parts.folder.position;
+  }
+
+  /** The home record with the cut of this instant. Rejects if the home has been replaced. */
+  async cut(): Promise<HomeRecord> {
+    const record = { ...this.#lease.record, cut: this.#disk?.cut };
+    await this.#lease.confirm();
+    return record;
+  }
+
+  /** Stores everything and ends the term, so that another node can take over at once. */
+  handOver(): void {
+    this.#stopped.resolve(null);
+  }
+
+  /**
+   * Resolves when the node stops or hands over; otherwise rejects with the cause of the term's end.
+   * @param isRescue the previous home was replaced because no node could link to it
+   */
+  async run(copy: DiskCopy, isRescue: boolean): Promise<void> {
+    const { linkPort, stopping, log, label, key, home, settings } = this.#parts;
+    const lease = this.#lease;
+    const resizer = home === firstHome ? new Resizer(this.#parts, lease) : null;
+    stopping.addEventListener('abort', () => this.handOver(), this.#ending);
+    void lease.ended.then(linkPort.addHome(key, (...stream) => this.#accept(...stream)));
+    void this.#tendRecord(isRescue);
+    try {
+      this.#disk = await copy.takeOver(lease, () => this.#roomBytes());
+      if (stopping.aborted) return;
+      await resizer?.prepare();
+      const server = await this.#startServer(this.#disk);
+      if (resizer !== null) await this.#startAdmin(server, resizer);
+      await this.#member?.whenReady(this.#ending.signal);
+      this.#setServing(true);
+      await lease.update({ phase: 'serving' });
+      log.info(`${label}this node is the home (the active node)`, { term: lease.term });
+      void this.#placeLeaders();
+      void resizer?.run(this.#ending.signal);
+      const error = await Promise.race([lease.ended, server.failed, this.#stopped.promise]);
+      if (error !== null) throw error;
+    } catch (error) {
+      throw lease.error ?? error;
+    } finally {
+      this.#ending.abort();
+      this.#setServing(false);
+      if (this.server !== null) settings.remove(this.server);
+      this.#admin?.close();
+      await this.server?.close();
+      // If this fails, the others take over when they notice the silence.
+      await lease.release().catch(() => {});
+    }
+  }
+
+  serve(stream: ByteStream, listener: string, { share }: ClientDetails, node?: string): void {
+    const enter = (isOwn: boolean): void => {
+      const entrance = this.#entrances.get(listener) ?? this.#newEntrance(listener);
+      // No CONNACK: after a refusal, many clients would stop reconnecting.
+      if (entrance === null || !isOwn || !this.#isServing) stream.destroy();
+      else entrance(stream, node ?? this.#parts.cluster.node);
+    };
+    if (share === undefined || this.#member === null) enter(true);
+    else this.#member.checkShare(share, enter);
+  }
+
+  dial(): ByteStream {
+    const [near, far] = memoryPair(call => this.#parts.clock.defer(call));
+    this.#accept(far, peerEntrance, {}, this.#parts.cluster.node);
+    return near;
+  }
+
+  administer(stream: ByteStream, port: number): void {
+    const { tokens, users } = this.server!.config.admin;
+    // A home without credentials must not be opened to the network by a door that has some.
+    const isAllowed = tokens.length + users.length > 0 || isLoopback(stream.remoteAddress);
+    if (this.#admin !== null && isAllowed) this.#admin.accept(stream, port);
+    else stream.destroy();
+  }
+
+  #accept(stream: ByteStream, entrance: string, details: LinkFields, node: string): void {
+    if (entrance === peerEntrance && this.#member?.mesh) this.#member.mesh.accept(stream);
+    else if (entrance === peerEntrance || !this.#isServing) stream.destroy();
+    else if (entrance === adminEntrance) this.administer(stream, Number(details.port));
+    else this.serve(stream, entrance, details, node);
+  }
+
+  #setServing(isServing: boolean): void {
+    this.#isServing = isServing;
+    this.#parts.door.routes.setLocal(this.#parts.home, isServing ? this : null);
+  }
+
+  /** Each home counts on its part of the free space only, since all fill the same log servers. */
+  #roomBytes(): number {
+    return this.#parts.roomBytes() / (this.#member?.mesh?.map.homes.length ?? 1);
+  }
+
+  #newEntrance(settings: string): ((stream: ByteStream, node: string) => void) | null {
+    const server = this.server!;
+    try {
+      const listener: ListenerConfig = JSON.parse(settings);
+      const { name } = listener;
+      // Access rules go by the listener's name, so its clients would escape them here.
+      if (name !== undefined && !server.config.listeners.some(own => own.name === name)) {
+        throw new Error(`this node has no listener named "${name}"`);
+      }
+      const entrance = server.entrance(listener);
+      if (this.#entrances.size >= entrancesMax) this.#entrances.clear();
+      this.#entrances.set(settings, entrance);
+      return entrance;
+    } catch (error) {
+      this.#often.write('error', 'cannot serve a client of another node', {
+        error: (error as Error).message,
+      });
+      return null;
+    }
+  }
+
+  async #startServer(disk: ReplicatedDisk): Promise<Server> {
+    const { door, clock, peers, cluster, settings, home } = this.#parts;
+    const { dataId, hasShares } = this.#lease.record;
+    if (home !== firstHome || hasShares || cluster.homes !== undefined) {
+      this.#member = new MeshMember(this.#parts, this.#lease);
+    }
+    const agreed: Clock = {
+      wallMs: () => peers.wallMs(),
+      monotonicMs: () => clock.monotonicMs(),
+      after: (delayMs, call) => clock.after(delayMs, call),
+      defer: call => clock.defer(call),
+    };
+    const server = await Server.start(settings.source, { write() {} }, agreed, {
+      front: door.front,
+      disk,
+      dataId,
+      home: this.#member?.role,
+      willGraceMs: cluster.willGraceSeconds * 1000,
+      changeListeners: wanted => door.changeListeners(wanted),
+    });
+    this.server = server;
+    settings.add(server);
+    return server;
+  }
+
+  async #startAdmin(server: Server, resizer: Resizer): Promise<void> {
+    const { view } = this.#parts;
+    const control = new Maintenance(this.#parts, this.#lease, server.broker.drains, resizer);
+    this.#maintenance = control;
+    if (server.config.admin.port !== undefined) {
+      const { adminHandler } = await import('../../admin/open-admin.ts');
+      this.#admin = adminHandler(
+        server.config.admin,
+        server,
+        { ...view, control },
+        this.#parts.door.front,
+      );
+    }
+  }
+
+  /** Keeps the nodes, drains, authorities, cut and isolation flag of the record up to date. */
+  async #tendRecord(isRescue: boolean): Promise<void> {
+    const { clock, peers, linkPort, cluster, key, home } = this.#parts;
+    const { signal } = this.#ending;
+    // Where no node can link to any other, the home would otherwise move on for ever.
+    let unlinkedMs = isRescue ? Number.NEGATIVE_INFINITY : 0;
+    while (!signal.aborted) {
+      unlinkedMs = linkPort.hasLinks(key) ? 0 : unlinkedMs + tendMs;
+      this.#maintenance?.endStaleDrains().catch(() => {});
+      const { record } = this.#lease;
+      // A broker that started alone can only get peers by starting again.
+      if (record.hasShares && this.#isServing && this.#member === null) this.handOver();
+      const joined = peers.reports
+        .filter(({ role }) => role !== 'starting')
+        .map(({ node }) => node);
+      const nodes = [...new Set([...record.nodes, cluster.node, ...joined])].slice(0, nodesMax);
+      const dataFormatMax = this.#parts.firstRecord()?.dataFormatMax ?? record.dataFormatMax;
+      const changes = {
+        ...(home === firstHome ? { nodes } : { dataFormatMax }),
+        ca: linkPort.certificates?.authorities ?? [],
+        cut: this.#disk?.cut,
+        isIsolated: unlinkedMs >= isolatedMs,
+      };
+      if (JSON.stringify({ ...record, ...changes }) !== JSON.stringify(record)) {
+        // A failure ends the lease, which `run` reports.
+        this.#lease.update(changes).catch(() => {});
+      }
+      await pause(clock, tendMs, signal);
+    }
+  }
+
+  async #placeLeaders(): Promise<void> {
+    const { clock, homeLogs, cluster, log } = this.#parts;
+    const { signal } = this.#ending;
+    let wereBehind: readonly string[] = [];
+    while (!signal.aborted) {
+      try {
+        const { leaders, behind } = await homeLogs.placeLeaders(
+          this.#lease.record.logs,
+          cluster.node,
+        );
+        this.leaders = leaders;
+        this.behind = behind.filter(name => wereBehind.includes(name));
+        wereBehind = behind;
+      } catch (error) {
+        log.debug('cannot place the leaders of the logs', { error: (error as Error).message });
+      }
+      await pause(clock, placeLeadersMs, signal);
+    }
+  }
+}

@@ -1,0 +1,180 @@
+/**
+ * Follows one home's record, keeps this node linked to that home, and notices when the log servers
+ * have no quorum. It never touches the disk, so a node with a failed disk is still a door.
+ */
+import { EngineError } from '@godwit/storage';
+import { pause, readHome, type SeenHome } from '@godwit/storage-local/replicated';
+import type { Door } from '../door/door.ts';
+import type { LinkPort } from '../door/link-port.ts';
+import type { HomeRoute } from '../door/routes.ts';
+import { Uplink } from '../door/uplink.ts';
+import type { HomeContext } from '../membership/node-context.ts';
+import { firstHome } from '../membership/share-log.ts';
+import { isolatedMs, type TakeoverReason, takeoverReason } from './takeover-reason.ts';
+
+const pollMs = 150;
+/** A node that is linked to a home and cannot take it over reads its record this rarely. */
+const idlePollMs = 2_000;
+/** After this much silence the node tests whether the log takes appends at all. */
+const probeAfterMs = 1_000;
+/** A home counts as alive while its last record is at most this old. */
+const aliveMs = 2_000;
+/** Longer than an election of the log servers. */
+const quorumAlarmMs = 10_000;
+
+export class HomeWatch {
+  /** The newest home record; null when the log is empty, undefined until it has answered. */
+  seen: SeenHome | null | undefined;
+  /** A new record has followed the first one that was read, so a home is alive. */
+  hasSeenLife = false;
+  /** This node keeps a copy of the home's data. */
+  isStandby = true;
+  readonly #context: HomeContext;
+  readonly #door: Door;
+  readonly #port: LinkPort;
+  #uplink: Uplink | null = null;
+  /** Identity of the cluster whose home may get this node's clients. */
+  #joined: string | null = null;
+  #writableSinceMs: number | null = null;
+  #lastWritableMs: number;
+
+  constructor(context: HomeContext, door: Door, port: LinkPort) {
+    this.#context = context;
+    this.#door = door;
+    this.#port = port;
+    this.#lastWritableMs = context.clock.monotonicMs();
+  }
+
+  get hasQuorum(): boolean {
+    return this.seen !== undefined && !this.#isOutage;
+  }
+
+  /** Number of connections that this node carries to the home. */
+  get carried(): number {
+    return this.#uplink?.size ?? 0;
+  }
+
+  /** The link to the home, also while the home recovers; null without one. */
+  get link(): HomeRoute | null {
+    return this.#uplink?.route ?? null;
+  }
+
+  /** Why this node should take over now; null if it should not. */
+  get takeoverReason(): TakeoverReason | null {
+    const { clock, cluster } = this.#context;
+    if (!this.seen) return null;
+    const nowMs = clock.monotonicMs();
+    const signs = {
+      ...this.seen.record,
+      silentMs: nowMs - this.seen.seenMs,
+      writableMs:
+        this.#writableSinceMs === null ? null : this.#lastWritableMs - this.#writableSinceMs,
+      unlinkedMs: this.#uplink?.downMs ?? 0,
+      // A record with this node's name is from an earlier term or process.
+      isRefused: this.#uplink?.isRefused ?? this.seen.record.node === cluster.node,
+    };
+    return takeoverReason(signs, cluster.takeoverSeconds * 1000);
+  }
+
+  /** From now on, links to the homes of this cluster. */
+  join(clusterId: string): void {
+    this.#joined = clusterId;
+  }
+
+  /** Runs until the node stops. Rejects when this program cannot read the home record. */
+  async run(): Promise<void> {
+    const { clock, stopping } = this.#context;
+    stopping.addEventListener('abort', () => this.#uplink?.close());
+    while (!stopping.aborted) {
+      const error = await this.#poll().then(
+        () => null,
+        (cause: EngineError) => cause,
+      );
+      if (stopping.aborted) return;
+      if (error !== null && error.code !== 'io') throw error;
+      if (error !== null) this.#writableSinceMs = null;
+      this.#link();
+      this.#raiseAlarms(error);
+      for (let waitedMs = 0; waitedMs < this.#intervalMs; waitedMs += pollMs) {
+        await pause(clock, pollMs, stopping);
+      }
+    }
+  }
+
+  get #intervalMs(): number {
+    const isServed = this.link !== null && this.seen?.record.phase === 'serving';
+    return isServed && !this.isStandby && this.#context.home !== firstHome ? idlePollMs : pollMs;
+  }
+
+  get #isOutage(): boolean {
+    return this.#context.clock.monotonicMs() - this.#lastWritableMs > quorumAlarmMs;
+  }
+
+  async #poll(): Promise<void> {
+    const { clock, homeLogs } = this.#context;
+    if (!this.hasQuorum) await homeLogs.home.create();
+    const read = await readHome(homeLogs.home, clock);
+    const { seen } = this;
+    if (!read || !seen || read.number > seen.number || read.record.dataId !== seen.record.dataId) {
+      this.hasSeenLife ||= Boolean(read && seen);
+      this.seen = read;
+    }
+    const isQuiet = !this.seen || clock.monotonicMs() - this.seen.seenMs > probeAfterMs;
+    if (isQuiet && !(await homeLogs.home.isWritable()))
+      throw new EngineError('io', 'they have no leader');
+    this.#lastWritableMs = clock.monotonicMs();
+    this.#writableSinceMs ??= this.#lastWritableMs;
+  }
+
+  #link(): void {
+    const home = this.seen?.record;
+    if (home === undefined) return;
+    if (this.#context.home === firstHome) {
+      this.#door.setDrain(home.drains?.find(({ instance }) => instance === this.#context.instance));
+    }
+    const isActive = home.phase === 'recovering' || home.phase === 'serving';
+    const isWanted =
+      isActive && home.clusterId === this.#joined && home.node !== this.#context.cluster.node;
+    const linked = this.#uplink?.home;
+    if (!isWanted || linked?.node !== home.node || linked.link !== home.link) {
+      this.#uplink?.close();
+      this.#uplink = isWanted
+        ? new Uplink(this.#context, this.#port, home, () => this.#route())
+        : null;
+    }
+    this.#route();
+  }
+
+  #route(): void {
+    const { home, label, log, clock, stopping } = this.#context;
+    if (stopping.aborted) return;
+    const { routes } = this.#door;
+    const serving = this.seen?.record.phase === 'serving' ? this.seen : null;
+    const route = serving && this.link;
+    if (route !== null && routes.to(home) === null) {
+      const message = 'this node is a door (a gateway node) to the home (the active node)';
+      log.info(label + message, { home: this.#uplink?.home.node });
+    }
+    const isAlive = serving !== null && clock.monotonicMs() - serving.seenMs <= aliveMs;
+    // A home that has just died still looks alive, so only a lasting break counts.
+    const isCutOff = isAlive && (this.#uplink?.downMs ?? 0) > 2 * aliveMs;
+    routes.setRemote(home, route, isCutOff);
+  }
+
+  #raiseAlarms(error: Error | null): void {
+    const { alarms, logs } = this.#context;
+    if (error === null) alarms.set('quorum', null);
+    else if (this.#isOutage) {
+      const servers = logs.servers.map(one => `${one.url} (${one.error ?? 'connected'})`);
+      const { message } = (error.cause ?? error) as Error;
+      alarms.set('quorum', `no quorum of the log servers ${servers.join(', ')}: ${message}`);
+    }
+    const uplink = this.#uplink;
+    if (uplink === null || uplink.downMs < isolatedMs) alarms.set('link', null);
+    else
+      alarms.set(
+        'link',
+        `cannot link to node ${uplink.home.node} at ${uplink.home.link}: ${uplink.error}`,
+      );
+  }
+}

@@ -1,0 +1,128 @@
+/**
+ * Carries out an operator's commands on the first home. Their results go into its record, so
+ * doors see them and they survive a takeover.
+ */
+import type { ClusterControl, ClusterNodeStatus } from '@godwit/admin';
+import type { DrainOptions, Drains } from '@godwit/broker';
+import { NEWEST_FORMAT } from '@godwit/storage-local';
+import {
+  FIRST_CLUSTER_FORMAT,
+  type HomeLease,
+  type NodeDrain,
+} from '@godwit/storage-local/replicated';
+import type { NodeReport } from '../membership/peers.ts';
+import type { HomeParts } from './node-parts.ts';
+import type { Resizer } from './resizer.ts';
+
+export class Maintenance implements ClusterControl {
+  readonly node: string;
+  readonly #parts: HomeParts;
+  readonly #lease: HomeLease;
+  readonly #drains: Drains;
+  readonly #resizer: Resizer;
+
+  /** Continues the drains of the previous home. */
+  constructor(parts: HomeParts, lease: HomeLease, drains: Drains, resizer: Resizer) {
+    this.#resizer = resizer;
+    this.node = parts.cluster.node;
+    this.#parts = parts;
+    this.#lease = lease;
+    this.#drains = drains;
+    for (const drain of this.#recorded) drains.start(drain, drain.node);
+  }
+
+  async drain(node: string, options: DrainOptions): Promise<void> {
+    const { serverReference, isPermanent, rate, notify, percent = 100 } = options;
+    this.#statusOf(node);
+    const report = this.#reportOf(node);
+    if (report === undefined) throw new Error(`node ${node} is down`);
+    if (report.dataFormatMax === undefined) {
+      throw new Error(`node ${node} runs a version that cannot drain; stop it instead`);
+    }
+    if (serverReference === undefined && this.#openNodes().every(name => name === node)) {
+      throw new Error(`node ${node} is the last one that admits clients`);
+    }
+    this.#drains.start(options, node);
+    // Clients of other homes outlive this home. Its successor must not repeat a partial drain.
+    const pace = { rate, notify, percent: percent < 100 ? 0 : 100 };
+    const drain = { ...pace, node, instance: report.instance, serverReference, isPermanent };
+    await this.#lease.update({ drains: [...this.#recordedWithout(node), drain] });
+  }
+
+  async undrain(node: string): Promise<void> {
+    this.#statusOf(node);
+    this.#drains.stop(node);
+    await this.#lease.update({ drains: this.#recordedWithout(node) });
+  }
+
+  /** Ends the drains of nodes that have restarted. */
+  async endStaleDrains(): Promise<void> {
+    const stale = this.#recorded.filter(
+      ({ node, instance }) => (this.#reportOf(node)?.instance ?? instance) !== instance,
+    );
+    await Promise.all(stale.map(({ node }) => this.undrain(node)));
+  }
+
+  spread(rate: number, notify?: boolean): void {
+    this.#drains.spread(this.#openNodes(), rate, notify);
+  }
+
+  setHomes(count: number): Promise<void> {
+    return this.#resizer.resize(count);
+  }
+
+  async forget(node: string): Promise<void> {
+    if (this.#statusOf(node).role !== 'down') {
+      throw new Error(`node ${node} is running; stop it and wait until it is listed as down`);
+    }
+    this.#drains.stop(node);
+    const nodes = this.#lease.record.nodes.filter(name => name !== node);
+    await this.#lease.update({ nodes, drains: this.#recordedWithout(node) });
+  }
+
+  async upgrade(): Promise<{ before: number; after: number }> {
+    for (const { name } of this.#parts.view.status().nodes) {
+      const report = this.#reportOf(name);
+      if (report === undefined) throw new Error(`node ${name} is down; start or forget it first`);
+      const known = report.dataFormatMax ?? FIRST_CLUSTER_FORMAT;
+      if (known === NEWEST_FORMAT) continue;
+      throw new Error(
+        `node ${name} knows data format ${known} and node ${this.node} knows ${NEWEST_FORMAT}; ` +
+          'install the new version on all nodes first',
+      );
+    }
+    const before = this.#lease.record.dataFormatMax ?? FIRST_CLUSTER_FORMAT;
+    const after = Math.max(before, NEWEST_FORMAT);
+    await this.#lease.update({ dataFormatMax: after });
+    return { before, after };
+  }
+
+  get #recorded(): readonly NodeDrain[] {
+    return this.#lease.record.drains ?? [];
+  }
+
+  #recordedWithout(node: string): NodeDrain[] {
+    return this.#recorded.filter(drain => drain.node !== node);
+  }
+
+  /** Names of the nodes that admit clients. */
+  #openNodes(): string[] {
+    const serving = this.#parts.view.status().nodes.filter(({ isServing }) => isServing);
+    return serving.map(({ name }) => name).filter(name => !this.#drains.refusal(name));
+  }
+
+  #reportOf(node: string): Pick<NodeReport, 'instance' | 'dataFormatMax'> | undefined {
+    const { instance, reports } = this.#parts.peers;
+    if (node === this.node) return { instance, dataFormatMax: NEWEST_FORMAT };
+    return reports.findLast(report => report.node === node);
+  }
+
+  /** @throws RangeError for an unknown name */
+  #statusOf(node: string): ClusterNodeStatus {
+    const { nodes } = this.#parts.view.status();
+    const found = nodes.find(({ name }) => name === node);
+    if (found !== undefined) return found;
+    const names = nodes.map(({ name }) => name).join(', ');
+    throw new RangeError(`there is no node ${JSON.stringify(node)}; expected one of ${names}`);
+  }
+}

@@ -1,0 +1,38 @@
+/** The parts of a cluster node that outlive its roles. */
+import type { ClusterView } from '@godwit/admin';
+import type { HomeRecord } from '@godwit/storage-local/replicated';
+import type { Door } from '../door/door.ts';
+import type { LinkPort } from '../door/link-port.ts';
+import type { HomeRoute } from '../door/routes.ts';
+import type { HomeContext, NodeContext } from '../membership/node-context.ts';
+import type { NodeSettings } from '../membership/node-settings.ts';
+import type { Peers } from '../membership/peers.ts';
+import type { ShareLog } from '../membership/share-log.ts';
+import type { CopyFolder } from './copy-folder.ts';
+import type { HomeWatch } from './home-watch.ts';
+
+export interface NodeParts extends NodeContext {
+  readonly dataDir: string;
+  readonly door: Door;
+  readonly linkPort: LinkPort;
+  readonly peers: Peers;
+  readonly settings: NodeSettings;
+  readonly shares: ShareLog;
+  readonly view: ClusterView;
+  /** Free bytes on the fullest log server, as far as any node knows. */
+  roomBytes(): number;
+}
+
+/** What one home can learn about the others. */
+export interface OtherHomes {
+  /** The first home's record, which also describes the cluster as a whole. */
+  firstRecord(): HomeRecord | undefined;
+  /** The way to a home, also while it recovers; null without one. */
+  reach(key: string): HomeRoute | null;
+}
+
+/** The node's parts, and those that it has for one home. */
+export interface HomeParts extends NodeParts, HomeContext, OtherHomes {
+  readonly watch: HomeWatch;
+  readonly folder: CopyFolder;
+}

@@ -1,0 +1,155 @@
+/**
+ * Changes the number of homes, on the node of the first home. It creates and deletes their logs
+ * and names them in the share map; the homes then move the shares by themselves.
+ */
+import { firstShareMap, type ShareStore, setHomes } from '@godwit/broker';
+import { FIRST_CLUSTER_FORMAT, type HomeLease, pause } from '@godwit/storage-local/replicated';
+import { routingIssues } from '../../config/routing-rules.ts';
+import { foundHome, severalHomesFormat } from '../membership/found-home.ts';
+import { type Layout, newHomeKey, singleLayout } from '../membership/share-log.ts';
+import type { HomeParts } from './node-parts.ts';
+
+/** A home reserves up to 400 MB on each log server for the files that it is filling. */
+const roomPerHomeMiB = 512;
+const stepMs = 1_000;
+/** The logs of a removed home stay this long, so that its node can stop it in order. */
+const sweepDelayMs = 10_000;
+const sweepMs = 300_000;
+
+export class Resizer {
+  readonly #parts: HomeParts;
+  readonly #lease: HomeLease;
+  /** Changes run one at a time, or a sweep could delete the logs of a home that is being added. */
+  #lastChange: Promise<void> = Promise.resolve();
+
+  constructor(parts: HomeParts, lease: HomeLease) {
+    this.#parts = parts;
+    this.#lease = lease;
+  }
+
+  /** Before the broker starts: gives a cluster without data all configured homes at once. */
+  async prepare(): Promise<void> {
+    const { homes = 1 } = this.#parts.cluster;
+    const { superblock, hasShares } = this.#lease.record;
+    if (superblock !== '' || hasShares || homes === 1 || this.#obstacle(homes) !== null) return;
+    const map = firstShareMap(namesOf(homes));
+    const keys = { ...singleLayout.keys, ...(await this.#found(map.homes.slice(1))) };
+    await this.#parts.shares.begin(this.#lease, { map, keys });
+    await this.#lease.update({ hasShares: true, configuredHomes: homes });
+  }
+
+  /** Applies a changed `cluster.homes`, and deletes the logs of removed homes. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { clock, alarms, log } = this.#parts;
+    let homes = '';
+    let sweepAtMs = 0;
+    while (!signal.aborted) {
+      await this.#applyConfiguration().then(
+        () => alarms.set('homes', null),
+        error => alarms.set('homes', `cannot apply cluster.homes: ${error.message}`),
+      );
+      // The configuration may have been reloaded since the cluster grew.
+      alarms.set('routing', this.#layout.map.homes.length > 1 ? this.#routingFault : null);
+      const before = homes;
+      homes = this.#layout.map.homes.join();
+      if (homes !== before) sweepAtMs = clock.monotonicMs() + sweepDelayMs;
+      if (clock.monotonicMs() >= sweepAtMs) {
+        sweepAtMs = clock.monotonicMs() + sweepMs;
+        await this.#inTurn(() => this.#sweep()).catch(error => {
+          sweepAtMs = clock.monotonicMs() + sweepDelayMs;
+          log.warn('cannot delete the logs of removed homes', { error: error.message });
+        });
+      }
+      await pause(clock, stepMs, signal);
+    }
+    for (const source of ['homes', 'routing']) alarms.set(source, null);
+  }
+
+  /** Resolves when the share map wants `count` homes. The highest homes leave first. */
+  resize(count: number): Promise<void> {
+    return this.#inTurn(async () => {
+      const { shares, log } = this.#parts;
+      const { dataId, hasShares } = this.#lease.record;
+      if (!hasShares && count === 1) return;
+      const obstacle = count > this.#layout.map.homes.length ? this.#obstacle(count) : null;
+      if (obstacle !== null) throw new Error(obstacle);
+      if (!hasShares) await shares.begin(this.#lease, singleLayout);
+      const newKeys: Record<string, string> = {};
+      const store: ShareStore = {
+        read: async () => {
+          const { map } = await shares.readNewest(dataId);
+          const added = namesOf(count).filter(home => !map.homes.includes(home) && !newKeys[home]);
+          Object.assign(newKeys, await this.#found(added));
+          return map;
+        },
+        replace: next => shares.replace(this.#lease, next, newKeys),
+      };
+      await setHomes(store, namesOf(count));
+      await this.#lease.update({ hasShares: true });
+      log.info('the number of homes was set', { homes: count });
+    });
+  }
+
+  get #layout(): Layout {
+    const { hasShares, dataId } = this.#lease.record;
+    return (hasShares && this.#parts.shares.known(dataId)) || singleLayout;
+  }
+
+  get #routingFault(): string | null {
+    const [issue] = routingIssues(this.#parts.settings.config);
+    return issue ? `${issue.place} ${issue.message}` : null;
+  }
+
+  async #applyConfiguration(): Promise<void> {
+    const { cluster, peers } = this.#parts;
+    const { homes } = cluster;
+    if (homes === undefined || homes === this.#lease.record.configuredHomes) return;
+    if (peers.reports.some(({ holdings }) => holdings?.configuredHomes !== homes)) return;
+    await this.resize(homes);
+    await this.#lease.update({ configuredHomes: homes });
+  }
+
+  /** Why the cluster cannot grow to `count` homes; null if it can. */
+  #obstacle(count: number): string | null {
+    const { peers } = this.#parts;
+    const old = peers.reports.find(({ holdings }) => holdings === undefined);
+    if (old) return `node ${old.node} runs a version that knows only one home; upgrade it first`;
+    if ((this.#lease.record.dataFormatMax ?? FIRST_CLUSTER_FORMAT) < severalHomesFormat) {
+      return 'several homes need a newer data format; run "godwit cluster upgrade" first';
+    }
+    if (this.#routingFault !== null) return this.#routingFault;
+    const roomMiB = Math.floor(this.#parts.roomBytes() / 1024 ** 2);
+    const neededMiB = count * roomPerHomeMiB;
+    if (roomMiB >= neededMiB) return null;
+    return `${count} homes need ${neededMiB} MiB free on each log server, but one has ${roomMiB} MiB`;
+  }
+
+  async #found(homes: readonly string[]): Promise<Layout['keys']> {
+    const { logs, clock } = this.#parts;
+    const keys = Object.fromEntries(homes.map(home => [home, newHomeKey(home)]));
+    const found = async (key: string): Promise<void> =>
+      (await foundHome(logs.ofHome(key), clock, this.#lease.record)).release();
+    await Promise.all(Object.values(keys).map(found));
+    return keys;
+  }
+
+  #sweep(): Promise<void> {
+    const { logs, shares } = this.#parts;
+    return logs.removeUnusedHomes(async () => {
+      const { hasShares, dataId } = this.#lease.record;
+      // If this home is still the first, no successor and no restore has made the listed logs.
+      await this.#lease.confirm();
+      return hasShares ? Object.values((await shares.readNewest(dataId)).keys) : [];
+    });
+  }
+
+  #inTurn(change: () => Promise<void>): Promise<void> {
+    const done = this.#lastChange.then(change);
+    this.#lastChange = done.catch(() => {});
+    return done;
+  }
+}
+
+function namesOf(count: number): string[] {
+  return Array.from({ length: count }, (_, number) => String(number));
+}

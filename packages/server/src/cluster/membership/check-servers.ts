@@ -1,0 +1,35 @@
+/** Checks the log servers that a node is responsible for. */
+import { inspectServer, type NatsLogs } from '@godwit/cluster-nats';
+import { type ClusterConfig, parseUrl } from '../../config/cluster-config.ts';
+import { isLoopback } from '../../loopback.ts';
+
+export interface ServersCheck {
+  /** Why the servers are unfit; empty when all is well. */
+  readonly faults: readonly string[];
+  /** Free bytes by the server's id. */
+  readonly rooms: Readonly<Record<string, number>>;
+}
+
+export async function checkServers(cluster: ClusterConfig, logs: NatsLogs): Promise<ServersCheck> {
+  const faults = [...logs.faults];
+  const rooms: Record<string, number> = {};
+  const connected = (): string => logs.servers.map(({ id, error }) => error ?? id).join();
+  const before = connected();
+  for (const monitor of cluster.trustServers ? [] : cluster.monitors) {
+    try {
+      const storage = await inspectServer(monitor, isLoopback(parseUrl('http', monitor)!.host));
+      const server = logs.servers.find(({ id }) => id === storage.id);
+      if (server === undefined) throw new Error('it belongs to none of cluster.servers');
+      rooms[server.id] = storage.roomBytes;
+      faults.push(...storage.faults.map(fault => `the log server ${server.url} ${fault}`));
+    } catch (error) {
+      // While a log server is down, the silent monitoring port is probably its own.
+      if (before !== connected() || logs.servers.some(server => server.error !== null)) continue;
+      faults.push(
+        `cannot check the log server at ${monitor} (${(error as Error).message}); ` +
+          'see cluster.monitors and cluster.trustServers',
+      );
+    }
+  }
+  return { faults, rooms };
+}

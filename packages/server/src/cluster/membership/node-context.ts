@@ -1,0 +1,70 @@
+/** What all parts of a cluster node share. */
+import type { HomeLogs, NatsLogs } from '@godwit/cluster-nats';
+import type { Clock } from '@godwit/runtime';
+import type { ClusterConfig } from '../../config/cluster-config.ts';
+import type { Log } from '../../log/log.ts';
+
+/** The node must not take part in the cluster until an operator has fixed the cause. */
+export class ClusterRefusal extends Error {
+  override readonly name: string = 'ClusterRefusal';
+}
+
+/** Counters of a node; the metrics reference describes them. */
+export class NodeCounters {
+  clusterTakeovers = 0;
+  clusterHomeFailures = 0;
+  clusterHandovers = 0;
+  clusterCopiesBuilt = 0;
+  clusterWaitsEnded = 0;
+  clusterStreamsEvicted = 0;
+}
+
+/** A node's current problems by source. Each is logged when it begins and when it ends. */
+export class NodeAlarms {
+  readonly #log: Log;
+  readonly #label: string;
+  readonly #bySource = new Map<string, string>();
+
+  /** @param label put before each message */
+  constructor(log: Log, label = '') {
+    this.#label = label;
+    this.#log = log;
+  }
+
+  get all(): readonly string[] {
+    return [...this.#bySource.values()];
+  }
+
+  /** @param message null ends the alarm */
+  set(source: string, message: string | null): void {
+    const before = this.#bySource.get(source);
+    if (message === null) this.#bySource.delete(source);
+    else this.#bySource.set(source, this.#label + message);
+    if (before === undefined && message !== null) this.#log.warn(this.#label + message);
+    if (before !== undefined && message === null) this.#log.info('alarm ended', { alarm: before });
+  }
+}
+
+export interface NodeContext {
+  readonly cluster: ClusterConfig;
+  /** Random identity of this process. */
+  readonly instance: string;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly logs: NatsLogs;
+  readonly alarms: NodeAlarms;
+  readonly counters: NodeCounters;
+  /** Aborts when the node begins to stop. */
+  readonly stopping: AbortSignal;
+}
+
+/** The context of a node's work for one home. `stopping` also aborts when the home is removed. */
+export interface HomeContext extends NodeContext {
+  /** The home's name in the share map: its number. */
+  readonly home: string;
+  /** Names the home's logs. A home that is removed and added again gets a new key. */
+  readonly key: string;
+  /** Put before log messages; empty for the first home. */
+  readonly label: string;
+  readonly homeLogs: HomeLogs;
+}

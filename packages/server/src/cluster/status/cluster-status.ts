@@ -1,0 +1,127 @@
+/** Turns the nodes' reports into the status of the cluster: roles, lag, problems and risks. */
+import type { ClusterNodeStatus, ClusterStatus, LogServerStatus } from '@godwit/admin';
+import type { ServerState } from '@godwit/cluster-nats';
+import type { HomeRecord } from '@godwit/storage-local/replicated';
+import type { ClusterConfig } from '../../config/cluster-config.ts';
+import type { NodeReport } from '../membership/peers.ts';
+import { type HomesFacts, homesStatus } from './homes-status.ts';
+
+export interface StatusFacts extends HomesFacts {
+  readonly cluster: Pick<ClusterConfig, 'name' | 'node' | 'trustServers'>;
+  readonly record: HomeRecord | undefined;
+  readonly hasQuorum: boolean;
+  /** Of the nodes that are up, this one included. A later report replaces one of the same name. */
+  readonly reports: readonly NodeReport[];
+  readonly servers: readonly ServerState[];
+}
+
+export function clusterStatus(facts: StatusFacts): ClusterStatus {
+  const { cluster, record, hasQuorum } = facts;
+  const byName = new Map(facts.reports.map(report => [report.node, report]));
+  const reports = [...byName.values()].sort((a, b) => a.node.localeCompare(b.node));
+  const several = homesStatus(facts, reports);
+  const homeName = several === null ? record?.node : several.homes[0].node;
+  const home = reports.find(({ node, role }) => role === 'home' && node === homeName);
+  const heirs = reports.filter(one => one !== home && one.canTakeOver).map(({ node }) => node);
+  const names = [...new Set([...(record?.nodes ?? []), ...byName.keys()])].sort();
+  const nodes = names.map(name => ({
+    ...nodeStatus(name, byName.get(name), home, heirs),
+    ...several?.nodes.get(name),
+  }));
+  const servers = serverStatuses(
+    facts,
+    reports.filter(one => several !== null || one === home),
+  );
+  const problems = [
+    ...(several?.problems ?? singleHomeProblems(reports, home, heirs)),
+    ...nodes.map(({ name, role }) => role === 'down' && `node ${name} is down`),
+    ...reports.map(
+      ({ node, isServing }) => home !== undefined && !isServing && `node ${node} serves no clients`,
+    ),
+    ...servers.map(({ url, state }) => state !== 'up' && `the log server ${url} is ${state}`),
+    ...servers.map(({ url, state, roomBytes }) => {
+      const isUnchecked = state !== 'down' && roomBytes === null && !cluster.trustServers;
+      return isUnchecked && `no node checks the settings and the free space of ${url}`;
+    }),
+    ...reports.flatMap(({ node, alarms }) => alarms.map(alarm => `node ${node}: ${alarm}`)),
+    ...reports.flatMap(report => differences(report, home ?? reports[0])),
+    (record === undefined || record.phase === 'adopting') && newestCopy(reports),
+  ].filter(problem => problem !== false);
+  const { name, node } = cluster;
+  const status = { name, node, home: home?.node ?? null, hasQuorum, nodes, servers, problems };
+  return several ? { ...status, homes: several.homes, sharesToMove: several.sharesToMove } : status;
+}
+
+function singleHomeProblems(
+  reports: readonly NodeReport[],
+  home: NodeReport | undefined,
+  heirs: readonly string[],
+): (string | false)[] {
+  return [
+    home === undefined && 'there is no home (active node), so no client is served',
+    home !== undefined && heirs.length === 0 && `no node could take over from ${home.node}`,
+    ...reports.map(
+      ({ node, role, canTakeOver }) =>
+        role === 'door' && !canTakeOver && `node ${node} has no up-to-date copy of the data yet`,
+    ),
+  ];
+}
+
+function nodeStatus(
+  name: string,
+  report: NodeReport | undefined,
+  home: NodeReport | undefined,
+  heirs: readonly string[],
+): ClusterNodeStatus {
+  if (report === undefined) {
+    const unknown = { link: null, version: null, lagRecords: null, ifItDies: null };
+    return { name, role: 'down', isServing: false, canTakeOver: false, ...unknown };
+  }
+  const { role, link, version, isServing, canTakeOver } = report;
+  const takeover =
+    heirs.length === 0
+      ? 'the cluster stops'
+      : `${heirs.join(' or ')} takes over; all clients reconnect`;
+  const ifItDies = report === home ? takeover : 'its clients reconnect to another node';
+  const lagRecords = home === undefined ? null : Math.max(0, home.position - report.position);
+  return { name, role, isServing, canTakeOver, link, version, lagRecords, ifItDies };
+}
+
+function serverStatuses(
+  { servers, reports }: StatusFacts,
+  writers: readonly NodeReport[],
+): LogServerStatus[] {
+  const stateOf = ({ error, isSlow, name }: ServerState): LogServerStatus['state'] => {
+    if (error !== null) return 'down';
+    if (isSlow) return 'slow';
+    return writers.some(({ behind }) => behind.includes(name)) ? 'behind' : 'up';
+  };
+  const usable = servers.filter(server => ['up', 'slow'].includes(stateOf(server)));
+  return servers.map(server => {
+    const { url, name, version, id } = server;
+    const state = stateOf(server);
+    const isLeader = state !== 'down' && writers.some(({ leaders }) => leaders.includes(name));
+    const roomBytes = reports.find(({ rooms }) => id in rooms)?.rooms[id] ?? null;
+    const isNeeded = usable.filter(other => other !== server).length < servers.length / 2;
+    const harm = isLeader ? 'clients wait 4 to 10 s' : 'clients notice nothing';
+    const ifItDies = state === 'down' ? null : isNeeded ? 'the cluster stops' : harm;
+    return { url, name, version, state, isLeader, roomBytes, ifItDies };
+  });
+}
+
+function differences(report: NodeReport, reference: NodeReport): string[] {
+  const where = `differs between nodes ${reference.node} and ${report.node}`;
+  const settings = Object.keys({ ...reference.settings, ...report.settings }).flatMap(key => {
+    const [digest, ...path] = (report.settings[key] ?? '').split(' ');
+    if (digest === reference.settings[key]?.split(' ')[0]) return [];
+    return [path.length === 0 ? `${key} ${where}` : `the file ${path.join(' ')} (${key}) ${where}`];
+  });
+  return report.version === reference.version ? settings : [`the version ${where}`, ...settings];
+}
+
+function newestCopy(reports: readonly NodeReport[]): string | false {
+  const [newest] = reports.toSorted((a, b) => (b.copyUpdatedAtMs ?? 0) - (a.copyUpdatedAtMs ?? 0));
+  if (newest.copyUpdatedAtMs === null) return false;
+  const time = new Date(newest.copyUpdatedAtMs).toISOString();
+  return `node ${newest.node} has the newest copy of the data, from ${time}`;
+}

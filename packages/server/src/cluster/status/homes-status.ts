@@ -1,0 +1,65 @@
+/** The part of a cluster's status that exists only with several homes. */
+import type { ClusterHomeStatus, ClusterNodeStatus } from '@godwit/admin';
+import { plannedMoves, type ShareMap, sharesOf } from '@godwit/broker';
+import type { HomeRecord } from '@godwit/storage-local/replicated';
+import type { HomeReport, NodeReport } from '../membership/peers.ts';
+
+export interface HomesFacts {
+  readonly map: ShareMap;
+  readonly homes: readonly { name: string; key: string; record: HomeRecord | undefined }[];
+}
+
+interface HomesStatus {
+  readonly homes: readonly ClusterHomeStatus[];
+  readonly sharesToMove: number;
+  /** For each node that is up, by name. */
+  readonly nodes: ReadonlyMap<string, Pick<ClusterNodeStatus, 'lagRecords' | 'ifItDies'>>;
+  readonly problems: readonly string[];
+}
+
+/** Returns null for a cluster with one home. */
+export function homesStatus(facts: HomesFacts, reports: readonly NodeReport[]): HomesStatus | null {
+  const { map } = facts;
+  if (map.homes.length === 1) return null;
+  const byKey = Map.groupBy(reports.flatMap(homesOf), ({ key }) => key);
+  const lags = new Map<string, number>();
+  const problems: string[] = [];
+  const homes = facts.homes.map(({ name, key, record }): ClusterHomeStatus => {
+    const all = byKey.get(key) ?? [];
+    const holder = all.find(({ node, state }) => state === 'running' && node === record?.node);
+    const standbys = all.filter(({ state }) => state === 'ready').map(({ node }) => node);
+    const isServing = record?.phase === 'serving';
+    const state = holder === undefined ? 'down' : isServing ? 'serving' : 'recovering';
+    if (state !== 'serving') problems.push(`home ${name} is ${state}, so its clients wait`);
+    else if (standbys.length === 0) problems.push(`no node could take over home ${name}`);
+    for (const copy of all.filter(one => one !== holder)) {
+      const { node, position } = copy;
+      lags.set(node, (lags.get(node) ?? 0) + Math.max(0, (holder?.position ?? 0) - position));
+      if (copy.state === 'ready') continue;
+      problems.push(`node ${node} has no up-to-date copy of home ${name} yet`);
+    }
+    const isLeaving = map.leaving.includes(name);
+    const shares = sharesOf(map, name).length;
+    return { name, node: holder?.node ?? null, state, isLeaving, shares, standbys };
+  });
+  const nodes = reports.map(({ node }) => {
+    const ifItDies = harmOf(homes.filter(home => home.node === node));
+    return [node, { lagRecords: lags.get(node) ?? 0, ifItDies }] as const;
+  });
+  const sharesToMove = plannedMoves(map).reduce((sum, { shares }) => sum + shares.length, 0);
+  return { homes, sharesToMove, nodes: new Map(nodes), problems };
+}
+
+function homesOf({ node, holdings }: NodeReport): (HomeReport & { node: string })[] {
+  return holdings?.homes.map(home => ({ ...home, node })) ?? [];
+}
+
+/** What the death of the node that runs `homes` would cause. */
+function harmOf(homes: readonly ClusterHomeStatus[]): string {
+  const list = (some: readonly ClusterHomeStatus[]): string =>
+    `${some.length === 1 ? 'home' : 'homes'} ${some.map(({ name }) => name).join(', ')}`;
+  const stranded = homes.filter(({ standbys }) => standbys.length === 0);
+  if (stranded.length > 0) return `no node is ready to take over ${list(stranded)}`;
+  if (homes.length === 0) return 'its clients reconnect to another node';
+  return `its clients and those of ${list(homes)} reconnect`;
+}

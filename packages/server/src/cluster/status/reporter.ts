@@ -1,0 +1,149 @@
+/** Checks this node and its log servers, tells the other nodes, and knows the cluster's status. */
+
+import type { ClusterStatus } from '@godwit/admin';
+import { NEWEST_FORMAT } from '@godwit/storage-local';
+import { pause } from '@godwit/storage-local/replicated';
+import { version } from '../../version.ts';
+import { clockFault } from '../failover/join-cluster.ts';
+import type { NodeHomes } from '../failover/node-homes.ts';
+import type { NodeParts } from '../failover/node-parts.ts';
+import { checkServers } from '../membership/check-servers.ts';
+import type { NodeReport } from '../membership/peers.ts';
+import { clusterStatus } from './cluster-status.ts';
+import { settingsDigest } from './settings-digest.ts';
+
+const reportMs = 1_000;
+const settingsMs = 5_000;
+const expiryAlarmMs = 14 * 24 * 3600 * 1000;
+
+export class Reporter {
+  readonly #parts: NodeParts;
+  readonly #homes: NodeHomes;
+  readonly #version = version();
+  #rooms: NodeReport['rooms'] = {};
+  #settings: NodeReport['settings'] = {};
+
+  constructor(parts: NodeParts, homes: NodeHomes) {
+    this.#parts = parts;
+    this.#homes = homes;
+  }
+
+  /** Runs until the node stops. The loops are separate so that a slow check delays no report. */
+  async run(): Promise<void> {
+    await Promise.all([
+      this.#every(reportMs, async () => this.#announce()),
+      this.#every(reportMs, () => this.#checkServers()),
+      this.#every(settingsMs, async () => {
+        this.#settings = await settingsDigest(this.#parts.settings.config);
+      }),
+    ]);
+  }
+
+  roomBytes(): number {
+    const all = [this.#rooms, ...this.#parts.peers.reports.map(({ rooms }) => rooms)];
+    return Math.min(...all.flatMap(rooms => Object.values(rooms)));
+  }
+
+  status(): ClusterStatus {
+    const { cluster, peers, logs } = this.#parts;
+    const { watch } = this.#homes.first.parts;
+    return clusterStatus({
+      cluster,
+      record: watch.seen?.record,
+      hasQuorum: watch.hasQuorum,
+      reports: [...peers.reports, this.#report()],
+      servers: logs.servers,
+      map: this.#homes.map,
+      homes: this.#homes.all.map(({ parts }) => ({
+        name: parts.home,
+        key: parts.key,
+        record: parts.watch.seen?.record,
+      })),
+    });
+  }
+
+  stats(): Readonly<Record<string, number>> {
+    const { counters, cluster, door } = this.#parts;
+    const { all, terms } = this.#homes;
+    const { arrivalsTimedOut, arrivalsRefused } = door.router.counters;
+    const { problems, nodes, hasQuorum, sharesToMove = 0 } = this.status();
+    return {
+      ...counters,
+      clusterWaitsEnded: counters.clusterWaitsEnded + arrivalsTimedOut + arrivalsRefused,
+      clusterIsHome: Number(terms.length > 0),
+      clusterHomesRunning: terms.length,
+      clusterSharesToMove: sharesToMove,
+      clusterHasQuorum: Number(hasQuorum),
+      clusterProblems: problems.length,
+      clusterLagRecords: nodes.find(({ name }) => name === cluster.node)?.lagRecords ?? 0,
+      clusterCarried: all.reduce((sum, { parts }) => sum + parts.watch.carried, 0),
+    };
+  }
+
+  async #every(intervalMs: number, run: () => Promise<void>): Promise<void> {
+    const { clock, stopping } = this.#parts;
+    while (!stopping.aborted) {
+      await run();
+      await pause(clock, intervalMs, stopping);
+    }
+  }
+
+  #announce(): void {
+    const { logs, peers, alarms, linkPort, cluster } = this.#parts;
+    peers.compareClocks();
+    alarms.set('clock', clockFault(peers.clockLeads()));
+    const { certificates } = linkPort;
+    this.#warnOfExpiry(`the certificate ${cluster.cert}`, certificates?.expiresAtMs);
+    this.#warnOfExpiry(`the authority of ${cluster.cert}`, certificates?.authorityExpiresAtMs);
+    const report = this.#report();
+    logs.announce(JSON.stringify(report));
+    const refusals = this.#homes.first.failover.term?.server?.broker.refusals;
+    this.#parts.door.failedHandshakes.collect([...peers.reports, report], refusals);
+  }
+
+  #warnOfExpiry(subject: string, atMs: number | undefined): void {
+    const { alarms, peers } = this.#parts;
+    const isNear = atMs !== undefined && atMs - peers.wallMs() < expiryAlarmMs;
+    alarms.set(subject, isNear ? `${subject} expires at ${new Date(atMs).toISOString()}` : null);
+  }
+
+  async #checkServers(): Promise<void> {
+    const { cluster, logs, alarms } = this.#parts;
+    const { faults, rooms } = await checkServers(cluster, logs);
+    this.#rooms = rooms;
+    // A starting node refuses instead.
+    if (this.#homes.role !== 'starting') alarms.set('servers', faults.join('; ') || null);
+  }
+
+  #report(): NodeReport {
+    const { cluster, peers, clock, door, alarms } = this.#parts;
+    const { role, terms, holdings, first, all } = this.#homes;
+    const { folder } = first.parts;
+    const copies = holdings.homes.filter(({ state }) => state !== 'running');
+    return {
+      node: cluster.node,
+      instance: peers.instance,
+      version: this.#version,
+      dataFormatMax: NEWEST_FORMAT,
+      candidateSinceMs: first.failover.candidateSinceMs,
+      holdings,
+      link: cluster.link,
+      wallMs: clock.wallMs(),
+      role,
+      isServing: door.routes.isReady,
+      canTakeOver: copies.length > 0 && copies.every(({ state }) => state === 'ready'),
+      position: (first.failover.term ?? folder).position,
+      copyUpdatedAtMs: folder.updatedAtMs,
+      rooms: this.#rooms,
+      leaders: [...new Set(terms.flatMap(term => term.leaders))],
+      behind: [...new Set(terms.flatMap(term => term.behind))],
+      alarms: [
+        ...alarms.all,
+        ...all.flatMap(({ parts }) => parts.alarms.all),
+        ...door.front.faults.values(),
+      ],
+      failedHandshakes: door.failedHandshakes.latest,
+      settings: this.#settings,
+    };
+  }
+}

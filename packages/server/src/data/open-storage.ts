@@ -1,0 +1,61 @@
+/** Opens the storage engine for a server's durable data. */
+
+import { join } from 'node:path';
+import { systemClock } from '@godwit/runtime';
+import type { Engine } from '@godwit/storage';
+import { DataDirectory, type Disk, LocalEngine, NodeDisk } from '@godwit/storage-local';
+import type { StorageConfig } from '../config/config.ts';
+import { refuseNodeFolder, removeMarker } from './copy-marker.ts';
+import { refuseDivided } from './home-folders.ts';
+
+/** A replicated log is trimmed file by file, so smaller files free the log servers' space sooner. */
+const replicatedLimits = { segmentBytes: 16 * 1024 ** 2 };
+
+/** One home's part of a data directory. */
+export interface StoragePart {
+  /** Relative to the data directory. */
+  readonly folder: string;
+  /** The number of homes that divide the storage limits and the free space. */
+  readonly count: number;
+}
+
+export interface OpenStorage {
+  readonly engine: Engine;
+  /** The engine's counters, by name. */
+  readonly stats: Readonly<Record<string, number>>;
+  /** To be called when the engine has stopped. */
+  close(): void;
+}
+
+/**
+ * Takes the data directory. What is in it is read by the broker, when it starts.
+ * @param disk used in place of the folder
+ * @throws EngineError when it is in use or damaged, Error of the system when it cannot be opened
+ */
+export async function openStorage(
+  dataDir: string,
+  config: StorageConfig,
+  disk?: Disk,
+  part?: StoragePart,
+): Promise<OpenStorage> {
+  const { folder = '.', count = 1 } = part ?? {};
+  const bytesMax = Math.floor(config.bytesMax / count);
+  const cacheBytesMax = Math.floor(config.cacheBytesMax / count);
+  if (disk === undefined && part === undefined) refuseDivided(dataDir);
+  if (disk === undefined) refuseNodeFolder(dataDir);
+  const data = await DataDirectory.open(
+    disk ?? (await openFolder(part ? join(dataDir, folder) : dataDir, count)),
+  );
+  if (disk === undefined) await removeMarker(dataDir);
+  const limits = { acceptBytesMax: bytesMax, cacheBytesMax, ...(disk && replicatedLimits) };
+  const engine = new LocalEngine({ clock: systemClock, data, limits });
+  const stats = engine.stats as unknown as Readonly<Record<string, number>>;
+  return { engine, stats, close: () => data.close() };
+}
+
+/** Opens a folder that reports one of `count` equal parts of the free space. */
+async function openFolder(path: string, count: number): Promise<Disk> {
+  const disk = await NodeDisk.open(path);
+  const freeBytes = disk.freeBytes.bind(disk);
+  return Object.assign(disk, { freeBytes: async () => (await freeBytes()) / count });
+}

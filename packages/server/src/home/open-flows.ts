@@ -1,0 +1,47 @@
+/** Connects a server to its flows. The package of flows is loaded only when there is one. */
+import { existsSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Broker, BrokerOptions } from '@godwit/broker';
+import type { Flows } from '@godwit/flows';
+import type { Engine } from '@godwit/storage';
+import type { Config } from '../config/config.ts';
+import { ConfigError } from '../config/config-error.ts';
+import { identityName } from '../data/home-folders.ts';
+import { FrequentLog } from '../log/frequent-log.ts';
+import type { Log } from '../log/log.ts';
+
+/**
+ * Checks the flows of a configuration, which a program may have made, and returns their readers.
+ * @throws ConfigError
+ */
+export async function checkedReaders(config: Config): Promise<BrokerOptions['readers']> {
+  if (!config.flows?.length) return {};
+  const issues = (await import('../config/flow-issues.ts')).flowIssues(config);
+  if (issues.length > 0) throw new ConfigError(issues);
+  return (await import('@godwit/flows')).readersOf(config);
+}
+
+/** Returns null if there is no flow, neither in the configuration nor in the data. */
+export async function openFlows(
+  config: Config,
+  broker: Broker,
+  engine: Engine,
+  log: Log,
+  clusterDataId: string | undefined,
+): Promise<Flows | null> {
+  if (!config.flows?.length && broker.readers.names.length === 0) return null;
+  const { Flows, readersOf } = await import('@godwit/flows');
+  // The first reader raises the data format, which replaces the file that identifies the data.
+  for (const reader of Object.entries(readersOf(config))) await broker.readers.set(...reader);
+  const dataId = clusterDataId ?? (await dataIdOf(config.storage.dataDir!));
+  const frequent = new FrequentLog(log);
+  return Flows.open({ broker, engine, dataId, log: (...line) => frequent.write(...line) });
+}
+
+/** The inode alone is not enough: a file that is deleted and restored often gets the same one. */
+async function dataIdOf(dataDir: string): Promise<string> {
+  const name = existsSync(join(dataDir, identityName)) ? identityName : 'godwit.json';
+  const { ino, birthtimeNs } = await stat(join(dataDir, name), { bigint: true });
+  return `${ino}-${birthtimeNs}`;
+}

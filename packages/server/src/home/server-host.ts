@@ -1,0 +1,38 @@
+/** What a cluster node or a thread lends to the server that it runs. */
+import type { BrokerOptions, Limits } from '@godwit/broker';
+import type { Disk } from '@godwit/storage-local';
+import type { Administered } from '../admin/admin-system.ts';
+import type { ListenerConfig } from '../config/config.ts';
+import type { StoragePart } from '../data/open-storage.ts';
+import type { FrontEnd } from '../listeners/front-end.ts';
+
+export interface ServerHost {
+  /** The host opens and closes these listeners; the server only serves their connections. */
+  readonly front: FrontEnd;
+  /** Used in place of the folder `storage.dataDir`. */
+  readonly disk?: Disk | undefined;
+  /** Identifies the cluster's data across takeovers. Adopted data gets a new id. */
+  readonly dataId?: string | undefined;
+  /** How long the wills of the previous server's clients wait for those clients to return. */
+  readonly willGraceMs?: number;
+  /** Absent if the server is the only home. */
+  readonly home?: HomeRole | undefined;
+  /** Called when the server has reloaded the configuration. */
+  changeListeners(wanted: readonly ListenerConfig[]): Promise<void>;
+}
+
+/** Makes a server one of several homes, each of which has a share of the sessions. */
+export interface HomeRole {
+  /** Only the first home runs the parts that must run once: flows, bridges and `$SYS` topics. */
+  readonly isFirst: boolean;
+  /** Added to the options of the home's broker. */
+  readonly brokerOptions?: Partial<BrokerOptions>;
+  /** Set if the homes divide one data directory. */
+  readonly storagePart?: StoragePart;
+  /** Returns this home's part of the limits that hold for all homes together. */
+  limitsOf?(limits: Partial<Limits>): Partial<Limits>;
+  /** Called when the broker exists, before its data is read. */
+  onCreated?(server: Administered): Promise<void>;
+  /** Called when the data is read, before flows and `$SYS` topics start. */
+  onRecovered?(server: Administered): Promise<void>;
+}

@@ -1,0 +1,164 @@
+/** The listeners of a server: opened, changed and closed as its configuration says. */
+
+import type { CertificateInfo } from '@godwit/admin';
+import type { RefusalLog } from '@godwit/broker';
+import { systemClock } from '@godwit/runtime';
+import type { ByteStream } from '@godwit/transport';
+import type { ListenerConfig } from '../config/config.ts';
+import type { Log } from '../log/log.ts';
+import type { FileWatch } from '../reload/file-watch.ts';
+import type { Reloader } from '../reload/reloader.ts';
+import type { Bind } from './bind-listener.ts';
+import { ListenError } from './listen-error.ts';
+import { type OpenListener, openListener } from './open-listener.ts';
+import type { ServerMetrics } from './server-metrics.ts';
+
+/** Serves the connections that listeners accept, or passes them on to another node. */
+export interface ConnectionTarget {
+  /** Records failed handshakes. */
+  readonly broker?: { readonly refusals: RefusalLog } | undefined;
+  /** Gets the failed handshakes of a target that has no broker. */
+  onFailedHandshake?(remoteAddress: string, detail: string): void;
+  /** Replaces the binding of sockets on this thread. */
+  readonly bind?: Bind;
+  /** Called once per listener. @returns the function that takes its connections */
+  entrance(listener: ListenerConfig): (stream: ByteStream) => void;
+}
+
+interface Parts {
+  readonly target: ConnectionTarget;
+  readonly log: Log;
+  readonly metrics: ServerMetrics;
+  /** Problems that the operator must fix, keyed by the affected component. */
+  readonly faults: Map<string, string>;
+  readonly reloader: Reloader;
+}
+
+interface Open extends OpenListener {
+  readonly config: ListenerConfig;
+  readonly watch: FileWatch | null;
+}
+
+export class Listeners {
+  readonly #parts: Parts;
+  #open: readonly Open[];
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+    this.#open = [];
+  }
+
+  /** Where clients connect: `mqtt://127.0.0.1:1883`, `unix:///run/a.sock`. */
+  get urls(): readonly string[] {
+    return this.#open.map(({ url }) => url);
+  }
+
+  /** Whether any listener uses the native driver. */
+  get isNative(): boolean {
+    return this.#open.some(({ isNative }) => isNative === true);
+  }
+
+  /** @throws ListenError */
+  async open(config: ListenerConfig): Promise<void> {
+    const { target, log, metrics, reloader } = this.#parts;
+    const onStream = target.entrance(config);
+    const onHandshakeError = (error: Error & { reason?: string }, remoteAddress: string): void => {
+      const detail = `${config.type}: ${error.reason ?? error.message}`;
+      recordFailedHandshake(target.broker?.refusals, remoteAddress, detail);
+      target.onFailedHandshake?.(remoteAddress, detail);
+    };
+    const opened = openListener(config, log, metrics, onStream, onHandshakeError, target.bind);
+    const listener = await opened.catch(cause => {
+      throw new ListenError(config, cause);
+    });
+    const watch = reloader.watch(listener.files, () => this.#reload(listener));
+    this.#open = [...this.#open, { ...listener, config, watch }];
+    log.debug('listening', { url: listener.url });
+    this.#warnOfExpired(listener);
+  }
+
+  /** The certificates in use, one for each file. */
+  get certificates(): readonly CertificateInfo[] {
+    const all = this.#open.flatMap(listener => listener.certificates?.() ?? []);
+    return [...new Map(all.map(one => [one.file, one])).values()];
+  }
+
+  #warnOfExpired({ url, certificates }: OpenListener): void {
+    for (const { file, expiresAtMs } of certificates?.() ?? []) {
+      if (expiresAtMs < systemClock.wallMs())
+        this.#parts.log.error('the certificate has expired', { url, file });
+    }
+  }
+
+  /** Closes removed listeners, then opens added ones. Logs the outcome. */
+  async change(wanted: readonly ListenerConfig[]): Promise<void> {
+    const { log, faults } = this.#parts;
+    const missing = [...wanted];
+    const gone = this.#open.filter(({ config }) => {
+      const at = missing.findIndex(other => JSON.stringify(other) === JSON.stringify(config));
+      if (at >= 0) missing.splice(at, 1);
+      return at < 0;
+    });
+    this.#open = this.#open.filter(listener => !gone.includes(listener));
+    for (const { url, close, watch } of gone) {
+      watch?.close();
+      faults.delete(url);
+      await close();
+      log.info('listener closed', { url });
+    }
+    const failed: string[] = [];
+    for (const config of missing) {
+      try {
+        await this.open(config);
+        log.info('listener opened', { url: this.urls.at(-1) });
+      } catch (error) {
+        failed.push((error as Error).message);
+        log.error('listener not opened', { error: (error as Error).message });
+      }
+    }
+    if (failed.length === 0) faults.delete('listeners');
+    else faults.set('listeners', failed.join('; '));
+  }
+
+  /** Reloads the certificates of all listeners. */
+  async reload(): Promise<void> {
+    for (const listener of this.#open) {
+      listener.watch?.look();
+      await this.#reload(listener);
+    }
+  }
+
+  /** Stops accepting connections. Resolves when the addresses are free. */
+  async close(): Promise<void> {
+    for (const { watch } of this.#open) watch?.close();
+    await Promise.all(this.#open.map(listener => listener.close()));
+  }
+
+  async #reload(listener: OpenListener): Promise<void> {
+    const { url, reload } = listener;
+    if (reload === null) return;
+    const { log, metrics, faults } = this.#parts;
+    try {
+      await reload();
+      metrics.certificateReloads += 1;
+      faults.delete(url);
+      log.info('certificates were read again', { url });
+      this.#warnOfExpired(listener);
+    } catch (error) {
+      metrics.certificateReloadsFailed += 1;
+      const message = error instanceof Error ? error.message : String(error);
+      faults.set(url, `certificates of ${url} stay as they were: ${message}`);
+      log.error('certificates stay as they were', { url, error: message });
+    }
+  }
+}
+
+export function recordFailedHandshake(
+  refusals: RefusalLog | undefined,
+  remoteAddress: string,
+  detail: string,
+): void {
+  const client = { clientId: '', remoteAddress };
+  refusals?.note(client, { cause: 'handshake', detail });
+  refusals?.add('connect', 'handshake', client);
+}

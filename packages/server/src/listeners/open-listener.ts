@@ -1,0 +1,85 @@
+/** Opens a listener of any type from its configuration. */
+
+import type { CertificateInfo } from '@godwit/admin';
+import type { ByteStream } from '@godwit/transport';
+import type { TlsServerOptions } from '@godwit/transport/node';
+import type { ListenerConfig } from '../config/config.ts';
+import { FrequentLog } from '../log/frequent-log.ts';
+import type { Log } from '../log/log.ts';
+import { type Bind, type BindOptions, type BoundListener, bindListener } from './bind-listener.ts';
+import type { ServerMetrics } from './server-metrics.ts';
+
+export interface OpenListener extends BoundListener {
+  /** The certificates in use; absent without TLS. */
+  readonly certificates?: () => readonly CertificateInfo[];
+  /** The listener's certificate and revocation list files, if any. */
+  readonly files: readonly string[];
+  /**
+   * Reloads the certificates; null if the listener has none.
+   *
+   * @throws Error if the new certificates are unusable; the old ones stay in use
+   */
+  readonly reload: (() => Promise<void>) | null;
+}
+
+/** @throws Error from the system or OpenSSL, or for an unusable file */
+export async function openListener(
+  config: ListenerConfig,
+  log: Log,
+  metrics: ServerMetrics,
+  onStream: (stream: ByteStream) => void,
+  onHandshakeError?: BindOptions['onHandshakeError'],
+  bind: Bind = bindListener,
+): Promise<OpenListener> {
+  const { type } = config;
+  const often = new FrequentLog(log);
+  const tls = type === 'mqtts' || type === 'wss' ? await tlsOptions(config) : undefined;
+  const listener = await bind(config, {
+    tls,
+    log,
+    onStream,
+    onAcceptError(error) {
+      metrics.acceptErrors += 1;
+      often.write('error', 'cannot accept a connection', { error: error.message });
+    },
+    onHandshakeError(error, remoteAddress) {
+      metrics.handshakesFailed += 1;
+      onHandshakeError?.(error, remoteAddress);
+      log.debug('handshake failed', { type, remoteAddress, error: error.message });
+    },
+  });
+  return tls ? secured(listener, config, tls) : { ...listener, files: [], reload: null };
+}
+
+async function secured(
+  listener: BoundListener,
+  config: ListenerConfig,
+  tls: TlsServerOptions,
+): Promise<OpenListener> {
+  const { certificateDates } = await import('../config/certificate-dates.ts');
+  let certificates = certificateDates(config, tls);
+  const { tlsFilesOf } = await import('../config/tls-files.ts');
+  return {
+    ...listener,
+    files: tlsFilesOf(config),
+    certificates: () => certificates,
+    async reload() {
+      const renewed = await tlsOptions(config);
+      await listener.updateSecureContext!(renewed);
+      certificates = certificateDates(config, renewed);
+    },
+  };
+}
+
+/** Imports the certificate code lazily, so that only TLS listeners pay for it. */
+async function tlsOptions(config: ListenerConfig): Promise<TlsServerOptions> {
+  const { credentialsOf } = await import('../config/tls-files.ts');
+  const { minVersion, ciphers, curves, ca = config.caFolder, requireClientCert = false } = config;
+  return {
+    ...credentialsOf(config),
+    minVersion,
+    ciphers,
+    curves,
+    requestClientCert: requireClientCert || (ca !== undefined && 'optional'),
+  };
+}

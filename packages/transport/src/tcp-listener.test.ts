@@ -1,4 +1,0 @@
-import { tcpContract } from './tcp-contract.ts';
-import { listenTcp } from './tcp-listener.ts';
-
-tcpContract('tcp', listenTcp);

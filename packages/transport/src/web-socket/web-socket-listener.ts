@@ -1,0 +1,84 @@
+/** Listens for WebSockets as byte streams, with or without TLS; all other HTTP is refused. */
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import { bindPort, type Handle, type ListenPortOptions } from '../socket/bound-server.ts';
+import { type PendingHandshake, PendingHandshakes } from '../socket/pending-handshakes.ts';
+import { readSocketHeader } from '../socket/proxy-reader.ts';
+import { connectionSocket } from '../socket/socket-stream.ts';
+import type { ByteStream } from '../stream/byte-stream.ts';
+import { TlsAcceptor, type TlsServerOptions } from '../tls/tls-acceptor.ts';
+import type { TlsListener } from '../tls/tls-listener.ts';
+import { type UpgradeOptions, Upgrades } from './upgrades.ts';
+import { headerBytesMax } from './web-socket-rules.ts';
+
+/** Options of {@link listenWebSocket}. */
+export interface ListenWebSocketOptions extends ListenPortOptions, UpgradeOptions {
+  /** Speaks TLS first. */
+  readonly tls?: TlsServerOptions;
+}
+
+/** Implements `listenWebSocket`, which is documented in listen-on-demand.ts. */
+export async function listenWebSocket(
+  options: ListenWebSocketOptions,
+  onStream: (stream: ByteStream) => void,
+): Promise<TlsListener> {
+  const { tls } = options;
+  const handshakes = new PendingHandshakes(options);
+  const requests = new Requests(options, onStream);
+  const onSecure = (socket: Socket, handshake: PendingHandshake): void =>
+    requests.accept(socket, handshake);
+  const acceptor = tls === undefined ? null : new TlsAcceptor(tls, 'http/1.1', onSecure);
+  const accept = (handle: Handle): void =>
+    handshakes.begin(connectionSocket(handle), readSocketHeader, handshake => {
+      if (acceptor === null) requests.accept(handshake.socket, handshake);
+      else acceptor.accept(handshake);
+    });
+  const listener = await bindPort(options, accept, handshakes);
+  return {
+    ...listener,
+    updateSecureContext(credentials) {
+      if (acceptor === null) throw new TypeError('the listener does without TLS');
+      acceptor.update(credentials);
+    },
+  };
+}
+
+/** Connections from being accepted to being WebSockets; all other HTTP is refused. */
+class Requests {
+  readonly #upgrades: Upgrades;
+  readonly #onStream: (stream: ByteStream) => void;
+  readonly #http: Server;
+  readonly #handshakes: WeakMap<Socket, PendingHandshake>;
+
+  constructor(options: ListenWebSocketOptions, onStream: (stream: ByteStream) => void) {
+    this.#upgrades = new Upgrades(options);
+    this.#onStream = onStream;
+    this.#handshakes = new WeakMap();
+    // An import of `node:http` would also load Node's `fetch`, which takes 16 MB.
+    const { createServer } = process.getBuiltinModule('node:http');
+    this.#http = createServer({ maxHeaderSize: headerBytesMax });
+    this.#http.on('request', (request, response) => this.#answer(request, response));
+    this.#http.on('upgrade', (request, socket, head) => {
+      this.#upgrade(request, socket as Socket, head);
+    });
+  }
+
+  /** @param socket that the request comes over: the pending handshake's own, or the secured one on it */
+  accept(socket: Socket, handshake: PendingHandshake): void {
+    this.#handshakes.set(socket, handshake);
+    this.#http.emit('connection', socket);
+  }
+
+  /** A request that asks for no WebSocket. */
+  #answer(request: IncomingMessage, response: ServerResponse): void {
+    const isHere = this.#upgrades.isFor(request);
+    const headers = { connection: 'close', 'content-length': 0 };
+    response.writeHead(isHere ? 426 : 404, isHere ? { ...headers, upgrade: 'websocket' } : headers);
+    response.end();
+  }
+
+  #upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
+    const handshake = this.#handshakes.get(socket)!;
+    this.#upgrades.accept({ request, socket, head, handshake }, this.#onStream);
+  }
+}

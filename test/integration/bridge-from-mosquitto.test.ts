@@ -1,0 +1,41 @@
+/** A real Mosquitto connects to the broker as a bridge, with its default settings. */
+import { deepEqual, equal } from 'node:assert/strict';
+import { test } from 'node:test';
+import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
+import { connectAsync } from 'mqtt';
+import { startGodwit } from '../support/server.ts';
+
+test('a bridge gets no echo and keeps RETAIN', { skip: mosquittoMissing }, async t => {
+  const subscribed = Promise.withResolvers<void>();
+  const arrived = Promise.withResolvers<void>();
+  await using godwit = await startGodwit({
+    hooks: {
+      onSubscribe: () => subscribed.resolve(),
+      onPublish(_, { topic }) {
+        if (topic === 'site/up') arrived.resolve();
+      },
+    },
+  });
+  await using mosquitto = await startMosquitto({
+    settings: ['connection site', `address 127.0.0.1:${godwit.port}`, 'topic site/# both 1'],
+  });
+  await subscribed.promise;
+  const client = await connectAsync(`mqtt://127.0.0.1:${mosquitto.port}`, {
+    protocolVersion: 5,
+    reconnectPeriod: 0,
+  });
+  t.after(() => client.end(true));
+  const seen: string[] = [];
+  const last = Promise.withResolvers<void>();
+  client.on('message', (topic, _, { retain }) => {
+    seen.push(`${topic} ${retain}`);
+    if (topic === 'site/down') last.resolve();
+  });
+  await client.subscribeAsync('site/#', { qos: 1, rap: true });
+  await client.publishAsync('site/up', 'x', { qos: 1 });
+  await arrived.promise;
+  godwit.broker.publish('site/down', 'x', { qos: 1, retain: true });
+  await last.promise;
+  deepEqual(seen, ['site/up false', 'site/down true']);
+  equal(godwit.broker.metrics.connectionsAccepted, 1);
+});

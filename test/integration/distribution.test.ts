@@ -1,0 +1,70 @@
+/** The Debian package and the image's recipe. test/system/install runs every kind of install. */
+import { deepEqual, equal, match } from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, suite, test } from 'node:test';
+import { promisify } from 'node:util';
+import { validate as lintDockerfile } from 'dockerfile-utils';
+import { isInstalled, Program, skipWhereMissing } from '../support/program.ts';
+
+const root = join(import.meta.dirname, '../..');
+const run = promisify(execFile);
+
+test('the recipe of the image has no fault', () => {
+  const faults = lintDockerfile(readFileSync(join(root, 'distribution/Dockerfile'), 'utf8'));
+  deepEqual(faults, []);
+});
+
+const hasTools = isInstalled('dpkg-deb', '--version') && isInstalled('man', '--version');
+const missing = skipWhereMissing(
+  !hasTools && 'dpkg-deb or man is not installed: sudo apt-get install dpkg man-db',
+);
+
+suite('the Debian package', { timeout: 300_000, skip: missing }, () => {
+  let folder = '';
+  let archive = '';
+  before(async () => {
+    folder = mkdtempSync(join(tmpdir(), 'godwit-debian-'));
+    const quick = { DPKG_DEB_COMPRESSOR_TYPE: 'gzip', DPKG_DEB_COMPRESSOR_LEVEL: '1' };
+    const env = { ...process.env, ...quick };
+    const tool = join(root, 'tools/debian-package.ts');
+    archive = (await run(process.execPath, [tool, folder], { env })).stdout.trim();
+    await run('dpkg-deb', ['--raw-extract', archive, join(folder, 'root')]);
+  });
+  after(() => rmSync(folder, { recursive: true }));
+
+  test('serves from where it was unpacked, with the configuration that it brings', async () => {
+    const command = join(folder, 'root/usr/bin/godwit');
+    match((await run(command, ['--version'])).stdout, /^godwit \d/);
+    const config = join(folder, 'root/etc/godwit/godwit.toml');
+    const server = new Program(command, ['serve', '--config', config, '--port', '0']);
+    const line = await server.line(/listening on mqtt:/);
+    await new Program(command, ['probe', line.slice(line.indexOf('mqtt:'))]).finish();
+    const lib = join(folder, 'root/usr/lib/godwit');
+    match(
+      readFileSync(join(lib, 'node_modules/@godwit/dashboard/dist/page/index.html'), 'utf8'),
+      /<script/,
+    );
+    await server.stop('SIGTERM');
+  });
+
+  test('its scripts can be read by a shell, its manual by man', async () => {
+    for (const script of ['postinst', 'prerm', 'postrm']) {
+      await run('sh', ['-n', join(folder, 'root/DEBIAN', script)]);
+    }
+    const manual = join(root, 'distribution/godwit.1');
+    equal((await run('man', ['--warnings', '-l', '-Tutf8', manual])).stderr, '');
+  });
+
+  test('everything belongs to root, and what people change is theirs', async () => {
+    const { stdout } = await run('dpkg-deb', ['--contents', archive], { maxBuffer: 1e8 });
+    deepEqual(
+      stdout.split('\n').filter(line => line !== '' && !line.includes(' root/root ')),
+      [],
+    );
+    const conffiles = readFileSync(join(folder, 'root/DEBIAN/conffiles'), 'utf8');
+    equal(conffiles, '/etc/godwit/godwit.toml\n');
+  });
+});

@@ -1,0 +1,106 @@
+/** Graceful shutdown: clients are notified and redirected, and no message is lost. */
+import { match } from 'node:assert/strict';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, suite, type TestContext, test } from 'node:test';
+import type { Client } from '@godwit/client';
+import { connect } from '@godwit/client/node';
+import { freePort } from '@godwit/testkit/free-port';
+import { mosquittoClients } from '../support/mosquitto-clients.ts';
+import { Program, skipWhereMissing } from '../support/program.ts';
+
+const launcher = join(import.meta.dirname, '../../packages/cli/bin/godwit.js');
+const messages = 2_000;
+/** Messages that a publisher has under way at a time. */
+const pendingMax = 50;
+
+/** A server as people run it, once it listens. */
+async function serve(t: TestContext, port: number, ...options: string[]): Promise<Program> {
+  const args = [launcher, 'serve', '--port', String(port), ...options];
+  const server = new Program(process.execPath, args);
+  t.after(() => server.stop('SIGKILL'));
+  await server.line(/listening on mqtt:/);
+  return server;
+}
+
+/** The message numbers received by any subscriber. */
+class Arrivals {
+  readonly #numbers = new Set<number>();
+  readonly #all = Promise.withResolvers<void>();
+
+  /** Resolves when every number has arrived. */
+  get all(): Promise<void> {
+    return this.#all.promise;
+  }
+
+  /** Has mosquitto_sub subscribe at a port of this machine. */
+  async at(t: TestContext, port: number, ...options: string[]): Promise<Program> {
+    const args = ['-p', `${port}`, '-q', '1', '-t', 'load', '-d', '-F', '> %p', ...options];
+    const program = Program.writingLines('mosquitto_sub', args, line => {
+      if (!line.startsWith('> ')) return false;
+      this.#numbers.add(Number(line.slice(2)));
+      if (this.#numbers.size === messages) this.#all.resolve();
+      return true;
+    });
+    t.after(() => program.stop('SIGKILL'));
+    await program.line(/^Subscribed /);
+    return program;
+  }
+}
+
+/** Publishes the numbers up to `messages`, and calls `onHalf` in the midst of it. */
+async function publishAll(client: Client, onHalf: () => void): Promise<void> {
+  let next = 0;
+  const publishNext = async (): Promise<void> => {
+    if (next === messages) return;
+    if (next === messages / 2) onHalf();
+    const number = next;
+    next += 1;
+    await client.publish('load', String(number), { qos: 1 });
+    await publishNext();
+  };
+  await Promise.all(Array.from({ length: pendingMax }, publishNext));
+}
+
+const skip = skipWhereMissing(mosquittoClients.missing);
+
+suite('a server that is told to stop', { skip, timeout: 60_000 }, () => {
+  let folder = '';
+  before(async () => {
+    folder = await mkdtemp(join(tmpdir(), 'godwit-drain-'));
+  });
+  after(() => rm(folder, { recursive: true }));
+
+  test('has its clients go on at another server, and loses nothing that it took', async t => {
+    const [here, there] = [await freePort(), await freePort()];
+    const reference = `shutdown.serverReference=127.0.0.1:${there}`;
+    const first = await serve(t, here, '--set', reference);
+    await serve(t, there);
+    const arrivals = new Arrivals();
+    const left = await arrivals.at(t, here, '-V', '5');
+    await arrivals.at(t, there, '-V', '5');
+    await using client = await connect(`mqtt://127.0.0.1:${here}`);
+    await publishAll(client, () => void first.stop('SIGTERM'));
+    match(String(await first.ended), /ended \(0\)/);
+    await left.line(/^Received DISCONNECT \(156\)/);
+    await arrivals.all;
+  });
+
+  test('comes back with the sessions of those who wait for it', async t => {
+    const port = await freePort();
+    const options = ['--data-dir', join(folder, 'data')];
+    const first = await serve(t, port, ...options);
+    const arrivals = new Arrivals();
+    await arrivals.at(t, port, '-V', '311', '-c', '-i', 'reader');
+    await using client = await connect(`mqtt://127.0.0.1:${port}`, {
+      reconnect: { minMs: 10, maxMs: 100 },
+    });
+    let second: Promise<Program> | undefined;
+    await publishAll(client, () => {
+      second = first.stop('SIGTERM').then(() => serve(t, port, ...options));
+    });
+    await second;
+    await arrivals.all;
+  });
+});

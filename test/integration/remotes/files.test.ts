@@ -1,0 +1,53 @@
+/** A folder on the disk as a target. */
+import assert from 'node:assert/strict';
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, test } from 'node:test';
+import { folderUnderTest, makeFolder } from '../../support/remotes/folder.ts';
+import { remoteContract } from '../../support/remotes/remote-contract.ts';
+import { openTarget, positionOf, recordOf } from '../../support/remotes/test-remote.ts';
+
+describe('files', () => {
+  const folder = makeFolder();
+  remoteContract(folderUnderTest, () => folder);
+
+  test('every payload is one line of JSON', async () => {
+    await using target = await openTarget(folder, 'a/b');
+    const payloads = [
+      '{\n"id":9007199254740993}',
+      '1}\n{',
+      '"\\ud800"',
+      '"\\ud83d\\ude00"',
+      Buffer.of(255),
+    ];
+    await target.append(...payloads.map((payload, n) => recordOf('a/b', n, payload)));
+    assert.deepEqual(
+      folder.lines('a/b').map(line => line.split('"payload":')[1].slice(0, -1)),
+      [
+        '{ "id":9007199254740993}',
+        '"1}\\n{"',
+        '"\\"\\\\ud800\\""',
+        '"\\ud83d\\ude00"',
+        'null,"payload_base64":"/w=="',
+      ],
+    );
+  });
+
+  test('the position survives a crash before the checkpoint, and files that are moved away', async () => {
+    const path = join(folder.path, 'crash');
+    await using target = await openTarget(folder, 'crash');
+    await target.append(recordOf('crash', 1));
+    rmSync(join(path, '_godwit-crash-b1.position'));
+    writeFileSync(join(path, '.godwit-crash-b1-unfinished.tmp'), '{');
+    await using next = await openTarget(folder, 'crash');
+    assert.deepEqual([await next.position!(), readdirSync(path).length], [positionOf(1), 1]);
+    await next.append(recordOf('crash', 2));
+    for (const file of folder.files('crash')) rmSync(file);
+    assert.deepEqual(await next.position!(), positionOf(2));
+  });
+
+  test('a folder that cannot be created is `failed`', async () => {
+    writeFileSync(join(folder.path, 'taken'), '');
+    await assert.rejects(openTarget(folder, 'taken/x'), { kind: 'failed', message: /ENOTDIR/ });
+  });
+});

@@ -1,0 +1,130 @@
+/** Another MQTT broker as a target and a source, against the real Mosquitto. */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { mosquittoMissing } from '@godwit/testkit/mosquitto';
+import { certificatesMissing } from '@godwit/transport/test-certificates';
+import { skipWhereMissing } from '../../support/program.ts';
+import { assertVerifiesTls } from '../../support/remotes/certificate.ts';
+import {
+  type Mosquitto,
+  mosquittoUnderTest,
+  oversizedPayload,
+  startMosquitto,
+} from '../../support/remotes/mosquitto.ts';
+import { remoteContract } from '../../support/remotes/remote-contract.ts';
+import {
+  numberOf,
+  openSource,
+  openTarget,
+  recordOf,
+  removeSource,
+} from '../../support/remotes/test-remote.ts';
+import { startGodwit } from '../../support/server.ts';
+
+const skip = skipWhereMissing(mosquittoMissing) || (await certificatesMissing());
+
+for (const version of ['5', '3.1.1'] as const) {
+  describe(`Mosquitto with MQTT ${version}`, { skip }, () => {
+    let cloud: Mosquitto;
+    before(async () => {
+      cloud = await startMosquitto(version);
+    });
+    after(() => cloud.close());
+    remoteContract(mosquittoUnderTest(version), () => cloud);
+
+    test('a changed filter is unsubscribed, and removing the source ends its session', async () => {
+      const flow = { name: 'down' };
+      await (await openSource(cloud, 'a/#', flow)).close();
+      await (await openSource(cloud, 'b/#', { ...flow, previousPlace: 'a/#' })).close();
+      await cloud.publish('a/1', ['old filter']);
+      await cloud.publish('b/1', ['new filter']);
+      await using all = await openSource(cloud, '+/1', flow);
+      assert.equal((await all.take(1))[0].topic, 'b/1');
+      await all.close();
+      await removeSource(cloud, '+/1', flow);
+      await cloud.publish('b/2', ['no session']);
+      await using fresh = await openSource(cloud, 'b/#', flow);
+      await cloud.publish('b/3', ['new session']);
+      assert.equal((await fresh.take(1))[0].topic, 'b/3');
+    });
+
+    test('a topic starts with "$" only if the place spells it out', async () => {
+      const { place, stored } = await cloud.target('$aws/things/gw/shadow/update');
+      await using spelled = await openTarget(cloud, '$aws/things/{}/shadow/update');
+      await using computed = await openTarget(cloud, '{}');
+      await spelled.append(recordOf(place, 1));
+      assert.equal(
+        (await computed.append(recordOf(place, 2), recordOf('a/#', 3), recordOf('', 4))).length,
+        3,
+      );
+      assert.deepEqual((await stored()).map(numberOf), [1]);
+    });
+
+    test('the state topic is 1 while connected and 0 afterwards', async () => {
+      const { stored } = await cloud.target('state');
+      await (await openTarget({ ...cloud, url: `${cloud.url}&stateTopic=state` }, 'x')).close();
+      assert.deepEqual(await stored(), ['1', '0']);
+    });
+
+    if (version === '3.1.1') {
+      test('a record that closes the connection three times is refused', async () => {
+        const { place, stored } = await cloud.target('closing');
+        await using target = await openTarget(cloud, place);
+        const refusals = await target.append(
+          recordOf(place, 1),
+          recordOf(place, 2, oversizedPayload),
+          recordOf(place, 3),
+        );
+        assert.deepEqual(
+          refusals.map(({ record }) => record.position.number),
+          [2],
+        );
+        assert.deepEqual([...new Set((await stored()).map(numberOf))], [1, 3]);
+      });
+
+      test('MQTT 3.1 works, too', async () => {
+        const { place, stored } = await cloud.target('a_flow_with_a_rather_long_name');
+        await using target = await openTarget(
+          { ...cloud, url: cloud.url.replace('=3.1.1', '=3.1') },
+          place,
+        );
+        await target.append(recordOf(place, 1));
+        assert.equal((await stored()).length, 1);
+      });
+      return;
+    }
+
+    test('TLS is verified', () =>
+      assertVerifiesTls({ ...cloud, url: cloud.tlsUrl }, cloud.certificate.cert, 'tls'));
+
+    test('retain, properties and expiry go there and come back', async () => {
+      const properties = {
+        contentType: 'text/x',
+        responseTopic: 'r',
+        userProperties: [['a', 'b']] as [string, string][],
+      };
+      await using source = await openSource(cloud, 'trip', { name: 'back' });
+      await using target = await openTarget(cloud, 'trip');
+      await target.append(
+        recordOf('trip', 1, 'x', {
+          retain: true,
+          properties: { ...properties, messageExpiryInterval: 600 },
+        }),
+      );
+      const [record] = await source.take(1);
+      assert.partialDeepStrictEqual(record, { retain: true, properties });
+      assert.equal(Math.ceil(record.properties.messageExpiryInterval! / 100), 6);
+    });
+  });
+}
+
+test('client identifiers differ between brokers, and a takeover is named', async () => {
+  await using server = await startGodwit();
+  const address = { url: `mqtt://127.0.0.1:${server.port}` };
+  const lost = Promise.withResolvers<Error>();
+  await using first = await openTarget(address, 'up', { onLost: lost.resolve });
+  await using _other = await openTarget(address, 'up', { brokerId: 'b2' });
+  await first.append(recordOf('up', 1));
+  await using _clone = await openTarget(address, 'up');
+  assert.match((await lost.promise).message, /0x8E/);
+});

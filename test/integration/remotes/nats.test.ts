@@ -1,0 +1,86 @@
+/** NATS JetStream as a target and a source, against the real server. */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { kindOf } from '@godwit/flows';
+import { certificatesMissing } from '@godwit/transport/test-certificates';
+import { isInstalled, skipWhereMissing } from '../../support/program.ts';
+import { assertVerifiesTls, makeCertificate } from '../../support/remotes/certificate.ts';
+import { type Nats, natsUnderTest, startNats } from '../../support/remotes/nats.ts';
+import { remoteContract } from '../../support/remotes/remote-contract.ts';
+import { scratchFolder } from '../../support/remotes/server-process.ts';
+import {
+  openSource,
+  openTarget,
+  recordOf,
+  removeSource,
+} from '../../support/remotes/test-remote.ts';
+
+const isPresent = ['nats-server', '/usr/sbin/nats-server'].some(path => isInstalled(path, '-v'));
+
+const skip =
+  skipWhereMissing(!isPresent && 'nats-server is not installed') || (await certificatesMissing());
+
+describe('NATS', { skip }, () => {
+  let nats: Nats;
+  before(async () => {
+    nats = await startNats();
+  });
+  after(() => nats.close());
+  remoteContract(natsUnderTest, () => nats);
+
+  test('TLS is verified', async t => {
+    const certificate = makeCertificate(scratchFolder());
+    const secure = await startNats(certificate);
+    t.after(() => secure.close());
+    await secure.addStream('tls');
+    await assertVerifiesTls({ ...secure, url: `${secure.url}?tls=true` }, certificate.cert, 'tls');
+    await assert.rejects(openTarget({ ...nats, url: `${nats.url}?tls=true` }, 'tls'), /tls/);
+  });
+
+  test('any topic goes there and comes back, and a repeated batch is stored once', async () => {
+    const topics = ['spBv1.0/a b', 'spBv1/0/a b', '*/>', '/a//', '%/%2E', 'a\r\nPUB x 0', '$JS/ü'];
+    const properties = { userProperties: [['Nats-Rollup', 'all']] as [string, string][] };
+    const records = topics.map((topic, n) =>
+      recordOf(`m.${kindOf('nats')!.escape!(topic)}`, n, 'x', { properties }),
+    );
+    await nats.addStream('trip', 'm.>');
+    await using target = await openTarget(nats, 'm.{}');
+    await target.append(...records);
+    await target.append(...records);
+    assert.equal((await nats.messages('trip')).length, topics.length);
+    await using source = await openSource(nats, 'm.>');
+    const back = await source.take(topics.length);
+    assert.deepEqual(
+      back.map(({ topic }) => topic),
+      topics.map(topic => `m/${topic}`),
+    );
+    assert.deepEqual(back[0].properties, properties);
+    await source.close();
+    await removeSource(nats, 'm.>');
+    assert.deepEqual(
+      await nats.manage(({ consumers }) =>
+        consumers.info('trip', 'godwit-m__-b1').catch(error => error.name),
+      ),
+      'ConsumerNotFoundError',
+    );
+  });
+
+  test('without a stream all records wait; a record that fits no stream is refused', async () => {
+    await using target = await openTarget(nats, 'some.{}');
+    await assert.rejects(target.append(recordOf('some.a', 1)), {
+      kind: 'failed',
+      message: /no JetStream stream/,
+    });
+    await nats.addStream('some', 'some.*');
+    const refusals = await target.append(
+      recordOf('some.a.b', 1),
+      recordOf(`some.${'x'.repeat(5000)}`, 2),
+      recordOf('some.a', 3, 'x'.repeat(2e6)),
+      recordOf('some.a', 4),
+    );
+    assert.deepEqual(
+      refusals.map(({ record }) => record.position.number),
+      [1, 2, 3],
+    );
+  });
+});

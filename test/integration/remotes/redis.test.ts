@@ -1,0 +1,112 @@
+/** Redis as a target and a source, against the real server. */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { certificatesMissing } from '@godwit/transport/test-certificates';
+import { isInstalled, skipWhereMissing } from '../../support/program.ts';
+import { assertVerifiesTls } from '../../support/remotes/certificate.ts';
+import { type Redis, redisUnderTest, startRedis } from '../../support/remotes/redis.ts';
+import { remoteContract } from '../../support/remotes/remote-contract.ts';
+import { eventually } from '../../support/remotes/server-process.ts';
+import {
+  openSource,
+  openTarget,
+  range,
+  recordOf,
+  removeSource,
+} from '../../support/remotes/test-remote.ts';
+
+const skip =
+  skipWhereMissing(!isInstalled('redis-server', '-v') && 'redis-server is not installed') ||
+  (await certificatesMissing());
+
+describe('Redis', { skip }, () => {
+  let redis: Redis;
+  before(async () => {
+    redis = await startRedis();
+  });
+  after(() => redis.close());
+  remoteContract(redisUnderTest, () => redis);
+
+  test('TLS is verified', () =>
+    assertVerifiesTls({ ...redis, url: redis.tlsUrl }, redis.certificate.cert, 'hash/tls'));
+
+  test('a hash has the latest value; an empty retained message deletes the field', async () => {
+    const place = 'hash/latest';
+    const command = "ü')\r\nFLUSHALL\r\n";
+    await using target = await openTarget(redis, place);
+    await target.append(
+      recordOf(place, 1, 'old', { key: command }),
+      recordOf(place, 2, command, { key: command }),
+      recordOf(place, 3, 'x', { key: 'gone' }),
+      recordOf(place, 4, '', { key: 'gone', retain: true }),
+      recordOf(place, 5, '', { key: 'empty' }),
+    );
+    assert.deepEqual(await redis.cli('HGETALL', 'latest'), { [command]: command, empty: '' });
+  });
+
+  test('a key of another type stores nothing of the batch', async () => {
+    await redis.cli('SET', 'by:b', 'text');
+    await using target = await openTarget(redis, 'hash/by:{}');
+    await assert.rejects(target.append(recordOf('hash/by:a', 1), recordOf('hash/by:b', 2)), {
+      kind: 'refused',
+    });
+    assert.equal(await redis.cli('EXISTS', 'by:a'), 0);
+    await using fixed = await openTarget(redis, 'hash/by:b');
+    await assert.rejects(fixed.append(recordOf('hash/by:b', 1)), {
+      kind: 'failed',
+      message: /holds a string/,
+    });
+  });
+
+  test('a stream carries topic, bytes and user properties, and is trimmed to maxLength', async () => {
+    const place = 'stream/trip';
+    const bytes = Buffer.from([0, 255, 13]);
+    const properties = {
+      userProperties: [
+        ['a', '1 +&='],
+        ['a', 'ü'],
+      ] as [string, string][],
+    };
+    await using target = await openTarget({ ...redis, url: `${redis.url}?maxLength=1` }, place);
+    await target.append(recordOf(place, 1), recordOf(place, 2, bytes, { properties }));
+    await redis.cli('XADD', 'trip', '*', 'valve', 'open');
+    await using source = await openSource(redis, place);
+    const [ours, foreign] = await source.take(2);
+    assert.partialDeepStrictEqual(ours, { topic: 'site/2', payload: bytes, properties });
+    assert.deepEqual([foreign.topic, String(foreign.payload)], ['trip', '{"valve":"open"}']);
+    await source.close();
+    await removeSource(redis, place);
+    assert.deepEqual(await redis.cli('XINFO', 'GROUPS', 'trip'), []);
+  });
+
+  test('channels are matched by pattern; messages beyond the buffer are counted', async () => {
+    let dropped = 0;
+    await using source = await openSource(redis, 'channel/command/*', {
+      onDropped: count => {
+        dropped += count;
+      },
+    });
+    await using target = await openTarget(redis, 'channel/{}');
+    await target.append(
+      recordOf('channel/other', 0),
+      ...range(1, 10_005).map(n => recordOf('channel/command/a', n)),
+    );
+    await eventually(() => assert.equal(dropped, 5));
+    assert.equal((await source.take(10_000))[0].topic, 'command/a');
+  });
+
+  test('when the primary becomes read-only, the next server is used', async t => {
+    const first = await startRedis();
+    t.after(() => first.close());
+    const both = { ...redis, url: `${first.url} ${redis.url}` };
+    await using target = await openTarget(both, 'hash/moved');
+    await first.cli('REPLICAOF', '127.0.0.1', `${redis.port}`);
+    await assert.rejects(target.append(recordOf('hash/moved', 1)), {
+      kind: 'down',
+      message: /READONLY/,
+    });
+    await using next = await openTarget(both, 'hash/moved');
+    await next.append(recordOf('hash/moved', 1));
+    assert.equal(await redis.cli('HLEN', 'moved'), 1);
+  });
+});

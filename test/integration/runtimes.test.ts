@@ -1,0 +1,78 @@
+/**
+ * The client, as it is published, on Deno and Bun against our broker. npm fetches both, as plain packages whose
+ * scripts are not run: there are some for Linux with an x64 processor.
+ */
+import { execFile } from 'node:child_process';
+import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, suite, test } from 'node:test';
+import { promisify } from 'node:util';
+import { Broker } from '@godwit/broker';
+import type { ByteStream, Listener } from '@godwit/transport';
+import { listenTcp, listenWebSocket } from '@godwit/transport/node';
+import { assembleClient } from '../../tools/distribution/client-package.ts';
+import { deadlineMs } from '../support/inbox.ts';
+import { skipWhereMissing } from '../support/program.ts';
+
+const run = promisify(execFile);
+const root = join(import.meta.dirname, '../..');
+const folder = join(root, '.cache/runtimes');
+const packages = ['@deno/linux-x64-glibc@2.9.6', '@oven/bun-linux-x64@1.4.5'];
+
+/** Returns the reason why Deno and Bun are unavailable, or false if they are installed. */
+async function missing(): Promise<string | false> {
+  const place = `${process.platform}-${process.arch}`;
+  if (place !== 'linux-x64') return `there is no Deno and Bun for ${place} here`;
+  const options = [
+    '--prefix',
+    folder,
+    '--ignore-scripts',
+    '--no-audit',
+    '--no-fund',
+    '--fetch-retries=1',
+  ];
+  return run('npm', ['install', '--prefer-offline', ...options, ...packages]).then(
+    () => false,
+    error => `npm did not fetch Deno and Bun: ${error.message}`,
+  );
+}
+
+suite('the client runs on', { skip: skipWhereMissing(await missing()) }, () => {
+  const broker = new Broker();
+  let listeners: Listener[] = [];
+  let urls: string[] = [];
+  let home = '';
+
+  before(async () => {
+    home = await mkdtemp(join(tmpdir(), 'godwit-runtimes-'));
+    await run('tsc', ['-b', 'packages/client'], { cwd: root });
+    await assembleClient(join(home, 'node_modules/@godwit/client'));
+    await cp(join(import.meta.dirname, 'runtimes/client.ts'), join(home, 'client.ts'));
+    const manifest = { type: 'module', dependencies: { '@godwit/client': '*' } };
+    await writeFile(join(home, 'package.json'), JSON.stringify(manifest));
+    const accept = (stream: ByteStream): void => broker.accept(stream);
+    const place = { host: '127.0.0.1', port: 0 };
+    const [webSocket, tcp] = await Promise.all([
+      listenWebSocket(place, accept),
+      listenTcp(place, accept),
+    ]);
+    listeners = [webSocket, tcp];
+    urls = [`ws://${webSocket.address}/mqtt`, `mqtt://${tcp.address}`];
+  });
+  after(async () => {
+    await Promise.all(listeners.map(listener => listener.close()));
+    await broker.close();
+    await rm(home, { recursive: true });
+  });
+
+  for (const [name, file, ...args] of [
+    ['Deno', '@deno/linux-x64-glibc/deno', 'run', '--allow-all'],
+    ['Bun', '@oven/bun-linux-x64/bin/bun', 'run'],
+  ]) {
+    test(name, async () => {
+      const options = { cwd: home, timeout: 3 * deadlineMs };
+      await run(join(folder, 'node_modules', file), [...args, 'client.ts', ...urls], options);
+    });
+  }
+});

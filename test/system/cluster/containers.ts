@@ -1,0 +1,132 @@
+/** The cluster of the chart and of the Compose file: read by the real tools, then run as processes. */
+import { deepEqual, equal, rejects } from 'node:assert/strict';
+import {
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { suite, test } from 'node:test';
+import { chartFolder } from '../../../tools/distribution/chart.ts';
+import { condaPrograms, debianProgram } from '../../support/install.ts';
+import { eventually, startControlPlane } from '../install/control-plane.ts';
+import { root, Shell } from '../install/shell.ts';
+import type { Container, Deployment } from './container-run.ts';
+import { runIsolated } from './isolated.ts';
+import { guideBlocks } from './operator.ts';
+
+interface Pod {
+  metadata: { name: string };
+  spec: {
+    subdomain: string;
+    containers: {
+      command?: string[];
+      args?: string[];
+      env: { name: string; value?: string; valueFrom?: { fieldRef: { fieldPath: string } } }[];
+      startupProbe: { exec: { command: string[] } };
+    }[];
+  };
+}
+
+/** Fills in fields and variables as a kubelet does. */
+function containerOf({ metadata, spec }: Pod, index: number): Container {
+  const { command = ['godwit'], args = [], env: variables } = spec.containers[index];
+  const fields: Record<string, string> = {
+    'metadata.name': metadata.name,
+    'status.podIP': '{podIP}',
+  };
+  const env: Record<string, string> = {};
+  const expand = (text: string): string =>
+    text.replace(/\$\$|\$\((\w+)\)/g, (_, name) => (name ? env[name] : '$'));
+  for (const { name, value = '', valueFrom } of variables) {
+    env[name] = valueFrom ? fields[valueFrom.fieldRef.fieldPath] : expand(value);
+  }
+  const hostName = `${metadata.name}.${spec.subdomain}.default.svc`;
+  return { command: [...command, ...args].map(expand), env, hostName };
+}
+
+function filesIn(
+  folder: string,
+  mountPath: string,
+  names = readdirSync(folder),
+): Record<string, string> {
+  return Object.fromEntries(
+    names.map(name => [join(mountPath, name), readFileSync(join(folder, name), 'utf8')]),
+  );
+}
+
+async function installChart(): Promise<Deployment> {
+  await using cleanup = new AsyncDisposableStack();
+  const shell = await startControlPlane(cleanup);
+  const get = async (what: string) => JSON.parse(await shell.run('kubectl', 'get', what, '-ojson'));
+  const set = (value: string) =>
+    shell.run('helm', 'upgrade', 'plant', chartFolder, '--reuse-values', '--set', value);
+  await shell.run('kubectl', 'label', 'node/node', 'kubernetes.io/hostname=node');
+  symlinkSync(join(root, 'distribution'), join(shell.folder, 'distribution'));
+  shell.write('cluster-values.yaml', guideBlocks('cluster-containers', 'yaml')[0]);
+  await shell.run('sh', '-ec', guideBlocks('cluster-containers', 'sh')[0]);
+  // All three are scheduled although none is ready.
+  await eventually(async () =>
+    equal(await shell.run('kubectl', 'get', 'pods', '-ojsonpath={..nodeName}'), 'node node node'),
+  );
+  const { clusterIP, publishNotReadyAddresses } = (await get('service/plant-nodes')).spec;
+  deepEqual([clusterIP, publishNotReadyAddresses], ['None', true]);
+  equal((await get('pdb/plant')).spec.maxUnavailable, 1);
+  await rejects(set('cluster.enabled=false'), /cluster.enabled cannot change/);
+  await rejects(set('cluster.secretName='), /cluster.secretName must name/);
+  await rejects(set('podManagementPolicy=OrderedReady'), /needs podManagementPolicy Parallel/);
+  await rejects(set('ports.other=1884'), /the cluster itself uses/);
+  const pods: Pod[] = (await get('pods')).items;
+  const files = filesIn(shell.folder, '/etc/godwit-nodes', ['ca.crt', 'tls.crt', 'tls.key']);
+  for (const [name, text] of Object.entries<string>((await get('configmap/plant')).data))
+    files[`/etc/godwit/${name}`] = text;
+  return {
+    files,
+    machines: pods.map(pod => ({ node: containerOf(pod, 0), server: containerOf(pod, 1) })),
+    access: '',
+    serverProbe: pods[0].spec.containers[1].startupProbe.exec.command,
+    reloadsCertificates: true,
+  };
+}
+
+async function readComposeFile(): Promise<Deployment> {
+  const shell = new Shell(join(root, 'distribution/cluster'));
+  const compose = join(condaPrograms('docker-compose=5.5.1'), 'docker-compose');
+  const { services } = JSON.parse(await shell.run(compose, 'config', '--format', 'json'));
+  const container = (hostName: string): Container => {
+    const { build, command, environment: env = {} } = services[hostName];
+    return { hostName, env, command: build ? ['godwit', ...command] : command };
+  };
+  return {
+    files: filesIn(shell.folder, '/etc/godwit'),
+    machines: ['a', 'b', 'c'].map(name => ({
+      node: container(name),
+      server: container(`log-${name}`),
+    })),
+    access: '--token-file /etc/godwit-nodes/token',
+    setup: container('secrets'),
+    balancer: container('balancer'),
+  };
+}
+
+const skip = process.platform !== 'linux' && 'network namespaces need Linux';
+
+suite('a cluster in containers', { concurrency: 2, skip, timeout: 900_000 }, () => {
+  for (const [name, deploy] of Object.entries({ Helm: installChart, Compose: readComposeFile })) {
+    test(`from ${name} starts, and keeps its data at new addresses`, async t => {
+      debianProgram('dnsmasq', 'dnsmasq-base');
+      debianProgram('wget');
+      const folder = mkdtempSync(join(tmpdir(), 'godwit-containers-'));
+      t.after(() => rmSync(folder, { recursive: true }));
+      const file = join(folder, 'deployment.json');
+      writeFileSync(file, JSON.stringify(await deploy()));
+      const output: string[] = [];
+      const program = join(import.meta.dirname, 'container-run.ts');
+      equal(await runIsolated(program, [file], text => output.push(text)), 0, output.join(''));
+    });
+  }
+});

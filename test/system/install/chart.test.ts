@@ -1,0 +1,189 @@
+/** The chart with real Helm against a real API server. */
+import { equal, match, rejects } from 'node:assert/strict';
+import { readFileSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, suite, test } from 'node:test';
+import { sharedCertificates } from '@godwit/transport/test-certificates';
+import { chartFolder, manifestsFile, plainManifests } from '../../../tools/distribution/chart.ts';
+import { eventually, programs, startControlPlane } from './control-plane.ts';
+import { RunningBroker } from './running-broker.ts';
+import { root, Shell } from './shell.ts';
+
+const godwit = join(root, 'packages/cli/bin/godwit.js');
+const container = '.spec.template.spec.containers[0]';
+const cleanup = new AsyncDisposableStack();
+let shell: Shell;
+
+before(async () => {
+  shell = await startControlPlane(cleanup);
+});
+after(() => cleanup.disposeAsync());
+
+/** Installs or upgrades a release. Without a kubelet, only pods without a grace period can end. */
+function deploy(
+  release: string,
+  values: object = {},
+  chart: string = chartFolder,
+  ...flags: string[]
+): Promise<string> {
+  shell.write(`${release}.json`, { terminationGracePeriodSeconds: 0, ...values });
+  return shell.run(
+    'helm',
+    'upgrade',
+    '--install',
+    release,
+    chart,
+    '-f',
+    `${release}.json`,
+    ...flags,
+  );
+}
+
+function get(resource: string, path: string): Promise<string> {
+  return shell.run('kubectl', 'get', ...resource.split(' '), '-o', `jsonpath={${path}}`);
+}
+
+/** Waits until the release's pod is scheduled, or until the scheduler has refused it. */
+function scheduled(release: string, status: 'True' | 'False' = 'True'): Promise<void> {
+  const path = '.items[*].status.conditions[?(@.type=="PodScheduled")].status';
+  return eventually(async () =>
+    equal(await get(`pods -l app.kubernetes.io/instance=${release}`, path), status),
+  );
+}
+
+/** Runs the command at the end of the error with which `attempt` fails. */
+async function followAdvice(attempt: Promise<string>): Promise<void> {
+  await rejects(attempt, /: kubectl /);
+  await attempt.catch(({ message }) => shell.run('sh', '-c', /kubectl .*/.exec(message)![0]));
+}
+
+const options = { concurrency: 2, timeout: 900_000 };
+
+suite('a release', options, () => {
+  test('installs, rolls back from a pod that cannot be scheduled, and uninstalls', async () => {
+    match(await deploy('plain'), /serves plain\.default\.svc, ports 1883 \(mqtt\).*first user/s);
+    await scheduled('plain');
+    equal(await get('pod/plain-0', '.spec.enableServiceLinks'), 'false');
+    equal(
+      await get('sts/plain', `${container}.env[?(@.name=="GODWIT_START_CLOSED")].value`),
+      'true',
+    );
+    shell.write('plain.toml', await get('configmap/plain', '.data.*'));
+    match(await shell.run(godwit, 'config', 'check', 'plain.toml'), /is valid/);
+    await deploy('plain', { resources: { requests: { cpu: 500 } } });
+    await scheduled('plain', 'False');
+    await shell.run('helm', 'rollback', 'plain');
+    await scheduled('plain');
+    await shell.run('helm', 'uninstall', 'plain');
+    await eventually(() => rejects(get('pod/plain-0', '.kind'), /NotFound/));
+    equal(await get('pvc/data-plain-0', '.status.phase'), 'Bound');
+  });
+
+  test('of the first chart upgrades, and can move to Parallel', async () => {
+    const ports = { admin: 9090 };
+    await deploy('old', { ports }, join(import.meta.dirname, 'first-chart'));
+    await deploy('old', {}, chartFolder, '--reuse-values');
+    equal(await get('sts/old', '.spec.podManagementPolicy'), 'OrderedReady');
+    equal(await get('service/old', '.spec.ports[*].name'), 'admin mqtt');
+    const values = { ports, podManagementPolicy: 'Parallel', service: { type: 'LoadBalancer' } };
+    await followAdvice(deploy('old', values));
+    await deploy('old', values);
+    equal(await get('sts/old', '.spec.podManagementPolicy'), 'Parallel');
+    equal(await get('service/old', '.spec.ports[*].name'), 'mqtt');
+    equal(
+      await get('service/old-admin', `.spec['type','publishNotReadyAddresses']`),
+      'ClusterIP true',
+    );
+  });
+
+  test('refuses a new storage size before it changes anything, and says what to do', async () => {
+    await deploy('disk', { storage: { size: '1.5Gi' } });
+    await deploy('disk', { storage: { size: '1536Mi' } });
+    await scheduled('disk');
+    await rejects(deploy('disk', { storage: { size: '1Gi' } }), /cannot shrink/);
+    await rejects(deploy('disk', { storage: { className: 'fast' } }), /className cannot change/);
+    const larger = { storage: { size: '20Gi' }, config: '# changed' };
+    await followAdvice(deploy('disk', larger));
+    match(await get('configmap/disk', '.data.*'), /listeners/);
+    await deploy('disk', larger);
+    equal(await get('configmap/disk', '.data.*'), '# changed');
+    equal(await get('pvc/data-disk-0', '.spec.resources.requests.storage'), '20Gi');
+  });
+
+  for (const name of ['true', '123', 'site.north', 'n'.repeat(53)]) {
+    test(`named ${name} gets a pod`, async () => {
+      await deploy(name, { ports: { admin: 9090 } });
+      await scheduled(name);
+    });
+  }
+});
+
+suite('values', options, () => {
+  test('may be numbers and booleans where Kubernetes wants text', async () => {
+    const annotations = { a: true, b: 20270101, c: 'x: "y"\n' };
+    const env = { A: 5_000_000, GODWIT_START_CLOSED: false };
+    await deploy('text', {
+      image: { tag: 20270101 },
+      podAnnotations: annotations,
+      service: { annotations },
+      env,
+    });
+    const texts = 'true 20270101 x: "y"';
+    equal(await get('service/text', `.metadata.annotations['a','b','c']`), texts);
+    equal(await get('sts/text', `.spec.template.metadata.annotations['a','b','c']`), texts);
+    equal(await get('sts/text', `${container}.image`), 'godwit:20270101');
+    match(await get('sts/text', `${container}.env[*].value`), /^5000000 false \S+$/);
+    await deploy('text', {
+      env: [{ name: 'POD', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } }],
+    });
+    equal(await get('sts/text', `${container}.env[0]..fieldPath`), 'metadata.name');
+  });
+
+  test('are refused when they are unknown or wrong', async () => {
+    await rejects(deploy('wrong', { replicaCount: 3 }), /replicaCount/);
+    await rejects(deploy('wrong', { storage: { size: '8GB' } }), /storage.size/);
+    await rejects(deploy('wrong', { ports: { mqtt: 70_000 } }), /ports.mqtt/);
+    await rejects(deploy('wrong', { ports: { mqtt: null } }), /needs a port for clients/);
+    await rejects(deploy('wrong', { ports: { tcp: 1883 } }), /a number twice/);
+  });
+
+  test('with only mqtts give a probe that passes once the broker runs', async () => {
+    await deploy('tls', { ports: { mqtt: null, mqtts: 8883 } });
+    const [command, ...args] = JSON.parse(
+      await get('sts/tls', `${container}.livenessProbe.exec.command`),
+    );
+    const pod = new Shell(join(shell.folder, 'pod'), undefined, { GODWIT_HEARTBEAT_FILE: 'beat' });
+    const { server } = await sharedCertificates();
+    pod.write('cert', `${server.cert}`);
+    pod.write('key', `${server.key}`);
+    pod.write('godwit.toml', '[[listeners]]\ntype = "mqtts"\nport = 0\ncert = "cert"\nkey = "key"');
+    await rejects(pod.run(command, ...args));
+    await using broker = new RunningBroker(pod, [godwit, 'serve', '-c', 'godwit.toml']);
+    match(await broker.url(), /^mqtts:/);
+    await pod.run(command, ...args);
+  });
+});
+
+test('the manifests without Helm are current (npm run manifests) and valid', async () => {
+  equal(readFileSync(manifestsFile, 'utf8'), plainManifests(join(programs, 'helm')));
+  await shell.run('kubectl', 'apply', '--dry-run=server', '--validate=strict', '-f', manifestsFile);
+});
+
+test('the example of the guide runs as printed', async () => {
+  const guide = readFileSync(join(root, 'docs/operate/kubernetes.md'), 'utf8');
+  const [, values, commands] = /```yaml\n(.*?)```\s+```sh\n(.*?)```/s.exec(guide)!;
+  symlinkSync(join(root, 'distribution'), join(shell.folder, 'distribution'));
+  shell.write('my-values.yaml', values);
+  await shell.run('sh', '-ec', `godwit() { echo secret | "$0" "$@"; }\n${commands}`, godwit);
+  match(await get('sts/godwit', `${container}.image`), /^images\.example\.com\/godwit:/);
+  const config = await get('configmap/godwit', '.data.*');
+  shell.write(
+    'guide.toml',
+    config.replaceAll('/etc/godwit-secret', shell.folder).replaceAll('0.0.0.0', '127.0.0.1'),
+  );
+  await using broker = new RunningBroker(shell, [
+    godwit,
+    ...'serve -c guide.toml --port 0 --admin 0'.split(' '),
+  ]);
+  await shell.run(godwit, 'probe', await broker.url(), '-u', 'ada', '-P', 'secret');
+});

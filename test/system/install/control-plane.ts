@@ -1,0 +1,136 @@
+/**
+ * A real Kubernetes API server, controller manager and scheduler on loopback, with one node. The
+ * node has no kubelet, so pods are created and scheduled but never run.
+ */
+import { spawn } from 'node:child_process';
+import { generateKeyPairSync, randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { systemClock } from '@godwit/runtime';
+import { freePort } from '@godwit/testkit/free-port';
+import { condaPrograms } from '../../support/install.ts';
+import { Shell } from './shell.ts';
+
+export const programs: string = condaPrograms(
+  'etcd=3.4.16',
+  'kubernetes-server=1.34.3',
+  'kubernetes-client=1.34.3',
+  'kubernetes-helm=4.2.0',
+);
+
+/** Repeats `check` until it passes. Controllers act in their own time and announce nothing. */
+export async function eventually(check: () => Promise<unknown>): Promise<void> {
+  const deadline = systemClock.monotonicMs() + 180_000;
+  for (;;) {
+    try {
+      await check();
+      return;
+    } catch (error) {
+      if (systemClock.monotonicMs() > deadline) throw error;
+      await new Promise<void>(resolve => systemClock.after(250, resolve));
+    }
+  }
+}
+
+/** Resolves to a shell whose `kubectl` and `helm` use the new cluster. `cleanup` stops it. */
+export async function startControlPlane(cleanup: AsyncDisposableStack): Promise<Shell> {
+  const folder = mkdtempSync(join(tmpdir(), 'godwit-kubernetes-'));
+  cleanup.defer(() => rmSync(folder, { recursive: true }));
+  const kubeconfig = join(folder, 'kubeconfig');
+  const PATH = programs + delimiter + process.env.PATH;
+  const shell = new Shell(folder, undefined, { PATH, HOME: folder, KUBECONFIG: kubeconfig });
+  const start = (name: string, flags: Record<string, unknown>): void => {
+    const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
+    const child = spawn(join(programs, name), args, { cwd: folder, env: {}, stdio: 'ignore' });
+    const ended = once(child, 'close');
+    cleanup.defer(async () => {
+      child.kill('SIGKILL');
+      await ended;
+    });
+  };
+  const etcd = `http://127.0.0.1:${await freePort()}`;
+  const port = await freePort();
+  writeCredentials(shell, port);
+  start('etcd', {
+    'listen-client-urls': etcd,
+    'advertise-client-urls': etcd,
+    'listen-peer-urls': 'http://127.0.0.1:0',
+    'unsafe-no-fsync': true,
+  });
+  start('kube-apiserver', {
+    'etcd-servers': etcd,
+    'bind-address': '127.0.0.1',
+    'advertise-address': '127.0.0.1',
+    'secure-port': port,
+    'cert-dir': '.',
+    'token-auth-file': 'tokens.csv',
+    'endpoint-reconciler-type': 'none',
+    'disable-admission-plugins': 'ServiceAccount,TaintNodesByCondition',
+    'service-account-issuer': 'godwit-tests',
+    'service-account-key-file': 'signing.key',
+    'service-account-signing-key-file': 'signing.key',
+  });
+  await eventually(() => shell.run('kubectl', 'get', '--raw', '/readyz'));
+  const client = { kubeconfig, 'secure-port': 0, 'leader-elect': false };
+  start('kube-scheduler', client);
+  start('kube-controller-manager', {
+    ...client,
+    controllers: 'statefulset,garbagecollector,persistentvolume-binder,endpointslice',
+    'flex-volume-plugin-dir': 'plugins',
+  });
+  shell.write('hardware.json', { apiVersion: 'v1', kind: 'List', items: hardware() });
+  await shell.run('kubectl', 'create', '-f', 'hardware.json');
+  return shell;
+}
+
+function writeCredentials(shell: Shell, port: number): void {
+  const token = randomUUID();
+  const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
+  const name = 'test';
+  shell.write('signing.key', `${privateKey.export({ type: 'pkcs1', format: 'pem' })}`);
+  shell.write('tokens.csv', `${token},${name},1\n`);
+  shell.write('kubeconfig', {
+    'current-context': name,
+    contexts: [{ name, context: { cluster: name, user: name } }],
+    users: [{ name, user: { token } }],
+    clusters: [
+      {
+        name,
+        cluster: { server: `https://127.0.0.1:${port}`, 'certificate-authority': 'apiserver.crt' },
+      },
+    ],
+  });
+}
+
+/** One node, a default storage class that allows resizing, and 20 volumes. */
+function hardware(): object[] {
+  const annotations = { 'storageclass.kubernetes.io/is-default-class': 'true' };
+  return [
+    {
+      apiVersion: 'v1',
+      kind: 'Node',
+      metadata: { name: 'node' },
+      status: { allocatable: { cpu: 16, memory: '64Gi', pods: 100 } },
+    },
+    {
+      apiVersion: 'storage.k8s.io/v1',
+      kind: 'StorageClass',
+      metadata: { name: 'disks', annotations },
+      provisioner: 'kubernetes.io/no-provisioner',
+      allowVolumeExpansion: true,
+    },
+    ...Array.from({ length: 20 }, (_, index) => ({
+      apiVersion: 'v1',
+      kind: 'PersistentVolume',
+      metadata: { name: `disk-${index}` },
+      spec: {
+        storageClassName: 'disks',
+        accessModes: ['ReadWriteOnce'],
+        capacity: { storage: '8Gi' },
+        hostPath: { path: '/never-mounted' },
+      },
+    })),
+  ];
+}

@@ -1,0 +1,127 @@
+/** The installs that npm makes, each in a fresh folder: a clone, the archive and a git URL. */
+import { equal, match, ok, rejects } from 'node:assert/strict';
+import {
+  cpSync,
+  existsSync,
+  globSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, suite, test } from 'node:test';
+import { startGodwit } from '../../support/server.ts';
+import { checkMainJob } from './main-job.ts';
+import { oldNode } from './npm-packages.ts';
+import { RunningBroker } from './running-broker.ts';
+import { root, Shell } from './shell.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'godwit-installs-'));
+const repository = new Shell(join(folder, 'repository'));
+const command = ['node_modules/.bin/godwit'];
+const [, readmeProgram] = /```ts\n(.*?)```/s.exec(readFileSync(join(root, 'README.md'), 'utf8'))!;
+
+before(async () => {
+  // A copy of the working tree, so that uncommitted changes are tested too.
+  const files = await new Shell(root).run('git', 'ls-files', '-co', '--exclude-standard');
+  for (const file of files.split('\n').filter(name => existsSync(join(root, name)))) {
+    cpSync(join(root, file), join(repository.folder, file));
+  }
+  const author = '-c user.name=test -c user.email=test@localhost -c commit.gpgsign=false';
+  await repository.run('sh', '-c', `git init && git add . && git ${author} commit -m copy`);
+});
+after(() => rmSync(folder, { recursive: true }));
+
+async function clone(name: string, node?: string): Promise<Shell> {
+  const shell = new Shell(join(folder, name), node);
+  await shell.run('git', 'clone', repository.folder, '.');
+  return shell;
+}
+
+async function installedMb(shell: Shell): Promise<number> {
+  return Number.parseInt(await shell.run('du', '-sm', 'node_modules'), 10);
+}
+
+suite('installed by npm', { concurrency: 2, timeout: 1_200_000 }, () => {
+  test('from a git URL, on Node 20', async () => {
+    const shell = new Shell(join(folder, 'git'), oldNode());
+    shell.write('package.json', { type: 'module' });
+    await shell.run('npm', 'install', `git+file://${repository.folder}`);
+    equal(readdirSync(join(shell.folder, 'node_modules/.bin')).join(), 'godwit');
+    await checkMainJob(shell, command);
+    await using server = await startGodwit();
+    shell.write(
+      'client.js',
+      `import { connect } from '@godwit/client';
+      const client = await connect('mqtt://127.0.0.1:${server.port}');
+      await client.publish('greeting', 'hello', { qos: 1 });
+      await client.close();
+      console.log(process.version);`,
+    );
+    match(await shell.run('npm', 'exec', '-c', 'node client.js'), /^v20\./);
+    shell.write('hello.ts', readmeProgram);
+    equal(await shell.run(process.execPath, 'hello.ts'), 'Hello, Godwit');
+  });
+
+  test('npm start in a clone, on Node 20', async t => {
+    const shell = await clone('old-node', oldNode());
+    await checkMainJob(shell, command, ['npm', 'start', '--']);
+    match(await shell.run('npx', '--no', '--', 'godwit', '--version'), /^godwit \d/);
+    const megabytes = await installedMb(shell);
+    t.diagnostic(`${megabytes} MB`);
+    ok(megabytes < 235);
+    shell.write('hello.ts', readmeProgram);
+    equal(await shell.run('npm', '--silent', 'run', 'node', 'hello.ts'), 'Hello, Godwit');
+    await using server = await startGodwit();
+    const commands = globSync('examples/*.ts', { cwd: root }).map(example => {
+      const printed = /^ \* {5}([^[\n]+)/m.exec(readFileSync(join(root, example), 'utf8'));
+      ok(printed, `${example} does not say how to run it`);
+      return printed[1];
+    });
+    // Examples that begin with `npm install` come last, so that the others run without its packages.
+    for (const printed of commands.toSorted().toReversed()) {
+      await shell.run('sh', '-c', `${printed} mqtt://127.0.0.1:${server.port}`);
+    }
+  });
+
+  test('npm start brings no Node to a machine with Node 24', async t => {
+    const shell = await clone('new-node');
+    await using broker = new RunningBroker(shell, ['npm', 'start', '--', '--port', '0']);
+    await broker.url();
+    t.diagnostic(`${await installedMb(shell)} MB`);
+    equal(globSync('node_modules/*/bin/node', { cwd: shell.folder }).length, 0);
+    shell.write('hello.ts', readmeProgram);
+    equal(await shell.run('node', 'hello.ts'), 'Hello, Godwit');
+  });
+
+  test('from one archive, without a registry', async () => {
+    const shell = new Shell(join(folder, 'archive'));
+    await shell.run('node', join(root, 'tools/pack.ts'), '.', 'godwit');
+    const [archive] = readdirSync(shell.folder);
+    shell.write('package.json', { type: 'module' });
+    await shell.run('npm', 'install', '--offline', '--cache=empty-cache', `./${archive}`);
+    await checkMainJob(shell, command);
+    await rejects(
+      shell.run(oldNode(), ...command, 'serve'),
+      /serve\ngodwit needs Node 24\.11 .* npx -p node@24 godwit\n$/,
+    );
+    shell.write(
+      'embed.ts',
+      `import { createBroker } from 'godwit/broker/node';
+      ${['auth', 'server', 'storage-local', 'telemetry', 'testing'].map(name => `import 'godwit/${name}';`).join('')}
+      await using broker = await createBroker();
+      console.log((await broker.listen('mqtt://127.0.0.1:0')).url);`,
+    );
+    const types = ['--types', 'node', '--typeRoots', join(root, 'node_modules/@types')];
+    await shell.run(
+      join(root, 'node_modules/.bin/tsc'),
+      '--module',
+      'nodenext',
+      ...types,
+      'embed.ts',
+    );
+    match(await shell.run('node', 'embed.js'), /^mqtt:/);
+  });
+});

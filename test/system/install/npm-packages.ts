@@ -1,0 +1,18 @@
+/** Installs npm packages that only these tests need into the tests' cache. */
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
+import { cachedFolder } from '../../support/install.ts';
+
+/** Returns the folder whose `node_modules` holds `packages`. */
+export function npmPackages(...packages: string[]): string {
+  return cachedFolder(packages, folder => {
+    const flags = ['--prefix', folder, '--ignore-scripts', '--no-audit', '--loglevel=error'];
+    execFileSync('npm', ['install', ...flags, ...packages], { cwd: folder });
+  });
+}
+
+/** Returns the path of the oldest Node that the client supports. It cannot `require` ESM. */
+export function oldNode(): string {
+  const name = `node-${process.platform}-${process.arch}`;
+  return join(npmPackages(`${name}@20.16.0`), 'node_modules', name, 'bin/node');
+}

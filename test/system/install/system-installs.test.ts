@@ -1,0 +1,111 @@
+/**
+ * The folder for systemd, the Debian package and the image's file tree. No container runs: the
+ * Dockerfile's variables, command and health check are applied to the folder that it copies.
+ */
+import { equal, ok, rejects } from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, suite, test } from 'node:test';
+import { connect } from '@godwit/client/node';
+import { assemble } from '../../../tools/distribution/assemble.ts';
+import { readManifest } from '../../../tools/distribution/workspace.ts';
+import { checkMainJob } from './main-job.ts';
+import { oldNode } from './npm-packages.ts';
+import { RunningBroker } from './running-broker.ts';
+import { root, Shell } from './shell.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'godwit-systems-'));
+const godwit = join(folder, 'godwit');
+const dockerfile = readFileSync(join(root, 'distribution/Dockerfile'), 'utf8');
+const [, healthCheck] = /^ +CMD (.*)/m.exec(dockerfile)!;
+const imageCommand: string[] = [godwit, ...JSON.parse(/^CMD (.*)/m.exec(dockerfile)![1])];
+const open = { GODWIT__AUTH__ALLOW_ANONYMOUS: 'always' };
+
+before(() => {
+  assemble(join(folder, 'opt'));
+  symlinkSync(join(folder, 'opt/node_modules/godwit/bin/godwit.js'), godwit);
+});
+after(() => rmSync(folder, { recursive: true }));
+
+/** A shell with the image's variables and a `/dev/shm` of its own. */
+function container(variables: NodeJS.ProcessEnv = {}): Shell {
+  const home = mkdtempSync(join(folder, 'container-'));
+  const lines = dockerfile.replaceAll('/dev/shm', home).matchAll(/^ENV (\w+)=(.*)/gm);
+  return new Shell(home, undefined, {
+    ...Object.fromEntries(lines.map(line => line.slice(1))),
+    ...variables,
+  });
+}
+
+function start(shell: Shell, ...args: string[]): RunningBroker {
+  const local = ['--host', '127.0.0.1', '--port', '0', '--data-dir', 'data'];
+  return new RunningBroker(shell, [...imageCommand, ...local, ...args]);
+}
+
+suite('installed for a system', { concurrency: 2, timeout: 900_000 }, () => {
+  test('the Debian package, on a machine with Node 20', async () => {
+    const shell = new Shell(join(folder, 'debian'), oldNode(), {
+      DPKG_DEB_COMPRESSOR_TYPE: 'none',
+    });
+    const archive = await shell.run(process.execPath, join(root, 'tools/debian-package.ts'), '.');
+    await shell.run('dpkg-deb', '--extract', archive, '.');
+    await checkMainJob(
+      shell,
+      ['usr/bin/godwit'],
+      ['usr/bin/godwit', 'serve', '--config', 'etc/godwit/godwit.toml'],
+    );
+  });
+
+  test('the folder for systemd', () => checkMainJob(new Shell(join(folder, 'systemd')), [godwit]));
+
+  test('the image', () => checkMainJob(container(open), [godwit], imageCommand));
+
+  test('every package of the command loads, with its optional libraries', async () => {
+    const names = new Set(['godwit']);
+    for (const name of names) {
+      if (!name.includes('godwit') || name === '@godwit/client') continue;
+      const { dependencies, peerDependencies } = readManifest(join(root, 'node_modules', name));
+      for (const needed of Object.keys({ ...dependencies, ...peerDependencies })) names.add(needed);
+    }
+    for (const name of ['@godwit/telemetry', '@godwit/cluster-nats', 'pg']) ok(names.has(name));
+    const program = `for (const name of ${JSON.stringify([...names])}) await import(name);`;
+    await new Shell(join(folder, 'opt')).run('node', '--eval', program);
+  });
+
+  test('the image refuses local clients, and its log says how to add a user', async () => {
+    const shell = container();
+    await using closed = start(shell);
+    await rejects(connect(await closed.url()), { reasonCode: 0x87 });
+    const hint = await closed.printed(/(To add the first user.*)\n/);
+    const users = join(shell.folder, 'users');
+    await shell.run(godwit, 'passwd', '-c', '-b', users, 'ada', 'secret');
+    const variables = hint.replaceAll('/etc/godwit/users', users).matchAll(/(GODWIT__\w+)=(\S+)/g);
+    await using broker = start(container(Object.fromEntries(variables.map(pair => pair.slice(1)))));
+    const url = await broker.url();
+    await rejects(connect(url), { reasonCode: 0x87 });
+    await using _ada = await connect(url, { credentials: { username: 'ada', password: 'secret' } });
+  });
+
+  test('the health check passes on a full broker, and fails while it hangs', async () => {
+    const shell = container(open);
+    await rejects(shell.run('sh', '-c', healthCheck));
+    await using broker = start(shell, '--set', 'limits.connectionsMax=1');
+    await using _only = await connect(await broker.url());
+    await rejects(connect(await broker.url()));
+    await shell.run('sh', '-c', healthCheck);
+    broker.signal('SIGSTOP');
+    // Ages the heartbeat instead of waiting for 30 seconds.
+    await shell.run('touch', '-d', '-31 seconds', shell.env.GODWIT_HEARTBEAT_FILE!);
+    await rejects(shell.run('sh', '-c', healthCheck));
+    broker.signal('SIGCONT');
+    await shell.run('timeout', '60', 'sh', '-c', `until ${healthCheck}; do :; done`);
+  });
+
+  test('the health check passes behind the PROXY protocol', async () => {
+    const shell = container(open);
+    await using broker = start(shell, '--set', 'listeners.0.proxyProtocol.0=127.0.0.1');
+    await rejects(connect(await broker.url()));
+    equal(await shell.run('sh', '-c', healthCheck), '');
+  });
+});

@@ -1,0 +1,104 @@
+import assert from 'node:assert/strict';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { freePort } from '@godwit/testkit/free-port';
+import { sharedCertificates } from '@godwit/transport/test-certificates';
+import { eventually, type Json, Site } from '../../integration/operate/site.ts';
+import { startHomes } from '../../integration/operate/threaded-site.ts';
+import { debianProgram } from '../../support/install.ts';
+
+const root = join(import.meta.dirname, '../../..');
+const rules = join(root, 'distribution/monitoring/alerts.yaml');
+const dashboard = readFileSync(join(root, 'distribution/monitoring/grafana.json'), 'utf8');
+
+test('the alert rules use only metrics that exist', () => {
+  const reference = readFileSync(join(root, 'docs/reference/metrics.md'), 'utf8');
+  for (const name of readFileSync(rules, 'utf8').match(/godwit_\w+/g)!)
+    assert.ok(reference.includes(`\`${name}\``), name);
+});
+
+test('Prometheus has data for every panel and raises the alerts', async () => {
+  debianProgram('prometheus');
+  await using site = new Site();
+  const { cert, key } = await (await sharedCertificates()).sign('soon', [], 5);
+  site.write('a "quoted" name', cert);
+  site.write('key', key);
+  await site.start(`[[listeners]]\ntype = "mqtts"\nport = 0\ncert = '@/a "quoted" name'\nkey = "@/key"
+    [storage]\ndataDir = "@/data"
+    [[flows]]\nname = "copy"\nfrom = "a"\nto = "b"`);
+  const client = await site.connect('client');
+  await client.subscribeAsync('b');
+  await client.publishAsync('a', '1', { qos: 1 });
+  await assert.rejects(client.publishAsync('$SYS/a', '', { qos: 1 }));
+  await using homes = await startHomes(site, '');
+  const targets = [site.server, homes].map(({ adminUrl }) => new URL(adminUrl!).host);
+  const config = site.write(
+    'prometheus.yaml',
+    `
+global: { scrape_interval: 2s, evaluation_interval: 1s }
+rule_files: [${JSON.stringify(rules)}]
+scrape_configs: [{ job_name: godwit, static_configs: ${JSON.stringify([{ targets }])} }]`,
+  );
+  const address = `127.0.0.1:${await freePort()}`;
+  const args = [
+    `--config.file=${config}`,
+    `--storage.tsdb.path=${site.folder}/tsdb`,
+    `--web.listen-address=${address}`,
+  ];
+  const prometheus = spawn('prometheus', args, { stdio: 'ignore' });
+  const closed = once(prometheus, 'close');
+  const hasData = (query: string): Promise<boolean> =>
+    fetch(`http://${address}/api/v1/query?query=${encodeURIComponent(query)}`)
+      .then(async response => ((await response.json()) as Json).data.result.length > 0)
+      .catch(() => false);
+  try {
+    for (const { expr } of JSON.parse(dashboard).panels.flatMap((panel: Json) => panel.targets)) {
+      const query = expr.replaceAll('$instance', '.+').replaceAll('$__rate_interval', '1m');
+      await assert.doesNotReject(
+        eventually(() => hasData(query)),
+        query,
+      );
+    }
+    await eventually(() =>
+      hasData('ALERTS{alertname="GodwitCertificateExpiring",alertstate="firing"}'),
+    );
+    assert.equal(await hasData('ALERTS{alertname!~"GodwitCertificateExpiring|GodwitDown"}'), false);
+    for (const query of [
+      'sum(godwit_home_shares) == 1024',
+      'count(godwit_sessions) == 3',
+      'count(process_cpu_seconds_total) == 2',
+      'sum(godwit_peer_up) == 2',
+    ])
+      assert.ok(await hasData(query), query);
+    await site.stop();
+    await eventually(() => hasData('ALERTS{alertname="GodwitDown"}'));
+  } finally {
+    prometheus.kill();
+    await closed;
+  }
+});
+
+test('an unreachable home raises one alert, however many homes miss it', async () => {
+  debianProgram('prometheus');
+  await using site = new Site();
+  const series = [0, 1].map(home => ({
+    series: `godwit_peer_up{home="${home}",peer="2"}`,
+    values: '1 0 0 0',
+  }));
+  const file = site.write(
+    'test.yaml',
+    `
+rule_files: [${JSON.stringify(rules)}]
+tests:
+  - interval: 1m
+    input_series: ${JSON.stringify(series)}
+    promql_expr_test:
+      - expr: count by (peer) (ALERTS{alertname="GodwitHomeUnreachable",alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{ labels: '{peer="2"}', value: 1 }]`,
+  );
+  assert.match(String(execFileSync('promtool', ['test', 'rules', file])), /SUCCESS/);
+});

@@ -1,0 +1,106 @@
+/** `godwit serve` with flows in a process of its own, and the examples of the guides to run in it. */
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import mqtt from 'mqtt';
+import {
+  accepts,
+  eventually,
+  ServerProcess,
+  scratchFolder,
+  stablePort,
+} from '../../../support/remotes/server-process.ts';
+import { password } from '../../../support/remotes/test-remote.ts';
+
+const root = join(import.meta.dirname, '../../../..');
+
+interface FlowStatus {
+  readonly name: string;
+  readonly state: string;
+  readonly waitingMessages: number;
+  readonly deadLetters: number;
+  readonly counts: { readonly done: number };
+}
+
+/**
+ * Returns a function that finds the code block of a language in one section of a guide.
+ * @param replacements the test's own addresses, for those in the guide
+ */
+export function example(
+  page: string,
+  heading: string,
+  replacements: Record<string, string>,
+): (language: string) => string {
+  const sections = readFileSync(join(root, 'docs/guides', page), 'utf8').split('\n## ');
+  let text = sections.find(section => section.startsWith(`${heading}\n`))!;
+  for (const [printed, actual] of Object.entries(replacements)) {
+    assert.ok(text.includes(printed), `the example lacks ${printed}`);
+    text = text.replaceAll(printed, actual);
+  }
+  assert.doesNotMatch(text, /\.example\b/);
+  return language => text.split(`\`\`\`${language}\n`)[1].split('\n```')[0];
+}
+
+/**
+ * @param toml every file below /etc/godwit that it names holds the test servers' password
+ * @param caFile a certificate that the process trusts like those of the system
+ */
+export async function startFlowBroker(toml: string, caFile?: string) {
+  const [folder, port, adminPort] = [scratchFolder(), await stablePort(), await stablePort()];
+  const [configFile, secretFile] = [join(folder, 'godwit.toml'), join(folder, 'secret')];
+  const base = `[storage]\ndataDir = "${folder}/data"\n[admin]\nrequestsPerSecondMax = 1000\n`;
+  writeFileSync(secretFile, `${password}\n`, { mode: 0o600 });
+  writeFileSync(configFile, base + toml.replace(/\/etc\/godwit\/[\w.]+/g, secretFile));
+  const flows = async (): Promise<FlowStatus[]> => {
+    const response = await fetch(`http://127.0.0.1:${adminPort}/api/v1/flows`);
+    assert.equal(response.status, 200);
+    const { items } = (await response.json()) as { items: FlowStatus[] };
+    assert.ok(items.length > 0, 'the flows have not started');
+    return items;
+  };
+  const serve = ['serve', '--config', configFile, '--port', `${port}`, '--admin', `${adminPort}`];
+  const server = await new ServerProcess(
+    [process.execPath, join(root, 'packages/cli/bin/godwit.js'), ...serve],
+    () => accepts(port).then(flows),
+    { env: { ...process.env, NODE_EXTRA_CA_CERTS: caFile } },
+  ).start();
+  const url = `mqtt://127.0.0.1:${port}`;
+  const client = await mqtt.connectAsync(url, {
+    clientId: 'test',
+    clean: false,
+    reconnectPeriod: 100,
+  });
+  client.on('error', () => {});
+  /** Waits until every flow meets the condition. */
+  const until = (condition: (flow: FlowStatus) => boolean): Promise<void> =>
+    eventually(async () => {
+      const all = await flows();
+      assert.ok(all.every(condition), `${JSON.stringify(all)}\n${server.output.slice(-2000)}`);
+    });
+  return {
+    url,
+    server,
+    configFile,
+    flows,
+    until,
+    untilFlowing: () => until(flow => flow.state === 'flowing'),
+    publish: (topic: string, payload: string, retain = false) =>
+      client.publishAsync(topic, payload, { qos: 1, retain }),
+    /** Subscribes in a persistent session. Returns a list that grows by `TOPIC PAYLOAD` lines. */
+    async subscribe(filter: string): Promise<string[]> {
+      const lines: string[] = [];
+      client.on('message', (topic, payload) => lines.push(`${topic} ${payload}`));
+      await client.subscribeAsync(filter, { qos: 1 });
+      return lines;
+    },
+    async [Symbol.asyncDispose](): Promise<void> {
+      client.end(true);
+      await server.kill();
+    },
+  };
+}
+
+/** Waits until `read` returns the expected value. */
+export function becomes(read: () => unknown, expected: unknown): Promise<void> {
+  return eventually(async () => assert.deepEqual(await read(), expected));
+}
