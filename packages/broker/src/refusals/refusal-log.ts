@@ -81,6 +81,14 @@ export class RefusalLog {
     this.#notes.delete(noteKey(client, ''));
   }
 
+  /** Records a connection that failed in its PROXY, TLS or WebSocket handshake. */
+  failedHandshake(remoteAddress: string, detail: string): void {
+    const client = { clientId: '', remoteAddress };
+    this.note(client, { cause: 'handshake', detail });
+    this.add('connect', 'handshake', client);
+    this.#notes.delete(noteKey(client, ''));
+  }
+
   /** Records `count` refusals. */
   add(kind: RefusalKind, cause: RefusalCause, client: RefusedClient, topic = '', count = 1): void {
     const section = this.#sections.get(kind)!;
@@ -101,7 +109,9 @@ export class RefusalLog {
     if (section.writes >= entriesMax) return;
     const entry = this.#entry(kind, cause, client, topic, nowMs);
     const filter = kind === 'subscribe' ? entry.topic : '';
-    const key = [cause, entry.clientId, entry.username, entry.address, filter].join('\0');
+    // Handshakes have no client identifier, so only the detail tells devices behind one address apart.
+    const detail = cause === 'handshake' ? entry.detail : '';
+    const key = [cause, entry.clientId, entry.username, entry.address, filter, detail].join('\0');
     const earlier = entries.get(key);
     entry.count = count + (earlier?.count ?? 0);
     entry.firstAtMs = earlier?.firstAtMs ?? nowMs;

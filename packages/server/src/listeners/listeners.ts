@@ -158,7 +158,5 @@ export function recordFailedHandshake(
   remoteAddress: string,
   detail: string,
 ): void {
-  const client = { clientId: '', remoteAddress };
-  refusals?.note(client, { cause: 'handshake', detail });
-  refusals?.add('connect', 'handshake', client);
+  refusals?.failedHandshake(remoteAddress, detail);
 }
