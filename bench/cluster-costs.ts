@@ -5,8 +5,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
-import { systemClock as clock } from '@godwit/runtime';
-import { pause } from '../test/support/crash/strand.ts';
+import { systemClock as clock, sleep } from '@godwit/runtime';
 import { runIsolated } from '../test/system/cluster/isolated.ts';
 import type { Machine, Service } from '../test/system/cluster/machine.ts';
 import { clientOf, Site, until } from '../test/system/cluster/site.ts';
@@ -64,7 +63,7 @@ async function measure(
     latencies.push((clock.monotonicMs() - startMs) * 1000);
   }
   // The doors' copies lag behind.
-  await pause(clock, 300);
+  await sleep(clock, 300);
   const costs = growth(before, read(), batch * batches);
   await Promise.all([reader.endAsync(), writer.endAsync()]);
   return { ...costs, 'latency µs': median(latencies) };
@@ -112,7 +111,7 @@ async function run(site: Site): Promise<void> {
     }
   }
   const before = ofCluster();
-  await pause(clock, 10_000);
+  await sleep(clock, 10_000);
   print('idle, per second', [growth(before, ofCluster(), 10)]);
   console.log(`load average: ${loadavg()[0].toFixed(1)}`);
   await single.stop();

@@ -57,7 +57,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Packages that every test may import. */
-const FOR_TESTS: readonly string[] = ['testkit', 'testing'];
+const FOR_TESTS: readonly string[] = ['testkit', 'testing', 'storage-local'];
 
 /** Entry points that must run in a browser, along with everything they import. */
 const BROWSER_SAFE = [
@@ -72,7 +72,7 @@ const BROWSER_SAFE = [
 
 const PACKAGE_IMPORT = /^@godwit\/([^/]+)(?:\/(.+))?$/;
 
-/** Imports between packages follow the layers. Tests may also use the test kit. */
+/** Imports between packages follow the layers. Tests may also use the test kits and a disk. */
 export function importDirection(file: SourceFile): string[] {
   const from = file.packageName;
   if (from === undefined) return [];

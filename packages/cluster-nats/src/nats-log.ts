@@ -4,12 +4,11 @@
  * a late change by a replaced home could make the servers discard records.
  */
 import { randomUUID } from 'node:crypto';
-import type { Clock } from '@godwit/runtime';
+import { type Clock, sleep } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import {
   isLocked,
   type LogRecord,
-  pause,
   type ReplicatedLog,
   replacedError,
 } from '@godwit/storage-local/replicated';
@@ -197,7 +196,7 @@ export class NatsLog implements ReplicatedLog {
         const isLate = attempt >= attemptsMin && this.#clock.monotonicMs() > untilMs;
         if (isLate || isLocked(error) || this.#pool.isClosed) throw error;
       }
-      await pause(this.#clock, retryMs);
+      await sleep(this.#clock, retryMs);
     }
   }
 }

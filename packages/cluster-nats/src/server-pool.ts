@@ -2,8 +2,7 @@
  * One connection to each log server. Requests use one of them and move to the next when it fails,
  * so a dead or frozen server costs one timeout rather than a reconnect.
  */
-import type { Clock } from '@godwit/runtime';
-import { pause } from '@godwit/storage-local/replicated';
+import { type Clock, sleep } from '@godwit/runtime';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
 
 const reconnectMs = 500;
@@ -122,7 +121,7 @@ export class ServerPool {
       }
       member.connection = null;
       member.pingsMs = [];
-      await pause(this.#options.clock, reconnectMs, this.#closing.signal);
+      await sleep(this.#options.clock, reconnectMs, this.#closing.signal);
     }
   }
 
@@ -151,7 +150,7 @@ export class ServerPool {
     while (!connection.isClosed()) {
       const roundTripMs = await connection.rtt();
       member.pingsMs = [...member.pingsMs, roundTripMs].slice(-pingsKept);
-      await pause(this.#options.clock, pingMs, this.#closing.signal);
+      await sleep(this.#options.clock, pingMs, this.#closing.signal);
     }
   }
 }

@@ -4,4 +4,6 @@ export { beginInputBatch, endInputBatch } from './input-batch.ts';
 export { editDistance, nearest } from './nearest.ts';
 export { Portions } from './portions.ts';
 export { type Random, systemIntegers, systemRandom } from './random.ts';
+export { Serializer } from './serializer.ts';
+export { sleep } from './sleep.ts';
 export { timeoutAfter } from './timeout-after.ts';

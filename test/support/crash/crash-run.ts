@@ -3,14 +3,14 @@
  * the load of all strands, and has everything that is owed checked every few cycles.
  * In between, it sets the broker's calendar and restarts it in order.
  */
-import type { Clock } from '@godwit/runtime';
+import { type Clock, sleep } from '@godwit/runtime';
 import { SeededRandom } from '@godwit/testkit';
 import { ExpiryStrand } from './expiry.ts';
 import { Faults } from './faults.ts';
 import { runFieldDevice } from './field-device.ts';
 import { type Ledger, lost } from './ledger.ts';
 import { RetainedStrand } from './retained.ts';
-import { pause, type Strand, type StrandContext } from './strand.ts';
+import type { Strand, StrandContext } from './strand.ts';
 import { Traffic } from './traffic.ts';
 import type { Life, Victim } from './victim.ts';
 import { WillStrand } from './wills.ts';
@@ -85,7 +85,7 @@ export async function crashRun(options: CrashOptions): Promise<CrashResult> {
   const restart = async (calendarErrorMs: number): Promise<void> => {
     const life = begin();
     if (await listen(life, strands, faults)) await victim.setCalendar?.(calendarErrorMs);
-    await pause(clock, random.int(...lifeMs));
+    await sleep(clock, random.int(...lifeMs));
     isWanted = true;
     await stop(life, strands);
   };
@@ -97,14 +97,14 @@ export async function crashRun(options: CrashOptions): Promise<CrashResult> {
       const life = begin();
       if (random.chance(earlyChance)) {
         early += 1;
-        await pause(clock, random.int(...earlyMs));
+        await sleep(clock, random.int(...earlyMs));
       } else if (await listen(life, strands, faults)) {
-        await pause(clock, random.int(...lifeMs));
+        await sleep(clock, random.int(...lifeMs));
         if (faults.cycle % settleEvery === 0) {
           await Promise.all(strands.map(strand => strand.settle()));
           if (faults.cycle >= deviceCycle) await visit(life);
           for (const strand of strands) strand.up(await life.listening);
-          await pause(clock, random.int(...lifeMs));
+          await sleep(clock, random.int(...lifeMs));
         }
       }
       isWanted = true;

@@ -3,10 +3,9 @@
  * process is frozen. It keeps the protocol, so it must stay connected and get every answer.
  */
 import { encodePacket, PacketType, type PublishPacket } from '@godwit/protocol';
-import type { Clock } from '@godwit/runtime';
+import { type Clock, sleep } from '@godwit/runtime';
 import { RawClient } from '@godwit/testkit';
 import { connectTcp } from '@godwit/transport/node';
-import { pause } from './strand.ts';
 import type { Life } from './victim.ts';
 
 const keepAlive = 2;
@@ -25,7 +24,7 @@ export async function runFieldDevice(life: Life, clock: Clock): Promise<void> {
     const first = reading(1);
     for (let at = 0; at < steps; at += 1) {
       client.send(first.subarray(at, at + 1));
-      await pause(clock, stepMs);
+      await sleep(clock, stepMs);
     }
     client.send(first.subarray(steps));
     await client.expect(PacketType.puback, patience);
@@ -33,7 +32,7 @@ export async function runFieldDevice(life: Life, clock: Clock): Promise<void> {
     const thaw = life.freeze?.();
     for (let step = 0; step < steps; step += 1) {
       client.send({ type: PacketType.pingreq });
-      await pause(clock, stepMs);
+      await sleep(clock, stepMs);
     }
     thaw?.();
     for (let step = 0; step < steps; step += 1) await client.expect(PacketType.pingresp, patience);

@@ -2,8 +2,9 @@
  * Retained messages that are set, replaced, removed and left to expire; after every start a new
  * subscriber looks at what the broker has.
  */
+import { sleep } from '@godwit/runtime';
 import { endless, Peer } from './peer.ts';
-import { pause, type Strand, type StrandContext, waitFor } from './strand.ts';
+import { type Strand, type StrandContext, waitFor } from './strand.ts';
 
 /** One change to a topic's retained message. */
 interface Step {
@@ -125,7 +126,7 @@ export class RetainedStrand implements Strand {
       const possible = steps.slice(Math.max(0, before[i] - 1));
       this.#compare(name, possible, before[i] === 0, seen.get(name) ?? '', lookedMs);
     }
-    await pause(clock, 0);
+    await sleep(clock, 0);
     return true;
   }
 

@@ -1,5 +1,5 @@
 /** One aspect that the crash test checks. All strands go through the same crashes. */
-import type { Clock } from '@godwit/runtime';
+import { type Clock, sleep } from '@godwit/runtime';
 import type { SeededRandom } from '@godwit/testkit';
 import type { Faults } from './faults.ts';
 
@@ -23,12 +23,6 @@ export interface Strand {
   close(): void;
 }
 
-export function pause(clock: Clock, ms: number): Promise<void> {
-  return new Promise(resolve => {
-    clock.after(ms, resolve);
-  });
-}
-
 const pollMs = 50;
 
 /**
@@ -45,7 +39,7 @@ export async function waitFor(
   let last = progress();
   let untilMs = clock.monotonicMs() + patienceMs;
   while (!isDone()) {
-    await pause(clock, pollMs);
+    await sleep(clock, pollMs);
     if (progress() !== last) untilMs = clock.monotonicMs() + patienceMs;
     last = progress();
     if (clock.monotonicMs() > untilMs) return isDone();

@@ -1,9 +1,8 @@
 /** Trials in which the home fails, or only seems to. */
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { fileURLToPath } from 'node:url';
-import { systemClock as clock } from '@godwit/runtime';
+import { systemClock as clock, sleep } from '@godwit/runtime';
 import type { IClientOptions, MqttClient } from 'mqtt';
-import { pause } from '../../support/crash/strand.ts';
 import { type BlowKind, killRun } from './kill-run.ts';
 import { type Machine, Service } from './machine.ts';
 import { clientOf, until } from './site.ts';
@@ -51,7 +50,7 @@ async function largeCrowd(
     return new Service([...node, `device-${at}`, `${size}`, ...hosts]);
   });
   for (const part of parts) part.start();
-  while (parts.some(({ output }) => output === '')) await pause(clock, 200);
+  while (parts.some(({ output }) => output === '')) await sleep(clock, 200);
   for (const { output } of parts) console.log(`${transport}: ${output.trim()}`);
   return parts.reduce((sum, { output }) => sum + Number.parseInt(output, 10), 0);
 }
@@ -90,7 +89,7 @@ export const homeTrials: Trials = {
     const home = await site.start();
     const client = await clientOf(site.others(home)[0]);
     home.node.signal('SIGSTOP');
-    await pause(clock, 3_000);
+    await sleep(clock, 3_000);
     home.node.signal('SIGCONT');
     await site.served(home);
     await (await site.leader(home)).server.stop();
@@ -176,7 +175,7 @@ export const homeTrials: Trials = {
     });
     while (!isServed) {
       for (const door of doors) equal((await door.get('/livez')).status, 200);
-      await pause(clock, 200);
+      await sleep(clock, 200);
     }
     equal(site.takeovers, 2);
     const next = site.named((await doors[0].status()).home)!;

@@ -2,9 +2,9 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import type { ClusterHomeStatus } from '@godwit/admin';
 import { homeOf, plannedMoves, type ShareMap } from '@godwit/broker';
-import { systemClock as clock } from '@godwit/runtime';
+import { systemClock as clock, sleep } from '@godwit/runtime';
 import { SeededRandom } from '@godwit/testkit';
-import { pause, waitFor } from '../../support/crash/strand.ts';
+import { waitFor } from '../../support/crash/strand.ts';
 import { HomesLoad } from './homes-load.ts';
 import { balanced, savedMap, shareMapAt } from './homes-site.ts';
 import type { Machine } from './machine.ts';
@@ -65,7 +65,7 @@ const blows: Record<HomesBlow, (scene: Scene, victim: Machine) => Promise<void>>
     const [first, second] = scene.site.others(survivor);
     await first.node.stop();
     // The second node may die in the middle of a takeover.
-    await pause(clock, scene.random.int(0, 3_000));
+    await sleep(clock, scene.random.int(0, 3_000));
     await second.node.stop();
     await servedWithout(scene, first, second);
   },
@@ -126,7 +126,7 @@ const blows: Record<HomesBlow, (scene: Scene, victim: Machine) => Promise<void>>
     await until('a step has begun', () => savedMap(victim).version > version + 1);
     const isPausedOrDone = (map: ShareMap): boolean =>
       map.move?.isPaused ?? plannedMoves(map).length === 0;
-    if (scene.load.faults.cycle % 3 === 0) await pause(clock, scene.random.int(0, 600));
+    if (scene.load.faults.cycle % 3 === 0) await sleep(clock, scene.random.int(0, 600));
     else await waitFor(clock, () => isPausedOrDone(savedMap(victim)), 60_000);
     await victim.node.stop();
     const { move } = savedMap(victim);

@@ -5,11 +5,10 @@
 import { equal, ok } from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
-import { systemClock as clock } from '@godwit/runtime';
+import { systemClock as clock, sleep } from '@godwit/runtime';
 import { SeededRandom } from '@godwit/testkit';
 import { Faults } from '../../support/crash/faults.ts';
 import { RetainedStrand } from '../../support/crash/retained.ts';
-import { pause } from '../../support/crash/strand.ts';
 import { Traffic } from '../../support/crash/traffic.ts';
 import { WillStrand } from '../../support/crash/wills.ts';
 import type { Machine, Service } from './machine.ts';
@@ -107,7 +106,7 @@ export async function killRun(
     load(site.machines);
     const { acknowledged } = traffic.ledger;
     await until('messages flow', () => traffic.ledger.acknowledged > acknowledged + 200);
-    await pause(clock, random.int(300, 1_200));
+    await sleep(clock, random.int(300, 1_200));
     const startMs = clock.monotonicMs();
     const { hit, heal } = blows[kind](roles);
     // Publishers go on sending into whatever is left of their connections.

@@ -2,10 +2,9 @@
 import { equal, match, ok, rejects } from 'node:assert/strict';
 import { cpSync, rmSync } from 'node:fs';
 import { NatsLogs } from '@godwit/cluster-nats';
-import { systemClock as clock } from '@godwit/runtime';
+import { systemClock as clock, sleep } from '@godwit/runtime';
 import { MemoryLogs } from '@godwit/storage-local/memory-logs';
 import type { IClientOptions } from 'mqtt';
-import { pause } from '../../support/crash/strand.ts';
 import { checkLogContract } from './log-contract.ts';
 import { clientOf, until } from './site.ts';
 import { expectQueued, queue, type Trials, within } from './trial.ts';
@@ -43,7 +42,7 @@ export const logServerTrials: Trials = {
     };
     // As on a full disk, the message that hits the limit waits for room, and later ones are refused.
     void fill().catch(error => equal(error.code, quotaExceeded));
-    while (!home.node.output.includes('storage is full')) await pause(clock, 200);
+    while (!home.node.output.includes('storage is full')) await sleep(clock, 200);
     await rejects((await clientOf(door)).publishAsync('queued', payload, { qos: 1 }), {
       code: quotaExceeded,
     });
@@ -79,9 +78,9 @@ export const logServerTrials: Trials = {
     const stutter = async (): Promise<void> => {
       for (let turn = 0; ; turn += 1) {
         slow.server.signal('SIGSTOP');
-        await pause(clock, 300 + (turn % 5) * 70);
+        await sleep(clock, 300 + (turn % 5) * 70);
         slow.server.signal('SIGCONT');
-        await pause(clock, 30);
+        await sleep(clock, 30);
       }
     };
     void stutter();
@@ -158,7 +157,7 @@ export const logServerTrials: Trials = {
       equal((await machine.get('/readyz')).status, 503);
       equal((await machine.get('/livez')).status, 200);
     }
-    await pause(clock, Number(process.env.OUTAGE_SECONDS ?? 0) * 1000);
+    await sleep(clock, Number(process.env.OUTAGE_SECONDS ?? 0) * 1000);
     doors[0].server.start();
     await within(20, 'served', site.served(doors[1]));
     await expectQueued(home, 'kept');

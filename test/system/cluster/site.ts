@@ -6,12 +6,11 @@ import { equal, ok } from 'node:assert/strict';
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir, networkInterfaces } from 'node:os';
 import { join } from 'node:path';
-import { systemClock as clock } from '@godwit/runtime';
+import { systemClock as clock, sleep } from '@godwit/runtime';
 import { loadConfig } from '@godwit/server';
 import { logServerConfig } from '@godwit/server/cluster';
 import { type TestCertificates, testCertificates } from '@godwit/transport/test-certificates';
 import { connectAsync, type IClientOptions, type MqttClient } from 'mqtt';
-import { pause } from '../../support/crash/strand.ts';
 import { ip, Machine, token } from './machine.ts';
 
 const patienceMs = Number(process.env.PATIENCE_SECONDS ?? 300) * 1000;
@@ -28,7 +27,7 @@ export async function until<T>(what: string, find: () => T | Promise<T>): Promis
     } catch (error) {
       cause = error;
     }
-    await pause(clock, pollMs);
+    await sleep(clock, pollMs);
   }
   throw new Error(`waited in vain until ${what}`, { cause });
 }

@@ -2,7 +2,9 @@
  * Users that are managed while the broker runs, with their password hashes and groups. All are held
  * in memory and stored in a durable table.
  */
+
 import { isDeepStrictEqual } from 'node:util';
+import { Serializer } from '@godwit/runtime';
 import type { Gate } from '../chain/gate.ts';
 import { argon2Hash } from './argon2-hash.ts';
 import { nameBytesMax, type User, userOf } from './user-file.ts';
@@ -59,8 +61,8 @@ export class UserStore implements UserList {
   readonly #users: Map<string, User>;
   #table: UserTable | null;
   #decoys: readonly User[];
-  /** The last queued change. Changes run one at a time, so none builds on stale data. */
-  #last: Promise<unknown>;
+  /** Changes run one at a time, so none builds on stale data. */
+  readonly #changes = new Serializer();
   #onChange: (username: string) => void;
   readonly #watchers: ((name: string) => void)[] = [];
 
@@ -85,7 +87,6 @@ export class UserStore implements UserList {
     this.#users = new Map();
     this.#table = null;
     this.#decoys = [];
-    this.#last = Promise.resolve();
     this.#onChange = () => {};
   }
 
@@ -193,9 +194,7 @@ export class UserStore implements UserList {
   }
 
   #inTurn<Result>(change: (table: UserTable) => Promise<Result>): Promise<Result> {
-    const done = this.#last.then(() => change(this.#opened()));
-    this.#last = done.catch(() => {});
-    return done;
+    return this.#changes.run(() => change(this.#opened()));
   }
 
   #opened(): UserTable {

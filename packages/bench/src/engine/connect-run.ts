@@ -1,11 +1,12 @@
 /** Connects, waits for CONNACK, disconnects, again and again: how many a second a server takes. */
+import { sleep } from '@godwit/runtime';
 import { LatencyHistogram, type LatencySummary } from '../measure/latency-histogram.ts';
 import type { Sample } from '../measure/sample.ts';
 import { ProcessWatch, type Usage, UsageMeter } from '../measure/usage-meter.ts';
 import { dial } from './dial.ts';
 import { type RunContext, runName } from './run-context.ts';
+import { sampleDelayMs } from './sample-delay.ts';
 import { type ServerSettings, sourceAddress } from './server-settings.ts';
-import { sampleDelayMs, sleep } from './sleep.ts';
 import { Tick } from './tick.ts';
 
 export interface ConnectSettings {

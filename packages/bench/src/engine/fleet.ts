@@ -1,8 +1,8 @@
 /** All connections of a run that last: opened some at a time, and closed together. */
+import { sleep } from '@godwit/runtime';
 import { type Dialled, dial } from './dial.ts';
 import type { Link } from './link.ts';
 import { type ServerSettings, sourceAddress } from './server-settings.ts';
-import { sleep } from './sleep.ts';
 import type { Tick } from './tick.ts';
 
 /** A group of connections to be opened. */

@@ -1,11 +1,11 @@
 /** Measures the cost of idle connections, each with one subscription. */
+import { sleep } from '@godwit/runtime';
 import { processUsage } from '../measure/process-usage.ts';
 import type { Sample } from '../measure/sample.ts';
 import { ProcessWatch, type Usage, UsageMeter } from '../measure/usage-meter.ts';
 import { Fleet } from './fleet.ts';
 import { type RunContext, runName } from './run-context.ts';
 import type { ServerSettings } from './server-settings.ts';
-import { sleep } from './sleep.ts';
 import { Tick } from './tick.ts';
 
 export interface IdleSettings {

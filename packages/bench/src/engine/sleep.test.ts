@@ -1,6 +1,6 @@
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { sampleDelayMs } from './sleep.ts';
+import { sampleDelayMs } from './sample-delay.ts';
 
 test('no sample is much shorter than the others', () => {
   equal(sampleDelayMs(1_000, 200), 200);

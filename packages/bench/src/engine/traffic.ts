@@ -1,4 +1,5 @@
 /** A run with messages, from the first connection to the last delivery. */
+import { sleep } from '@godwit/runtime';
 import { LatencyHistogram } from '../measure/latency-histogram.ts';
 import type { Sample } from '../measure/sample.ts';
 import { ProcessWatch, UsageMeter } from '../measure/usage-meter.ts';
@@ -6,7 +7,7 @@ import { Fleet } from './fleet.ts';
 import { Ledger } from './ledger.ts';
 import { Pacer } from './pacer.ts';
 import type { RunContext } from './run-context.ts';
-import { sampleDelayMs, sleep } from './sleep.ts';
+import { sampleDelayMs } from './sample-delay.ts';
 import { Tick } from './tick.ts';
 import { openTrafficClients, type TrafficClients } from './traffic-clients.ts';
 import type { TrafficResult } from './traffic-result.ts';

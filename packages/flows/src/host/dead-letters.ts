@@ -2,9 +2,10 @@
  * The dead letters of one flow, in the stream `dead-NAME`. Each chunk is one event in JSON: new
  * letters, letters that were retried, or keys that got a newer value. Payloads stay on the disk.
  */
+
 import type { Reader } from '@godwit/broker';
+import { Serializer } from '@godwit/runtime';
 import type { Stream, StreamChunk, Streams } from '@godwit/storage';
-import { Serializer } from '../remotes/waiting.ts';
 import type { DeadLetter, KeyHistory } from '../run/flow-port.ts';
 import { decodeMessage, type QueuedMessage, toQueued } from '../run/queued-message.ts';
 

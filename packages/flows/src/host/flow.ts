@@ -1,8 +1,9 @@
 /** One flow in the broker's thread: starts and stops its runs, and says how it is. */
+
 import { isDeepStrictEqual } from 'node:util';
 import type { Reader } from '@godwit/broker';
+import { Serializer, sleep } from '@godwit/runtime';
 import { defaultBytesMax, type FlowSettings } from '../config/settings.ts';
-import { pause, Serializer } from '../remotes/waiting.ts';
 import type { FlowCounts, FlowJob, FlowRunner } from '../run/flow-port.ts';
 import type { DeadLetters } from './dead-letters.ts';
 import { type FlowLog, FlowMonitor } from './flow-monitor.ts';
@@ -170,7 +171,7 @@ export class Flow {
         onConnection();
       }
       port.close();
-      await pause(clock, restartMs, stop);
+      await sleep(clock, restartMs, stop);
     }
   }
 }

@@ -1,6 +1,13 @@
 /** All flows of one broker: follows the configuration, and does what operators ask for. */
 import type { Broker } from '@godwit/broker';
-import { type Clock, type Random, systemClock, systemRandom, type Timer } from '@godwit/runtime';
+import {
+  type Clock,
+  type Random,
+  Serializer,
+  systemClock,
+  systemRandom,
+  type Timer,
+} from '@godwit/runtime';
 import type { Engine } from '@godwit/storage';
 import { hideSecret, readRemote } from '../config/read-remote.ts';
 import { parseRemoteUrl } from '../config/remote-address.ts';
@@ -13,7 +20,6 @@ import {
 } from '../config/settings.ts';
 import { type Trial, tryFlow } from '../config/try-flow.ts';
 import type { RemoteConfig } from '../remotes/remote.ts';
-import { Serializer } from '../remotes/waiting.ts';
 import type { Endpoint } from '../rules/endpoint.ts';
 import type { RuleTexts } from '../rules/rule.ts';
 import type { FlowMessage } from '../rules/variables.ts';

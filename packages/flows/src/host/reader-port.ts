@@ -1,9 +1,8 @@
 /** The broker's side of one run of a flow: it serves the run from the flow's reader and dead letters. */
 import type { Broker, MessageInit, PublishedDurably, ReadBatch, Reader } from '@godwit/broker';
-import type { Clock } from '@godwit/runtime';
+import { type Clock, sleep } from '@godwit/runtime';
 import { defaultBytesMax, type FlowSettings } from '../config/settings.ts';
 import type { BatchBounds, Position, Role } from '../remotes/remote.ts';
-import { pause } from '../remotes/waiting.ts';
 import { parseEndpoint } from '../rules/endpoint.ts';
 import type { DeadLetter, FlowCounts, FlowPort, Outage, Start } from '../run/flow-port.ts';
 import { decodeMessage } from '../run/queued-message.ts';
@@ -77,7 +76,7 @@ export class ReaderPort implements FlowPort {
     const parts = this.#parts;
     const { signal } = this.#reads;
     const batch = await parts.reader.read(messagesMax, bytesMax, signal);
-    while (!parts.isCurrent() && !signal.aborted) await pause(parts.clock, pollMs, signal);
+    while (!parts.isCurrent() && !signal.aborted) await sleep(parts.clock, pollMs, signal);
     if (batch === null || signal.aborted) return null;
     const packet = batch.bytes.subarray(batch.ends.at(-2));
     if (packet.length <= latestBytesMax) {
@@ -90,7 +89,7 @@ export class ReaderPort implements FlowPort {
   async collect(bounds: BatchBounds): Promise<ReadBatch[]> {
     const { reader, clock } = this.#parts;
     const { signal } = this.#reads;
-    while (!(await this.#isDue(bounds)) && !signal.aborted) await pause(clock, pollMs, signal);
+    while (!(await this.#isDue(bounds)) && !signal.aborted) await sleep(clock, pollMs, signal);
     const { lastNumber } = reader.stats;
     const batches: ReadBatch[] = [];
     let { messagesMax, bytesMax } = bounds;

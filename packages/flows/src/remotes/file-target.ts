@@ -3,13 +3,13 @@
  * serial number and the flow's position, so the records and the position are stored in one step.
  * A checkpoint file repeats the latest name, so that other programs may move the files away.
  */
+import { Serializer } from '@godwit/runtime';
 import { flowId } from './connecting.ts';
 import { loadEncoder } from './file-formats.ts';
 import { formatPosition, parsePosition, positionMismatch } from './record-encoding.ts';
 import type { FlowContext, Role, Target } from './remote.ts';
 import { RemoteError } from './remote-error.ts';
 import { oneOf, type UrlOptions, wholeNumber } from './url-options.ts';
-import { Serializer } from './waiting.ts';
 
 const serialDigits = 10;
 

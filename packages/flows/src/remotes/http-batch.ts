@@ -3,11 +3,10 @@
  * An error may be the fault of the record or of the service. A record is given up only if the
  * service accepts other records; otherwise the service counts as down and everything waits.
  */
-import type { Clock } from '@godwit/runtime';
+import { type Clock, sleep } from '@godwit/runtime';
 import { formatPosition } from './record-encoding.ts';
 import type { FlowRecord, Refusal } from './remote.ts';
 import { RemoteError } from './remote-error.ts';
-import { pause } from './waiting.ts';
 
 const concurrency = 16;
 const triesMax = 10;
@@ -109,7 +108,7 @@ export class HttpBatch {
         this.#history.outages += 1;
         throw this.#stop ?? new RemoteError('down', this.#lastReason);
       }
-      await pause(clock, waitMs, signal);
+      await sleep(clock, waitMs, signal);
       signal.throwIfAborted();
     }
     for (const { record } of this.#deliveries) this.#history.forget(record);

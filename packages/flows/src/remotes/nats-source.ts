@@ -1,4 +1,5 @@
 /** Reads a JetStream stream through a durable consumer. */
+import { sleep } from '@godwit/runtime';
 import { AckPolicy, type JsMsg } from '@nats-io/jetstream';
 import { nanos } from '@nats-io/transport-node';
 import { flowId } from './connecting.ts';
@@ -8,7 +9,7 @@ import { decodeProperties, propertiesHeader } from './record-encoding.ts';
 import type { FlowContext, RemoteConfig, Source } from './remote.ts';
 import { RemoteError } from './remote-error.ts';
 import { type Received, SourceBuffer } from './source-buffer.ts';
-import { pause, withTimeout } from './waiting.ts';
+import { withTimeout } from './waiting.ts';
 
 /** The server sends a message again if it is not acknowledged within this time. */
 const ackWaitMs = 2000;
@@ -71,7 +72,7 @@ async function prepareConsumer(
     await consumers.update(stream, name, { filter_subject: subject });
   }
   // New messages would overtake those of the previous connection until these are due again.
-  if (existing?.num_ack_pending) await pause(flow.clock, ackWaitMs + 500);
+  if (existing?.num_ack_pending) await sleep(flow.clock, ackWaitMs + 500);
   return stream;
 }
 

@@ -2,8 +2,10 @@
  * Writes rows to PostgreSQL, in one transaction with the flow's position in `godwit_flows`.
  * It keeps no state in the session, so it also works through a pooler such as PgBouncer.
  */
+
 import { Socket } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
+import { Serializer } from '@godwit/runtime';
 import { Client, DatabaseError, type QueryResultRow } from 'pg';
 import { addressOf, connectInTurn, flowId } from './connecting.ts';
 import {
@@ -16,7 +18,7 @@ import {
 import { formatPosition, parsePosition, positionMismatch } from './record-encoding.ts';
 import type { FlowContext, FlowRecord, Position, RemoteConfig, Target } from './remote.ts';
 import { RemoteError, toRemoteError } from './remote-error.ts';
-import { closeBriefly, Serializer, silenceMsMax, withTimeout } from './waiting.ts';
+import { closeBriefly, silenceMsMax, withTimeout } from './waiting.ts';
 
 /** The table's columns are read again after this time, and before a record is refused. */
 const columnsAgeMsMax = 5000;

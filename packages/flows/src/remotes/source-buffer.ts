@@ -1,7 +1,7 @@
 /** Collects the messages that a library delivers one by one into the batches that a flow reads. */
-import type { Clock } from '@godwit/runtime';
+import { type Clock, sleep } from '@godwit/runtime';
 import type { SourceRecord } from './remote.ts';
-import { pause, withTimeout } from './waiting.ts';
+import { withTimeout } from './waiting.ts';
 
 const pingIntervalMs = 10_000;
 const batchMessagesMax = 1000;
@@ -62,7 +62,7 @@ export class SourceBuffer<Item extends SourceRecord> {
   /** Pings every 10 s until `close`, to tell a quiet remote from a dead one. Rejects if it is dead. */
   async keepPinging(ping: () => Promise<unknown>): Promise<void> {
     for (;;) {
-      await pause(this.#clock, pingIntervalMs, this.#closing.signal);
+      await sleep(this.#clock, pingIntervalMs, this.#closing.signal);
       if (this.#isClosed) return;
       await withTimeout(this.#clock, ping);
     }

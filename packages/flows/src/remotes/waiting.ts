@@ -1,5 +1,5 @@
-/** Timeouts for calls to a remote, and running such calls one after another. */
-import type { Clock, Timer } from '@godwit/runtime';
+/** Timeouts for calls to a remote. */
+import { type Clock, sleep, type Timer } from '@godwit/runtime';
 import { RemoteError } from './remote-error.ts';
 
 /** A remote that is silent for this long counts as down. */
@@ -25,34 +25,9 @@ export function withTimeout<T>(
   });
 }
 
-/** Resolves after `delayMs`, or as soon as `signal` is aborted. */
-export function pause(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<void> {
-  return new Promise(resolve => {
-    const end = (): void => {
-      timer.cancel();
-      signal?.removeEventListener('abort', end);
-      resolve();
-    };
-    const timer = clock.after(delayMs, end);
-    if (signal?.aborted) end();
-    else signal?.addEventListener('abort', end);
-  });
-}
-
 /** Gives a library one second to close its connection. Never rejects. */
 export async function closeBriefly(clock: Clock, closing: Promise<unknown>): Promise<void> {
   const closed = new AbortController();
   void closing.catch(() => {}).then(() => closed.abort());
-  await pause(clock, 1000, closed.signal);
-}
-
-/** Runs asynchronous calls one at a time, in the order in which they were made. */
-export class Serializer {
-  #last: Promise<unknown> = Promise.resolve();
-
-  run<T>(call: () => Promise<T>): Promise<T> {
-    const result = this.#last.then(call);
-    this.#last = result.catch(() => {});
-    return result;
-  }
+  await sleep(clock, 1000, closed.signal);
 }

@@ -1,9 +1,8 @@
 /** Keeps one end of a flow connected: opens it, serves it, and after an error pauses and starts again. */
-import type { Clock } from '@godwit/runtime';
+import { type Clock, sleep } from '@godwit/runtime';
 import { hideSecret, readRemote } from '../config/read-remote.ts';
 import type { FlowContext, RemoteConfig, Role } from '../remotes/remote.ts';
 import { toRemoteError } from '../remotes/remote-error.ts';
-import { pause } from '../remotes/waiting.ts';
 import type { FlowJob, FlowPort } from './flow-port.ts';
 
 const retryMsMin = 1000;
@@ -81,7 +80,7 @@ class Connector<T extends Closable> {
         message: hideSecret(message, this.#remote),
         retryInMs,
       });
-      await pause(clock, retryInMs, stop);
+      await sleep(clock, retryInMs, stop);
     }
   }
 
@@ -97,7 +96,7 @@ class Connector<T extends Closable> {
     over.abort();
     const finished = new AbortController();
     void Promise.allSettled([this.#work]).then(() => finished.abort());
-    await pause(clock, stopGraceMs, finished.signal);
+    await sleep(clock, stopGraceMs, finished.signal);
     this.#failedWhileOpen = this.#connection !== null;
     await this.#connection?.close();
     this.#connection = null;

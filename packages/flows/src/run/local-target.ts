@@ -1,7 +1,6 @@
 /** This broker as the target of a flow. It publishes with QoS 1 and waits while there is no room. */
-import type { Clock } from '@godwit/runtime';
+import { type Clock, sleep } from '@godwit/runtime';
 import type { Refusal, Target } from '../remotes/remote.ts';
-import { pause } from '../remotes/waiting.ts';
 import type { FlowPort } from './flow-port.ts';
 
 /** The pause before a message that found no room in the broker is offered again. */
@@ -35,7 +34,7 @@ export function localTarget(port: FlowPort, clock: Clock): Target {
         }
         retries += 1;
         if (retries === quietRetriesMax) await port.report('target', full);
-        await pause(clock, roomRetryMs, closed.signal);
+        await sleep(clock, roomRetryMs, closed.signal);
       }
       return refusals;
     },

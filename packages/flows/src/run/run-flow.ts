@@ -3,12 +3,11 @@
  * drains that queue through the rule. The two ends connect, fail and recover on their own.
  */
 import type { ReadBatch } from '@godwit/broker';
-import type { Clock } from '@godwit/runtime';
+import { type Clock, sleep } from '@godwit/runtime';
 import { hideSecret } from '../config/read-remote.ts';
 import { parseRemoteUrl } from '../config/remote-address.ts';
 import type { RemoteSettings } from '../config/settings.ts';
 import type { RemoteKind, Source, SourceRecord, Target } from '../remotes/remote.ts';
-import { pause } from '../remotes/waiting.ts';
 import { parseEndpoint } from '../rules/endpoint.ts';
 import { Rule } from '../rules/rule.ts';
 import { Throttle } from '../rules/throttle.ts';
@@ -132,7 +131,7 @@ async function enqueue(
   for (let next = 0; next < messages.length; ) {
     signal.throwIfAborted();
     const count = await port.add(messages.slice(next, next + batchMessagesMax));
-    if (count === 0) await pause(clock, roomRetryMs, signal);
+    if (count === 0) await sleep(clock, roomRetryMs, signal);
     next += count;
   }
 }

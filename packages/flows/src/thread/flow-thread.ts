@@ -5,8 +5,7 @@
 import { once } from 'node:events';
 import { extname } from 'node:path';
 import { MessageChannel, Worker } from 'node:worker_threads';
-import type { Clock } from '@godwit/runtime';
-import { pause } from '../remotes/waiting.ts';
+import { type Clock, sleep } from '@godwit/runtime';
 import type { FlowRunner } from '../run/flow-port.ts';
 import { answerCalls } from './port-calls.ts';
 
@@ -36,7 +35,7 @@ export class FlowThread {
     const closed = new AbortController();
     answerCalls(channel, port, stop);
     const enforceStop = async (): Promise<void> => {
-      await pause(this.#clock, stopMsMax, closed.signal);
+      await sleep(this.#clock, stopMsMax, closed.signal);
       if (!closed.signal.aborted) await worker.terminate();
     };
     stop.addEventListener('abort', () => void enforceStop());

@@ -1,24 +1,21 @@
 /** Reloads files when they change or on request, one reload at a time. */
-import type { Clock } from '@godwit/runtime';
+import { type Clock, Serializer } from '@godwit/runtime';
 import type { Log } from '../log/log.ts';
 import { FileWatch } from './file-watch.ts';
 
 export class Reloader {
   readonly #log: Log;
   readonly #clock: Clock;
-  #last: Promise<void>;
+  readonly #reads = new Serializer();
   readonly #tracked = new Set<() => void>();
 
   constructor(log: Log, clock: Clock) {
     this.#log = log;
     this.#clock = clock;
-    this.#last = Promise.resolve();
   }
 
-  /** @param read does not reject */
   next(read: () => Promise<void>): Promise<void> {
-    this.#last = this.#last.then(read);
-    return this.#last;
+    return this.#reads.run(read);
   }
 
   /**

@@ -3,7 +3,7 @@
  * spreads the clients. A door that dies loses its clients and is replaced.
  */
 import type { ShareMap } from '@godwit/broker';
-import { systemClock, systemRandom } from '@godwit/runtime';
+import { Serializer, systemClock, systemRandom } from '@godwit/runtime';
 import { listenTcp, type TlsServerOptions } from '@godwit/transport/node';
 import { handshakesMaxDefault } from '@godwit/transport/tls-server';
 import type { Config, ListenerConfig } from '../config/config.ts';
@@ -35,7 +35,8 @@ export class DoorThreads {
   readonly #listeners = new Map<number, { wanted: DoorListener; options: BindOptions }>();
   #lastId = 0;
   #isClosed = false;
-  #turn: Promise<unknown> = Promise.resolve();
+  /** Runs changes one at a time, so that a new door misses none. */
+  readonly #changes = new Serializer();
 
   constructor(parts: DoorsParts) {
     this.#parts = parts;
@@ -43,7 +44,7 @@ export class DoorThreads {
 
   /** Opens a listener in all doors. The first listener starts the threads. */
   bind(config: ListenerConfig, options: BindOptions): Promise<BoundListener> {
-    return this.#inTurn(async () => {
+    return this.#changes.run(async () => {
       const { count } = this.#parts;
       await this.#startMissing();
       // Binding alone settles port 0, and finds a second broker that would otherwise share the port.
@@ -61,8 +62,9 @@ export class DoorThreads {
       });
       return {
         ...bound,
-        close: () => this.#inTurn(() => this.#unbind(id)),
-        updateSecureContext: tls => this.#inTurn(() => this.#renew(wanted, withTicketKeys(tls))),
+        close: () => this.#changes.run(() => this.#unbind(id)),
+        updateSecureContext: tls =>
+          this.#changes.run(() => this.#renew(wanted, withTicketKeys(tls))),
       };
     });
   }
@@ -75,7 +77,7 @@ export class DoorThreads {
   /** Ends the threads, with any clients that they still have. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    await this.#inTurn(() => this.#all(door => door.terminate()));
+    await this.#changes.run(() => this.#all(door => door.terminate()));
   }
 
   async #renew(listener: DoorListener, tls: TlsServerOptions): Promise<void> {
@@ -123,10 +125,12 @@ export class DoorThreads {
     faults.set('doors', `the thread door-${number} has died and is not replaced yet`);
     this.#parts.addCounts({ doorRestarts: 1 });
     systemClock.after(restartMs, () => {
-      this.#inTurn(() => this.#startMissing()).then(
-        () => this.#isClosed || log.info('a door was replaced', { door: number }),
-        ({ message }) => log.error('cannot replace a door', { error: message }),
-      );
+      this.#changes
+        .run(() => this.#startMissing())
+        .then(
+          () => this.#isClosed || log.info('a door was replaced', { door: number }),
+          ({ message }) => log.error('cannot replace a door', { error: message }),
+        );
     });
   }
 
@@ -146,13 +150,6 @@ export class DoorThreads {
 
   #all<T>(call: (door: Thread<DoorThread>) => Promise<T>): Promise<T[]> {
     return settled([...this.#threads.values()].map(call));
-  }
-
-  /** Runs changes one at a time, so that a new door misses none. */
-  #inTurn<T>(change: () => Promise<T>): Promise<T> {
-    const result = this.#turn.then(change);
-    this.#turn = result.catch(() => {});
-    return result;
   }
 }
 

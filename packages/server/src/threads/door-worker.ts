@@ -1,12 +1,13 @@
 /** The entry of a door thread. */
+
 import { parentPort, workerData } from 'node:worker_threads';
+import { PortCalls } from '@godwit/runtime/port-calls';
 import { dedicateThread, nativeMissing } from '@godwit/transport-linux';
 import { type DoorOwner, DoorThread } from './door-thread.ts';
-import { Remote } from './thread.ts';
 
 const door = new DoorThread(workerData, {
   log: (...record) => main.tell('log', ...record),
   report: (...report) => main.tell('report', ...report),
 });
-const main: Remote<DoorOwner> = new Remote(parentPort!, door);
+const main: PortCalls<DoorOwner> = new PortCalls(parentPort!, door);
 if (nativeMissing() === null) dedicateThread();

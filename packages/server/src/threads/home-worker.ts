@@ -1,12 +1,13 @@
 /** The entry of the thread of each home but the first. */
+
 import { parentPort, workerData } from 'node:worker_threads';
 import type { ShareMap } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
+import { PortCalls } from '@godwit/runtime/port-calls';
 import { dedicateThread, nativeMissing } from '@godwit/transport-linux';
 import type { LoadedConfig } from '../config/config-sources.ts';
 import { FrontEnd } from '../listeners/front-end.ts';
 import { type HomeParts, HomeThread } from './home-thread.ts';
-import { Remote } from './thread.ts';
 import { type LogSink, ThreadLog } from './thread-log.ts';
 
 type Settings = Omit<LoadedConfig, 'again'>;
@@ -56,5 +57,5 @@ const worker: HomeWorker = {
   expectStop: () => home.expectStop(),
   close: () => home.close(),
 };
-const main: Remote<HomeOwner> = new Remote(parentPort!, worker);
+const main: PortCalls<HomeOwner> = new PortCalls(parentPort!, worker);
 if (nativeMissing() === null) dedicateThread();

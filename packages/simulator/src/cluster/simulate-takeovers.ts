@@ -2,8 +2,8 @@
  * One life of a cluster, from a seed. Homes are replaced at any moment, two nodes race to succeed
  * them, and clients keep visiting the old home, which has not noticed.
  */
+import { sleep } from '@godwit/runtime';
 import { MemoryLogs } from '@godwit/storage-local/memory-logs';
-import { pause } from '@godwit/storage-local/replicated';
 import { SeededRandom, VirtualClock } from '@godwit/testkit';
 import { SimulatedNode, type TakeoverRule } from './simulated-node.ts';
 import { Visitor } from './visitor.ts';
@@ -48,7 +48,7 @@ class Life {
     for (let round = 0; round < rounds; round += 1)
       homes.push(await this.#replace(homes[round], round));
     this.#reader.connect(homes[rounds].broker!);
-    await pause(this.#clock, 2_000);
+    await sleep(this.#clock, 2_000);
     const { received } = this.#reader;
     const faults = received
       .filter((text, at) => received.indexOf(text) < at)
@@ -71,10 +71,10 @@ class Life {
     const [busy, late] = [0, 1].map(() => new Visitor(this.#clock).connect(old.broker!));
     this.#writers.push(busy, late);
     if (random.chance(0.5)) this.#reader.connect(old.broker!);
-    await pause(this.#clock, random.chance(0.2) ? 6_000 : 50);
+    await sleep(this.#clock, random.chance(0.2) ? 6_000 : 50);
     void this.#load(busy, round);
     await heirs[0].follow();
-    await pause(this.#clock, random.int(0, 400));
+    await sleep(this.#clock, random.int(0, 400));
     const fault = random.pick(['none', 'cut', 'cut', 'suspended']);
     if (fault !== 'none') old.cut(fault === 'suspended');
     if (random.chance(0.3)) this.#clock.after(random.int(0, 60), () => old.reconnect());
@@ -84,7 +84,7 @@ class Life {
     if (fault === 'suspended') late.connect(old.broker!);
     late.publish(`late/${round}`, `late ${round}`);
     this.#reader.connect(old.broker!);
-    await pause(this.#clock, 100);
+    await sleep(this.#clock, 100);
     old.reconnect();
     return home;
   }
@@ -97,7 +97,7 @@ class Life {
         `load ${round}.${left}`,
         random.int(0, random.chance(0.2) ? 9_000 : 300),
       );
-      await pause(this.#clock, random.int(0, 20));
+      await sleep(this.#clock, random.int(0, 20));
     }
   }
 
@@ -105,7 +105,7 @@ class Life {
     for (;;) {
       await Promise.all(
         nodes.map(node =>
-          pause(this.#clock, this.#random.int(0, 20)).then(() => node.takeOver(this.#without)),
+          sleep(this.#clock, this.#random.int(0, 20)).then(() => node.takeOver(this.#without)),
         ),
       );
       const winner = nodes.find(({ broker, hasEnded }) => broker !== null && !hasEnded);
@@ -116,8 +116,8 @@ class Life {
   async #subscribe(home: SimulatedNode, filter: string): Promise<void> {
     const { subscriptions } = this.#reader;
     this.#reader.connect(home.broker!).subscribe(filter);
-    while (this.#reader.subscriptions === subscriptions) await pause(this.#clock, 10);
-    await pause(this.#clock, this.#random.int(0, 100));
+    while (this.#reader.subscriptions === subscriptions) await sleep(this.#clock, 10);
+    await sleep(this.#clock, this.#random.int(0, 100));
     this.#reader.leave();
   }
 

@@ -1,6 +1,6 @@
 /** A cluster node in the takeover simulation: a real broker and engine on a replicated disk. */
 import { Broker } from '@godwit/broker';
-import type { Clock } from '@godwit/runtime';
+import { type Clock, sleep } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import { DataDirectory, LocalEngine } from '@godwit/storage-local';
 import type { MemoryLogs } from '@godwit/storage-local/memory-logs';
@@ -9,7 +9,6 @@ import {
   emptyHome,
   HomeLease,
   type Logs,
-  pause,
   readHome,
   StaleCopyError,
 } from '@godwit/storage-local/replicated';
@@ -39,7 +38,7 @@ export class SimulatedNode {
     this.#clock = clock;
     this.#random = random;
     this.#logs = servers.connect({
-      travel: () => pause(clock, random.int(0, 2)).then(() => this.#cut?.promise),
+      travel: () => sleep(clock, random.int(0, 2)).then(() => this.#cut?.promise),
       lag: () => (random.chance(0.2) ? random.int(1, 3) : 0),
     });
     this.#copy = this.#newCopy();

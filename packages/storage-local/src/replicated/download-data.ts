@@ -2,12 +2,11 @@
  * Copies the data of a running cluster as it was at one instant. The logs refer to each other, so
  * reading each to its end, one after the other, could give a state that never existed.
  */
-import type { Clock } from '@godwit/runtime';
+import { type Clock, sleep } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import type { Disk } from '../disk/disk.ts';
 import { DiskCopy } from './disk-copy.ts';
 import { type HomeRecord, readHome } from './home-record.ts';
-import { pause } from './pause.ts';
 import type { Logs } from './replicated-log.ts';
 
 const POLL_MS = 200;
@@ -23,7 +22,7 @@ export async function downloadData(target: Disk, logs: Logs, clock: Clock): Prom
   const copy = new DiskCopy(target, logs, clock);
   await copy.catchUp(await homeWithData(logs, clock));
   for (let poll = 0; poll < POLLS_MAX; poll += 1) {
-    await pause(clock, POLL_MS);
+    await sleep(clock, POLL_MS);
     const home = await homeWithData(logs, clock);
     if (await copy.advanceToCut(home)) return home;
   }

@@ -2,7 +2,7 @@
  * Appends the operations on the files of one prefix to their log, one record at a time, and trims
  * the records of removed files. Any failed append ends the lease.
  */
-import type { Clock } from '@godwit/runtime';
+import { type Clock, sleep } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import {
   decodeFileRecord,
@@ -13,7 +13,6 @@ import {
   operationBytes,
 } from './file-record.ts';
 import type { HomeLease } from './home-lease.ts';
-import { pause } from './pause.ts';
 import { isLocked, type ReplicatedLog, replacedError } from './replicated-log.ts';
 
 const NO_BYTES = new Uint8Array(0);
@@ -61,7 +60,7 @@ export class FileLogWriter {
       } catch (error) {
         if (!isLocked(error) || lease.error !== null) throw error;
       }
-      await pause(clock, FENCE_RETRY_MS);
+      await sleep(clock, FENCE_RETRY_MS);
     }
     throw new EngineError('io', 'the log servers do not return the last records of a log');
   }

@@ -2,11 +2,10 @@
  * A node's right to be the home. It appends the home record twice a second; each append proves
  * that no other node had taken over. A lease that has ended never appends again.
  */
-import type { Clock, Timer } from '@godwit/runtime';
+import { type Clock, sleep, type Timer } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import { diskFailure } from '../disk/disk-failure.ts';
 import { encodeHomeRecord, type HomeRecord, type SeenHome } from './home-record.ts';
-import { pause } from './pause.ts';
 import type { ReplicatedLog } from './replicated-log.ts';
 
 const RENEW_MS = 500;
@@ -76,7 +75,7 @@ export class HomeLease {
   async outlastPrevious(): Promise<void> {
     const { record, seenMs } = this.#previous;
     if (record.phase === 'released') return;
-    await pause(this.#clock, seenMs + OUTLAST_MS - this.#clock.monotonicMs());
+    await sleep(this.#clock, seenMs + OUTLAST_MS - this.#clock.monotonicMs());
   }
 
   /** Resolves when a record that was sent after this call has been appended. */

@@ -1,3 +1,4 @@
+export { sleep as pause } from '@godwit/runtime';
 export { DiskCopy } from './disk-copy.ts';
 export { downloadData } from './download-data.ts';
 export { StaleCopyError } from './file-log-reader.ts';
@@ -11,7 +12,6 @@ export {
   readHome,
   type SeenHome,
 } from './home-record.ts';
-export { pause } from './pause.ts';
 export type { ReplicatedDisk } from './replicated-disk.ts';
 export {
   isLocked,

@@ -1,5 +1,7 @@
 /** Searches the retained messages of one home for a subscriber on any home, a page at a time. */
+
 import { parseTopicFilter } from '@godwit/protocol';
+import { Serializer } from '@godwit/runtime';
 import type { Message } from '../../message/message.ts';
 import type { PeerTable } from '../peers/peer-table.ts';
 import { noBytes, type Requests } from '../peers/requests.ts';
@@ -29,7 +31,7 @@ export class RetainedPages {
   #lastCursor: number;
   /** The search steps since other work last had a turn. */
   #steps = 0;
-  #latest: Promise<unknown> = Promise.resolve();
+  readonly #pages = new Serializer();
 
   constructor(table: PeerTable, requests: Requests, barriers: Barriers) {
     this.#table = table;
@@ -75,15 +77,13 @@ export class RetainedPages {
 
   /** Makes pages in the order of the requests, and lets other work run after each page's worth. */
   #inTurn(make: () => Uint8Array): Promise<Uint8Array> {
-    const page = this.#latest.then(async () => {
+    return this.#pages.run(async () => {
       if (this.#steps >= pageSteps) {
         await new Promise<void>(go => this.#table.context.clock.defer(go));
         this.#steps = 0;
       }
       return make();
     });
-    this.#latest = page.catch(() => {});
-    return page;
   }
 
   #page(from: string, filter: string, cursor: number): Uint8Array {

@@ -5,13 +5,12 @@ import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ShareMap } from '@godwit/broker';
 import { NatsLogs } from '@godwit/cluster-nats';
-import { systemClock as clock } from '@godwit/runtime';
+import { systemClock as clock, sleep } from '@godwit/runtime';
 import { NodeDisk, verifyData } from '@godwit/storage-local';
 import {
   emptyHome,
   HomeLease,
   isLocked,
-  pause,
   readHome,
   SUPERBLOCK,
   uploadData,
@@ -140,6 +139,6 @@ async function claim(
     } catch (error) {
       if (!isLocked(error) || attempt === claimsMax) throw error;
     }
-    await pause(clock, claimRetryMs);
+    await sleep(clock, claimRetryMs);
   }
 }

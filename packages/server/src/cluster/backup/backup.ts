@@ -3,12 +3,11 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, rename, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { NatsLogs } from '@godwit/cluster-nats';
-import { systemClock as clock } from '@godwit/runtime';
+import { systemClock as clock, sleep } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import { NodeDisk, verifyData } from '@godwit/storage-local';
 import {
   downloadData,
-  pause,
   readHome,
   StaleCopyError,
   syncFiles,
@@ -37,7 +36,7 @@ export async function backUpData(cluster: ClusterConfig, folder: string): Promis
         const isTransient = error instanceof StaleCopyError || (error as EngineError).code === 'io';
         if (!isTransient || attempt === attemptsMax) throw error;
       }
-      await pause(clock, retryMs);
+      await sleep(clock, retryMs);
     }
     await parent.syncDirectory();
   } finally {

@@ -6,13 +6,12 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { ShareMap } from '@godwit/broker';
 import type { NatsLogs } from '@godwit/cluster-nats';
-import { systemClock as clock } from '@godwit/runtime';
+import { systemClock as clock, sleep } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import { NodeDisk } from '@godwit/storage-local';
 import {
   DiskCopy,
   type HomeRecord,
-  pause,
   readHome,
   StaleCopyError,
 } from '@godwit/storage-local/replicated';
@@ -47,7 +46,7 @@ export async function downloadHomes(
   for (let attempt = 0; attempt < attemptsMax; attempt += 1) {
     const nodes = await forAll(download => catchUp(logs, download, dataId));
     // A copy may have read a record that its home has not seen confirmed yet.
-    await pause(clock, retryMs);
+    await sleep(clock, retryMs);
     const ask = (action: CutRequest['action']): Promise<HomeRecord[]> =>
       forAll((download, at) => askForCut(logs, nodes[at], download, action));
     const held = await ask('hold');

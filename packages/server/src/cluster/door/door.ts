@@ -5,7 +5,7 @@
  */
 
 import { shareOf } from '@godwit/broker';
-import type { Timer } from '@godwit/runtime';
+import { Serializer, type Timer } from '@godwit/runtime';
 import type { NodeDrain } from '@godwit/storage-local/replicated';
 import type { ByteStream } from '@godwit/transport';
 import type { Config, ListenerConfig } from '../../config/config.ts';
@@ -30,7 +30,7 @@ export class Door {
   #closingPorts: Timer | null = null;
   #arePortsOpen = true;
   #drain: NodeDrain | undefined;
-  #changing: Promise<void> = Promise.resolve();
+  readonly #changes = new Serializer();
 
   constructor(context: NodeContext, config: () => Config) {
     const { log, clock, counters } = context;
@@ -99,7 +99,7 @@ export class Door {
 
   async close(): Promise<void> {
     this.#closingPorts?.cancel();
-    await this.#changing;
+    await this.#changes.idle();
     await this.front.listeners.close();
     this.router.close();
     this.#waiting.close();
@@ -141,9 +141,8 @@ export class Door {
     const wanted = this.#wanted.filter(
       ({ fd, port, type }) => isListening || fd !== undefined || (port === 0 && type !== 'unix'),
     );
-    this.#changing = this.#changing.then(async () => {
+    return this.#changes.run(async () => {
       if (!stopping.aborted) await this.front.listeners.change(wanted);
     });
-    return this.#changing;
   }
 }

@@ -1,5 +1,6 @@
 /** A door's link to the node that the home record names. It reconnects until it is closed. */
-import { type HomeRecord, pause } from '@godwit/storage-local/replicated';
+import { sleep } from '@godwit/runtime';
+import type { HomeRecord } from '@godwit/storage-local/replicated';
 import { Link } from '@godwit/transport/link';
 import type { HomeContext } from '../membership/node-context.ts';
 import { adminEntrance, type LinkPort, peerEntrance } from './link-port.ts';
@@ -60,7 +61,7 @@ export class Uplink {
       this.route = null;
       if (wasLinked) this.#downSinceMs = clock.monotonicMs();
       this.#onChange();
-      await pause(clock, retryMs, signal);
+      await sleep(clock, retryMs, signal);
     }
   }
 

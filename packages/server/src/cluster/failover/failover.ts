@@ -1,10 +1,10 @@
 /** A node's roles for one home: it keeps a copy as a door, takes over, and is a door again. */
+import { sleep } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import {
   type DiskCopy,
   HomeLease,
   isLocked,
-  pause,
   StaleCopyError,
 } from '@godwit/storage-local/replicated';
 import { ClusterRefusal } from '../membership/node-context.ts';
@@ -90,7 +90,7 @@ export class Failover {
       const copy = await this.#follow();
       if (door.routes.to(home) !== null) this.#hasFailed = false;
       if (copy !== null && !stopping.aborted) await this.#takeOverIfDue(copy);
-      await pause(clock, stepMs, stopping);
+      await sleep(clock, stepMs, stopping);
     }
   }
 
@@ -140,7 +140,7 @@ export class Failover {
         this.#parts.log.info(`${this.#parts.label}rebuilding the copy`, { reason: message });
       if (!isPassing || this.#isCopyLate) alarms.set('copy', `cannot update the copy: ${message}`);
       this.#hasCopyFailed ||= !isPassing;
-      if (!isPassing) await pause(clock, copyRetryMs, stopping);
+      if (!isPassing) await sleep(clock, copyRetryMs, stopping);
       return null;
     }
   }

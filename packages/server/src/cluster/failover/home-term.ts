@@ -1,13 +1,12 @@
 /** One term of a node as a home: it takes over the data, and runs a server until the term ends. */
 
 import type { AdminHandler } from '@godwit/admin';
-import type { Clock } from '@godwit/runtime';
-import {
-  type DiskCopy,
-  type HomeLease,
-  type HomeRecord,
-  pause,
-  type ReplicatedDisk,
+import { type Clock, sleep } from '@godwit/runtime';
+import type {
+  DiskCopy,
+  HomeLease,
+  HomeRecord,
+  ReplicatedDisk,
 } from '@godwit/storage-local/replicated';
 import { type ByteStream, memoryPair } from '@godwit/transport';
 import type { LinkFields } from '@godwit/transport/link';
@@ -239,7 +238,7 @@ export class HomeTerm implements HomeRoute {
         // A failure ends the lease, which `run` reports.
         this.#lease.update(changes).catch(() => {});
       }
-      await pause(clock, tendMs, signal);
+      await sleep(clock, tendMs, signal);
     }
   }
 
@@ -259,7 +258,7 @@ export class HomeTerm implements HomeRoute {
       } catch (error) {
         log.debug('cannot place the leaders of the logs', { error: (error as Error).message });
       }
-      await pause(clock, placeLeadersMs, signal);
+      await sleep(clock, placeLeadersMs, signal);
     }
   }
 }

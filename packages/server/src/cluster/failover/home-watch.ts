@@ -2,8 +2,9 @@
  * Follows one home's record, keeps this node linked to that home, and notices when the log servers
  * have no quorum. It never touches the disk, so a node with a failed disk is still a door.
  */
+import { sleep } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
-import { pause, readHome, type SeenHome } from '@godwit/storage-local/replicated';
+import { readHome, type SeenHome } from '@godwit/storage-local/replicated';
 import type { Door } from '../door/door.ts';
 import type { LinkPort } from '../door/link-port.ts';
 import type { HomeRoute } from '../door/routes.ts';
@@ -96,7 +97,7 @@ export class HomeWatch {
       this.#link();
       this.#raiseAlarms(error);
       for (let waitedMs = 0; waitedMs < this.#intervalMs; waitedMs += pollMs) {
-        await pause(clock, pollMs, stopping);
+        await sleep(clock, pollMs, stopping);
       }
     }
   }

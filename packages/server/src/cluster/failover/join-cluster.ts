@@ -1,6 +1,8 @@
 /** The start of a node: it waits for the log servers, refuses a bad setup, and founds a new cluster. */
+
 import { randomUUID } from 'node:crypto';
-import { emptyHome, HomeLease, type HomeRecord, pause } from '@godwit/storage-local/replicated';
+import { sleep } from '@godwit/runtime';
+import { emptyHome, HomeLease, type HomeRecord } from '@godwit/storage-local/replicated';
 import { checkServers } from '../membership/check-servers.ts';
 import { ClusterRefusal } from '../membership/node-context.ts';
 import { clocksApartMs } from '../membership/peers.ts';
@@ -22,7 +24,7 @@ export async function joinCluster(parts: HomeParts): Promise<void> {
   let listenedMs = 0;
   let failedChecks = 0;
   while (!stopping.aborted) {
-    await pause(clock, stepMs, stopping);
+    await sleep(clock, stepMs, stopping);
     if (logs.servers.some(({ error }) => error === null)) listenedMs += stepMs;
     const { seen } = watch;
     const { faults } = await checkServers(cluster, logs);

@@ -1,6 +1,8 @@
 /** Joins the broker of one term to the other homes: through the log of shares and the node's links. */
+
 import type { Mesh, MeshOptions, ShareMap, ShareStore } from '@godwit/broker';
-import { type HomeLease, pause } from '@godwit/storage-local/replicated';
+import { sleep } from '@godwit/runtime';
+import type { HomeLease } from '@godwit/storage-local/replicated';
 import type { ByteStream } from '@godwit/transport';
 import type { HomeRole } from '../../home/server-host.ts';
 import { FrequentLog } from '../../log/frequent-log.ts';
@@ -41,7 +43,7 @@ export class MeshMember implements ShareStore {
 
   /** Waits briefly for the peers, because QoS 0 messages for an unlinked peer are dropped. */
   async whenReady(signal: AbortSignal): Promise<void> {
-    await Promise.race([this.mesh?.whenLinked(), pause(this.#parts.clock, linkWaitMs, signal)]);
+    await Promise.race([this.mesh?.whenLinked(), sleep(this.#parts.clock, linkWaitMs, signal)]);
   }
 
   /** Tells `answer` whether this home admits a share. A door may have read a newer map. */

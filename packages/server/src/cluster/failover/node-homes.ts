@@ -1,7 +1,8 @@
 /** The homes of the cluster, on one node. It follows the log of shares, and gives each its duty. */
+
 import { plannedMoves, type ShareMap } from '@godwit/broker';
 import { firstHomeKey } from '@godwit/cluster-nats';
-import { pause } from '@godwit/storage-local/replicated';
+import { Serializer, sleep } from '@godwit/runtime';
 import { defaultRebalanceSeconds, defaultStandbys } from '../../config/cluster-config.ts';
 import type { CutRequest } from '../membership/append-gate.ts';
 import type { Holdings, NodeReport } from '../membership/peers.ts';
@@ -25,7 +26,7 @@ export class NodeHomes {
   /** The map that was saved last, and the number of copies that had been built by then. */
   #saved: { readonly map: ShareMap; readonly copiesBuilt: number } | null = null;
   /** Changes to the node's folders, in order. Routing does not wait for them, as a disk may hang. */
-  #diskWork: Promise<unknown> = Promise.resolve();
+  readonly #diskWork = new Serializer();
   #hasJoined = false;
   #healthySinceMs = Number.POSITIVE_INFINITY;
 
@@ -85,10 +86,10 @@ export class NodeHomes {
         this.#assignDuties();
         if (!this.#hasJoined) this.first.takeRoles(Promise.resolve(), this.#onFailure);
         this.#hasJoined = true;
-        await pause(clock, stepMs, stopping);
+        await sleep(clock, stepMs, stopping);
       }
     } finally {
-      await this.#diskWork;
+      await this.#diskWork.idle();
     }
   }
 
@@ -135,7 +136,7 @@ export class NodeHomes {
     watch.join(clusterId);
     watch.run().catch(this.#onFailure);
     slot.takeRoles(
-      this.#diskWork.then(() => folder.open()),
+      this.#diskWork.idle().then(() => folder.open()),
       this.#onFailure,
     );
     return slot;
@@ -156,7 +157,7 @@ export class NodeHomes {
 
   #queueDiskWork(work: () => Promise<void>): void {
     const { alarms, dataDir } = this.#parts;
-    this.#diskWork = this.#diskWork.then(work).then(
+    this.#diskWork.run(work).then(
       () => alarms.set('folders', null),
       error => alarms.set('folders', `cannot update ${dataDir}: ${error.message}`),
     );

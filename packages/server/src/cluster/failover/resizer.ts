@@ -2,8 +2,10 @@
  * Changes the number of homes, on the node of the first home. It creates and deletes their logs
  * and names them in the share map; the homes then move the shares by themselves.
  */
+
 import { firstShareMap, type ShareStore, setHomes } from '@godwit/broker';
-import { FIRST_CLUSTER_FORMAT, type HomeLease, pause } from '@godwit/storage-local/replicated';
+import { Serializer, sleep } from '@godwit/runtime';
+import { FIRST_CLUSTER_FORMAT, type HomeLease } from '@godwit/storage-local/replicated';
 import { routingIssues } from '../../config/routing-rules.ts';
 import { foundHome, severalHomesFormat } from '../membership/found-home.ts';
 import { type Layout, newHomeKey, singleLayout } from '../membership/share-log.ts';
@@ -20,7 +22,7 @@ export class Resizer {
   readonly #parts: HomeParts;
   readonly #lease: HomeLease;
   /** Changes run one at a time, or a sweep could delete the logs of a home that is being added. */
-  #lastChange: Promise<void> = Promise.resolve();
+  readonly #changes = new Serializer();
 
   constructor(parts: HomeParts, lease: HomeLease) {
     this.#parts = parts;
@@ -55,19 +57,21 @@ export class Resizer {
       if (homes !== before) sweepAtMs = clock.monotonicMs() + sweepDelayMs;
       if (clock.monotonicMs() >= sweepAtMs) {
         sweepAtMs = clock.monotonicMs() + sweepMs;
-        await this.#inTurn(() => this.#sweep()).catch(error => {
-          sweepAtMs = clock.monotonicMs() + sweepDelayMs;
-          log.warn('cannot delete the logs of removed homes', { error: error.message });
-        });
+        await this.#changes
+          .run(() => this.#sweep())
+          .catch(error => {
+            sweepAtMs = clock.monotonicMs() + sweepDelayMs;
+            log.warn('cannot delete the logs of removed homes', { error: error.message });
+          });
       }
-      await pause(clock, stepMs, signal);
+      await sleep(clock, stepMs, signal);
     }
     for (const source of ['homes', 'routing']) alarms.set(source, null);
   }
 
   /** Resolves when the share map wants `count` homes. The highest homes leave first. */
   resize(count: number): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#changes.run(async () => {
       const { shares, log } = this.#parts;
       const { dataId, hasShares } = this.#lease.record;
       if (!hasShares && count === 1) return;
@@ -141,12 +145,6 @@ export class Resizer {
       await this.#lease.confirm();
       return hasShares ? Object.values((await shares.readNewest(dataId)).keys) : [];
     });
-  }
-
-  #inTurn(change: () => Promise<void>): Promise<void> {
-    const done = this.#lastChange.then(change);
-    this.#lastChange = done.catch(() => {});
-    return done;
   }
 }
 

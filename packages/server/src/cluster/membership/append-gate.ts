@@ -2,8 +2,8 @@
  * A home's logs, with a way to hold back the confirmations of appends. While all homes hold them
  * back, their confirmed records are the state of one instant, which a backup needs.
  */
-import type { Clock } from '@godwit/runtime';
-import { type Logs, pause, type ReplicatedLog } from '@godwit/storage-local/replicated';
+import { type Clock, sleep } from '@godwit/runtime';
+import type { Logs, ReplicatedLog } from '@godwit/storage-local/replicated';
 
 /** The gate opens by itself after this long, in case the backup has died. */
 const holdMsMax = 2_000;
@@ -40,7 +40,7 @@ export class AppendGate implements Logs {
   }
 
   hold(): void {
-    this.#opened = pause(this.#clock, holdMsMax, this.#releasing.signal);
+    this.#opened = sleep(this.#clock, holdMsMax, this.#releasing.signal);
   }
 
   release(): void {

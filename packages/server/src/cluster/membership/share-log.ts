@@ -5,9 +5,9 @@
 import { randomBytes } from 'node:crypto';
 import { checkShareMap, firstShareMap, type ShareMap } from '@godwit/broker';
 import { firstHomeKey } from '@godwit/cluster-nats';
-import type { Clock } from '@godwit/runtime';
+import { type Clock, sleep } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
-import { isLocked, pause, type ReplicatedLog } from '@godwit/storage-local/replicated';
+import { isLocked, type ReplicatedLog } from '@godwit/storage-local/replicated';
 
 const format = 1;
 const attemptsMax = 200;
@@ -116,7 +116,7 @@ export class ShareLog {
       } catch (error) {
         if (!isLocked(error)) throw error;
       }
-      await pause(this.#clock, retryMs);
+      await sleep(this.#clock, retryMs);
     }
     throw new EngineError('io', 'the log servers do not return the last record of the shares');
   }

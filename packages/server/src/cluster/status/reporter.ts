@@ -1,8 +1,8 @@
 /** Checks this node and its log servers, tells the other nodes, and knows the cluster's status. */
 
 import type { ClusterStatus } from '@godwit/admin';
+import { sleep } from '@godwit/runtime';
 import { NEWEST_FORMAT } from '@godwit/storage-local';
-import { pause } from '@godwit/storage-local/replicated';
 import { version } from '../../version.ts';
 import { clockFault } from '../failover/join-cluster.ts';
 import type { NodeHomes } from '../failover/node-homes.ts';
@@ -84,7 +84,7 @@ export class Reporter {
     const { clock, stopping } = this.#parts;
     while (!stopping.aborted) {
       await run();
-      await pause(clock, intervalMs, stopping);
+      await sleep(clock, intervalMs, stopping);
     }
   }
 
