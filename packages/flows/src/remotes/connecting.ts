@@ -1,5 +1,5 @@
 /** The steps that all kinds of remote take to connect: load a library, try each server in turn. */
-import type { FlowContext } from './remote.ts';
+import type { FlowContext, RemoteConfig } from './remote.ts';
 import { RemoteError, toRemoteError } from './remote-error.ts';
 
 /** Waits for an `import()`. If it lacks an optional package, the error says what to install. */
@@ -30,6 +30,17 @@ export async function connectInTurn<T>(
     errors.every(error => error.kind === 'failed') ? 'failed' : 'down',
     errors.map((error, index) => `${urls[index].host}: ${error.message}`).join('; '),
   );
+}
+
+/** Whether the remote has `ca`, `cert` or `key`. Such a remote is only ever reached through TLS. */
+export function hasTlsFiles({ tls }: Pick<RemoteConfig, 'tls'>): boolean {
+  return (tls?.ca ?? tls?.cert ?? tls?.key) !== undefined;
+}
+
+/** Returns `url` with the TLS variant of its scheme if the remote has TLS files. */
+export function securedUrl(remote: Pick<RemoteConfig, 'tls'>, url: URL): URL {
+  if (!hasTlsFiles(remote)) return url;
+  return new URL(url.href.replace(/^(mqtt|ws|http|redis|kafka):/, '$1s:'));
 }
 
 /** Returns the host, without the brackets of an IPv6 address, and the port. */

@@ -2,6 +2,7 @@
 import * as http from 'node:http';
 import * as https from 'node:https';
 import type { Clock } from '@godwit/runtime';
+import { securedUrl } from './connecting.ts';
 import type { RemoteConfig } from './remote.ts';
 import { RemoteError } from './remote-error.ts';
 import { withTimeout } from './waiting.ts';
@@ -32,7 +33,8 @@ export class HttpClient {
   readonly #clock: Clock;
   #isClosed = false;
 
-  constructor(url: URL, tls: RemoteConfig['tls'], clock: Clock) {
+  constructor(address: URL, tls: RemoteConfig['tls'], clock: Clock) {
+    const url = securedUrl({ tls }, address);
     this.#origin = url.origin;
     this.#protocol = url.protocol === 'https:' ? https : http;
     // The timeout closes idle connections before a firewall forgets them.

@@ -5,7 +5,7 @@ import {
   findErrorBy,
   type SASLOptions,
 } from '@platformatic/kafka';
-import { addressOf, flowId } from './connecting.ts';
+import { addressOf, flowId, securedUrl } from './connecting.ts';
 import type { FlowContext, RemoteConfig } from './remote.ts';
 import { RemoteError, rootCauses, toRemoteError } from './remote-error.ts';
 import { silenceMsMax } from './waiting.ts';
@@ -24,7 +24,7 @@ export function kafkaOptions(remote: RemoteConfig, flow: FlowContext): BaseOptio
     retries: 5,
     retryDelay: 300,
     requestTimeout: silenceMsMax,
-    ...(urls[0].protocol === 'kafkas:' && { tls: { ...remote.tls } }),
+    ...(securedUrl(remote, urls[0]).protocol === 'kafkas:' && { tls: { ...remote.tls } }),
     ...(username !== undefined && { sasl: { mechanism, username, password } }),
   };
 }

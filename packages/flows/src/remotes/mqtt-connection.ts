@@ -5,7 +5,7 @@ import { createClient } from '@godwit/client/node';
 import { type QoS, ReasonCode } from '@godwit/protocol';
 import type { ByteStream } from '@godwit/transport';
 import { connectUrl } from '@godwit/transport/connect';
-import { flowId } from './connecting.ts';
+import { flowId, securedUrl } from './connecting.ts';
 import type { FlowContext, RemoteConfig } from './remote.ts';
 import { RemoteError, toRemoteError } from './remote-error.ts';
 
@@ -23,7 +23,7 @@ export class MqttConnection {
     const options = url.searchParams;
     const protocolVersion = versions[options.get('version') ?? ''] ?? 5;
     const topic = options.get('stateTopic');
-    const server = new URL(url);
+    const server = new URL(securedUrl(remote, url));
     server.search = '';
     this.qos = Number(options.get('qos') ?? 1) as QoS;
     this.#stateTopic = topic;
@@ -32,8 +32,7 @@ export class MqttConnection {
       clientId: clientIdOf(remote, url, flow),
       credentials: { username: remote.username, password: remote.password },
       transport: async (address, { signal }) => {
-        const tls = ['mqtts:', 'wss:'].includes(url.protocol) ? remote.tls : undefined;
-        this.#stream = await connectUrl(address, { tls, signal });
+        this.#stream = await connectUrl(address, { tls: remote.tls, signal });
         return this.#stream;
       },
       // Mosquitto 2.0 exceeds a lower limit when it has a backlog. `setPaused` bounds the memory.

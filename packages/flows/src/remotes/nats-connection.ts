@@ -1,7 +1,7 @@
 /** One connection to NATS with JetStream, and the classification of its errors. */
 import { type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
 import { type ConnectionOptions, connect, type NatsConnection } from '@nats-io/transport-node';
-import { addressOf, connectInTurn, flowId } from './connecting.ts';
+import { addressOf, connectInTurn, flowId, hasTlsFiles } from './connecting.ts';
 import type { FlowContext, RemoteConfig } from './remote.ts';
 import { RemoteError, toRemoteError } from './remote-error.ts';
 import { closeBriefly, silenceMsMax } from './waiting.ts';
@@ -17,8 +17,7 @@ export interface JetStreamConnection {
 export function connectNats(remote: RemoteConfig, flow: FlowContext): Promise<JetStreamConnection> {
   return connectInTurn(remote.urls, async url => {
     const { host, port } = addressOf(url, 4222);
-    const needsTls =
-      url.searchParams.get('tls') === 'true' || Boolean(remote.tls?.ca ?? remote.tls?.cert);
+    const needsTls = url.searchParams.get('tls') === 'true' || hasTlsFiles(remote);
     const tls = { ...remote.tls, host };
     const client = await connect({
       servers: `${url.hostname}:${port}`,

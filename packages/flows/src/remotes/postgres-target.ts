@@ -7,7 +7,7 @@ import { Socket } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import { Serializer } from '@godwit/runtime';
 import { Client, DatabaseError, type QueryResultRow } from 'pg';
-import { addressOf, connectInTurn, flowId } from './connecting.ts';
+import { addressOf, connectInTurn, flowId, hasTlsFiles } from './connecting.ts';
 import {
   type Column,
   columnsQuery,
@@ -51,8 +51,9 @@ export class PostgresTarget implements Target {
 
   private constructor(remote: RemoteConfig, url: URL, place: string, flow: FlowContext) {
     const address = addressOf(url, 5432);
-    const hasTlsFiles = Boolean(remote.tls?.ca ?? remote.tls?.cert);
-    const sslMode = url.searchParams.get('sslmode') ?? (hasTlsFiles ? 'verify-full' : 'disable');
+    const sslMode = hasTlsFiles(remote)
+      ? 'verify-full'
+      : (url.searchParams.get('sslmode') ?? 'disable');
     this.#place = parseTablePlace(place)!;
     this.#flow = flow;
     this.#client = new Client({

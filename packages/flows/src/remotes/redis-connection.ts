@@ -1,7 +1,7 @@
 /** One connection to Redis. Replies are bytes, commands time out, and errors are classified. */
 import { isIP } from 'node:net';
 import { createClient, RESP_TYPES } from '@redis/client';
-import { addressOf, connectInTurn } from './connecting.ts';
+import { addressOf, connectInTurn, securedUrl } from './connecting.ts';
 import type { FlowContext, RemoteConfig } from './remote.ts';
 import { RemoteError, toRemoteError } from './remote-error.ts';
 import { withTimeout } from './waiting.ts';
@@ -36,7 +36,9 @@ export function connectRedis<T>(
     const client = createClient({
       RESP: 2,
       socket:
-        url.protocol === 'rediss:' ? { ...socket, ...remote.tls, servername, tls: true } : socket,
+        securedUrl(remote, url).protocol === 'rediss:'
+          ? { ...socket, ...remote.tls, servername, tls: true }
+          : socket,
       username: remote.username,
       password: remote.password,
       database: Number(url.pathname.slice(1)),

@@ -34,6 +34,12 @@ export function toRemoteError(error: unknown): RemoteError {
   if (error instanceof RemoteError) return error;
   const causes: NodeJS.ErrnoException[] = rootCauses(error);
   const isTls = causes.some(({ code }) => /CERT|^UNABLE_TO_|^ERR_O?SSL_/.test(String(code)));
-  const messages = new Set(causes.map(cause => cause.message.trim()));
+  const messages = new Set(causes.map(explain));
   return new RemoteError(isTls ? 'failed' : 'down', [...messages].join('; '));
+}
+
+function explain({ message }: Error): string {
+  return /wrong version number|packet length too long/.test(message)
+    ? 'the server does not speak TLS on this port; a remote with ca, cert or key always uses TLS'
+    : message.trim();
 }
