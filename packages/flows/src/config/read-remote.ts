@@ -4,6 +4,7 @@ import { decodeText, trimPem, whyUnreadable } from '@godwit/runtime/text-file';
 import type { RemoteConfig } from '../remotes/remote.ts';
 import { RemoteError } from '../remotes/remote-error.ts';
 import { parseRemoteUrl } from './remote-address.ts';
+import { secretsOfPath, withoutSecrets } from './secrets.ts';
 import type { RemoteSettings } from './settings.ts';
 
 const fileKeys = ['passwordFile', 'bearerFile', 'ca', 'cert', 'key'] as const;
@@ -24,9 +25,23 @@ export async function readRemote(settings: RemoteSettings): Promise<RemoteConfig
   };
 }
 
-/** Hides the remote's password in an error message, since libraries and servers may repeat it. */
-export function hideSecret(text: string, remote: RemoteConfig | null): string {
-  return remote?.password ? text.replaceAll(remote.password, '(hidden)') : text;
+/**
+ * Hides the remote's secrets in an error message, since libraries and servers may repeat them.
+ * @param place the flow's place at the remote
+ */
+export function hideSecret(text: string, remote: RemoteConfig | null, place = ''): string {
+  if (remote === null) return text;
+  const { urls, username, password = '' } = remote;
+  const secrets = [password];
+  if (/^(http|ws)/.test(urls[0].protocol)) {
+    secrets.push(...secretsOfPath(urls[0].pathname + urls[0].search));
+    if (place.startsWith('/')) secrets.push(...secretsOfPath(place));
+    if (username !== undefined) {
+      secrets.push(Buffer.from(`${username}:${password}`).toString('base64'));
+      if (password === '') secrets.push(username);
+    }
+  }
+  return withoutSecrets(text, secrets);
 }
 
 async function readText(name: string, path: string | undefined): Promise<string | undefined> {

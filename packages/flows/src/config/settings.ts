@@ -2,6 +2,7 @@
 import type { ReaderBounds, ReaderOptions } from '@godwit/broker';
 import { parseEndpoint } from '../rules/endpoint.ts';
 import type { RuleTexts } from '../rules/rule.ts';
+import { shownTo } from './secrets.ts';
 
 export interface RemoteSettings {
   readonly url: string;
@@ -37,6 +38,11 @@ export function remoteOf(
   const { remote } = parseEndpoint(end);
   if (remote === null) return null;
   return Object.hasOwn(remotes, remote) ? remotes[remote] : undefined;
+}
+
+/** The flow's `to` for display: without the keys that the path of an HTTP service may contain. */
+export function shownToOf(to: string, target: RemoteSettings | null | undefined): string {
+  return /^\s*https?:/i.test(target?.url ?? '') ? shownTo(to) : to;
 }
 
 /** The value of `BrokerOptions.readers` for these flows. */

@@ -4,7 +4,7 @@ import { parseEndpoint } from '../rules/endpoint.ts';
 import { Rule } from '../rules/rule.ts';
 import type { FlowMessage } from '../rules/variables.ts';
 import { parseRemoteUrl } from './remote-address.ts';
-import { type FlowSettings, type FlowsSettings, remoteOf } from './settings.ts';
+import { type FlowSettings, type FlowsSettings, remoteOf, shownToOf } from './settings.ts';
 
 /** `reason` is null for a message that is sent; the other texts are null for one that is not. */
 export interface Trial {
@@ -22,7 +22,8 @@ export function tryFlow(settings: FlowsSettings, flow: FlowSettings, message: Fl
   const [from, to] = [parseEndpoint(flow.from), parseEndpoint(flow.to)];
   const target = remoteOf(settings, flow.to);
   if (target === undefined) throw new RangeError(`to: there is no [remotes.${to.remote}]`);
-  const rule = new Rule(flow, target && parseRemoteUrl(target.url).kind);
+  const shown = { ...flow, to: shownToOf(flow.to, target) };
+  const rule = new Rule(shown, target && parseRemoteUrl(target.url).kind);
   if (from.remote === null && !topicMatchesFilter(message.topic, from.place)) {
     return {
       result: 'filtered',

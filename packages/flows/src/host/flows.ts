@@ -17,6 +17,7 @@ import {
   type RemoteSettings,
   readerOf,
   remoteOf,
+  shownToOf,
 } from '../config/settings.ts';
 import { type Trial, tryFlow } from '../config/try-flow.ts';
 import type { RemoteConfig } from '../remotes/remote.ts';
@@ -145,9 +146,9 @@ export class Flows {
   list(): FlowStatus[] {
     return Array.from(this.#flows.values(), flow => {
       const isHeld = this.isCopy && flow.settings !== null;
-      return isHeld
-        ? { ...flow.status(), state: 'paused', error: 'the data is a copy' }
-        : flow.status();
+      const status = flow.status();
+      const to = status.to && shownToOf(status.to, remoteOf(this.#settings, status.to));
+      return { ...status, to, ...(isHeld && { state: 'paused', error: 'the data is a copy' }) };
     });
   }
 

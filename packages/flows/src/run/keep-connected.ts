@@ -3,6 +3,7 @@ import { type Clock, sleep } from '@godwit/runtime';
 import { hideSecret, readRemote } from '../config/read-remote.ts';
 import type { FlowContext, RemoteConfig, Role } from '../remotes/remote.ts';
 import { toRemoteError } from '../remotes/remote-error.ts';
+import { parseEndpoint } from '../rules/endpoint.ts';
 import type { FlowJob, FlowPort } from './flow-port.ts';
 
 const retryMsMin = 1000;
@@ -64,7 +65,7 @@ class Connector<T extends Closable> {
   }
 
   async run(): Promise<void> {
-    const { port, clock, stop } = this.#run;
+    const { job, port, clock, stop } = this.#run;
     while (!stop.aborted) {
       const startedMs = clock.monotonicMs();
       const { kind, message, retryAfterMs } = toRemoteError(await this.#attempt());
@@ -77,7 +78,7 @@ class Connector<T extends Closable> {
       this.#retryMs = Math.min(2 * this.#retryMs, retryMsMax);
       await port.report(this.#end.role, {
         isFailure,
-        message: hideSecret(message, this.#remote),
+        message: hideSecret(message, this.#remote, parseEndpoint(job.flow.to).place),
         retryInMs,
       });
       await sleep(clock, retryInMs, stop);

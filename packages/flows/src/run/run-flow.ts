@@ -71,7 +71,7 @@ async function drain(
       target,
       port,
       histories: start.histories,
-      hideSecret: text => hideSecret(text, remote),
+      hideSecret: text => hideSecret(text, remote, parts.rule.shape),
     },
     stored ?? null,
   );

@@ -84,12 +84,21 @@ describe('the configuration of flows', () => {
       GODWIT__REMOTES__WEB__URL: 'https://a.example/?key=s3cret',
       GODWIT__REMOTES__WEB__PASSWORD: 's3cret',
       GODWIT__REMOTES__AWS__URL: 'wss://a.example/mqtt',
+      GODWIT__REMOTES__CHAT__URL: 'https://a.example/services/T01/s3cretOfAChat',
+      GODWIT__REMOTES__HUB__URL: 'https://s3cret@a.example/v1',
+      GODWIT__FLOWS__0__NAME: 'f',
+      GODWIT__FLOWS__0__FROM: 'a',
+      GODWIT__FLOWS__0__TO: 'web:/bot12:s3cret/send/{topic}?chat={topic}&k=s3cret',
     };
     const set = ['remotes.r.url=redis://:s3cret@a.example'];
     const loaded = await readSources({ ...sources, environment, set });
     const config: Config = loaded.config;
     assert.equal(config.remotes?.my_db.url, environment.GODWIT__REMOTES__MY_DB__URL);
     assert.match(configToml(config), /me:\(hidden\)@a.example/);
+    assert.match(
+      configToml(config),
+      /web:\/\(hidden\)\/send\/\{topic\}\?chat=\{topic\}&k=\(hidden\)/,
+    );
     const shown = [
       configToml(config),
       configValues(loaded),

@@ -1,4 +1,5 @@
 /** Redacts the secrets in a configuration. */
+import { shownRemoteUrl, shownTo } from '@godwit/flows/secrets';
 import type { Config } from './config.ts';
 import { nodeAt, rootNode, type SchemaNode } from './schema-node.ts';
 
@@ -26,7 +27,8 @@ function withoutSecrets(value: unknown, node: SchemaNode | undefined): unknown {
   if (node?.secret === true) return hidden;
   if (Array.isArray(value)) return value.map(item => withoutSecrets(item, node?.items));
   if (typeof value === 'string') {
-    return value
+    if (node === nodeAt(['flows', '0', 'to'])) return shownTo(value);
+    return (node === nodeAt(['remotes', 'r', 'url']) ? shownRemoteUrl(value) : value)
       .replace(password, `$1:${hidden}@`)
       .replace(token, `$1${hidden}@`)
       .replace(query, `$1?${hidden}`);

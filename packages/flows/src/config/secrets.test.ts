@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { hideSecret, readRemote } from './read-remote.ts';
+import { tryFlow } from './try-flow.ts';
+
+test('an error that repeats a secret of the URL or the place does not show it', async () => {
+  const remote = await readRemote({
+    url: 'https://me:p%40ss@a.example/hooks/A1b2C3d4?db=plant&key=x%2By',
+  });
+  const text = 'p@ss p%40ss bWU6cEBzcw== /hooks/A1b2C3d4/in?token=abc x+y x%2By plant';
+  assert.equal(
+    hideSecret(text, remote, '/in?token=abc').replaceAll('(hidden)', '*'),
+    '* * * /hooks/*/in?token=* * * plant',
+  );
+});
+
+test('trying a rule shows the values of expressions, but no key', () => {
+  const flow = { name: 'f', from: '#', to: 'web:/d/{topic}?key=abc' };
+  const message = {
+    topic: 'sensor0123',
+    payload: Buffer.from('1'),
+    qos: 1,
+    retain: false,
+    properties: {},
+    timeMs: 0,
+  } as const;
+  const { to } = tryFlow({ remotes: { web: { url: 'http://a.example' } } }, flow, message);
+  assert.equal(to, 'web:/d/sensor0123?key=(hidden)');
+});

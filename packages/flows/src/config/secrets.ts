@@ -1,0 +1,57 @@
+/**
+ * Finds the secrets in the URL of an HTTP service and in a flow's `to`, where webhooks have their
+ * keys. This file imports nothing, so a server can use it without loading the flows.
+ */
+
+const hidden = '(hidden)';
+/** An expression, a value of the query with its name, or fixed text of a path segment. */
+const part = /\{[^}]*\}|(?<=[?&])([^=&{]*=)([^&{]+)|[^/?&{]+/g;
+const secretName = /key|token|secret|pass|sig|auth|code|^p=/i;
+
+/** Long text, or a mix of letters and digits, may be a key. */
+function mayBeKey(text: string): boolean {
+  return text.length >= 16 || (text.length >= 8 && /\d/.test(text) && /[a-z]/i.test(text));
+}
+
+/** Hides the values of the query, and each segment of the path that may be a key. */
+export function shownPath(path: string): string {
+  return path.replace(part, (text, name?: string) => {
+    if (name !== undefined) return name + hidden;
+    return !text.startsWith('{') && mayBeKey(text) ? hidden : text;
+  });
+}
+
+/** A flow's `to` for display. Only a place that starts with "/" can be an HTTP path. */
+export function shownTo(to: string): string {
+  return to.replace(/^(?!local:)([^:/{]+:)(\/.*)$/s, (_, remote, path) => remote + shownPath(path));
+}
+
+/** Hides keys in the path of a remote's URL, and a token that stands in place of the user. */
+export function shownRemoteUrl(url: string): string {
+  return url.replace(
+    /^(\s*(?:http|ws)s?:\/\/)([^:/@]+@)?([^/?]*)([^?]*)/i,
+    (_, scheme, token, hosts, path) =>
+      `${scheme}${token ? `${hidden}@` : ''}${hosts}${shownPath(path)}`,
+  );
+}
+
+/** The parts of a path and its query that must not appear in an error, which may repeat them. */
+export function secretsOfPath(path: string): string[] {
+  return Array.from(path.matchAll(part)).flatMap(([text, name, value]) => {
+    if (name !== undefined) return secretName.test(name) || mayBeKey(value) ? [value] : [];
+    return !text.startsWith('{') && mayBeKey(text) ? [text] : [];
+  });
+}
+
+/** Replaces each secret in `text`, also where it is percent-encoded or decoded. */
+export function withoutSecrets(text: string, secrets: readonly string[]): string {
+  return secrets
+    .flatMap(secret => [
+      secret,
+      encodeURIComponent(secret.toWellFormed()),
+      new URLSearchParams(`s=${secret.replaceAll('&', '%26')}`).get('s')!,
+    ])
+    .filter(secret => secret.trim() !== '')
+    .sort((a, b) => b.length - a.length)
+    .reduce((result, secret) => result.replaceAll(secret, hidden), text);
+}
