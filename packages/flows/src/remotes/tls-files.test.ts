@@ -46,7 +46,11 @@ for (const [address, place, expected] of [
     await assert.rejects(async () => {
       const flow = { name: 'f', brokerId: 'b', clock: systemClock };
       const target = await kindOf(url.protocol)!.openTarget!(remote, place, flow);
-      await target.write([record], null, position).finally(() => target.close());
+      try {
+        await target.write([record], null, position);
+      } finally {
+        await target.close();
+      }
     });
     assert.notEqual(firstBytes.length, 0);
     for (const bytes of firstBytes) assert.match(bytes, expected);

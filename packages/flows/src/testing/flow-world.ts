@@ -1,6 +1,10 @@
 /** Flows on a simulated disk and virtual time, with a remote that a test can break. */
 import assert from 'node:assert/strict';
 import { Broker, type MessageInit } from '@godwit/broker';
+import type { Clock } from '@godwit/runtime';
+import { DataDirectory, LocalEngine } from '@godwit/storage-local';
+import { SimulatedDisk } from '@godwit/storage-local/simulated-disk';
+import { SeededRandom, VirtualClock } from '@godwit/testkit';
 import {
   type FlowRecord,
   type FlowSettings,
@@ -14,11 +18,7 @@ import {
   type Source,
   type SourceRecord,
   type Target,
-} from '@godwit/flows';
-import type { Clock } from '@godwit/runtime';
-import { DataDirectory, LocalEngine } from '@godwit/storage-local';
-import { SimulatedDisk } from '@godwit/storage-local/simulated-disk';
-import { SeededRandom, VirtualClock } from '@godwit/testkit';
+} from '../index.ts';
 
 /** Keeps positions, like a database. The place `latest` replaces values. */
 class FakeRemote implements RemoteKind {
