@@ -202,7 +202,7 @@ suite('access', { skip: await certificatesMissing(), timeout: 120_000 }, () => {
     );
     const server = await start(t, plain);
     write('godwit.toml', `${plain}name = "a"\nallowAnonymous = "never"`);
-    await rejects(server.reread(), /need a restart/);
+    await rejects(server.reread(), /a name needs a restart/);
     const guarded = await start(t, `${plain}[acl]\nmosquittoFile = "${write('empty', '')}"`);
     write('godwit.toml', `${plain}name = "a"\nmosquittoAclFile = "@/empty"`);
     await rejects(guarded.reread(), /a name needs a restart/);

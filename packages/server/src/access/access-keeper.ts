@@ -3,28 +3,47 @@
  * files, and disconnects the clients that a change shuts out.
  */
 import type { Explanation, Question } from '@godwit/admin';
-import type { Broker } from '@godwit/broker';
+import type { UserTable } from '@godwit/auth';
+import type { Broker, Hooks, RefusalLog } from '@godwit/broker';
+import { systemClock } from '@godwit/runtime';
 import type { Config } from '../config/config.ts';
 import { ConfigError } from '../config/config-error.ts';
-import { hasOwnAccess, hasSecurity } from '../config/live-keys.ts';
+import { hasSecurity } from '../config/live-keys.ts';
 import type { FrontEnd } from '../listeners/front-end.ts';
 import type { Log } from '../log/log.ts';
 import { isLoopback } from '../loopback.ts';
 import type { FileWatch } from '../reload/file-watch.ts';
 import type { Security } from './security.ts';
+import { accessHooks, serverHooks } from './server-hooks.ts';
 
 export class AccessKeeper {
-  readonly #security: Security | null;
-  readonly #broker: Broker;
+  /** The broker's hooks. A reload changes them in place, because the broker holds this object. */
+  readonly hooks: Hooks;
   readonly #front: FrontEnd;
+  readonly #broker: () => Broker;
+  readonly #note: RefusalLog['note'] = (...noted) => this.#broker().refusals.note(...noted);
+  #security: Security | null = null;
+  /** The stored users; null without a data directory, and until it is read. */
+  #userTable: UserTable | null = null;
   #watch: FileWatch | null = null;
 
   /** @param security null where there are neither authenticators nor rules */
-  constructor(security: Security | null, broker: Broker, front: FrontEnd) {
-    this.#security = security;
-    this.#broker = broker;
+  constructor(config: Config, security: Security | null, front: FrontEnd, broker: () => Broker) {
     this.#front = front;
-    security?.onUserChange(name => void this.#reauthorize(name));
+    this.#broker = broker;
+    this.#adopt(security);
+    this.hooks = serverHooks(config, security, front.log, systemClock, this.#note);
+  }
+
+  /** Null until there is an authenticator or a rule. */
+  get security(): Security | null {
+    return this.#security;
+  }
+
+  /** Sets the table of the stored users. Rejects if they cannot be read. */
+  async openUsers(table: UserTable): Promise<void> {
+    this.#userTable = table;
+    await this.#security?.openUsers(table);
   }
 
   /** Starts to watch the password and rule files. */
@@ -33,27 +52,33 @@ export class AccessKeeper {
     this.#watch = this.#front.reloader.watch(this.#security?.files ?? [], () => this.#readFiles());
   }
 
-  /** @throws ConfigError if an authenticator is unusable; the old authenticators stay in use */
-  async use(config: Config, hasStorage: boolean): Promise<void> {
-    const { listeners, authenticators } = config;
-    if (this.#security === null) {
-      if (!listeners.some(hasOwnAccess) && !authenticators.some(one => one.listeners)) return;
-      const message = 'the first access settings of a listener need a restart';
-      throw new ConfigError([{ place: 'listeners', message }]);
+  /**
+   * Switches to the access settings of `config`. {@link reload} then checks the connected clients.
+   * @throws ConfigError if an authenticator is unusable; the old settings stay in use
+   */
+  async use(inUse: Config, config: Config): Promise<void> {
+    try {
+      const hasStore = config.authenticators.some(({ type }) => type === 'store');
+      if (hasStore && config.storage.dataDir === undefined) {
+        throw new Error('type "store" needs storage.dataDir, which takes a restart');
+      }
+      if (this.#security !== null) await this.#security.use(config);
+      else if (hasSecurity(config)) this.#adopt(await this.#firstSecurity(inUse, config));
+    } catch (error) {
+      throw new ConfigError([{ place: 'authenticators', message: (error as Error).message }]);
     }
-    const refused = (message: string): ConfigError =>
-      new ConfigError([{ place: 'authenticators', message }]);
-    if (!hasStorage && authenticators.some(({ type }) => type === 'store')) {
-      throw refused('type "store" needs storage.dataDir, which takes a restart');
-    }
-    await this.#security.use(config).catch(error => {
-      throw refused((error as Error).message);
-    });
+    const { log } = this.#front;
+    const hooks = accessHooks(config.auth, this.#security, log, systemClock, this.#note);
+    Object.assign(this.hooks, { authenticate: undefined, isStillWelcome: undefined }, hooks);
     this.watch();
   }
 
-  /** Reloads the password and rule files, and logs the outcome. */
-  reload(): Promise<void> {
+  /**
+   * Reloads the password and rule files, disconnects the clients that are shut out now, and logs
+   * the outcome.
+   * @returns the errors of the unusable files
+   */
+  reload(): Promise<readonly string[]> {
     this.#watch?.look();
     return this.#readFiles();
   }
@@ -65,11 +90,11 @@ export class AccessKeeper {
       import('./security.ts'),
     ]);
     const { client } = question;
-    const ban = question.question === 'connect' ? this.#broker.banOf(client) : undefined;
+    const ban = question.question === 'connect' ? this.#broker().banOf(client) : undefined;
     if (ban !== undefined) return banned(ban.reason);
     const security = this.#security ?? (await Security.open(config));
     const isOpen = config.auth.sessionTakeover === 'any-user';
-    const session = isOpen ? undefined : this.#broker.inspector.session(client.clientId);
+    const session = isOpen ? undefined : this.#broker().inspector.session(client.clientId);
     return explain(security, question, session?.owner);
   }
 
@@ -77,20 +102,35 @@ export class AccessKeeper {
     this.#watch?.close();
   }
 
-  async #readFiles(): Promise<void> {
-    if (this.#security === null) return;
+  /** Starts from the settings in use, so that `Security` sees what changes about the listeners. */
+  async #firstSecurity(inUse: Config, config: Config): Promise<Security> {
+    const security = await (await import('./security.ts')).Security.open(inUse);
+    if (this.#userTable !== null) await security.openUsers(this.#userTable);
+    await security.use(config);
+    return security;
+  }
+
+  #adopt(security: Security | null): void {
+    this.#security = security;
+    security?.onUserChange(name => void this.#reauthorize(name));
+  }
+
+  async #readFiles(): Promise<readonly string[]> {
     const { log, faults } = this.#front;
-    const errors = await this.#security.reload();
+    const errors = (await this.#security?.reload()) ?? [];
     for (const error of errors) log.error('users or rules stay as they were', { error });
     if (errors.length === 0) faults.delete('security');
     else faults.set('security', `users or rules stay as they were: ${errors.join('; ')}`);
-    const disconnected = await this.#broker.reauthorize();
-    log.info('users and rules were read again', { disconnected });
+    const disconnected = await this.#broker().reauthorize();
+    if (this.#security !== null || disconnected > 0) {
+      log.info('users and rules were read again', { disconnected });
+    }
+    return errors;
   }
 
   /** Rechecks a user's connections after the user's record has changed. */
   async #reauthorize(username: string): Promise<void> {
-    const disconnected = await this.#broker.reauthorize(client => client.username === username);
+    const disconnected = await this.#broker().reauthorize(client => client.username === username);
     this.#front.log.info('a user was changed', { username, disconnected });
   }
 }

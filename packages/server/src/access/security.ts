@@ -44,6 +44,7 @@ interface Opened {
 interface Policy {
   readonly authenticators: readonly Authenticator[];
   readonly chain: AuthenticatorChain;
+  readonly anonymous: AuthConfig['allowAnonymous'];
   readonly authorizer: Authorizer;
   readonly hooks: Authorizer['hooks'];
 }
@@ -54,6 +55,7 @@ const nothingAllowed = new Authorizer(new Acl({ stages: [] }));
 const closed: Policy = {
   authenticators: [],
   chain: new AuthenticatorChain({ links: [], allowsAnonymous: () => false }),
+  anonymous: 'never',
   authorizer: nothingAllowed,
   hooks: { ...nothingAllowed.hooks, isStillWelcome: () => false },
 };
@@ -63,7 +65,7 @@ export class Security {
   readonly authorizer: Authorizer;
   /** Called for each publish, subscription or delivery that the rules refuse. */
   onRefusal?: (refusal: AclRefusal) => void;
-  readonly #auth: AuthConfig;
+  #auth: AuthConfig;
   readonly #gate: Gate;
   readonly #store: UserStore;
   /** The user store's table, from when storage is open until it is loaded; otherwise null. */
@@ -132,6 +134,7 @@ export class Security {
       this.authorizer.replace(readAcl(access.acl));
     }
     this.#access = { ...access, listeners };
+    this.#auth = access.auth ?? this.#auth;
     this.#listenerRules = new Map(rules);
     this.#install(opened);
   }
@@ -173,6 +176,15 @@ export class Security {
     const prefixes = this.#access.listeners?.flatMap(one => one.assignedClientIdPrefix ?? []) ?? [];
     if (prefix === 'godwit-' || prefixes.includes(prefix)) return true;
     return clientId === username || clientId.startsWith(`${username}/`);
+  }
+
+  /**
+   * Whether a client may stay that connected before there was an authenticator or a rule. It must
+   * be anonymous, because nobody has checked its name, and its listener must still be known.
+   */
+  keepsUnchecked(client: ClientInfo): boolean {
+    const isKnown = this.#access.listeners?.some(({ name }) => name === client.listener) ?? false;
+    return isKnown && !client.username && allowsAnonymous(this.#policyOf(client).anonymous, client);
   }
 
   /** The user store; null if no authenticator uses it. */
@@ -230,11 +242,10 @@ export class Security {
     const identity = identityOf(client);
     if (identity?.isAnonymous) {
       // With authenticators, an unchecked name must not keep the rules of that user.
-      const { authenticators, authorizer } = this.#policyOf(client);
+      const { authenticators, authorizer, anonymous } = this.#policyOf(client);
       if (username !== undefined && authenticators.length > 0 && authorizer.trustsNames)
         return false;
-      const listener = this.#access.listeners?.find(({ name }) => name === client.listener);
-      return allowsAnonymous(listener?.allowAnonymous ?? 'always', client);
+      return allowsAnonymous(anonymous, client);
     }
     if (username !== undefined && !this.mayTake(clientId, username)) return false;
     if (identity === undefined) return true;
@@ -319,7 +330,7 @@ export class Security {
     });
     const authorizer = (listener && this.#listenerRules.get(listener)) ?? this.authorizer;
     const authenticators = links.map(({ authenticator }) => authenticator);
-    return { authenticators, chain, authorizer, hooks: authorizer.hooks };
+    return { authenticators, chain, anonymous: mode, authorizer, hooks: authorizer.hooks };
   }
 
   /** A method of enhanced authentication that asks the authenticators of the client's listener. */

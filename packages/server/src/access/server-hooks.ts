@@ -42,8 +42,8 @@ export function serverHooks(
   note: RefusalLog['note'] = () => {},
 ): Hooks {
   const often = new FrequentLog(log, clock);
-  const hooks: Hooks = {
-    ...security?.hooks,
+  return {
+    ...accessHooks(auth, security, log, clock, note),
     ...(attributes.length > 0 && { attributesOf: attributesOf(attributes) }),
     ...storageWarnings(often),
     onLoad({ state, reasons, loopDelayMs, memoryBytes }) {
@@ -56,7 +56,22 @@ export function serverHooks(
       often.write('warn', 'protocol error', fields);
     },
   };
+}
+
+/** The hooks that decide who gets in and what they may do. Parameters as for {@link serverHooks}. */
+export function accessHooks(
+  auth: Config['auth'],
+  security: Security | null,
+  log: Log,
+  clock: Clock,
+  note: RefusalLog['note'],
+): Hooks {
+  const often = new FrequentLog(log, clock);
+  const hooks: Hooks = { ...security?.hooks };
   if (security !== null) {
+    const { isStillWelcome } = hooks;
+    hooks.isStillWelcome = client =>
+      (client.identity !== undefined || security.keepsUnchecked(client)) && isStillWelcome!(client);
     security.onRefusal = ({ client, action, topic, rule }) => {
       const fields = { ...described(client), topic, rule: rule?.place ?? 'no rule allows it' };
       const detail = rule ? `denied by ${rule.place}` : 'no rule allows it';
@@ -71,6 +86,7 @@ export function serverHooks(
       return answer;
     };
   } else if (auth.allowAnonymous === 'never') {
+    hooks.isStillWelcome = () => false;
     hooks.authenticate = request => {
       often.write(
         'info',
@@ -81,6 +97,7 @@ export function serverHooks(
       return refusal;
     };
   } else if (auth.allowAnonymous !== 'always') {
+    hooks.isStillWelcome = isLocalClient;
     hooks.authenticate = request => onlyLocal(request, often, note);
   }
   return hooks;

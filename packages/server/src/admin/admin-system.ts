@@ -22,7 +22,7 @@ import { version } from '../version.ts';
 
 const apiSource = 'the HTTP API';
 
-/** The members of `Server` that the admin listener uses. */
+/** The members of `HomeServer` that the admin listener uses. */
 export interface Administered extends Pick<AdminSystem, 'broker' | 'users' | 'explain'> {
   readonly log: Log;
   /** Undefined unless the broker is part of a mesh. */

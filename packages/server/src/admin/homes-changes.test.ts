@@ -3,12 +3,12 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { setHomes } from '@godwit/broker';
 import { PacketType, ReasonCode } from '@godwit/protocol';
-import type { Server } from '../server.ts';
+import type { HomeServer } from '../home/home-server.ts';
 import { TestHomes } from '../testing/test-homes.ts';
 
 const rule = { kind: 'username', value: 'anna', payloadBytesMax: 9 };
 
-function stateOf({ broker, users }: Server): object {
+function stateOf({ broker, users }: HomeServer): object {
   return {
     bans: broker.bans.map(({ value }) => value),
     users: [...users!.list()].map(({ name }) => name),
@@ -91,7 +91,7 @@ test('a home that was down, and a new home, catch up before they serve', async (
   await homes.start(3);
   equal(homes.servers[3].broker.bans.length, bans.length);
   await replication.catchUp(3);
-  const endOfBan = ({ broker }: Server): number => broker.bans[0].expiresAtMs!;
+  const endOfBan = ({ broker }: HomeServer): number => broker.bans[0].expiresAtMs!;
   for (const server of homes.servers) {
     deepEqual(stateOf(server), { bans, users: ['anna'], inflightMax: 7, clientLimits: [rule] });
     ok(Math.abs(endOfBan(server) - endOfBan(homes.servers[0])) < 5_000);

@@ -3,6 +3,7 @@
  * others, and keeps copies of their data so that it can take them over without a restart. The
  * process, its signals and its exit are the caller's.
  */
+
 import { setMaxListeners } from 'node:events';
 import type { ClusterStatus } from '@godwit/admin';
 import { NatsLogs } from '@godwit/cluster-nats';
@@ -11,6 +12,7 @@ import { pemFiles } from '../config/cluster-config.ts';
 import type { Config } from '../config/config.ts';
 import { configDiff } from '../config/config-diff.ts';
 import type { LoadedConfig } from '../config/config-sources.ts';
+import { isFixedAtDoor } from '../config/live-keys.ts';
 import { Log, type LogStream } from '../log/log.ts';
 import type { AdminPort } from './admin-port.ts';
 import { Door } from './door/door.ts';
@@ -22,9 +24,6 @@ import { NodeSettings } from './membership/node-settings.ts';
 import { Peers } from './membership/peers.ts';
 import { ShareLog } from './membership/share-log.ts';
 import { Reporter } from './status/reporter.ts';
-
-/** A door passes all other settings to its next server. */
-const restartKeys = /^(cluster\.|admin\.(?!users|tokens)|storage\.dataDir$|log\.format$)/;
 
 export class ClusterNode {
   readonly log: Log;
@@ -147,7 +146,7 @@ export class ClusterNode {
     await door.changeListeners(loaded.config.listeners);
     await door.front.listeners.reload();
     const changed = configDiff(this.#started, loaded.config).map(({ path }) => path);
-    const keys = changed.filter(path => restartKeys.test(path));
+    const keys = changed.filter(isFixedAtDoor);
     this.log.info('configuration was read again');
     if (keys.length > 0) this.log.warn('these changes need a restart', { keys });
     return keys;

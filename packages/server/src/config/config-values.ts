@@ -22,7 +22,7 @@ export function configValues({ config, places }: InUse): readonly ConfigValue[] 
       key,
       value,
       source: sourceOf(places.get(key)),
-      isLive: isLiveKey(key, config),
+      isLive: isLiveKey(key),
       description,
     };
   });
@@ -42,7 +42,7 @@ export async function checkAgain(inUse: Config, { again }: LoadedConfig): Promis
   try {
     const { config } = await again();
     const changes = shownChanges(inUse, config).map(({ path, before = null, after = null }) => {
-      return { key: path, before, after, isLive: isLiveKey(path, inUse) };
+      return { key: path, before, after, isLive: isLiveKey(path) };
     });
     return { issues: [], changes };
   } catch (error) {

@@ -1,4 +1,4 @@
-/** What a cluster node or a thread lends to the server that it runs. */
+/** What a server, a thread or a cluster node lends to the home that it runs. */
 import type { BrokerOptions, Limits } from '@godwit/broker';
 import type { Disk } from '@godwit/storage-local';
 import type { Administered } from '../admin/admin-system.ts';
@@ -7,21 +7,21 @@ import type { StoragePart } from '../data/open-storage.ts';
 import type { FrontEnd } from '../listeners/front-end.ts';
 
 export interface ServerHost {
-  /** The host opens and closes these listeners; the server only serves their connections. */
+  /** The host opens and closes these listeners; the home only serves their connections. */
   readonly front: FrontEnd;
   /** Used in place of the folder `storage.dataDir`. */
   readonly disk?: Disk | undefined;
   /** Identifies the cluster's data across takeovers. Adopted data gets a new id. */
   readonly dataId?: string | undefined;
-  /** How long the wills of the previous server's clients wait for those clients to return. */
+  /** How long the wills of the previous home's clients wait for those clients to return. */
   readonly willGraceMs?: number;
-  /** Absent if the server is the only home. */
+  /** Default: the first and only home. */
   readonly home?: HomeRole | undefined;
-  /** Called when the server has reloaded the configuration. */
+  /** Called when the home has reloaded the configuration. */
   changeListeners(wanted: readonly ListenerConfig[]): Promise<void>;
 }
 
-/** Makes a server one of several homes, each of which has a share of the sessions. */
+/** A home's place among the homes, each of which has a share of the sessions. */
 export interface HomeRole {
   /** Only the first home runs the parts that must run once: flows, bridges and `$SYS` topics. */
   readonly isFirst: boolean;

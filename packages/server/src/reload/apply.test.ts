@@ -91,7 +91,7 @@ test('a listener that is being opened when the server closes is closed too', asy
   deepEqual(await server.apply(base), [], 'nothing is opened any more');
 });
 
-test('a running server takes over another file of rules, where it had some before', async t => {
+test('a running server takes over another file of rules', async t => {
   const folder = await mkdtemp(join(tmpdir(), 'godwit-apply-'));
   t.after(() => rm(folder, { recursive: true }));
   const files = ['one.toml', 'two.toml'].map(name => join(folder, name));
@@ -105,7 +105,8 @@ test('a running server takes over another file of rules, where it had some befor
   deepEqual(places(), [`${two}:1`]);
   deepEqual(await server.apply(base), []);
   equal(server.rules, null);
-  deepEqual(await server.apply({ ...base, acl: { file: one } }), ['acl.file'], 'from none to some');
+  deepEqual(await server.apply({ ...base, acl: { file: one } }), [], 'from none to some');
+  deepEqual(places(), [`${one}:1`]);
 });
 
 test('a running server takes over bans, and leaves those that others have made', async t => {

@@ -14,7 +14,7 @@ export class Reloader {
     this.#clock = clock;
   }
 
-  next(read: () => Promise<void>): Promise<void> {
+  next<T>(read: () => Promise<T>): Promise<T> {
     return this.#reads.run(read);
   }
 
@@ -46,7 +46,7 @@ export class Reloader {
    * Calls `read` when any of the files changes.
    * @returns null if nothing is watched
    */
-  watch(files: readonly string[], read: () => Promise<void>): FileWatch | null {
+  watch(files: readonly string[], read: () => Promise<unknown>): FileWatch | null {
     if (files.length === 0) return null;
     try {
       return new FileWatch(files, this.#clock, () => void this.next(read));

@@ -12,9 +12,9 @@ import { MemoryNetwork } from '@godwit/transport';
 import { connectTcp } from '@godwit/transport/node';
 import { openAdmin } from '../admin/open-admin.ts';
 import { readConfig } from '../config/load-config.ts';
+import { type HomeServer, startHome } from '../home/home-server.ts';
 import { FrontEnd } from '../listeners/front-end.ts';
 import { Log } from '../log/log.ts';
-import { Server } from '../server.ts';
 import { callApi, type Json } from './call-api.ts';
 
 const config = `
@@ -35,7 +35,7 @@ port = 0
 `;
 
 export class TestHomes implements AsyncDisposable {
-  readonly servers: Server[] = [];
+  readonly servers: HomeServer[] = [];
   readonly store: ShareStore = memoryShareStore(firstShareMap(['0', '1', '2']));
   readonly #folder = mkdtempSync(join(tmpdir(), 'godwit-homes-'));
   readonly #network = new MemoryNetwork(systemClock.defer);
@@ -75,7 +75,7 @@ export class TestHomes implements AsyncDisposable {
       dial: (to: string) => this.#network.connect(to),
     };
     this.#disks[home] ??= new SimulatedDisk({ clock: systemClock, random: new SeededRandom(home) });
-    const server = await Server.start(loaded, stream, systemClock, {
+    const server = await startHome(loaded, systemClock, {
       front,
       disk: this.#disks[home],
       changeListeners: async () => {},
@@ -83,7 +83,7 @@ export class TestHomes implements AsyncDisposable {
         isFirst: home === 0,
         brokerOptions: { mesh },
         onCreated: async created => {
-          this.servers[home] = created as Server;
+          this.servers[home] = created as HomeServer;
           this.#fronts.set(home, front);
         },
       },

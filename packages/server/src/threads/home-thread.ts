@@ -8,8 +8,8 @@ import type { Administered } from '../admin/admin-system.ts';
 import type { LoadedConfig } from '../config/config-sources.ts';
 import { dividedLimits, dividedListener } from '../config/threads-rules.ts';
 import { folderOf } from '../data/home-folders.ts';
+import { type HomeServer, startHome } from '../home/home-server.ts';
 import type { HomeRole, ServerHost } from '../home/server-host.ts';
-import { Server } from '../server.ts';
 import { openLink, openPipe } from './pipe.ts';
 
 export interface HomeParts extends Pick<ServerHost, 'front' | 'changeListeners'> {
@@ -22,7 +22,7 @@ export interface HomeParts extends Pick<ServerHost, 'front' | 'changeListeners'>
 
 export class HomeThread {
   /** Null until the home has started. */
-  server: Server | null = null;
+  server: HomeServer | null = null;
   readonly #parts: HomeParts;
   readonly #recovered = Promise.withResolvers<Administered>();
   readonly #entrances = new Map<string, (stream: ByteStream) => void>();
@@ -37,7 +37,7 @@ export class HomeThread {
    * Resolves when the home has read its data and is linked with all others.
    * @param others rejects if another home cannot start; this start then fails too
    */
-  async start(source: LoadedConfig, others?: Promise<unknown>): Promise<Server> {
+  async start(source: LoadedConfig, others?: Promise<unknown>): Promise<HomeServer> {
     const { front, changeListeners, number, map, onCreated } = this.#parts;
     const count = map.homes.length;
     divideMemory(count);
@@ -55,7 +55,7 @@ export class HomeThread {
       },
     };
     const host = { front, changeListeners, home };
-    this.server = await Server.start(source, { write() {} }, systemClock, host);
+    this.server = await startHome(source, systemClock, host);
     return this.server;
   }
 

@@ -2,8 +2,8 @@
 import type { Link } from '@godwit/transport/link';
 import { detachSocket } from '@godwit/transport-linux';
 import type { LoadedConfig } from '../config/config-sources.ts';
+import type { HomeServer } from '../home/home-server.ts';
 import { PeekedStream } from '../listeners/peeked-stream.ts';
-import type { Server } from '../server.ts';
 import { type Way, wayThrough } from './dispatcher.ts';
 import { type HomeParts, HomeThread } from './home-thread.ts';
 import type { HomeData, HomeOwner, HomeWorker } from './home-worker.ts';
@@ -34,7 +34,7 @@ export class HomeThreads {
   }
 
   /** Resolves with the first home's server when all homes can take clients. */
-  async start(source: LoadedConfig): Promise<Server> {
+  async start(source: LoadedConfig): Promise<HomeServer> {
     const { map, onFailure, onEvict } = this.#parts;
     const { config, places } = source;
     for (let number = 1; number < map.homes.length; number += 1) {

@@ -7,10 +7,10 @@ import { systemClock } from '@godwit/runtime';
 import { memoryPair } from '@godwit/transport';
 import type { LoadedConfig } from '../config/config-sources.ts';
 import { folderOf } from '../data/home-folders.ts';
+import { type HomeServer, startHome } from '../home/home-server.ts';
 import { checkedReaders } from '../home/open-flows.ts';
 import { FrontEnd } from '../listeners/front-end.ts';
 import type { Log } from '../log/log.ts';
-import { Server } from '../server.ts';
 import { settled } from './settled.ts';
 import type { ShareFile } from './share-file.ts';
 import { logSink, ThreadLog } from './thread-log.ts';
@@ -20,7 +20,7 @@ export async function moveShares(source: LoadedConfig, file: ShareFile, log: Log
   await log.open();
   log.info('moving sessions between homes', { homes: homes.length - leaving.length });
   const meshes = new Map(homes.map(home => [home, Promise.withResolvers<Mesh>()]));
-  const servers: Server[] = [];
+  const servers: HomeServer[] = [];
   const isDone = (): boolean => plannedMoves(file.map).length === 0;
   const shared: Omit<MeshOptions, 'self'> = {
     store: file,
@@ -35,7 +35,7 @@ export async function moveShares(source: LoadedConfig, file: ShareFile, log: Log
     },
   };
   const start = async (self: string): Promise<void> => {
-    const server = await startHome(source, { ...shared, self }, log);
+    const server = await startMovingHome(source, { ...shared, self }, log);
     servers.push(server);
     meshes.get(self)!.resolve(server.broker.mesh!);
   };
@@ -53,11 +53,15 @@ export async function moveShares(source: LoadedConfig, file: ShareFile, log: Log
   }
 }
 
-async function startHome(source: LoadedConfig, mesh: MeshOptions, log: Log): Promise<Server> {
+async function startMovingHome(
+  source: LoadedConfig,
+  mesh: MeshOptions,
+  log: Log,
+): Promise<HomeServer> {
   const { config } = source;
   const readers = mesh.self === '0' ? await checkedReaders(config) : {};
   const sink = logSink(log, { home: Number(mesh.self) });
-  return Server.start(source, { write() {} }, systemClock, {
+  return startHome(source, systemClock, {
     front: new FrontEnd(new ThreadLog({ ...config.log, level: 'warn' }, sink), systemClock),
     changeListeners: async () => {},
     home: {

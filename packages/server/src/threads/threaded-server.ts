@@ -10,12 +10,12 @@ import type { Config, ListenerConfig } from '../config/config.ts';
 import { ConfigError } from '../config/config-error.ts';
 import type { LoadedConfig } from '../config/config-sources.ts';
 import { threadsIssues } from '../config/threads-rules.ts';
+import type { HomeServer } from '../home/home-server.ts';
 import { bindListener } from '../listeners/bind-listener.ts';
 import { FrontEnd } from '../listeners/front-end.ts';
 import { ListenError } from '../listeners/listen-error.ts';
 import type { ConnectionTarget } from '../listeners/listeners.ts';
 import type { Log } from '../log/log.ts';
-import type { Server } from '../server.ts';
 import { Dispatcher } from './dispatcher.ts';
 import { suitsDoors } from './door-count.ts';
 import { DoorThreads } from './door-threads.ts';
@@ -32,7 +32,7 @@ export class ThreadedServer {
   readonly #target: ConnectionTarget & { broker?: Broker };
   /** The configuration that was read last. */
   #source: LoadedConfig;
-  #first!: Server;
+  #first!: HomeServer;
   #admin: AdminServer | null = null;
   /** The latest change of the listeners; never rejects. */
   #changing: Promise<unknown> = Promise.resolve();

@@ -11,9 +11,9 @@ import type {
 import { type ByteStream, memoryPair } from '@godwit/transport';
 import type { LinkFields } from '@godwit/transport/link';
 import type { ListenerConfig } from '../../config/config.ts';
+import { type HomeServer, startHome } from '../../home/home-server.ts';
 import { FrequentLog } from '../../log/frequent-log.ts';
 import { isLoopback } from '../../loopback.ts';
-import { Server } from '../../server.ts';
 import { adminEntrance, peerEntrance } from '../door/link-port.ts';
 import type { ClientDetails, HomeRoute } from '../door/routes.ts';
 import { nodesMax } from '../membership/peers.ts';
@@ -31,7 +31,7 @@ const entrancesMax = 4_096;
 export class HomeTerm implements HomeRoute {
   readonly isLocal = true;
   /** Null until the data is recovered. */
-  server: Server | null = null;
+  server: HomeServer | null = null;
   /** Names of the log servers that lead a log, and of those that stay behind. */
   leaders: readonly string[] = [];
   behind: readonly string[] = [];
@@ -171,7 +171,7 @@ export class HomeTerm implements HomeRoute {
     }
   }
 
-  async #startServer(disk: ReplicatedDisk): Promise<Server> {
+  async #startServer(disk: ReplicatedDisk): Promise<HomeServer> {
     const { door, clock, peers, cluster, settings, home } = this.#parts;
     const { dataId, hasShares } = this.#lease.record;
     if (home !== firstHome || hasShares || cluster.homes !== undefined) {
@@ -183,7 +183,7 @@ export class HomeTerm implements HomeRoute {
       after: (delayMs, call) => clock.after(delayMs, call),
       defer: call => clock.defer(call),
     };
-    const server = await Server.start(settings.source, { write() {} }, agreed, {
+    const server = await startHome(settings.source, agreed, {
       front: door.front,
       disk,
       dataId,
@@ -196,7 +196,7 @@ export class HomeTerm implements HomeRoute {
     return server;
   }
 
-  async #startAdmin(server: Server, resizer: Resizer): Promise<void> {
+  async #startAdmin(server: HomeServer, resizer: Resizer): Promise<void> {
     const { view } = this.#parts;
     const control = new Maintenance(this.#parts, this.#lease, server.broker.drains, resizer);
     this.#maintenance = control;

@@ -1,11 +1,11 @@
 /** A node's configuration. While servers run on the node, they reload it and so have the newest. */
 import type { Config } from '../../config/config.ts';
 import type { LoadedConfig } from '../../config/config-sources.ts';
-import type { Server } from '../../server.ts';
+import type { HomeServer } from '../../home/home-server.ts';
 
 export class NodeSettings {
   /** The servers of the homes that this node runs. */
-  servers: readonly Server[] = [];
+  servers: readonly HomeServer[] = [];
   #source: Config | LoadedConfig;
 
   constructor(source: Config | LoadedConfig) {
@@ -27,11 +27,11 @@ export class NodeSettings {
     return this.servers[0]?.config ?? ('again' in source ? source.config : source);
   }
 
-  add(server: Server): void {
+  add(server: HomeServer): void {
     this.servers = [...this.servers, server];
   }
 
-  remove(server: Server): void {
+  remove(server: HomeServer): void {
     this.#source = this.source;
     this.servers = this.servers.filter(other => other !== server);
   }

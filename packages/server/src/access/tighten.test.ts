@@ -1,0 +1,122 @@
+/** A reload that restricts access takes effect, also for connected clients, or fails. */
+import { deepEqual, equal, rejects } from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, suite, type TestContext, test } from 'node:test';
+import { argon2Hash } from '@godwit/auth';
+import { PacketType, ReasonCode } from '@godwit/protocol';
+import { systemClock } from '@godwit/runtime';
+import { RawClient } from '@godwit/testkit';
+import { connectTcp } from '@godwit/transport/node';
+import { readConfig } from '../config/load-config.ts';
+import { Server } from '../server.ts';
+
+const { success, badUserNameOrPassword, notAuthorized } = ReasonCode;
+const shutOut = { type: PacketType.disconnect, reasonCode: notAuthorized };
+
+suite('a reload that restricts access', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'godwit-tighten-'));
+  const file = join(folder, 'godwit.toml');
+  const passwords = `[[authenticators]]\ntype = "password"\nfile = "${folder}/users"\n`;
+  const rules = `[acl]\nmosquittoFile = "${folder}/acl"\n`;
+  const hash = await argon2Hash('x', { memoryKiB: 8, passes: 1 });
+  writeFileSync(join(folder, 'users'), `ada:${hash}\n`);
+  writeFileSync(join(folder, 'acl'), 'topic readwrite open/#\n');
+  after(() => rmSync(folder, { recursive: true }));
+
+  async function start(t: TestContext, text: string) {
+    const write = (more: string) =>
+      writeFileSync(file, `[log]\nlevel = "silent"\n[[listeners]]\nport = 0\n${more}`);
+    write(text);
+    const server = await Server.start(await readConfig({ file }), { write() {} });
+    t.after(() => server.close());
+    const port = Number(new URL(server.urls[0]).port);
+    return {
+      server,
+      reload(more: string) {
+        write(more);
+        return server.reread();
+      },
+      async connect(clientId: string, username?: string, password = 'x') {
+        const stream = await connectTcp({ host: '127.0.0.1', port });
+        const client = new RawClient(stream, { clock: systemClock });
+        t.after(() => stream.destroy());
+        const login = username === undefined ? {} : { username, password: Buffer.from(password) };
+        return { client, code: (await client.connect({ clientId, ...login })).reasonCode };
+      },
+    };
+  }
+
+  for (const [name, before] of [
+    ['an open broker', ''],
+    ['a broker that lets everybody in', '[auth]\nallowAnonymous = "always"\n'],
+    ['a broker with only rules', rules],
+  ]) {
+    test(`the first authenticator closes ${name}`, async t => {
+      const { connect, reload } = await start(t, before);
+      const [nameless, unchecked] = [await connect('a'), await connect('b', 'ada', 'wrong')];
+      deepEqual(await reload(passwords), []);
+      await nameless.client.expect(shutOut);
+      await unchecked.client.expect(shutOut);
+      equal((await connect('c', 'ada')).code, success);
+      equal((await connect('d', 'ada', 'wrong')).code, badUserNameOrPassword);
+      equal((await connect('e')).code, notAuthorized);
+    });
+  }
+
+  test('the first rules apply to a client that stays connected', async t => {
+    const { connect, reload } = await start(t, '');
+    const { client } = await connect('a');
+    const publish = async (topic: string) => {
+      const payload = new Uint8Array();
+      client.send({ type: PacketType.publish, topic, payload, qos: 1, packetId: 1 } as never);
+      return (await client.expect(PacketType.puback)).reasonCode;
+    };
+    equal(await publish('secret'), ReasonCode.noMatchingSubscribers);
+    await reload(rules);
+    equal(await publish('secret'), notAuthorized);
+    equal(await publish('open/a'), ReasonCode.noMatchingSubscribers);
+  });
+
+  test('the first authenticator can be the store', async t => {
+    const storage = `[storage]\ndataDir = "${folder}/data"\n`;
+    const { server, connect, reload } = await start(t, storage);
+    await reload(`${storage}[[authenticators]]\ntype = "store"\n`);
+    await server.users!.put('ben', { password: 'x' });
+    equal((await connect('a', 'ben')).code, success);
+  });
+
+  for (const [name, more] of [
+    ['without', ''],
+    ['with', passwords],
+  ]) {
+    test(`allowAnonymous = "never" takes effect ${name} authenticators`, async t => {
+      const { connect, reload } = await start(t, `${more}[auth]\nallowAnonymous = "always"`);
+      const { client } = await connect('a');
+      deepEqual(await reload(`${more}[auth]\nallowAnonymous = "never"`), []);
+      await client.expect(shutOut);
+      equal((await connect('a')).code, notAuthorized);
+    });
+  }
+
+  test('clientIds = "own" takes effect', async t => {
+    const { connect, reload } = await start(t, passwords);
+    const { client } = await connect('other', 'ada');
+    await reload(`${passwords}[auth]\nclientIds = "own"`);
+    await client.expect(shutOut);
+    equal((await connect('ada/1', 'ada')).code, success);
+  });
+
+  for (const [key, before] of [
+    ['auth.sessionTakeover', '[auth]\nsessionTakeover = "any-user"\n'],
+    ['admin.port', '[admin]\nport = 0\n'],
+  ]) {
+    test(`fails and changes nothing if ${key} needs a restart`, async t => {
+      const { server, reload } = await start(t, before);
+      await rejects(reload(passwords), new RegExp(`${key}: this change restricts access`));
+      deepEqual(server.config.authenticators, []);
+      equal(server.faults.length, 1);
+    });
+  }
+});
