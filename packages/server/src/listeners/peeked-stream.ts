@@ -2,6 +2,9 @@
 import type { ByteStream, HttpRequest, PeerCertificate, StreamHandlers } from '@godwit/transport';
 
 const nothing = new Uint8Array(0);
+/** A watched stream is read up to this many bytes or events, to notice a peer that hangs up. */
+const heldBytesMax = 4_096;
+const heldEventsMax = 8;
 
 export class PeekedStream implements ByteStream, StreamHandlers {
   readonly readsToEnd = true;
@@ -9,9 +12,12 @@ export class PeekedStream implements ByteStream, StreamHandlers {
   /** The peeking handlers, then null while the stream waits for its owner, then the owner's. */
   #handlers: StreamHandlers | null = null;
   #unread: Uint8Array = nothing;
+  #heldBytes = 0;
   /** Events that came while the stream waited for its owner. */
   #missed: ((owner: StreamHandlers) => void)[] | null = null;
   #isPaused = false;
+  /** Null unless the stream is watched for a peer that hangs up. */
+  #onGone: (() => void) | null = null;
 
   constructor(inner: ByteStream) {
     this.inner = inner;
@@ -23,12 +29,33 @@ export class PeekedStream implements ByteStream, StreamHandlers {
     this.inner.open(this);
   }
 
+  /**
+   * Waits for the first input, and then calls `onInput` with the stream fresh again. If the peer
+   * hangs up before the stream is opened, its input is dropped and `onGone` is called: an abandoned
+   * CONNECT would disconnect the client's next connection.
+   */
+  watch(onInput: (first: Buffer) => void, onGone: () => void): void {
+    const rewind = (first: Buffer): void => this.rewind(first, () => onInput(first));
+    this.#onGone = onGone;
+    this.peek({
+      onData: chunk => rewind(Buffer.from(chunk)),
+      onPart: bytes => {
+        this.#missed = [owner => owner.onPart?.(bytes)];
+        rewind(Buffer.alloc(0));
+      },
+      onEnd: () => this.destroy(),
+      onDrain() {},
+      onClose: onGone,
+    });
+  }
+
   /** Makes the stream fresh again and passes it to `serve`, which may open it now or later. */
   rewind(unread: Uint8Array, serve: (stream: PeekedStream) => void): void {
     this.#handlers = null;
     this.#unread = unread;
+    this.#heldBytes = unread.length;
     serve(this);
-    if (this.#handlers === null) this.inner.pause();
+    this.#pauseIfFull();
   }
 
   /** The input that {@link open} repeats. */
@@ -116,7 +143,13 @@ export class PeekedStream implements ByteStream, StreamHandlers {
 
   onData(chunk: Uint8Array): void {
     if (this.#handlers !== null) this.#handlers.onData(chunk);
-    else this.#unread = Buffer.concat([this.#unread, chunk]);
+    else {
+      const copy = Buffer.from(chunk);
+      if (this.#missed === null) this.#unread = Buffer.concat([this.#unread, copy]);
+      else this.#missed.push(owner => owner.onData(copy));
+      this.#heldBytes += copy.length;
+      this.#pauseIfFull();
+    }
   }
 
   onPart(bytes: number): void {
@@ -128,7 +161,8 @@ export class PeekedStream implements ByteStream, StreamHandlers {
   }
 
   onEnd(): void {
-    this.#tell(owner => owner.onEnd());
+    if (this.#handlers === null && this.#onGone !== null) this.destroy();
+    else this.#tell(owner => owner.onEnd());
   }
 
   onDrain(): void {
@@ -136,11 +170,19 @@ export class PeekedStream implements ByteStream, StreamHandlers {
   }
 
   onClose(error: Error | null): void {
+    if (this.#handlers === null) this.#onGone?.();
     this.#tell(owner => owner.onClose(error));
   }
 
   #tell(event: (owner: StreamHandlers) => void): void {
     if (this.#handlers !== null) event(this.#handlers);
     else this.#missed = [...(this.#missed ?? []), event];
+    this.#pauseIfFull();
+  }
+
+  #pauseIfFull(): void {
+    if (this.#handlers !== null) return;
+    const isFull = this.#heldBytes > heldBytesMax || (this.#missed?.length ?? 0) > heldEventsMax;
+    if (isFull || this.#onGone === null) this.inner.pause();
   }
 }

@@ -1,7 +1,7 @@
 /** Holds connections until they have sent something and can be passed on. Bounded in size and time. */
 import type { Clock, Timer } from '@godwit/runtime';
 import type { ByteStream } from '@godwit/transport';
-import { peek } from './peek.ts';
+import { PeekedStream } from '../../listeners/peeked-stream.ts';
 
 const waitMs = 10_000;
 
@@ -32,13 +32,14 @@ export class WaitingRoom {
     const timer = this.#clock.after(waitMs, () => this.#evict(guest));
     const guest: Guest = { stream, timer, pass: null };
     this.#guests.add(guest);
-    const onInput = (fresh: ByteStream, first: Buffer): void => {
+    const fresh = new PeekedStream(stream);
+    const onInput = (first: Buffer): void => {
       guest.pass = () => {
         if (pass(fresh, first)) this.#remove(guest);
       };
       guest.pass();
     };
-    peek(stream, onInput, () => this.#remove(guest));
+    fresh.watch(onInput, () => this.#remove(guest));
   }
 
   retry(): void {
