@@ -1,10 +1,10 @@
 /** The logs of one home on NATS JetStream: its home record and its files. */
 import type { Clock } from '@godwit/runtime';
-import type { Logs } from '@godwit/storage-local/replicated';
+import type { HomeLogs as HomeLogsPort } from '@godwit/storage-local/replicated';
 import { NatsLog } from './nats-log.ts';
 import type { ServerPool } from './server-pool.ts';
 
-export class HomeLogs implements Logs {
+export class HomeLogs implements HomeLogsPort {
   readonly home: NatsLog;
   readonly #pool: ServerPool;
   readonly #clock: Clock;
@@ -24,12 +24,6 @@ export class HomeLogs implements Logs {
     return new NatsLog(this.#pool, this.#clock, `${this.#subject}.files.${token}`, -1);
   }
 
-  /**
-   * Moves the leaders of the logs off slow servers and off the server named `own`, so that one
-   * machine's death does not cost both a takeover and an election.
-   *
-   * @returns the names of the servers that lead a log, and of those that are behind in one
-   */
   async placeLeaders(
     prefixes: readonly string[],
     own: string,

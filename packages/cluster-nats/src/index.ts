@@ -1,5 +1,6 @@
+export { firstHomeKey, type ServerState } from '@godwit/storage-local/replicated';
 export type { HomeLogs } from './home-logs.ts';
-export { firstHomeKey, NatsLogs, type NatsOptions } from './nats-logs.ts';
+export { NatsLogs, type NatsOptions } from './nats-logs.ts';
 export {
   inspectServer,
   isSupportedVersion,
@@ -7,4 +8,3 @@ export {
   versionMin,
 } from './server-checks.ts';
 export { type ServerConfigOptions, serverConfig } from './server-config.ts';
-export type { ServerState } from './server-pool.ts';

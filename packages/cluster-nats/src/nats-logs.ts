@@ -1,29 +1,28 @@
 /** The logs of one cluster on NATS JetStream, and the channels on which its nodes talk. */
 import { EngineError } from '@godwit/storage';
+import {
+  type ClusterLogs,
+  firstHomeKey,
+  type NodeInbox,
+  type ServerState,
+} from '@godwit/storage-local/replicated';
 import type { NatsConnection } from '@nats-io/transport-node';
 import { HomeLogs } from './home-logs.ts';
 import { NatsLog, streamOf } from './nats-log.ts';
 import { connectionFaults } from './server-checks.ts';
-import { type PoolOptions, ServerPool, type ServerState } from './server-pool.ts';
+import { type PoolOptions, ServerPool } from './server-pool.ts';
 
-/** The key of the home that every cluster has. */
-export const firstHomeKey = '0';
 const requestMs = 3_000;
 /** Older records let a writer whose answer was lost find out whether its append succeeded. */
 const shareRecordsKept = 1_000;
 
-export interface NatsOptions extends PoolOptions {
+export interface NatsOptions extends PoolOptions, NodeInbox {
   /** Name of the cluster: lower-case letters, digits and hyphens. */
   readonly name: string;
-  /** Receives what any node passes to `announce`, possibly several times. */
-  readonly onAnnouncement?: (text: string) => void;
-  /** Answers `ask` for one node. If `answer` rejects, the request times out. */
-  readonly responder?: { readonly node: string; answer(text: string): Promise<string> };
 }
 
 /** Its inherited members are the logs of the first home. */
-export class NatsLogs extends HomeLogs {
-  /** Says which homes exist, and which sessions each has. */
+export class NatsLogs extends HomeLogs implements ClusterLogs {
   readonly shares: NatsLog;
   readonly #options: NatsOptions;
   readonly #pool: ServerPool;
@@ -49,16 +48,11 @@ export class NatsLogs extends HomeLogs {
     return connectionFaults(this.servers);
   }
 
-  /** @param key lower-case letters, digits and hyphens */
   ofHome(key: string): HomeLogs {
     if (key === firstHomeKey) return this;
     return new HomeLogs(this.#pool, this.#options.clock, `${this.#subject}.homes.${key}`);
   }
 
-  /**
-   * Deletes the logs of removed homes. Those of the first home always stay.
-   * @param keysInUse called after the logs are listed, so that a home that is added later is safe
-   */
   async removeUnusedHomes(keysInUse: () => Promise<readonly string[]>): Promise<void> {
     const start = `${this.#subject}.homes.`;
     const { streams } = await this.#manage('NAMES', JSON.stringify({ subject: `${start}>` }));
@@ -70,12 +64,10 @@ export class NatsLogs extends HomeLogs {
     }
   }
 
-  /** Sends `text` to all nodes. It needs no quorum, is not stored, and may be lost. */
   announce(text: string): void {
     this.#pool.use(async to => to.publish(`${this.#subject}.nodes`, text)).catch(() => {});
   }
 
-  /** Resolves with the answer of a node's `responder`. Rejects with `EngineError`, `io`. */
   ask(node: string, text: string): Promise<string> {
     return this.#request(`${this.#subject}.node.${node}`, text).catch(cause => {
       throw new EngineError('io', `node ${node} does not answer: ${cause.message}`, { cause });

@@ -3,8 +3,8 @@ import { statfs } from 'node:fs/promises';
 import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { json } from 'node:stream/consumers';
+import type { ServerState } from '@godwit/storage-local/replicated';
 import { recordBytesMax } from './nats-log.ts';
-import type { ServerState } from './server-pool.ts';
 
 /** Earlier versions do not sync every block that they rewrite. */
 export const versionMin = '2.15';

@@ -3,6 +3,7 @@
  * so a dead or frozen server costs one timeout rather than a reconnect.
  */
 import { type Clock, sleep } from '@godwit/runtime';
+import type { ServerState } from '@godwit/storage-local/replicated';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
 
 const reconnectMs = 500;
@@ -17,19 +18,6 @@ export interface PoolOptions {
   /** PEM files; they are read again for each connection. */
   readonly tls?: { readonly ca: string; readonly cert: string; readonly key: string } | undefined;
   readonly clock: Clock;
-}
-
-/** A log server as this node sees it. Name, id and version are empty until the first contact. */
-export interface ServerState {
-  readonly url: string;
-  readonly name: string;
-  readonly id: string;
-  readonly version: string;
-  /** Why the server cannot be reached; null while it is connected. */
-  readonly error: string | null;
-  readonly isSlow: boolean;
-  readonly hasJetStream: boolean;
-  readonly payloadBytesMax: number;
 }
 
 interface Member {

@@ -8,6 +8,7 @@ import { setMaxListeners } from 'node:events';
 import type { ClusterStatus } from '@godwit/admin';
 import { NatsLogs } from '@godwit/cluster-nats';
 import { type Clock, systemClock } from '@godwit/runtime';
+import type { ClusterLogs, NodeInbox } from '@godwit/storage-local/replicated';
 import { pemFiles } from '../config/cluster-config.ts';
 import type { Config } from '../config/config.ts';
 import { configDiff } from '../config/config-diff.ts';
@@ -24,6 +25,12 @@ import { NodeSettings } from './membership/node-settings.ts';
 import { Peers } from './membership/peers.ts';
 import { ShareLog } from './membership/share-log.ts';
 import { Reporter } from './status/reporter.ts';
+
+/** Replacements for what a node takes from its machine. */
+export interface NodeOptions {
+  /** Connects to the log servers. Default: the NATS servers of `cluster.servers`. */
+  readonly connect?: (inbox: NodeInbox) => ClusterLogs;
+}
 
 export class ClusterNode {
   readonly log: Log;
@@ -49,8 +56,9 @@ export class ClusterNode {
     source: Config | LoadedConfig,
     stream: LogStream,
     clock: Clock = systemClock,
+    options: NodeOptions = {},
   ): Promise<ClusterNode> {
-    const node = new ClusterNode(source, stream, clock);
+    const node = new ClusterNode(source, stream, clock, options);
     try {
       await node.#open();
     } catch (error) {
@@ -60,7 +68,12 @@ export class ClusterNode {
     return node;
   }
 
-  private constructor(source: Config | LoadedConfig, stream: LogStream, clock: Clock) {
+  private constructor(
+    source: Config | LoadedConfig,
+    stream: LogStream,
+    clock: Clock,
+    options: NodeOptions,
+  ) {
     const settings = new NodeSettings(source);
     const { config } = settings;
     const { cluster, storage } = config;
@@ -72,12 +85,15 @@ export class ClusterNode {
     const peers = new Peers(clock);
     const onAnnouncement = (text: string): void => peers.receive(text);
     const responder = { node: cluster.node, answer: (text: string) => this.#homes.answer(text) };
+    const inbox = { onAnnouncement, responder };
     const context: NodeContext = {
       cluster,
       instance: peers.instance,
       clock,
       log,
-      logs: new NatsLogs({ ...cluster, tls: pemFiles(cluster), clock, onAnnouncement, responder }),
+      logs:
+        options.connect?.(inbox) ??
+        new NatsLogs({ ...cluster, ...inbox, tls: pemFiles(cluster), clock }),
       alarms: new NodeAlarms(log),
       counters: new NodeCounters(),
       stopping: this.#stopping.signal,

@@ -1,4 +1,12 @@
 export { sleep as pause } from '@godwit/runtime';
+export {
+  type ClusterLog,
+  type ClusterLogs,
+  firstHomeKey,
+  type HomeLogs,
+  type NodeInbox,
+  type ServerState,
+} from './cluster-logs.ts';
 export { DiskCopy } from './disk-copy.ts';
 export { downloadData } from './download-data.ts';
 export { StaleCopyError } from './file-log-reader.ts';

@@ -1,5 +1,5 @@
 /** The port at which other nodes link to this node's homes, and the node's certificates. */
-import { firstHomeKey } from '@godwit/cluster-nats';
+import { firstHomeKey } from '@godwit/storage-local/replicated';
 import type { ByteStream, Listener } from '@godwit/transport';
 import { Link, type LinkFields } from '@godwit/transport/link';
 import {

@@ -1,8 +1,8 @@
 /** The homes of the cluster, on one node. It follows the log of shares, and gives each its duty. */
 
 import { plannedMoves, type ShareMap } from '@godwit/broker';
-import { firstHomeKey } from '@godwit/cluster-nats';
 import { Serializer, sleep } from '@godwit/runtime';
+import { firstHomeKey } from '@godwit/storage-local/replicated';
 import { defaultRebalanceSeconds, defaultStandbys } from '../../config/cluster-config.ts';
 import type { CutRequest } from '../membership/append-gate.ts';
 import type { Holdings, NodeReport } from '../membership/peers.ts';

@@ -1,5 +1,6 @@
 /** Checks the log servers that a node is responsible for. */
-import { inspectServer, type NatsLogs } from '@godwit/cluster-nats';
+import { inspectServer } from '@godwit/cluster-nats';
+import type { ClusterLogs } from '@godwit/storage-local/replicated';
 import { type ClusterConfig, parseUrl } from '../../config/cluster-config.ts';
 import { isLoopback } from '../../loopback.ts';
 
@@ -10,7 +11,10 @@ export interface ServersCheck {
   readonly rooms: Readonly<Record<string, number>>;
 }
 
-export async function checkServers(cluster: ClusterConfig, logs: NatsLogs): Promise<ServersCheck> {
+export async function checkServers(
+  cluster: ClusterConfig,
+  logs: ClusterLogs,
+): Promise<ServersCheck> {
   const faults = [...logs.faults];
   const rooms: Record<string, number> = {};
   const connected = (): string => logs.servers.map(({ id, error }) => error ?? id).join();

@@ -1,6 +1,7 @@
 /** What all parts of a cluster node share. */
-import type { HomeLogs, NatsLogs } from '@godwit/cluster-nats';
+
 import type { Clock } from '@godwit/runtime';
+import type { ClusterLogs, HomeLogs } from '@godwit/storage-local/replicated';
 import type { ClusterConfig } from '../../config/cluster-config.ts';
 import type { Log } from '../../log/log.ts';
 
@@ -51,7 +52,7 @@ export interface NodeContext {
   readonly instance: string;
   readonly clock: Clock;
   readonly log: Log;
-  readonly logs: NatsLogs;
+  readonly logs: ClusterLogs;
   readonly alarms: NodeAlarms;
   readonly counters: NodeCounters;
   /** Aborts when the node begins to stop. */

@@ -4,10 +4,9 @@
  */
 import { randomBytes } from 'node:crypto';
 import { checkShareMap, firstShareMap, type ShareMap } from '@godwit/broker';
-import { firstHomeKey } from '@godwit/cluster-nats';
 import { type Clock, sleep } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
-import { isLocked, type ReplicatedLog } from '@godwit/storage-local/replicated';
+import { firstHomeKey, isLocked, type ReplicatedLog } from '@godwit/storage-local/replicated';
 
 const format = 1;
 const attemptsMax = 200;

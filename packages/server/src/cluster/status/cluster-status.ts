@@ -1,7 +1,6 @@
 /** Turns the nodes' reports into the status of the cluster: roles, lag, problems and risks. */
 import type { ClusterNodeStatus, ClusterStatus, LogServerStatus } from '@godwit/admin';
-import type { ServerState } from '@godwit/cluster-nats';
-import type { HomeRecord } from '@godwit/storage-local/replicated';
+import type { HomeRecord, ServerState } from '@godwit/storage-local/replicated';
 import type { ClusterConfig } from '../../config/cluster-config.ts';
 import type { NodeReport } from '../membership/peers.ts';
 import { type HomesFacts, homesStatus } from './homes-status.ts';

@@ -1,0 +1,200 @@
+/**
+ * A whole cluster in one process: real nodes, ports and folders, with log servers in memory. Time
+ * is virtual, and moves only while no file or socket call is under way.
+ */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { ClusterStatus } from '@godwit/admin';
+import { systemClock } from '@godwit/runtime';
+import { EngineError } from '@godwit/storage';
+import { MemoryLogs } from '@godwit/storage-local/memory-logs';
+import { VirtualClock } from '@godwit/testkit';
+import { freePort } from '@godwit/testkit/free-port';
+import { ClusterNode, type NodeOptions } from '../cluster/cluster-node.ts';
+import { readConfig } from '../config/load-config.ts';
+import { callApi, type Json } from './call-api.ts';
+import { TestClient, type TestClientOptions } from './test-client.ts';
+
+const stepMs = 50;
+const patienceMs = 120_000;
+const ioRequest = /^(FSReq|FileHandleCloseReq|CloseReq|ConnectWrap|GetAddrInfo|ShutdownWrap)/;
+
+interface Member {
+  readonly node: ClusterNode;
+  readonly port: number;
+  readonly cable: { isCut: boolean };
+}
+
+export class TestCluster implements AsyncDisposable {
+  readonly clock: VirtualClock = new VirtualClock(systemClock.wallMs(), { isLive: true });
+  readonly logs: MemoryLogs = new MemoryLogs(512 * 1024);
+  readonly #folder = mkdtempSync(join(tmpdir(), 'godwit-cluster-'));
+  readonly #members = new Map<string, Member>();
+  readonly #clients: TestClient[] = [];
+  readonly #settings: string;
+
+  /** Starts the nodes a, b and c. `settings` continues the table `[cluster]`. */
+  static async start(settings = ''): Promise<TestCluster> {
+    const cluster = new TestCluster(settings);
+    try {
+      for (const name of ['a', 'b', 'c']) await cluster.add(name);
+      await cluster.healthy();
+    } catch (error) {
+      await cluster[Symbol.asyncDispose]();
+      throw error;
+    }
+    return cluster;
+  }
+
+  constructor(settings = '') {
+    this.#settings = settings;
+  }
+
+  /** The names of the running nodes. */
+  get names(): string[] {
+    return [...this.#members.keys()];
+  }
+
+  get status(): ClusterStatus {
+    return this.node(this.names[0]).status();
+  }
+
+  /** The node that runs the first home. */
+  get home(): string {
+    return this.status.home!;
+  }
+
+  /** The nodes that do not run the first home. */
+  get doors(): string[] {
+    return this.names.filter(name => name !== this.home);
+  }
+
+  node(name: string): ClusterNode {
+    return this.#members.get(name)!.node;
+  }
+
+  /** Starts a node, in its earlier folder if it has run before. */
+  async add(name: string, options: NodeOptions = {}): Promise<void> {
+    const [port, link] = [await freePort(), await freePort()];
+    const file = join(this.#folder, `${name}.toml`);
+    writeFileSync(file, configOf(name, port, link) + this.#settings);
+    const cable = { isCut: false };
+    const travel = async (): Promise<void> => {
+      if (cable.isCut) throw new EngineError('io', 'the node is dead');
+    };
+    const config = await readConfig({ file, set: [`storage.dataDir=${join(this.#folder, name)}`] });
+    const node = await ClusterNode.start(config, process.stdout, this.clock, {
+      connect: inbox => this.logs.connect({ travel }, inbox),
+      ...options,
+    });
+    await node.log.open();
+    this.#members.set(name, { node, port, cable });
+  }
+
+  /** Stops a node in order, as SIGTERM does. */
+  async stop(name: string): Promise<void> {
+    const node = this.node(name);
+    this.#members.delete(name);
+    await this.wait(node.close());
+  }
+
+  /** Ends a node that can store nothing more, as after a crash. */
+  kill(name: string): Promise<void> {
+    this.#members.get(name)!.cable.isCut = true;
+    return this.stop(name);
+  }
+
+  /** Connects through a node, and tries again until the client is admitted. */
+  async connect(name: string, clientId: string, options?: TestClientOptions): Promise<TestClient> {
+    for (const endMs = this.clock.monotonicMs() + patienceMs; this.clock.monotonicMs() < endMs; ) {
+      const client = new TestClient(this.#members.get(name)!.port, clientId, options);
+      this.#clients.push(client);
+      await this.until(() => client.connack !== null || client.isClosed);
+      if (client.connack?.reasonCode === 0) return client;
+      await this.pass(250);
+    }
+    throw new Error(`node ${name} does not admit ${clientId}`);
+  }
+
+  /** Calls the HTTP API at the first home's node. Rejects unless the call succeeds. */
+  async api(method: string, path: string, body?: object): Promise<Json> {
+    const [code, answer] = await this.wait(callApi(this.node(this.home), method, path, body));
+    if (code >= 300) throw new Error(`${method} ${path}: ${code} ${JSON.stringify(answer)}`);
+    return answer;
+  }
+
+  /** Waits until all nodes see each other, list no problem, and have no shares to move. */
+  healthy(): Promise<void> {
+    return this.until(() =>
+      this.names.every(name => {
+        const { problems, nodes, sharesToMove } = this.node(name).status();
+        return problems.length === 0 && nodes.length === this.names.length && !sharesToMove;
+      }),
+    );
+  }
+
+  async until(isTrue: () => unknown): Promise<void> {
+    for (let waitedMs = 0; ; waitedMs += stepMs) {
+      await this.#settle();
+      if (isTrue()) return;
+      if (waitedMs > patienceMs) {
+        const problems = this.names.length > 0 ? this.status.problems : [];
+        throw new Error(`waited in vain for ${String(isTrue)}; problems: ${problems.join('; ')}`);
+      }
+      await this.clock.advance(stepMs);
+    }
+  }
+
+  /** Lets time pass until `work` has ended. */
+  async wait<T>(work: Promise<T>): Promise<T> {
+    let hasEnded = false;
+    void Promise.allSettled([work]).then(() => {
+      hasEnded = true;
+    });
+    await this.until(() => hasEnded);
+    return work;
+  }
+
+  pass(ms: number): Promise<void> {
+    const endMs = this.clock.monotonicMs() + ms;
+    return this.until(() => this.clock.monotonicMs() >= endMs);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const client of this.#clients) client.destroy();
+    for (const name of this.names) await this.kill(name);
+    rmSync(this.#folder, { recursive: true, force: true });
+  }
+
+  /** Waits until no call of the system has been under way for several turns of the event loop. */
+  async #settle(): Promise<void> {
+    for (let quietTurns = 0; quietTurns < 8; quietTurns += 1) {
+      const isBusy = process.getActiveResourcesInfo().some(kind => ioRequest.test(kind));
+      if (isBusy) quietTurns = 0;
+      await new Promise<void>(resolve => systemClock.defer(resolve));
+    }
+  }
+}
+
+function configOf(name: string, port: number, link: number): string {
+  return `
+[log]
+level = "${process.env.CLUSTER_LOG ?? 'silent'}"
+[admin]
+port = 0
+[limits]
+loopDelayMaxMs = 0
+[storage]
+ack = "quorum"
+[[listeners]]
+host = "127.0.0.1"
+port = ${port}
+[cluster]
+name = "test"
+node = "${name}"
+servers = ["nats://127.0.0.1:1", "nats://127.0.0.1:2", "nats://127.0.0.1:3"]
+trustServers = true
+link = "127.0.0.1:${link}"
+`;
+}

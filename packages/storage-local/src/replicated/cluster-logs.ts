@@ -1,0 +1,69 @@
+/** Everything that a cluster node needs of its log servers: all logs, and channels to the other nodes. */
+import type { Logs, ReplicatedLog } from './replicated-log.ts';
+
+/** The key of the home that every cluster has. */
+export const firstHomeKey = '0';
+
+/** A log server as this node sees it. Name, id and version are empty until the first contact. */
+export interface ServerState {
+  readonly url: string;
+  readonly name: string;
+  /** Changes when the server restarts. */
+  readonly id: string;
+  readonly version: string;
+  /** Why the server cannot be reached; null while it is connected. */
+  readonly error: string | null;
+  readonly isSlow: boolean;
+  readonly hasJetStream: boolean;
+  readonly payloadBytesMax: number;
+}
+
+export interface ClusterLog extends ReplicatedLog {
+  /** Whether a leader takes appends now. */
+  isWritable(): Promise<boolean>;
+}
+
+/** The logs of one home. */
+export interface HomeLogs extends Logs {
+  readonly home: ClusterLog;
+  of(prefix: string): ClusterLog;
+  /**
+   * Moves the leaders of the logs off slow servers and off the server named `own`, so that one
+   * machine's death does not cost both a takeover and an election.
+   *
+   * @returns the names of the servers that lead a log, and of those that are behind in one
+   */
+  placeLeaders(
+    prefixes: readonly string[],
+    own: string,
+  ): Promise<{ readonly leaders: readonly string[]; readonly behind: readonly string[] }>;
+}
+
+/** What a node receives from the other nodes. */
+export interface NodeInbox {
+  /** Receives what any node passes to `announce`, possibly several times. */
+  readonly onAnnouncement?: (text: string) => void;
+  /** Answers `ask` for one node. If `answer` rejects, the request times out. */
+  readonly responder?: { readonly node: string; answer(text: string): Promise<string> };
+}
+
+/** One node's connection to the log servers. Its inherited members are the logs of the first home. */
+export interface ClusterLogs extends HomeLogs {
+  /** Says which homes exist, and which sessions each has. */
+  readonly shares: ClusterLog;
+  readonly servers: readonly ServerState[];
+  /** Why connected servers are unfit for a cluster. */
+  readonly faults: readonly string[];
+  /** @param key lower-case letters, digits and hyphens */
+  ofHome(key: string): HomeLogs;
+  /**
+   * Deletes the logs of removed homes. Those of the first home always stay.
+   * @param keysInUse called after the logs are listed, so that a home that is added later is safe
+   */
+  removeUnusedHomes(keysInUse: () => Promise<readonly string[]>): Promise<void>;
+  /** Sends `text` to all nodes. It needs no quorum, is not stored, and may be lost. */
+  announce(text: string): void;
+  /** Resolves with the answer of a node's `responder`. Rejects with `EngineError`, `io`. */
+  ask(node: string, text: string): Promise<string>;
+  close(): Promise<void>;
+}
