@@ -5,7 +5,6 @@
 
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { globSync, readFileSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -19,12 +18,11 @@ import { listenTcp, listenWebSocket } from '@godwit/transport/node';
 import { type BuildOptions, build as buildByEsbuild } from 'esbuild';
 import { build as buildByVite, type Rolldown } from 'vite';
 import { packArchives } from '../../tools/distribution/archives.ts';
-import { internalNames } from '../../tools/distribution/client-names.ts';
 import { exportedFiles } from '../support/exported-files.ts';
 import { suiteMs } from '../support/inbox.ts';
 
-/** Upper bound on the minified, compressed bundle of the client core and WebSocket, in bytes. */
-const bundleBytesMax = 18_000;
+/** Guards against accidents: the most bytes of the client core and WebSocket, minified and gzipped. */
+const bundleBytesMax = 22_000;
 
 const root = join(import.meta.dirname, '../..');
 const run = promisify(execFile);
@@ -36,9 +34,6 @@ interface Manifest {
 
 /** Entries that need optional dependencies or are test suites. */
 const entriesWithNeeds = ['./cbor', './msgpack', './protobuf', './otel', './store-contract'];
-
-/** Published declarations of objects that programs can neither make nor use. */
-const internalDeclarations = /\/(authentication|call|line|publication|receipt)\.d\.ts$/;
 
 suite('the client’s package', { timeout: suiteMs }, () => {
   let folder = '';
@@ -85,26 +80,6 @@ suite('the client’s package', { timeout: suiteMs }, () => {
       'package.json',
       'types',
     ]);
-  });
-
-  test('no shortened name is public, quoted, or a member of a platform object', () => {
-    const read = (...patterns: string[]): string =>
-      globSync(patterns)
-        .filter(path => !internalDeclarations.test(path))
-        .map(path => readFileSync(path, 'utf8').replace(/\/\*.*?\*\//gs, ''))
-        .join('\n');
-    const declarations = read(
-      join(home, 'types/**/*.d.ts'),
-      join(root, 'node_modules/@typescript/*/lib/lib.*.d.ts'),
-      join(root, 'node_modules/@types/{node,ws}/**/*.d.ts'),
-    );
-    const members = new Set(declarations.match(/(?<=(?:^|[{;]) *(?:\w+ )*)\w+(?=\??[:(<])/gm));
-    for (const known of ['keepAliveMs', 'bufferedAmount', 'setNoDelay']) ok(members.has(known));
-    const code = read(join(home, 'dist/*.js'));
-    deepEqual(
-      internalNames.filter(name => members.has(name) || code.includes(`"${name}"`)),
-      [],
-    );
   });
 
   test('Node imports its entries', async () => {

@@ -10,7 +10,6 @@ import { fileURLToPath } from 'node:url';
 import { build, type Metafile, type Plugin } from 'esbuild';
 import { addCommonJs } from './client-commonjs.ts';
 import { copyDeclarations } from './client-declarations.ts';
-import { internalNames } from './client-names.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const source = join(root, 'packages/client');
@@ -93,9 +92,8 @@ export async function assembleClient(folder: string): Promise<void> {
     conditions: ['godwit-source'],
     external: Object.keys(manifest.peerDependencies),
     plugins: [builtins, mainOnNode],
-    // Inline constants, but keep lines and most names for stack traces.
+    // Inline constants, but keep lines and names for stack traces.
     minifySyntax: true,
-    mangleProps: new RegExp(`^(${internalNames.join('|')})$`),
     // Build `ws` without its native add-ons, which users would have to install.
     define: { 'process.env.WS_NO_BUFFER_UTIL': '1', 'process.env.WS_NO_UTF_8_VALIDATE': '1' },
     metafile: true,

@@ -47,13 +47,13 @@ export class SessionClient implements Client {
   readonly #session: Session;
   readonly #closed: PromiseWithResolvers<MqttError | undefined> = withResolvers();
   readonly closed: Promise<MqttError | undefined> = this.#closed.promise;
+  readonly #inbound: Inbound;
+  readonly #outbound: Outbound;
+  readonly #requests: Requests;
+  readonly #subscriptions: Subscriptions;
+  readonly #publish: PublishNext;
   /** Calls of `publish` whose messages may still be in the middleware. */
   readonly #pending: Set<Promise<PublishResult>> = new Set();
-  readonly #subscriptions: Subscriptions;
-  readonly #requests: Requests;
-  readonly #outbound: Outbound;
-  readonly #publish: PublishNext;
-  readonly #inbound: Inbound;
   readonly #dialer: Dialer;
   /** Calls that wait for the connection. */
   readonly #waiting: Set<Settle<void>> = new Set();
@@ -63,8 +63,7 @@ export class SessionClient implements Client {
   /** Starts connecting. @throws the same errors as `createClient` */
   constructor(urls: URL[], transport: Transport, options: EngineOptions) {
     const session = new Session(options);
-    const { use = [], credentials } = options;
-    const store = options.session?.store;
+    const { use = [], session: { store } = {}, credentials } = options;
     const known = typeof credentials === 'function' ? {} : credentials;
     // A CONNECT that cannot be encoded throws here, not in the first attempt.
     for (const url of urls) withCredentials(session.connect, known ?? urlCredentials(url));
@@ -137,9 +136,9 @@ export class SessionClient implements Client {
     options: PublishInit & PublishCallOptions = {},
   ): Promise<PublishResult> {
     warnOfUnknownNames('publish', options);
-    const { closeError } = this.#session;
+    const { closeError, version: protocolVersion } = this.#session;
     if (closeError) return Promise.reject(PublishError.from(closeError, 'no'));
-    return this.#publish({ protocolVersion: this.#session.version, topic, payload, options });
+    return this.#publish({ protocolVersion, topic, payload, options });
   }
 
   subscribe(
@@ -234,11 +233,11 @@ export class SessionClient implements Client {
   async #openStore(store: SessionStore): Promise<void> {
     const session = this.#session;
     try {
-      const stored = await store.open(session, error => this.#fail(error));
+      const { isKnown, inbound, messages } = await store.open(session, error => this.#fail(error));
       if (session.ended) return;
-      if (stored.isKnown) session.unanswered += 1;
-      this.#inbound.restore(stored.inbound);
-      this.#outbound.restore(stored.messages);
+      if (isKnown) session.unanswered += 1;
+      this.#inbound.restore(inbound);
+      this.#outbound.restore(messages);
       this.#dialer.dial();
     } catch (error) {
       this.#fail(error as MqttError);

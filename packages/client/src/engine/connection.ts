@@ -51,9 +51,9 @@ export class Connection {
   readonly #handlers: ConnectionHandlers;
   readonly #arrivals: Arrivals;
   #phase: number = phase.connecting;
-  #serverPacketSize: number | undefined;
   /** Holds back packets that arrived with CONNACK until the code that awaits it has run. */
   #isHeld = false;
+  #serverPacketSize: number | undefined;
   #endTimer: Timer | undefined;
 
   /**

@@ -29,10 +29,10 @@ export class Inbound {
   readonly #deliver: Deliver;
   /** Receipts by packet identifier: QoS 1 until PUBACK, QoS 2 until PUBREL. */
   readonly #receipts: Map<number, Receipt> = new Map();
-  /** Slots of the client's Receive Maximum in use on this connection. */
-  #usedSlots = 0;
   /** Pending acknowledgements of this connection in order of arrival: [QoS 1, QoS 2]. */
   readonly #pendingAcks: readonly [Fifo<Receipt>, Fifo<Receipt>] = [new Fifo(), new Fifo()];
+  /** Slots of the client's Receive Maximum in use on this connection. */
+  #usedSlots = 0;
   #aliases: Map<number, string> = new Map();
 
   constructor(session: Session, deliver: Deliver) {
