@@ -1,4 +1,4 @@
-/** Brings everything that is packed up to date: code, help texts, dashboard and native add-on. */
+/** Brings everything that is packed up to date: code, dashboard and native add-on. */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { packageFolders, root } from './workspace.ts';
@@ -6,7 +6,6 @@ import { packageFolders, root } from './workspace.ts';
 export function buildPackages(): void {
   node('tools/ensure.mjs', '--tools');
   node(join(root, 'node_modules/typescript/bin/tsc'), '-b', ...packageFolders().values());
-  node('packages/server/src/config/field-texts-build.ts');
 }
 
 function node(...args: string[]): void {

@@ -133,6 +133,7 @@ export type {
   PeerStatus,
 } from './shares/mesh-types.ts';
 export {
+  adminClientPrefix,
   checkShareMap,
   firstShareMap,
   homeOf,

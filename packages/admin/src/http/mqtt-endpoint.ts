@@ -1,7 +1,7 @@
 /** MQTT over WebSocket for signed-in users. The login supplies their identity and scopes. */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import type { AccessHooks, ConnectRequest } from '@godwit/broker';
+import { type AccessHooks, adminClientPrefix, type ConnectRequest } from '@godwit/broker';
 import { ReasonCode } from '@godwit/protocol';
 import { acceptWebSocket, refuseUpgrade } from '@godwit/transport/node';
 import type { AdminSystem } from '../admin-system.ts';
@@ -13,7 +13,7 @@ const path = `${apiPrefix}/mqtt`;
 
 /** The prefix of a caller's client identifiers, which keeps it out of other clients' sessions. */
 export function clientIdPrefix(name: string): string {
-  return `admin/${name}/`;
+  return `${adminClientPrefix}${name}/`;
 }
 
 export class MqttEndpoint {

@@ -39,10 +39,12 @@ export interface ShareStore {
   replace(next: ShareMap): Promise<boolean>;
 }
 
+/** Starts the identifiers of the dashboard's clients. They have share 0, which the first home keeps. */
+export const adminClientPrefix = 'admin/';
+
 /** The share of a client identifier or retained topic. Stored data depends on this hash. */
 export function shareOf(key: string): number {
-  // The dashboard's clients connect straight to the first home, which keeps share 0.
-  if (key.startsWith('admin/')) return 0;
+  if (key.startsWith(adminClientPrefix)) return 0;
   let hash = 0x811c9dc5;
   for (let i = 0; i < key.length; i += 1) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193);
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);

@@ -3,7 +3,7 @@
 import { stringify } from 'smol-toml';
 import type { Config } from './config.ts';
 import { defaultConfig } from './config.ts';
-import { brokerFieldTexts } from './field-texts.ts';
+import { fieldTexts } from './field-texts.ts';
 import { expectation, rootNode, type SchemaNode, sectionOf } from './schema-node.ts';
 import { shownConfig } from './shown-config.ts';
 
@@ -16,11 +16,10 @@ export function configToml(config: Config): string {
 
 /** A starter file: every key commented out, with its default and description. */
 export function referenceToml(): string {
-  const texts = brokerFieldTexts();
   const tables = Object.entries(rootNode.properties ?? {}).map(([name, node]) => {
     const section = sectionOf(name, node);
     const keys = section.keys.map(([key, child]) =>
-      entry(key, child, child.description ?? texts.get(key) ?? ''),
+      entry(key, child, child.description ?? fieldTexts[key] ?? ''),
     );
     // A table with required keys, or one that is off by default, must not stand there empty.
     const heading =

@@ -4,7 +4,7 @@ import type { Config } from './config.ts';
 import { type ConfigChange, configDiff, configLeaves } from './config-diff.ts';
 import { ConfigError } from './config-error.ts';
 import type { LoadedConfig } from './config-sources.ts';
-import { brokerFieldTexts } from './field-texts.ts';
+import { fieldTexts } from './field-texts.ts';
 import { isLiveKey } from './live-keys.ts';
 import { nodeAt } from './schema-node.ts';
 import { shownConfig, shownValue } from './shown-config.ts';
@@ -14,10 +14,9 @@ type InUse = Pick<LoadedConfig, 'config' | 'places'>;
 
 /** Lists every configuration value in use. */
 export function configValues({ config, places }: InUse): readonly ConfigValue[] {
-  const texts = brokerFieldTexts();
   return Array.from(configLeaves(shownConfig(config)), ([key, value]) => {
     const path = key.split('.');
-    const description = nodeAt(path)?.description ?? texts.get(path.at(-1) ?? '') ?? '';
+    const description = nodeAt(path)?.description ?? fieldTexts[path.at(-1) ?? ''] ?? '';
     return {
       key,
       value,

@@ -2,7 +2,7 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { optionalLimits } from '@godwit/broker';
-import { brokerFieldTexts } from './field-texts.ts';
+import { fieldTexts } from './field-texts.ts';
 import { configurationReference, referenceFile } from './reference.ts';
 
 test('the reference of the configuration is what the schema says', () => {
@@ -11,7 +11,7 @@ test('the reference of the configuration is what the schema says', () => {
 });
 
 test('of the limits that are optional, and of no others, the text says so', () => {
-  const described = [...brokerFieldTexts()].filter(([, text]) => text.includes('0: no limit'));
+  const described = Object.entries(fieldTexts).filter(([, text]) => text.includes('0: no limit'));
   deepEqual(
     described.map(([name]) => name),
     optionalLimits,

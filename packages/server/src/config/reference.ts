@@ -4,7 +4,7 @@
  * overwrites `docs/reference/configuration.md`.
  */
 import { writeFileSync } from 'node:fs';
-import { brokerFieldTexts } from './field-texts.ts';
+import { fieldTexts } from './field-texts.ts';
 import { expectation, rootNode, type SchemaNode, sectionOf } from './schema-node.ts';
 
 export const referenceFile: URL = new URL(
@@ -56,10 +56,9 @@ unit. A program also finds the counter that a text names in the broker's \`metri
 
 /** Renders the reference page as Markdown. */
 export function configurationReference(): string {
-  const texts = brokerFieldTexts();
   const sections = Object.entries(rootNode.properties ?? {}).map(([name, node]) => {
     const { heading, keys } = sectionOf(name, node);
-    const rows = keys.map(([key, child]) => row(key, child, texts.get(key)));
+    const rows = keys.map(([key, child]) => row(key, child, fieldTexts[key]));
     return `## ${heading}\n\n${about(node)}\n\n| Key | Default | Value |\n|---|---|---|\n${rows.join('')}`;
   });
   return [introduction, ...sections].join('\n');
