@@ -97,11 +97,7 @@ export class Broker {
     for (const ban of options.bans ?? []) context.admission.bans.add(ban);
     this.#publisher = new LocalPublisher(context);
     this.#delayed = new DelayedMessages(context);
-    const handlers = packetHandlers(
-      context,
-      will => this.#publisher.publishWill(will),
-      this.#delayed,
-    );
+    const handlers = packetHandlers(context, this.#publisher, this.#delayed);
     this.#connections = new ConnectionTable(context, handlers, engine);
     this.#clients = new ClientControl(context, this.#connections.all);
     const home =

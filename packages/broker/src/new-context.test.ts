@@ -10,6 +10,7 @@ import type { Message } from './message/message.ts';
 import type { PublishRun } from './message/publish-run.ts';
 import { newContext } from './new-context.ts';
 import { DelayedMessages } from './publishing/delayed-messages.ts';
+import { LocalPublisher } from './publishing/local-publisher.ts';
 import type { Receiver } from './routing/receiver.ts';
 import { Subscription } from './routing/subscription.ts';
 import type { Outlet } from './session/outlet.ts';
@@ -45,7 +46,7 @@ async function joined() {
   const parts = newContext({ clock, random: new SeededRandom(1) });
   const connections = new ConnectionTable(
     parts,
-    packetHandlers(parts, () => {}, new DelayedMessages(parts)),
+    packetHandlers(parts, new LocalPublisher(parts), new DelayedMessages(parts)),
     undefined,
   );
   const entrance = new Entrance({}, { ack: 'memory', access: {}, burstMs: 1000 }, clock);

@@ -150,8 +150,12 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
 
   onDrain(): void {}
 
-  onClose(): void {
+  onClose(error: Error | null = null): void {
     if (this.phase === Phase.closed) return;
+    // A link between the nodes of a cluster marks the error when it breaks as a whole.
+    if (this.phase === Phase.open && error !== null && 'isLinkDown' in error) {
+      this.reasonCode = ReasonCode.serverUnavailable;
+    }
     this.#leave();
     this.phase = Phase.closed;
     this.context.wheel.clear(this);

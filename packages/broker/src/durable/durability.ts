@@ -77,7 +77,7 @@ export class Durability implements SessionStorage<Session> {
     this.quotas = new QueueQuotas(accepts, this.acceptor.sessions, machineBytes());
     this.#time = new TimeSaver(context.clock, context.wheel, accepts);
     this.late = new LateMessages(context, this.acceptor, waiter => this.room(waiter));
-    this.heldWills = new HeldWills(context.wheel);
+    this.heldWills = new HeldWills(context);
     this.#nextNumber = brokerMark + 1;
     this.#health = 'stalled';
     this.#ending = new Map();

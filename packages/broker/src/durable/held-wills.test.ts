@@ -31,3 +31,23 @@ test('after a crash, wills wait for their clients; only those who stay away are 
   await third.clock.advance(12_000);
   await again.expectNothing();
 });
+
+const gone = { topic: 'w/gone', payload: Uint8Array.of(1), qos: 1, retain: false } as const;
+
+test('a drain holds each will for its own grace period; a broken connection does not', async () => {
+  const world = await durableWorld({ willGraceMs: 10_000 }, true);
+  const drained = async (clientId: string): Promise<void> => {
+    await world.connected({ clientId, will: { ...gone, topic: `w/${clientId}` } });
+    world.broker.drains.evict(1);
+    await world.clock.advance(4_000);
+  };
+  for (const clientId of ['early', 'late']) await drained(clientId);
+  const watch = await world.lasting({ clientId: 'watch' }, 'w/#');
+  (await world.connected({ clientId: 'broken', will: gone })).stream.destroy();
+  await watch.expect({ type: PacketType.publish, topic: 'w/gone' });
+  await world.clock.advance(4_000);
+  await watch.expect({ type: PacketType.publish, topic: 'w/early' });
+  await world.connected({ clientId: 'late' });
+  await world.clock.advance(20_000);
+  await watch.expectNothing();
+});

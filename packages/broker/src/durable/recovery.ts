@@ -173,7 +173,7 @@ export class Recovery {
       if (origin === undefined) pending.record(dueAtMs);
       const wasConnected = dueAtMs === 0 && newest.get(clientId) === id;
       const { heldWills } = this.#durability;
-      if (wasConnected && heldWills.hold(clientId, pending, owner.expirySeconds)) continue;
+      if (wasConnected && heldWills.hold(pending, owner.expirySeconds)) continue;
       const fullDelayMs = pending.delaySeconds * 1000;
       const delayMs = dueAtMs === 0 ? fullDelayMs : dueAtMs - clock.wallMs();
       if (session === undefined || delayMs <= 0) this.#dueWills.push(pending);

@@ -83,6 +83,10 @@ export class StoredQueue implements SessionQueue {
     return this.waiting.bytes + this.#offeredBytes;
   }
 
+  get added(): number {
+    return this.nextNumber;
+  }
+
   get messagesMax(): number {
     return (
       this.#session.ownLimits?.limits.queueMessagesMax ?? this.#quotas.messagesMax(this.length)

@@ -6,7 +6,7 @@ import type { Connection, PacketHandlers } from '../connection/connection.ts';
 import { Phase } from '../connection/phase.ts';
 import { hookClient } from '../hooks/hook-arguments.ts';
 import type { DelayedMessages } from '../publishing/delayed-messages.ts';
-import type { PendingWill } from '../session/will.ts';
+import type { LocalPublisher } from '../publishing/local-publisher.ts';
 import { onAcknowledgement } from './acknowledgement.ts';
 import { type ConnectContext, ConnectHandler } from './connect.ts';
 import { onDisconnect } from './disconnect.ts';
@@ -19,29 +19,44 @@ interface HandlerContext extends ConnectContext, PublishContext, SubscribeContex
 /** Closed connections that are cleaned up per turn of the event loop; 1 to 2 ms of work. */
 const endedAtOnce = 64;
 
+/** A stop, a drain, a move of shares, or the loss of the node that carried the connection. */
+const brokersOwnReasons: readonly number[] = [
+  ReasonCode.serverShuttingDown,
+  ReasonCode.useAnotherServer,
+  ReasonCode.serverMoved,
+  ReasonCode.serverBusy,
+  ReasonCode.serverUnavailable,
+];
+
 const pingresp = new Uint8Array([PacketType.pingresp << 4, 0]);
 
 /** Builds the handlers that all connections of a broker share. */
 export function packetHandlers(
   context: HandlerContext,
-  publishWill: (will: PendingWill) => void,
+  publisher: LocalPublisher,
   delayed: DelayedMessages,
 ): PacketHandlers {
   const lane = new FastLane(context);
   const departures = new Portions<Connection>(context.clock, endedAtOnce, one => one.terminate());
   const publish = new PublishHandler(context, lane, delayed);
-  const connect = new ConnectHandler(context, publishWill, session => publish.onResumed(session));
+  const connect = new ConnectHandler(
+    context,
+    will => publisher.publishWill(will),
+    session => publish.onResumed(session),
+  );
+  const awaitWill = ({ phase, client }: Connection): Promise<void> | undefined =>
+    phase === Phase.open ? publisher.wills.arrival(client.clientId) : undefined;
   return {
     onPublish: connection => publish.onPublish(connection),
     onPublishRefused: connection => publish.onRefused(connection),
     onPacket(connection) {
       lane.flush();
       if (connection.phase !== Phase.connecting) return onOpenPacket(context, connection, connect);
-      const pending = connect.onConnecting(connection);
-      if (!context.topicRules?.subscribe) return pending;
-      return pending === undefined
-        ? autoSubscribe(context, connection)
-        : pending.then(() => autoSubscribe(context, connection));
+      let pending = connect.onConnecting(connection);
+      if (context.topicRules?.subscribe) {
+        pending = after(pending, () => autoSubscribe(context, connection));
+      }
+      return after(pending, () => awaitWill(connection));
     },
     onChunkEnd: () => lane.flush(),
     onLeft: connection => departures.add(connection),
@@ -51,6 +66,13 @@ export function packetHandlers(
       onGone(context, connection);
     },
   };
+}
+
+function after(
+  first: void | Promise<void>,
+  next: () => void | Promise<void>,
+): void | Promise<void> {
+  return first === undefined ? next() : first.then(next);
 }
 
 function onOpenPacket(
@@ -99,6 +121,8 @@ function onGone(context: HandlerContext, connection: Connection): void {
   const isGoodbye = closedByClient && reasonCode === ReasonCode.normalDisconnection;
   const { sessions, hooks, hookRunner, admission } = context;
   admission.exit(connection.client);
+  if (!closedByClient && brokersOwnReasons.includes(reasonCode))
+    sessions.holdWill(session, connection);
   sessions.disconnected(session, connection, isGoodbye);
   if (hooks.onDisconnect === undefined) return;
   const { client } = connection;

@@ -4,6 +4,7 @@ import type { OtherHomes, RemoteWalk, Verdict } from '../routing/other-homes.ts'
 import { isLocalTopic } from '../routing/reserved-topic.ts';
 import type { Route } from '../routing/route.ts';
 import { sharesOf } from '../shares/share-map.ts';
+import type { OpenJobs } from './jobs/open-jobs.ts';
 import type { PeerTable } from './peers/peer-table.ts';
 import type { RetainedSearches } from './search/retained-search.ts';
 import type { Barriers } from './traffic/barriers.ts';
@@ -17,6 +18,7 @@ export class HomeRouting implements OtherHomes {
   readonly #forwarder: Forwarder;
   readonly #barriers: Barriers;
   readonly #searches: RetainedSearches;
+  readonly #jobs: OpenJobs;
   readonly #held: (() => void)[] = [];
 
   constructor(
@@ -24,7 +26,9 @@ export class HomeRouting implements OtherHomes {
     forwarder: Forwarder,
     barriers: Barriers,
     searches: RetainedSearches,
+    jobs: OpenJobs,
   ) {
+    this.#jobs = jobs;
     this.#table = table;
     this.#forwarder = forwarder;
     this.#barriers = barriers;
@@ -37,6 +41,15 @@ export class HomeRouting implements OtherHomes {
 
   get catchingUp(): Promise<void> | null {
     return this.#barriers.catchingUp;
+  }
+
+  get hasBacklog(): boolean {
+    return this.#table.peers.values().some(({ queue }) => queue.length > 0);
+  }
+
+  forwarded(homes: 'all' | 'linked'): Promise<unknown> {
+    const peers = this.#table.peers.values().filter(({ link }) => homes === 'all' || link !== null);
+    return Promise.all(peers.map(({ queue }) => queue.drained()));
   }
 
   serves(key: string): boolean {
@@ -85,6 +98,10 @@ export class HomeRouting implements OtherHomes {
   forward(message: Message, route: Route): boolean {
     if (message.retain) this.#searches.onLive(message);
     return this.#forwarder.forward(message, route);
+  }
+
+  acknowledged(message: Message, groupFilter: string): void {
+    this.#jobs.acknowledged(message, groupFilter);
   }
 
   keeps(topic: string): boolean {

@@ -6,8 +6,11 @@ import type { OtherHomes } from '../routing/other-homes.ts';
 import type { Mesh, MeshOptions, MeshService, MeshStatus } from '../shares/mesh-types.ts';
 import { checkShareMap, type ShareMap, sharesOf, withMove } from '../shares/share-map.ts';
 import { HomeRouting } from './home-routing.ts';
+import { KeptJobs } from './jobs/kept-jobs.ts';
+import { OpenJobs } from './jobs/open-jobs.ts';
 import { Mover } from './moves/mover.ts';
 import { ShareTransit, type TransitHandlers } from './moves/share-transit.ts';
+import { WillTransfer } from './moves/will-transfer.ts';
 import { type MeshContext, meshSettings } from './peers/mesh-context.ts';
 import { PeerTable } from './peers/peer-table.ts';
 import { Requests } from './peers/requests.ts';
@@ -49,7 +52,10 @@ export class MeshHome implements Mesh {
   constructor(context: MeshContext, options: MeshOptions, handlers: HomeHandlers) {
     const table = new PeerTable(context, meshSettings(options), {
       deliver: (from, forwarded) => peerDelivery.deliver(from, forwarded),
-      onAdded: peer => this.#links.add(peer),
+      onAdded: peer => {
+        this.#links.add(peer);
+        if (this.#isRunning && this.map.homes[0] === this.self) forwarder.sendBridgeStates(peer);
+      },
       onRemoved: peer => this.#links.remove(peer),
       onLease: () => this.#notify(),
     });
@@ -58,8 +64,10 @@ export class MeshHome implements Mesh {
     const barriers = new Barriers(table, local, requests);
     const pages = new RetainedPages(table, requests, barriers);
     const searches = new RetainedSearches(table, pages, barriers);
-    const forwarder = new Forwarder(table);
-    const peerDelivery: PeerDelivery = new PeerDelivery(table, local, forwarder, {
+    const keptJobs = new KeptJobs(table, requests);
+    const openJobs = new OpenJobs(table, requests, keptJobs);
+    const forwarder: Forwarder = new Forwarder(table);
+    const peerDelivery: PeerDelivery = new PeerDelivery(table, local, forwarder, openJobs, {
       onLive: message => searches.onLive(message),
       onKept: handlers.onKept,
     });
@@ -67,14 +75,20 @@ export class MeshHome implements Mesh {
     this.#table = table;
     this.#requests = requests;
     this.#barriers = barriers;
-    this.#links = new PeerLinks(table, local, requests, {
+    this.#links = new PeerLinks(table, local, requests, keptJobs, {
       onMap: map => this.#adopt(map),
       onStranger: () => this.#poll(),
       onUnlinked: ({ name }) => pages.onUnlinked(name),
     });
     this.#transit = new ShareTransit(table, requests, barriers.filtersKnown, handlers);
-    this.#mover = new Mover(table, requests, this.#transit, next => this.#replace(next));
-    this.#routing = new HomeRouting(table, forwarder, barriers, searches);
+    this.#mover = new Mover(
+      table,
+      requests,
+      this.#transit,
+      new WillTransfer(table, requests, handlers.publishWill),
+      next => this.#replace(next),
+    );
+    this.#routing = new HomeRouting(table, forwarder, barriers, searches, openJobs);
     context.retained.restoresAll = true;
     context.router.observer = {
       count: (subscription, change) => local.count(subscription, change),

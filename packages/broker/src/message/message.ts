@@ -52,6 +52,8 @@ export class Message implements PublishParts {
   account: number;
   /** Id of the stored will that this message publishes; 0 for other messages. */
   willId: number;
+  /** The message is a will that is being published. Copies do not inherit this. */
+  isWill: boolean;
   /** Frames encoded for the receivers of a live message; null for any other. */
   readonly frames: FrameCache | null;
   /** The number of queues that hold this kept message. */
@@ -81,6 +83,7 @@ export class Message implements PublishParts {
     this.retainedAtSeconds = 0;
     this.account = 0;
     this.willId = 0;
+    this.isWill = false;
     this.frames = kind === 'live' ? new FrameCache() : null;
     this.holders = 0;
     this.#arena = arena;

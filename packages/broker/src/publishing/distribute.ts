@@ -97,3 +97,10 @@ export function needsStorage(message: Message, route: Route): boolean {
     route.groups.some(({ members }) => members.some(({ receiver }) => receiver.isDurable))
   );
 }
+
+/** Tells the receivers of a route that the message which they were just offered is a will. */
+export function noteWill(will: Message, { subscriptions, groups }: Route): void {
+  if (will.qos === 0) return;
+  for (const { receiver } of subscriptions) receiver.noteWill?.(will);
+  for (const { members } of groups) for (const { receiver } of members) receiver.noteWill?.(will);
+}

@@ -8,17 +8,20 @@ import type { PermissionContext } from '../permissions/permission-context.ts';
 import { isStillAllowed } from '../permissions/reauthorize.ts';
 import type { QueueTotal } from '../session/delivery.ts';
 import type { PendingWill } from '../session/will.ts';
-import { type DistributeContext, distribute, isBlocked, unstored } from './distribute.ts';
+import { type DistributeContext, distribute, isBlocked, noteWill, unstored } from './distribute.ts';
+import { WillsUnderWay } from './wills-under-way.ts';
 
 interface LocalContext extends DistributeContext, PermissionContext {
   readonly queued: QueueTotal;
 }
 
 export class LocalPublisher {
+  readonly wills: WillsUnderWay;
   readonly #context: LocalContext;
 
   constructor(context: LocalContext) {
     this.#context = context;
+    this.wills = new WillsUnderWay(context);
   }
 
   /** @returns false if nobody has subscribed, or a limit refuses the message */
@@ -47,8 +50,10 @@ export class LocalPublisher {
   /** Publishes a will, unless its client has lost the permission since it disconnected. */
   publishWill(will: PendingWill): void {
     const isAllowed = isStillAllowed(will, this.#context);
-    if (isPending(isAllowed)) void isAllowed.then(answer => this.#finishWill(will, answer));
-    else this.#finishWill(will, isAllowed);
+    const publishing = isPending(isAllowed)
+      ? isAllowed.then(answer => this.#finishWill(will, answer))
+      : this.#finishWill(will, isAllowed);
+    this.wills.add(will.client.clientId, publishing);
   }
 
   /**
@@ -67,6 +72,7 @@ export class LocalPublisher {
     message.startExpiry(clock.wallMs());
     message.account = retained.accounts.of(will?.account ?? '');
     message.willId = will?.id ?? 0;
+    message.isWill = will !== null;
     const route = router.route(message.bytes, message.topicStart, message.topicEnd);
     if (will === null && isBlocked(this.#context, message, route)) {
       this.#context.metrics.messagesDroppedQueueFull += 1;
@@ -80,33 +86,36 @@ export class LocalPublisher {
     }
     router.refresh(route);
     const distributed = distribute(this.#context, message, route, null, 0);
+    if (will !== null) noteWill(message, route);
     if (distributed === unstored) onUnstored(message);
     return distributed.reasonCode === ReasonCode.success;
   }
 
-  #finishWill(pending: PendingWill, isAllowed: boolean): void {
+  /** @returns a promise if the will has to wait for the end of a move, or for room in the log */
+  #finishWill(pending: PendingWill, isAllowed: boolean): Promise<void> | undefined {
     const { will, client } = pending;
     const { durability, hookRunner, homes } = this.#context;
     // The will stays on record for the next start.
-    if (hookRunner.isStopped) return;
+    if (hookRunner.isStopped) return undefined;
     if (homes?.isHeld(will)) {
-      homes.afterPause(() => this.#finishWill(pending, isAllowed));
-      return;
+      return new Promise(done =>
+        homes.afterPause(() => done(this.#finishWill(pending, isAllowed))),
+      );
     }
-    let isLate = false;
+    let storing: Promise<void> | undefined;
     if (isAllowed) {
       this.#context.metrics.willsPublished += 1;
       const { willDelayInterval: _, ...properties } = will.properties ?? {};
       try {
         this.#publish({ ...will, properties }, pending, message => {
-          isLate = true;
-          void this.#storeWill(pending, message);
+          storing = this.#storeWill(pending, message);
         });
       } catch (error) {
         hookRunner.failed('publishing a will', client, error);
       }
     } else this.#context.metrics.publishesUnauthorized += 1;
-    if (!isLate) durability?.published(pending);
+    if (storing === undefined) durability?.published(pending);
+    return storing;
   }
 
   /**

@@ -30,6 +30,10 @@ export interface OtherHomes {
   readonly isAlone: boolean;
   /** Resolves when this home has the messages that it missed before its start; null afterwards. */
   readonly catchingUp: Promise<void> | null;
+  /** Whether another home has yet to confirm a message. */
+  readonly hasBacklog: boolean;
+  /** Resolves when these homes have confirmed the messages that are queued for them now. */
+  forwarded(homes: 'all' | 'linked'): Promise<unknown>;
   /** Whether the share of a client identifier or topic is this home's and is not moving. */
   serves(key: string): boolean;
   /** The first candidate that this home serves; any candidate if it serves no share. */
@@ -46,6 +50,8 @@ export interface OtherHomes {
    * @returns whether a home gets it whose filters are not known
    */
   forward(message: Message, route: Route): boolean;
+  /** A group's member without a stored session has acknowledged a message. */
+  acknowledged(message: Message, groupFilter: string): void;
   /** Whether another home keeps the retained message of this topic. */
   keeps(topic: string): boolean;
   /** Whether the other home that keeps the topic has room. A refusal is counted. */

@@ -28,6 +28,8 @@ export interface Receiver {
   hasRoomFor?(size: number): boolean;
   /** Called when a publisher is refused because {@link hasRoomFor} returned false. */
   reportFullQueue?(): void;
+  /** Called after a QoS 1 or 2 will was offered, so that later QoS 0 does not overtake it. */
+  noteWill?(will: Message): void;
   /** Whether to refuse the publisher under every policy; see `QueueGate.hasRefusingReader`. */
   refuses?(size: number): boolean;
 }

@@ -12,7 +12,12 @@ export function isReserved(topic: string): boolean {
   return (topic.length === 4 || topic[4] === '/') && !bridgeState.test(topic);
 }
 
-/** Whether a topic or filter stays within one home of a mesh. Each home has its own `$SYS`. */
+/** Whether `topic` has a bridge's state. Each home of a mesh gets it, and retains it itself. */
+export function isBridgeState(topic: string): boolean {
+  return topic.startsWith('$SYS') && bridgeState.test(topic);
+}
+
+/** Whether each home of a mesh serves a topic or filter from its own `$SYS`. */
 export function isLocalTopic(topic: string): boolean {
   return topic.startsWith('$SYS') && (topic.length === 4 || topic[4] === '/');
 }

@@ -63,6 +63,8 @@ export class QueueTotal {
 export class DeliveryQueue {
   /** Sum of the messages' sizes, each counted in full though they may be shared. */
   bytes: number;
+  /** The number of deliveries that were ever pushed. */
+  added: number;
   readonly #total: QueueTotal;
   #ring: (Delivery | undefined)[];
   #head: number;
@@ -70,6 +72,7 @@ export class DeliveryQueue {
 
   constructor(total: QueueTotal) {
     this.bytes = 0;
+    this.added = 0;
     this.#total = total;
     this.#ring = [];
     this.#head = 0;
@@ -84,6 +87,7 @@ export class DeliveryQueue {
     if (this.#length === this.#ring.length) this.#grow();
     this.#ring[(this.#head + this.#length) & (this.#ring.length - 1)] = delivery;
     this.#length += 1;
+    this.added += 1;
     this.bytes += delivery.message.size;
     this.#total.add(delivery.message);
   }

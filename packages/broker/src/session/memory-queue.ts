@@ -28,6 +28,10 @@ export class MemoryQueue implements SessionQueue {
     return this.#waiting === null ? 0 : this.#waiting.bytes;
   }
 
+  get added(): number {
+    return this.#waiting === null ? 0 : this.#waiting.added;
+  }
+
   get messagesMax(): number {
     const { ownLimits, context } = this.#session;
     return ownLimits?.limits.queueMessagesMax ?? context.limits.queueMessagesMax;

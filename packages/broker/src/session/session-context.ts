@@ -8,10 +8,15 @@ import type { RefusalLog } from '../refusals/refusal-log.ts';
 import type { QueueFullPolicy } from '../settings/queue-full-policy.ts';
 import type { FeedContext, FeedStorage } from './retained-feed.ts';
 import type { QueueContext } from './session-queue.ts';
-import type { WillContext, WillStorage } from './will.ts';
+import type { PendingWill, WillContext, WillStorage } from './will.ts';
+import type { QueuedWills } from './will-order.ts';
 
 /** Keeps sessions on disk. */
 export interface SessionStorage<Session> extends FeedStorage, WillStorage {
+  readonly heldWills: {
+    /** Holds a will for the grace period. @returns false if the usual rules apply to it */
+    hold(will: PendingWill, sessionExpirySeconds: number): boolean;
+  };
   /** Writes the session's record. Never rejects. */
   save(session: Session): Promise<void>;
   /** Removes a session. `isReplaced`: a new session takes over its record. */
@@ -28,7 +33,7 @@ export interface SessionContext<Session> extends QueueContext, FeedContext, Will
   readonly attributes: AttributeTable<Session>;
   readonly queueFullPolicy: QueueFullPolicy;
   readonly queueQos0: boolean;
-  readonly sessions: { end(session: Session): void };
+  readonly sessions: { readonly queuedWills: QueuedWills; end(session: Session): void };
   /** Null without a storage engine. */
   readonly durability: SessionStorage<Session> | null;
 }

@@ -47,6 +47,8 @@ export interface SessionQueue {
   /** The number of messages that are not sent yet. */
   readonly length: number;
   readonly bytes: number;
+  /** Grows by one with each message that is queued. */
+  readonly added: number;
   /** Current upper bounds on `length` and `bytes`. */
   readonly messagesMax: number;
   readonly bytesMax: number;

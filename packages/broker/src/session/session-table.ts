@@ -5,8 +5,10 @@
 import type { Outlet } from './outlet.ts';
 import { neverExpires, Session } from './session.ts';
 import type { SessionContext } from './session-context.ts';
+import { QueuedWills } from './will-order.ts';
 
 export class SessionTable {
+  readonly queuedWills: QueuedWills = new QueuedWills();
   /** The identifiers of readers. No client may connect with them. */
   readonly reserved: Set<string> = new Set();
   readonly #context: () => SessionContext<Session>;
@@ -95,6 +97,13 @@ export class SessionTable {
     }
     this.waitForExpiry(session, expirySeconds * 1000);
     if (session.isDurable) void session.context.durability!.save(session);
+  }
+
+  /** Starts the grace period, if there is one, for the will of a client that the broker has cut. */
+  holdWill(session: Session, outlet: Outlet): void {
+    const { will, context, expirySeconds } = session;
+    if (will === null || session.outlet !== outlet) return;
+    if (context.durability?.heldWills.hold(will, expirySeconds)) session.will = null;
   }
 
   /** Ends the session after `delayMs`, unless its client reconnects. */

@@ -31,6 +31,7 @@ import type { QueueOwner, SessionQueue } from './session-queue.ts';
 import { type SessionStore, storedInflightMax } from './session-store.ts';
 import { SubscriptionSet } from './subscription-set.ts';
 import type { PendingWill } from './will.ts';
+import { WillBacklog } from './will-order.ts';
 import { Withdrawn } from './withdrawn.ts';
 
 /** The Session Expiry Interval of a session that never expires. */
@@ -85,6 +86,8 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   #holds: number;
   /** With `queueQos0`: the client has not yet received all that was queued while it was offline. */
   #isCatchingUp: boolean;
+  /** Null unless a will has had to wait in the queue. */
+  #wills: WillBacklog | null;
   /** The last alarm since the queue was empty. */
   #alarm: QueueAlarm['level'] | null;
 
@@ -110,6 +113,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.#retained = null;
     this.#holds = 0;
     this.#isCatchingUp = false;
+    this.#wills = null;
     this.#alarm = null;
   }
 
@@ -254,6 +258,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     const { qos, count } = run;
     if (outlet === null) return qos === 0 && !this.context.queueQos0;
     if (this.#isCatchingUp && this.#queuesQos0()) return false;
+    if (this.#wills !== null && this.#hasQueuedWills()) return false;
     if (this.receives !== null || !outlet.understands(run)) return false;
     if (qos === 0 && outlet.isFull) {
       this.context.metrics.messagesDroppedSlowClient += count;
@@ -306,10 +311,45 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
       return this.queue.take(message, 0, retain, identifiers, groupFilter);
     }
     if (outlet === null) return Outcome.away;
+    if (this.#wills !== null && this.#mustFollowWill(message)) {
+      if (!this.#hasSpareRoom(message.size)) return Outcome.slowClient;
+      const outcome = this.queue.take(message, 0, retain, identifiers, groupFilter);
+      this.#wills.extend();
+      return outcome;
+    }
     if (outlet.isFull) return Outcome.slowClient;
     const header = publishHeader(0, retain, false);
     if (!outlet.publish(message, header, 0, identifiers)) return Outcome.tooLarge;
     return Outcome.accepted;
+  }
+
+  /** Notes a will that was just delivered, if it waits for more than the disk. */
+  noteWill({ publisher, topic }: Message): void {
+    const { outlet, queue } = this;
+    if (queue.length === 0) return;
+    if (outlet !== null && !outlet.isFull && this.load <= this.inflightMax) return;
+    const number = this.context.sessions.queuedWills.add(publisher, topic);
+    if (!this.#hasQueuedWills()) this.#wills = new WillBacklog(queue, number);
+    this.#wills!.extend();
+  }
+
+  #hasQueuedWills(): boolean {
+    if (this.#wills?.isOver) this.#wills = null;
+    return this.#wills !== null;
+  }
+
+  /** Whether a will of the message's publisher, or on its topic, may still be in the queue. */
+  #mustFollowWill({ publisher, topic }: Message): boolean {
+    const { queuedWills } = this.context.sessions;
+    return this.#hasQueuedWills() && queuedWills.hasSince(this.#wills!.since, publisher, topic);
+  }
+
+  /** Whether the queue stays at most half full, so that QoS 0 leaves room for QoS 1 and 2. */
+  #hasSpareRoom(size: number): boolean {
+    const { queue } = this;
+    const isHalfEmpty =
+      2 * queue.length < queue.messagesMax && 2 * (queue.bytes + size) <= queue.bytesMax;
+    return isHalfEmpty && queue.hasRoomFor(size);
   }
 
   /** Whether QoS 0 is queued now: while offline, and then until it would overtake nothing. */
@@ -440,7 +480,11 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     const { outbound, durable } = this;
     const delivery = outbound.messageOf(packetId);
     if (!outbound.acknowledge(packetId)) return;
-    durable?.done(delivery as StoredDelivery);
+    if (durable !== null) durable.done(delivery as StoredDelivery);
+    else if (delivery !== undefined) {
+      const { message, groupFilter } = delivery as Delivery;
+      if (groupFilter !== null) this.context.homes?.acknowledged(message, groupFilter);
+    }
     this.advance();
   }
 

@@ -182,11 +182,11 @@ export class HandEngine implements Engine {
   readonly #onHealth: HealthListener[] = [];
   #waiting: { apply: () => void; settled: Settled }[] = [];
   #isOver = false;
-  #isAutomatic: boolean;
+  isAutomatic: boolean;
 
   /** @param isAutomatic everything is durable as soon as the present turn is over */
   constructor(isAutomatic = false, medium?: Medium) {
-    this.#isAutomatic = isAutomatic;
+    this.isAutomatic = isAutomatic;
     this.#medium = medium ?? {
       entries: new Map(),
       marks: new Map(),
@@ -207,7 +207,7 @@ export class HandEngine implements Engine {
   later(apply: () => void, settled: Settled): void {
     if (this.#isOver) return;
     this.#waiting.push({ apply, settled });
-    if (this.#isAutomatic && this.#waiting.length === 1) queueMicrotask(() => this.sync());
+    if (this.isAutomatic && this.#waiting.length === 1) queueMicrotask(() => this.sync());
   }
 
   /** All that was asked for up to now is durable. */
@@ -223,7 +223,7 @@ export class HandEngine implements Engine {
   /** The process dies: gives the engine of the next one, with what was durable. */
   crash(): HandEngine {
     this.#isOver = true;
-    return new HandEngine(this.#isAutomatic, {
+    return new HandEngine(this.isAutomatic, {
       entries: new Map(this.#medium.entries),
       marks: new Map(this.#medium.marks),
       tables: this.#medium.tables.map(table => new Map(table)),

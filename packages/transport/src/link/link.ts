@@ -248,6 +248,8 @@ export class Link {
     this.#timer.cancel();
     this.#connection.destroy();
     const reason = codedError('ECONNRESET', 'the link between the nodes was closed');
+    // The mark tells a broker that the clients are not to blame.
+    Object.assign(reason, { isLinkDown: true });
     for (const stream of this.#streams.values()) stream.destroy(reason);
     this.#handlers.onClose(error);
   }

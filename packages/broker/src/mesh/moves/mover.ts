@@ -3,6 +3,7 @@
  * times: to begin, to pause all homes, and to complete. Any other change of the map calls it off.
  */
 import { ReasonCode } from '@godwit/protocol';
+import { connectionOf } from '../../connection/connection.ts';
 import {
   afterMove,
   type PlannedMove,
@@ -19,6 +20,7 @@ import { causeText } from '../wire/cause-text.ts';
 import { writeParcel } from '../wire/frames.ts';
 import { ShareExport } from './share-export.ts';
 import type { ShareTransit } from './share-transit.ts';
+import type { WillTransfer } from './will-transfer.ts';
 
 /** A step takes no more shares once it has this many sessions. That keeps its pause short. */
 const sessionsPerMove = 1000;
@@ -33,6 +35,7 @@ export class Mover {
   readonly #table: PeerTable;
   readonly #requests: Requests;
   readonly #transit: ShareTransit;
+  readonly #wills: WillTransfer;
   readonly #replace: (next: ShareMap) => Promise<boolean>;
   #plan: { readonly map: ShareMap; readonly moves: PlannedMove[] } | null = null;
   #isBusy = false;
@@ -45,11 +48,13 @@ export class Mover {
     table: PeerTable,
     requests: Requests,
     transit: ShareTransit,
+    wills: WillTransfer,
     replace: (next: ShareMap) => Promise<boolean>,
   ) {
     this.#table = table;
     this.#requests = requests;
     this.#transit = transit;
+    this.#wills = wills;
     this.#replace = replace;
   }
 
@@ -68,10 +73,12 @@ export class Mover {
         void this.#run(() => this.#replace(withMove(map, null)));
       return;
     }
+    if (this.#wills.isNeeded) {
+      void this.#run(() => this.#wills.send());
+      return;
+    }
     const [next] = this.plan;
     if (next?.from !== settings.self || !this.#table.isComplete) return;
-    // A will in its grace period has to see its client come back.
-    if (context.durability?.heldWills.isHolding) return;
     if (context.clock.monotonicMs() >= this.#notBeforeMs)
       void this.#run(() => this.#step(map, next));
   }
@@ -124,7 +131,9 @@ export class Mover {
     };
     const copy = new ShareExport(context, move, batch => askNextHome('$move-batch', batch));
     if (move.shares.length > 0) await this.#transit.begin(this.#transit.moveOf(move.id), copy);
-    for (const { outlet } of copy.sessions()) outlet?.disconnect(ReasonCode.serverBusy);
+    const details = settings.notifies() ? {} : null;
+    for (const session of copy.sessions())
+      connectionOf(session)?.disconnect(ReasonCode.serverBusy, details);
     context.retained.onPut = topic => copy.noteTopic(topic);
     await copy.firstPass();
     await this.#advance(move, map => withMove(map, { ...move, isPaused: true }));

@@ -24,14 +24,28 @@ export type MeshSettings = { readonly [Key in keyof MeshOptions]-?: NonNullable<
 
 /** Fills in the defaults. @throws RangeError */
 export function meshSettings(options: MeshOptions): MeshSettings {
-  const { self, store, diesTogether = false, onWarning = () => {} } = options;
+  const {
+    self,
+    store,
+    diesTogether = false,
+    onWarning = () => {},
+    notifies = () => true,
+  } = options;
   const { leaseMs = 3000, queueBytesMax = 1024 ** 3, sharesPerMove = 64 } = options;
   const numbers = { leaseMs, queueBytesMax, sharesPerMove };
   for (const [name, value] of Object.entries(numbers)) {
     if (Number.isSafeInteger(value) && value > 0) continue;
     throw new RangeError(`mesh.${name}: is ${value}, expected a positive integer`);
   }
-  return { self, store, diesTogether, onWarning, ...numbers, dial: home => options.dial(home) };
+  return {
+    self,
+    store,
+    diesTogether,
+    onWarning,
+    notifies,
+    ...numbers,
+    dial: home => options.dial(home),
+  };
 }
 
 /** Resolves when all entries and marks of the accept log are durable. */

@@ -91,9 +91,9 @@ export class Peer implements Receiver {
     this.#address(isStored);
   }
 
-  addressGroup(filter: string, member: number, isStored: boolean): void {
+  addressGroup(filter: string, member: number, isStored: boolean, job?: number): void {
     this.#groups ??= [];
-    this.#groups.push([filter, member]);
+    this.#groups.push(job === undefined ? [filter, member] : [filter, member, job]);
     this.#address(isStored);
   }
 
@@ -115,10 +115,11 @@ export class Peer implements Receiver {
     const keep = this.#keeps ? message.account : undefined;
     const { publisher } = message;
     if (message.qos > 0) {
-      const isSimple = groups === undefined && keep === undefined;
+      const will = message.isWill || undefined;
+      const isSimple = groups === undefined && keep === undefined && !will;
       this.enqueue(
         message,
-        isSimple ? null : { plain, groups, keep, hops, publisher },
+        isSimple ? null : { plain, groups, keep, hops, publisher, will },
         this.#isStored,
       );
     } else {

@@ -15,6 +15,9 @@ const bodyBytesMax = 32 * 1024 * 1024;
 
 export const noBytes: Uint8Array = new Uint8Array(0);
 
+/** The other home lacks the service, perhaps because it runs an older version. */
+export class UnknownServiceError extends Error {}
+
 export class Requests {
   readonly #table: PeerTable;
   readonly #services = new Map<string, MeshService>();
@@ -48,7 +51,8 @@ export class Requests {
       const finish: Finish = result => {
         cancel();
         if (open.delete(number)) this.#counts.set(key, this.#counts.get(key)! - 1);
-        if (typeof result === 'string') reject(new Error(result));
+        if (result === noService(home, service)) reject(new UnknownServiceError(result));
+        else if (typeof result === 'string') reject(new Error(result));
         else resolve(result);
       };
       const cancel = timers.after(timeoutMs, () => finish(`home ${home} did not answer in time`));
@@ -83,8 +87,7 @@ export class Requests {
   async #run(service: string, body: Uint8Array, from: string): Promise<Uint8Array | string> {
     try {
       const answer = this.#services.get(service);
-      if (answer === undefined)
-        return `home ${this.#table.settings.self} has no service ${service}`;
+      if (answer === undefined) return noService(this.#table.settings.self, service);
       return checkSize(service, await answer(body, from));
     } catch (error) {
       return causeText(error);
@@ -96,4 +99,9 @@ export class Requests {
 function checkSize(service: string, body: Uint8Array): Uint8Array {
   if (body.length <= bodyBytesMax || service.startsWith('$')) return body;
   throw new RangeError(`${service}: ${body.length} bytes exceed the limit of ${bodyBytesMax}`);
+}
+
+/** Homes of all versions answer with this text, so it must not change. */
+function noService(home: string, service: string): string {
+  return `home ${home} has no service ${service}`;
 }

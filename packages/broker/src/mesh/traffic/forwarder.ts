@@ -5,7 +5,7 @@ import type { Message } from '../../message/message.ts';
 import { hashBytes } from '../../routing/hash-bytes.ts';
 import type { Verdict } from '../../routing/other-homes.ts';
 import type { Receiver } from '../../routing/receiver.ts';
-import { isLocalTopic } from '../../routing/reserved-topic.ts';
+import { isBridgeState, isLocalTopic } from '../../routing/reserved-topic.ts';
 import type { Route } from '../../routing/route.ts';
 import { commitLater } from '../peers/mesh-context.ts';
 import { Peer } from '../peers/peer.ts';
@@ -16,6 +16,7 @@ import { fullQueue, RemoteMember } from './remote-interest.ts';
 const settlingHops = 2;
 /** After this many hops, a message that no member takes is dropped. */
 const hopsMax = 16;
+const bridgeStateFilter = '$SYS/broker/connection/+/state';
 
 export class Forwarder {
   readonly #table: PeerTable;
@@ -26,7 +27,7 @@ export class Forwarder {
 
   /** Whether a move holds the message back. */
   isHeld({ qos, retain, topic }: Pick<Message, 'qos' | 'retain' | 'topic'>): boolean {
-    return this.#table.isPaused && (qos > 0 || retain) && !isLocalTopic(topic);
+    return this.#table.isPaused && (qos > 0 || retain) && !staysHere(topic);
   }
 
   verdict(message: Message, route: Route): Verdict {
@@ -35,7 +36,7 @@ export class Forwarder {
     if (table.isPaused && this.isHeld(message)) return 'wait';
     if (message.qos > 0 && route.subscriptions.some(isFullQueue)) return 'refuse';
     const isDiskFull = table.context.durability?.isFull === true;
-    if ((!table.hasFullQueue && !isDiskFull) || isLocalTopic(route.topic)) return 'go';
+    if ((!table.hasFullQueue && !isDiskFull) || staysHere(route.topic)) return 'go';
     if (isDiskFull && table.unknown.length > 0) return 'refuse';
     const full = this.#receiversOf(message, route).filter(({ queue }) => queue.isFull);
     if (full.length === 0) return 'go';
@@ -45,6 +46,7 @@ export class Forwarder {
   /** The peers whose queues may get a message. */
   #receiversOf({ qos, retain }: Message, { topic, subscriptions, groups }: Route): Peer[] {
     const { unknown, undecided } = this.#table;
+    if (isBridgeState(topic)) return [...this.#table.peers.values()];
     const found: (Receiver | null | undefined)[] = retain ? [this.#table.keeperOf(topic)] : [];
     if (qos > 0) {
       if (unknown.length > 0) found.push(undecided, ...unknown);
@@ -59,6 +61,13 @@ export class Forwarder {
   forward(message: Message, { topic, groups, isReserved }: Route): boolean {
     const table = this.#table;
     if (message.retain) table.keeperOf(topic)?.addressRetained();
+    const isForAll = isBridgeState(topic);
+    if (isForAll) {
+      for (const peer of table.peers.values()) {
+        peer.addressPlain(true);
+        if (message.retain) peer.addressRetained();
+      }
+    }
     if (message.qos > 0) table.checkLeases();
     const isGuess =
       message.qos > 0 && table.unknown.length > 0 && !isReserved && !isLocalTopic(topic);
@@ -68,7 +77,19 @@ export class Forwarder {
       table.undecided!.enqueue(message, { except }, true);
     }
     this.dispatch(message, 0);
-    return isGuess;
+    return isGuess || (isForAll && table.peers.size > 0);
+  }
+
+  /** Gives a home that has just joined the retained states of the bridges. */
+  sendBridgeStates(peer: Peer): void {
+    const { retained, clock, durability } = this.#table.context;
+    for (const found of retained.match(bridgeStateFilter, clock)) {
+      if (found === null) continue;
+      const message = found.copy();
+      durability?.acceptor.begin(message);
+      peer.enqueue(message, { keep: message.account }, true);
+      durability?.acceptor.commit(message, false, null, 0, 0);
+    }
   }
 
   /** Sends a message to the peers that were addressed while it was routed. */
@@ -130,4 +151,8 @@ export class Forwarder {
 
 function isFullQueue({ receiver }: { readonly receiver: Receiver }): boolean {
   return receiver === fullQueue;
+}
+
+function staysHere(topic: string): boolean {
+  return isLocalTopic(topic) && !isBridgeState(topic);
 }

@@ -187,6 +187,7 @@ export class LocalInterest {
     return (
       Flag.present |
       (this.#isStored(member) ? Flag.stored : 0) |
+      (this.#isStored(member) && !receiver.isDurable ? Flag.inMemory : 0) |
       (isFull ? Flag.full : 0) |
       (receiver.isConnected ? Flag.connected : 0) |
       (receiver.isReady ? Flag.ready : 0)

@@ -7,8 +7,10 @@ import { Accepted } from '../../durable/acceptor.ts';
 import { Message } from '../../message/message.ts';
 import { PublishRun } from '../../message/publish-run.ts';
 import { SharedBlock } from '../../message/shared-block.ts';
+import { noteWill } from '../../publishing/distribute.ts';
 import type { Route } from '../../routing/route.ts';
 import type { Subscription } from '../../routing/subscription.ts';
+import type { OpenJobs } from '../jobs/open-jobs.ts';
 import { commitLater, type MeshContext } from '../peers/mesh-context.ts';
 import type { Peer } from '../peers/peer.ts';
 import type { PeerTable } from '../peers/peer-table.ts';
@@ -41,6 +43,7 @@ export class PeerDelivery {
   readonly #context: MeshContext;
   readonly #local: LocalInterest;
   readonly #forwarder: Forwarder;
+  readonly #jobs: OpenJobs;
   readonly #handlers: ArrivalHandlers;
   #reader = new FrameReader(packetBytesMax);
   readonly #view = new PublishView();
@@ -56,8 +59,10 @@ export class PeerDelivery {
     table: PeerTable,
     local: LocalInterest,
     forwarder: Forwarder,
+    jobs: OpenJobs,
     handlers: ArrivalHandlers,
   ) {
+    this.#jobs = jobs;
     this.#table = table;
     this.#context = table.context;
     this.#local = local;
@@ -172,20 +177,22 @@ export class PeerDelivery {
     const { durability, metrics, clock } = this.#context;
     // A live message is sent byte for byte. A copy is sent with its remaining expiry interval.
     const isAged = ageMs > 0 && this.#message.expiresAtMs !== 0;
-    const message = isAged ? this.#message.copy() : this.#message;
+    const hasJobs = envelope.groups?.some(([, , job]) => job !== undefined) === true;
+    const message = isAged || hasJobs ? this.#message.copy() : this.#message;
     const isKept = envelope.keep !== undefined;
     message.account = envelope.keep ?? 0;
     durability?.acceptor.begin(message);
     // An expiry of 0 reaches connected subscribers on one broker, so a short hop does not count.
     if (ageMs < 1000 || !message.isExpired(clock.wallMs())) {
       if (envelope.plain) this.#offerPlain(message, route);
-      if (envelope !== plainOnly) this.#offerGroups(message, route, envelope);
+      if (envelope !== plainOnly) this.#offerGroups(from, message, route, envelope);
     } else if (envelope.except === undefined) metrics.messagesDroppedExpired += 1;
     if (isKept) this.#keep(message);
     const sender = lane === Lane.stored ? from.durable : null;
     const hop = sender === null ? 0 : number;
-    if (durability?.acceptor.commit(message, isKept, sender, hop) !== Accepted.refused)
-      return undefined;
+    const accepted = durability?.acceptor.commit(message, isKept, sender, hop);
+    if (envelope.will) noteWill(message, route);
+    if (durability === null || accepted !== Accepted.refused) return undefined;
     if (lane !== Lane.none)
       return commitLater(durability, durability.acceptor.refused(message, isKept, sender, hop));
     metrics.messagesDroppedStorageFull += 1;
@@ -218,9 +225,16 @@ export class PeerDelivery {
     queueGate.isForced = false;
   }
 
-  #offerGroups(message: Message, route: Route, { groups = [], except, hops = 0 }: Envelope): void {
-    for (const [filter, number] of groups) {
+  #offerGroups(
+    from: Peer,
+    message: Message,
+    route: Route,
+    { groups = [], except, hops = 0 }: Envelope,
+  ): void {
+    for (const [filter, number, job] of groups) {
       const member = this.#local.chosen(filter, number);
+      if (job !== undefined)
+        this.#jobs.add({ message, filter, from: from.name, number: job }, member?.receiver);
       if (member?.receiver.isReady && member.receiver.take(message, member)) continue;
       this.#forwarder.place(message, filter, null, hops + 1);
     }

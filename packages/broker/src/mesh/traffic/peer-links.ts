@@ -4,6 +4,7 @@ import type { ByteStream } from '@godwit/transport';
 import { ConfirmedStream } from '../../connection/confirmed-stream.ts';
 import { readUint48 } from '../../format/numbers.ts';
 import { checkShareMap, homesMax, type ShareMap } from '../../shares/share-map.ts';
+import type { KeptJobs } from '../jobs/kept-jobs.ts';
 import type { Peer } from '../peers/peer.ts';
 import type { PeerTable } from '../peers/peer-table.ts';
 import type { Requests } from '../peers/requests.ts';
@@ -47,6 +48,7 @@ export class PeerLinks {
   readonly #table: PeerTable;
   readonly #local: LocalInterest;
   readonly #requests: Requests;
+  readonly #jobs: KeptJobs;
   readonly #handlers: LinkHandlers;
   readonly #interests = new Map<Peer, RemoteInterest>();
   /** All open streams, including those that wait for their hello. */
@@ -55,7 +57,14 @@ export class PeerLinks {
   readonly #warnings = new Map<string, string>();
   #isRunning = false;
 
-  constructor(table: PeerTable, local: LocalInterest, requests: Requests, handlers: LinkHandlers) {
+  constructor(
+    table: PeerTable,
+    local: LocalInterest,
+    requests: Requests,
+    jobs: KeptJobs,
+    handlers: LinkHandlers,
+  ) {
+    this.#jobs = jobs;
     this.#table = table;
     this.#local = local;
     this.#requests = requests;
@@ -73,7 +82,7 @@ export class PeerLinks {
   }
 
   add(peer: Peer): void {
-    this.#interests.set(peer, new RemoteInterest(this.#table.context, peer));
+    this.#interests.set(peer, new RemoteInterest(this.#table.context, peer, this.#jobs));
     void this.#dial(peer, redialMinMs);
   }
 
@@ -202,6 +211,7 @@ export class PeerLinks {
     peer.inbox.suspend();
     this.#table.update();
     this.#requests.onUnlinked(peer.name);
+    this.#jobs.onUnlinked(peer);
     this.#handlers.onUnlinked(peer);
   }
 

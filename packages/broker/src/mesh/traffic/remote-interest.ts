@@ -4,6 +4,7 @@ import type { Message } from '../../message/message.ts';
 import type { QueueGate } from '../../routing/queue-gate.ts';
 import type { DeliveryTerms, Receiver, SharedReceiver } from '../../routing/receiver.ts';
 import { Subscription } from '../../routing/subscription.ts';
+import type { KeptJobs } from '../jobs/kept-jobs.ts';
 import type { MeshContext } from '../peers/mesh-context.ts';
 import type { Peer } from '../peers/peer.ts';
 import { type FilterRow, Flag, type MemberRow } from '../wire/announcements.ts';
@@ -29,12 +30,20 @@ export class RemoteMember implements SharedReceiver {
   load = 0;
   readonly #number: number;
   readonly #gate: QueueGate;
+  readonly #interest: RemoteInterest;
 
-  constructor(peer: Peer, number: number, clientId: string, gate: QueueGate) {
+  constructor(
+    peer: Peer,
+    number: number,
+    clientId: string,
+    gate: QueueGate,
+    interest: RemoteInterest,
+  ) {
     this.peer = peer;
     this.clientId = clientId;
     this.#number = number;
     this.#gate = gate;
+    this.#interest = interest;
   }
 
   get isDurable(): boolean {
@@ -60,7 +69,9 @@ export class RemoteMember implements SharedReceiver {
     const fits = isQueued ? this.hasRoomFor() || this.#gate.hasAdmitted(this) : this.isConnected;
     if (!fits) return false;
     if (isQueued) this.load += 1;
-    this.peer.addressGroup(filter, this.#number, this.isDurable);
+    // A QoS 2 delivery may have begun, and then must not go to another member. [MQTT-4.8.2-5]
+    const job = Math.min(message.qos, qos) === 1 ? this.#interest.keep(message, filter) : undefined;
+    this.peer.addressGroup(filter, this.#number, this.isDurable, job);
     return true;
   }
 
@@ -78,8 +89,12 @@ export class RemoteInterest {
   readonly #filters = new Map<string, Subscription>();
   readonly #full = new Map<string, Subscription>();
   readonly #members = new Map<number, Subscription<RemoteMember>>();
+  /** For each group, the number of the peer's members that have `Flag.inMemory`. */
+  readonly #inMemory = new Map<string, number>();
+  readonly #jobs: KeptJobs;
 
-  constructor(context: MeshContext, peer: Peer) {
+  constructor(context: MeshContext, peer: Peer, jobs: KeptJobs) {
+    this.#jobs = jobs;
     this.#context = context;
     this.#peer = peer;
   }
@@ -98,24 +113,43 @@ export class RemoteInterest {
 
   setMember([number, flags, load, filter, clientId, qos]: MemberRow): void {
     demand(isCount(number) && isCount(flags) && isCount(load), 'member');
+    this.#countInMemory(number, -1);
     if ((flags & Flag.present) === 0) this.#put(this.#members, number, null);
     else if (filter !== undefined) {
       demand(typeof filter === 'string' && parseTopicFilter(filter)?.share, 'group');
       demand(typeof clientId === 'string' && (qos === 0 || qos === 1 || qos === 2), 'member');
-      const member = new RemoteMember(this.#peer, number, clientId, this.#context.queueGate);
+      const member = new RemoteMember(this.#peer, number, clientId, this.#context.queueGate, this);
       this.#put(this.#members, number, subscriptionOf(member, filter, qos));
     }
     const member = this.#members.get(number)?.receiver;
     if (member === undefined) return;
     member.flags = flags;
     member.load = load;
+    this.#countInMemory(number, 1);
+  }
+
+  /**
+   * Keeps a copy of a job if the peer could give it to a member without a stored session.
+   * @returns the job's number; undefined if no copy is kept
+   */
+  keep(message: Message, filter: string): number | undefined {
+    return this.#inMemory.has(filter) ? this.#jobs.keep(this.#peer, message, filter) : undefined;
   }
 
   clear(): void {
+    this.#inMemory.clear();
     for (const table of [this.#filters, this.#full, this.#members]) {
       for (const subscription of table.values()) this.#context.router.remove(subscription);
       table.clear();
     }
+  }
+
+  #countInMemory(number: number, change: 1 | -1): void {
+    const member = this.#members.get(number);
+    if (member === undefined || (member.receiver.flags & Flag.inMemory) === 0) return;
+    const count = (this.#inMemory.get(member.filter) ?? 0) + change;
+    if (count === 0) this.#inMemory.delete(member.filter);
+    else this.#inMemory.set(member.filter, count);
   }
 
   #put<Key, Value extends Subscription>(

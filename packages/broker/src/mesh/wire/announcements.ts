@@ -9,6 +9,8 @@ export const Flag = {
   full: 4,
   connected: 8,
   ready: 16,
+  /** The member's QoS 1 messages would be lost with its home. Older versions never say so. */
+  inMemory: 32,
 } as const;
 
 export type FilterRow = [filter: string, flags: number];

@@ -64,8 +64,13 @@ export interface Envelope {
   plain?: boolean;
   /** Keep it as its topic's retained message, on this account. */
   keep?: number;
-  /** Deliver it to these groups. `member` is the number of the preferred member; 0 for none. */
-  groups?: [filter: string, member: number][];
+  /** It is a will. */
+  will?: true | undefined;
+  /**
+   * Deliver it to these groups. `member` is the number of the preferred member; 0 for none. `job`
+   * is the number under which the sender keeps a copy until a member has acknowledged it.
+   */
+  groups?: [filter: string, member: number, job?: number][];
   /** Deliver it to the groups that were discovered late, except these. */
   except?: string[];
   /** How often homes have passed it on for a group. */

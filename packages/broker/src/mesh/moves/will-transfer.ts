@@ -1,0 +1,80 @@
+/** Passes a will in its grace period on to the home that its client has moved to. */
+import { nobody } from '../../durable/recovery.ts';
+import { readWill, writeWill } from '../../format/will-record.ts';
+import { PendingWill } from '../../session/will.ts';
+import { homeOf } from '../../shares/share-map.ts';
+import type { PeerTable } from '../peers/peer-table.ts';
+import { noBytes, type Requests, UnknownServiceError } from '../peers/requests.ts';
+import { readParcel, writeParcel } from '../wire/frames.ts';
+
+const service = '$held-wills';
+const willsAtOnce = 1000;
+
+export class WillTransfer {
+  readonly #table: PeerTable;
+  readonly #requests: Requests;
+  readonly #publishWill: (will: PendingWill) => void;
+  /** The version of the map under which no held will was foreign; -1: look again. */
+  #noneAt = -1;
+
+  constructor(table: PeerTable, requests: Requests, publishWill: (will: PendingWill) => void) {
+    this.#table = table;
+    this.#requests = requests;
+    this.#publishWill = publishWill;
+    requests.serve(service, body => this.#receive(readParcel(body)[1]));
+  }
+
+  /** Whether this home holds the will of another home's client. */
+  get isNeeded(): boolean {
+    const { context, map } = this.#table;
+    if (this.#noneAt === map.version) return false;
+    if (context.durability?.heldWills.foreign().length) return true;
+    this.#noneAt = map.version;
+    return false;
+  }
+
+  /** Call it while no share moves. Rejects if a home does not take its wills now. */
+  async send(): Promise<void> {
+    const { context, map, settings } = this.#table;
+    const { heldWills } = context.durability!;
+    const byHome = Map.groupBy(heldWills.foreign(), ({ client }) => homeOf(map, client.clientId));
+    for (const [home, wills] of byHome) {
+      while (wills.length > 0) {
+        const batch = wills.splice(0, willsAtOnce);
+        const body = writeParcel(null, batch.map(recordOf));
+        try {
+          await this.#requests.ask(home, service, body, settings.leaseMs);
+          for (const { client } of batch) heldWills.cancel(client.clientId);
+        } catch (error) {
+          if (!(error instanceof UnknownServiceError)) throw error;
+          for (const { client } of batch) heldWills.publish(client.clientId);
+        }
+      }
+    }
+  }
+
+  async #receive(records: readonly Uint8Array[]): Promise<Uint8Array> {
+    const { sessions, durability } = this.#table.context;
+    const { heldWills, wills } = durability!;
+    this.#noneAt = -1;
+    const saving = records.map(async record => {
+      const { clientId, will, origin } = readWill(new Uint8Array(record));
+      const session = sessions.get(clientId);
+      // The client is back, or has even left a newer will.
+      if (session?.isConnected || session?.will) return true;
+      const owner = sessions.standIn(clientId);
+      const pending = new PendingWill(owner, will, { ...nobody, clientId }, this.#publishWill);
+      pending.storedAccount = origin!.account;
+      pending.record(0);
+      const isSaved = wills.saved(pending.id);
+      if (!heldWills.hold(pending, 0)) pending.publish();
+      return isSaved;
+    });
+    if ((await Promise.all(saving)).includes(false)) throw new Error('there is no room for wills');
+    return noBytes;
+  }
+}
+
+function recordOf({ client: { clientId }, will, account }: PendingWill): Uint8Array {
+  return writeWill({ clientId, dueAtMs: 0, will, origin: { id: 0, session: 0, account } });
+}

@@ -1,0 +1,80 @@
+/** Jobs of a shared group whose member has no stored session, when that member's home dies. */
+import { deepEqual, equal } from 'node:assert/strict';
+import { test } from 'node:test';
+import { PacketType, type PublishPacket } from '@godwit/protocol';
+import type { RawClient } from '@godwit/testkit';
+import { numbers, published, textsAt } from '../testing/mesh-clients.ts';
+import { meshWorld } from '../testing/mesh-world.ts';
+import { arrivedAt, subscribe, textOf } from '../testing/test-broker.ts';
+
+const filter = '$share/workers/jobs';
+
+/** Six jobs from home a go to the only worker, on home b. Two are in flight, and four queued. */
+async function busyWorker(sessionExpiryInterval = 0) {
+  const world = await meshWorld(['a', 'b', 'c']);
+  const properties = { receiveMaximum: 2, sessionExpiryInterval };
+  const busy = await world.connected(world.keyOn('b', 'busy'), { properties });
+  await subscribe(busy, filter);
+  const publisher = await world.connected(world.keyOn('a', 'boss'));
+  for (const text of numbers(6)) equal(await published(publisher, 'jobs', text), 0);
+  await world.clock.advance(5_000);
+  const join = async (home: string): Promise<RawClient> => {
+    const worker = await world.connected(world.keyOn(home, 'worker'));
+    await subscribe(worker, filter);
+    return worker;
+  };
+  return { world, busy, join };
+}
+
+for (const home of ['a', 'c']) {
+  test(`unacknowledged jobs go to a living member on home ${home}, and no others`, async () => {
+    const { world, busy, join } = await busyWorker();
+    const [, second] = (await arrivedAt(busy)) as PublishPacket[];
+    equal(textOf(second), '1');
+    busy.send({ type: PacketType.puback, packetId: second.packetId, reasonCode: 0 });
+    const worker = await join(home);
+    world.crash('b');
+    await world.clock.advance(3_100);
+    deepEqual(await textsAt(worker), ['0', '2', '3', '4', '5']);
+  });
+}
+
+test('a job stays protected after its home has given it to another member', async () => {
+  const { world, busy, join } = await busyWorker();
+  await join('b');
+  busy.stream.destroy();
+  await world.clock.advance(5_000);
+  const worker = await join('a');
+  world.crash('b');
+  await world.heal();
+  await world.clock.advance(200);
+  deepEqual(await textsAt(worker), numbers(6));
+});
+
+test('without a living member, the jobs wait for the next one', async () => {
+  const { world, join } = await busyWorker();
+  world.crash('b');
+  await world.clock.advance(5_000);
+  const worker = await join('c');
+  await world.heal();
+  await world.clock.advance(1_000);
+  deepEqual(await textsAt(worker), numbers(6));
+});
+
+test('the jobs of a stored session wait for it, and are not repeated elsewhere', async () => {
+  const { world, join } = await busyWorker(3600);
+  const worker = await join('a');
+  world.crash('b');
+  await world.heal();
+  deepEqual(await textsAt(worker), []);
+  deepEqual(await textsAt(await world.lasting(world.keyOn('b', 'busy'))), numbers(6));
+});
+
+test('a short break of the link repeats no job', async () => {
+  const { world, busy, join } = await busyWorker();
+  const worker = await join('a');
+  world.isolate('b');
+  await world.heal();
+  await world.clock.advance(10_000);
+  deepEqual([await textsAt(busy), await textsAt(worker)], [numbers(6), []]);
+});
