@@ -107,6 +107,8 @@ static bool disown(struct loop *loop, int fd) {
   if (!is_owned(loop, fd)) return false;
   loop->owned[fd / 8] &= (uint8_t)~(1 << (fd % 8));
   loop->owned_count -= 1;
+  /* Closing is not enough: a child process that is starting holds a copy of the socket. */
+  epoll_ctl(loop->epoll, EPOLL_CTL_DEL, fd, NULL);
   if (loop->owned_count == 0) update_references(loop);
   return true;
 }
@@ -304,6 +306,11 @@ static napi_value number(napi_env env, ssize_t value) {
   return result;
 }
 
+/* The result of a write. As in libuv, a passing lack of kernel buffers is no failure. */
+static napi_value written(napi_env env, ssize_t taken) {
+  return number(env, taken >= 0 ? taken : errno == ENOBUFS ? -EAGAIN : -errno);
+}
+
 /* adopt(fd): a duplicate of a listening socket, watched. Its file descriptor, or the error. */
 static napi_value adopt(napi_env env, napi_callback_info info) {
   napi_value given[1];
@@ -346,8 +353,7 @@ static napi_value write_block(napi_env env, napi_callback_info info) {
   size_t from = (size_t)integer(env, given[2]);
   if (status != napi_ok || from > size) return number(env, -EINVAL);
   if (!is_owned(loop, fd)) return number(env, -EBADF);
-  ssize_t taken = send(fd, (uint8_t *)bytes + from, size - from, MSG_NOSIGNAL);
-  return number(env, taken < 0 ? -errno : taken);
+  return written(env, send(fd, (uint8_t *)bytes + from, size - from, MSG_NOSIGNAL));
 }
 
 /* writeAll(fd, blocks, from): as write, of several blocks, `from` being in the first. */
@@ -374,8 +380,7 @@ static napi_value write_blocks(napi_env env, napi_callback_info info) {
     from = 0;
   }
   struct msghdr message = {.msg_iov = blocks, .msg_iovlen = count};
-  ssize_t taken = sendmsg(fd, &message, MSG_NOSIGNAL);
-  return number(env, taken < 0 ? -errno : taken);
+  return written(env, sendmsg(fd, &message, MSG_NOSIGNAL));
 }
 
 /* finish(fd): says that no more comes. 0 or the error. */
@@ -420,8 +425,7 @@ static napi_value own_one(napi_env env, napi_callback_info info) {
 static napi_value disown_one(napi_env env, napi_callback_info info) {
   napi_value given[1];
   struct loop *loop = arguments(env, info, 1, given);
-  int fd = integer(env, given[0]);
-  if (disown(loop, fd)) watch(loop, fd, 0, true);
+  disown(loop, integer(env, given[0]));
   return NULL;
 }
 
