@@ -2,6 +2,7 @@
 
 import type { Server } from 'node:http';
 import type { Listener } from '@godwit/transport';
+import { upgradeOnlyToWebSockets } from '@godwit/transport/node';
 import { createAdaptorServer } from '@hono/node-server';
 import type { AdminSystem } from './admin-system.ts';
 import { adminApp } from './app/admin-app.ts';
@@ -137,6 +138,7 @@ function httpServer(options: HandlerOptions): { server: Server; running: readonl
     hostname: 'localhost',
     overrideGlobalObjects: false,
   }) as Server;
+  upgradeOnlyToWebSockets(server);
   server.on('upgrade', (request, socket, head) => void mqtt.accept(request, socket, head));
   boundConnections(server, connectionsMax);
   server.requestTimeout = requestTimeoutMs;

@@ -132,9 +132,31 @@ suite('compiled WebSockets', { skip: missing }, async () => {
       [404, '/mqtt', '/other'],
       [405, 'GET', 'POST'],
       [426, ': Upgrade', ': close'],
+      [101, ': mqtt', ': mqtt, mqtt'],
+      [101, ': mqtt', ': mqtt, dG9rZW4/Cg=='],
+      [101, ': mqtt', ': ,mqtt,'],
+      [101, ...adding('Sec-WebSocket-Protocol: mqtt')],
+      [101, ...adding('Sec-WebSocket-Extensions: ;;')],
+      [101, ...adding('Content-Length: 0')],
+      [101, ...adding('Expect: 100-continue')],
+      [101, 'GET', '\r\nGET'],
+      [101, 'GET', '\r\n\r\nGET'],
+      [101, 'Host: x\r\n', ''],
+      [101, 'HTTP/1.1', 'HTTP/1.0'],
+      [101, ': 13', ': 8'],
+      [400, 'Sec-WebSocket-Version: 13\r\n', ''],
+      [400, 'Sec-WebSocket-Protocol: mqtt\r\n', ''],
+      [400, ': websocket', ': websocket, h2c'],
+      [404, '/mqtt', 'http://x/mqtt'],
+      [404, /.*/s, 'GET / HTTP/1.1\r\n\r\n'],
+      [404, /.*/s, 'CONNECT x:1 HTTP/1.1\r\n\r\n'],
+      [426, /.*/s, 'GET /mqtt HTTP/1.1\r\nConnection: Upgrade\r\nUpgrade: h2c\r\n\r\n'],
+      [426, /.*/s, 'PUT /mqtt HTTP/1.1\r\nExpect: 100-continue\r\n\r\n'],
     ];
     for (const [status, from, to] of cases) {
-      assert.equal((await visitBoth(request.replace(from, to))).status, status, to);
+      const visited = await visitBoth(request.replace(from, to));
+      assert.equal(visited.status, status, to);
+      if (status !== 101) assert.equal(visited.facts.length, 1, `one report of ${to}`);
     }
   });
 

@@ -1,11 +1,12 @@
 /*
  * Takes over OpenSSL contexts that Node has built, and answers a client's questions for a server
- * name, a protocol and an OCSP response. It changes nothing about how certificates are verified.
+ * name, a protocol and an OCSP response. It verifies client certificates on resumption too.
  */
 #define _GNU_SOURCE
 #include "tls-credentials.h"
 
 #include <dlfcn.h>
+#include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <stdlib.h>
 #include <string.h>
@@ -81,12 +82,35 @@ static int staple_ocsp(SSL *ssl, void *data) {
   return SSL_TLSEXT_ERR_OK;
 }
 
+/*
+ * Resumes a session only if its client certificate passes verification now. Otherwise the handshake
+ * is a full one, also for a chain that needs the client's intermediates, which tickets do not hold.
+ */
+static SSL_TICKET_RETURN check_ticket(SSL *ssl, SSL_SESSION *session, const uint8_t *key_name,
+                                      size_t key_name_size, SSL_TICKET_STATUS status, void *data) {
+  (void)key_name, (void)key_name_size, (void)data;
+  bool renews = status == SSL_TICKET_SUCCESS_RENEW;
+  if (status != SSL_TICKET_SUCCESS && !renews) return SSL_TICKET_RETURN_IGNORE_RENEW;
+  SSL_TICKET_RETURN resume = renews ? SSL_TICKET_RETURN_USE_RENEW : SSL_TICKET_RETURN_USE;
+  X509 *certificate = SSL_SESSION_get0_peer(session);
+  if (certificate == NULL) return resume;
+  X509_STORE *trusted = SSL_CTX_get_cert_store(SSL_get_SSL_CTX(ssl));
+  X509_STORE_CTX *check = X509_STORE_CTX_new();
+  ERR_set_mark();
+  bool is_valid = check != NULL && X509_STORE_CTX_init(check, trusted, certificate, NULL) &&
+                  X509_STORE_CTX_set_default(check, "ssl_client") && X509_verify_cert(check) == 1;
+  ERR_pop_to_mark();
+  X509_STORE_CTX_free(check);
+  return is_valid ? resume : SSL_TICKET_RETURN_IGNORE_RENEW;
+}
+
 /* No callback into Node may remain: it would expect Node's objects, and JavaScript's thread. */
 static void replace_callbacks(struct credentials *credentials, struct identity *identity) {
   SSL_CTX *context = identity->context;
   /* Without a callback, OpenSSL protects session tickets with this context's own keys. */
   SSL_CTX_callback_ctrl(context, SSL_CTRL_SET_TLSEXT_TICKET_KEY_CB, NULL);
   SSL_CTX_set_tlsext_ticket_key_evp_cb(context, NULL);
+  SSL_CTX_set_session_ticket_cb(context, NULL, check_ticket, NULL);
   SSL_CTX_sess_set_new_cb(context, NULL);
   SSL_CTX_sess_set_get_cb(context, NULL);
   SSL_CTX_set_client_hello_cb(context, NULL, NULL);
@@ -198,30 +222,4 @@ SSL *new_server_ssl(struct credentials *credentials) {
   SSL_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_AUTO_RETRY);
   SSL_set_accept_state(ssl);
   return ssl;
-}
-
-const char *verdict_name(long verdict) {
-#define NAME(code) case X509_V_ERR_##code: return #code;
-  switch (verdict) {
-    NAME(CERT_CHAIN_TOO_LONG)
-    NAME(CERT_HAS_EXPIRED)
-    NAME(CERT_NOT_YET_VALID)
-    NAME(CERT_REJECTED)
-    NAME(CERT_REVOKED)
-    NAME(CERT_SIGNATURE_FAILURE)
-    NAME(CERT_UNTRUSTED)
-    NAME(CRL_HAS_EXPIRED)
-    NAME(CRL_NOT_YET_VALID)
-    NAME(CRL_SIGNATURE_FAILURE)
-    NAME(DEPTH_ZERO_SELF_SIGNED_CERT)
-    NAME(INVALID_CA)
-    NAME(INVALID_PURPOSE)
-    NAME(PATH_LENGTH_EXCEEDED)
-    NAME(SELF_SIGNED_CERT_IN_CHAIN)
-    NAME(UNABLE_TO_GET_CRL)
-    NAME(UNABLE_TO_GET_ISSUER_CERT)
-    NAME(UNABLE_TO_GET_ISSUER_CERT_LOCALLY)
-    NAME(UNABLE_TO_VERIFY_LEAF_SIGNATURE)
-    default: return X509_verify_cert_error_string(verdict);
-  }
 }

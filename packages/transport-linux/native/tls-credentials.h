@@ -37,6 +37,3 @@ void release_credentials(struct credentials *credentials);
 
 /* The credentials must outlive the result. NULL if memory is short. */
 SSL *new_server_ssl(struct credentials *credentials);
-
-/* Node's code for a common error of certificate verification, else OpenSSL's description. */
-const char *verdict_name(long verdict);

@@ -324,7 +324,7 @@ static void describe_client(napi_env env, SSL *ssl, napi_value outcome) {
   if (size > 0) {
     napi_value copy = copy_of(env, (struct span){der, (size_t)size});
     napi_set_named_property(env, outcome, "trustedCertificate", copy);
-  } else napi_set_named_property(env, outcome, "distrust", text(env, verdict_name(verdict)));
+  } else napi_set_named_property(env, outcome, "distrust", number(env, (int32_t)verdict));
   OPENSSL_free(der);
 }
 

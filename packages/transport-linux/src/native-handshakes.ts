@@ -55,11 +55,10 @@ export class NativeHandshake {
     this.report(error);
   }
 
-  /** Passes the connection's first error to `onHandshakeError`. Null only silences later errors. */
-  report(error: Error | null): void {
-    const isFirst = !this.#isReported;
+  /** Passes the connection's first error to `onHandshakeError`. */
+  report(error: Error): void {
+    if (this.#isReported) return;
     this.#isReported = true;
-    if (error === null || !isFirst) return;
     callGuarded(
       () => this.#options.onHandshakeError?.(error, this.address),
       thrown => warnOnce(this.#options, 'onHandshakeError', thrown),

@@ -62,6 +62,24 @@ export async function acceptWebSocket(
 }
 
 /**
+ * Like {@link acceptWebSocket}, with the options of {@link attachWebSocket}. Any path is accepted
+ * by default.
+ *
+ * @throws RangeError for an invalid option; the caller then has to answer the request
+ */
+export async function handleWebSocketUpgrade(
+  upgrade: Upgrade,
+  options: Omit<AttachOptions, 'handshakesMax'>,
+  onStream: (stream: ByteStream) => void,
+): Promise<void> {
+  const { socket } = upgrade;
+  // The HTTP server no longer handles this socket's errors.
+  socket.on('error', () => socket.destroy());
+  const module = await importWithRequire(() => import('./web-socket/attach-web-socket.ts'));
+  module.handleWebSocketUpgrade(upgrade, options, guardOnStream(onStream));
+}
+
+/**
  * Takes the WebSockets for MQTT of an HTTP or HTTPS server that exists: requests for `path` that
  * offer the subprotocol `mqtt`, or `mqttv3.1`. Other requests, for other WebSockets too, are left to
  * the server's other listeners; those that are nobody's are answered 404.

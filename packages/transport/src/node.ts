@@ -2,6 +2,7 @@ export { connectTls, connectWebSocket } from './connect-on-demand.ts';
 export {
   acceptWebSocket,
   attachWebSocket,
+  handleWebSocketUpgrade,
   listenTls,
   listenWebSocket,
 } from './listen-on-demand.ts';
@@ -16,9 +17,14 @@ export { type ListenUnixOptions, listenUnix } from './socket/unix-listener.ts';
 export type { AttemptOptions } from './stream/attempt.ts';
 export { guardOnStream } from './stream/guard-on-stream.ts';
 export { Networks } from './stream/networks.ts';
-export type { TlsCertificate, TlsCredentials, TlsServerOptions } from './tls/tls-acceptor.ts';
 export type { ConnectTlsOptions, TlsClientOptions } from './tls/tls-connect.ts';
 export type { ListenTlsOptions, TlsListener } from './tls/tls-listener.ts';
+export type {
+  NodeTlsOptions,
+  TlsCertificate,
+  TlsCredentials,
+  TlsServerOptions,
+} from './tls/tls-options.ts';
 export { type ConnectUrlOptions, checkServerUrl, connectUrl } from './url-connect.ts';
 export {
   type ListenUrlOptions,
@@ -27,7 +33,7 @@ export {
 } from './url-listen.ts';
 export type { AttachOptions } from './web-socket/attach-web-socket.ts';
 export { claimedRemoteAddress } from './web-socket/forwarded-client.ts';
-export { refuseUpgrade, type Upgrade } from './web-socket/upgrade.ts';
+export { refuseUpgrade, type Upgrade, upgradeOnlyToWebSockets } from './web-socket/upgrade.ts';
 export type { UpgradeOptions } from './web-socket/upgrades.ts';
 export type { ConnectWebSocketOptions } from './web-socket/web-socket-connect.ts';
 export type { ListenWebSocketOptions } from './web-socket/web-socket-listener.ts';

@@ -1,9 +1,7 @@
 /** The rules that every TLS listener shares, for listeners in other packages. */
 export { handshakeMsDefault, handshakesMaxDefault } from './socket/pending-handshakes.ts';
 export { describeCertificate } from './stream/peer-certificate.ts';
-export {
-  handshakeRecord,
-  isRecordWhole,
-  requiresTrust,
-  secureContextOptions,
-} from './tls/tls-acceptor.ts';
+export { authoritiesWithoutIssuer, certificatesIn } from './tls/authorities.ts';
+export { handshakeRecord, isRecordWhole } from './tls/tls-acceptor.ts';
+export { tlsServerOptions } from './tls/tls-options.ts';
+export { certificateRefusal, requiresTrust, secureContextOptions } from './tls/tls-rules.ts';

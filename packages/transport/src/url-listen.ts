@@ -6,13 +6,13 @@ import { listenTcp } from './socket/tcp-listener.ts';
 import { listenUnix } from './socket/unix-listener.ts';
 import type { ByteStream, Listener } from './stream/byte-stream.ts';
 import { serverPlace } from './stream/server-url.ts';
-import type { TlsServerOptions } from './tls/tls-acceptor.ts';
+import type { NodeTlsOptions, TlsServerOptions } from './tls/tls-options.ts';
 import type { UpgradeOptions } from './web-socket/upgrades.ts';
 
 /** Options of {@link listenUrl}. A transport ignores the options that it does not use. */
 export interface ListenUrlOptions extends AcceptOptions, Omit<UpgradeOptions, 'path'> {
   /** For `mqtts:` and `wss:`. */
-  readonly tls?: TlsServerOptions;
+  readonly tls?: TlsServerOptions | NodeTlsOptions;
   /** Permissions of a Unix socket's file, as 0o660. */
   readonly mode?: number;
 }

@@ -10,7 +10,10 @@ export {
   headerBytesMax,
   isForPath,
   noSubprotocol,
+  originRefusal,
   sharedMessageBytes,
   strangerMessageBytes,
   tooLargeCause,
+  type UpgradeRefusal,
+  upgradeRefusal,
 } from './web-socket/web-socket-rules.ts';

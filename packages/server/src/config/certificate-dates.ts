@@ -2,6 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { CertificateInfo } from '@godwit/admin';
 import type { TlsCredentials } from '@godwit/transport/node';
+import { certificatesIn } from '@godwit/transport/tls-server';
 import type { Config, ListenerConfig } from './config.ts';
 import { credentialsOf } from './tls-files.ts';
 
@@ -16,10 +17,13 @@ export function certificateDates(
   const files = [listener, ...(listener.moreCertificates ?? [])];
   const chains = certificates.flatMap(({ cert }, at) => {
     const file = files[at].cert ?? '';
-    return [describe(file, new X509Certificate(cert)), ...authorities(file, parse(cert).slice(1))];
+    return [
+      describe(file, new X509Certificate(cert)),
+      ...authorities(file, certificatesIn(cert).slice(1)),
+    ];
   });
   const source = [listener.ca, listener.caFolder].filter(Boolean).join(' or ');
-  return [...chains, ...authorities(source, parse(ca ?? ''))];
+  return [...chains, ...authorities(source, certificatesIn(ca ?? ''))];
 }
 
 /** Names each authority by file and subject. A renewed one stands in for its older versions. */
@@ -42,18 +46,6 @@ function describe(file: string, certificate: X509Certificate): CertificateInfo {
 
 function subjectOf({ subject = '' }: X509Certificate): string {
   return subject.replaceAll('\n', ', ');
-}
-
-/** Skips a damaged certificate, because TLS also works with such a file of authorities. */
-function parse(pem: string | Buffer): X509Certificate[] {
-  const blocks = pem.toString().match(/-----BEGIN ([\w ]*CERTIFICATE)-----[^-]*-----END \1-----/g);
-  return (blocks ?? []).flatMap(block => {
-    try {
-      return new X509Certificate(block);
-    } catch {
-      return [];
-    }
-  });
 }
 
 /** Reads the certificates that a checked configuration names. */

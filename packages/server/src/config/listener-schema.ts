@@ -185,9 +185,10 @@ export const listener: z.ZodType<ListenerConfig> = z
       .optional()
       .describe(
         'For `ws` and `wss`: allowed browser origins, such as `https://app.example.com`; `*` ' +
-          'allows all. Pages from this machine, or from the broker’s own host and port, are ' +
-          'always allowed; others are refused with 403. Clients other than browsers are not ' +
-          'checked.',
+          'allows all. Pages from this machine, or from the broker’s own address and port, are ' +
+          'always allowed; others are refused with 403. Without TLS or `forwardedFor`, list the ' +
+          'broker’s host name too, as `http://broker.example:8080`: Paho sends it as its origin. ' +
+          'Clients that send no origin are not checked.',
       ),
     forwardedFor: z
       .array(text(networkLengthMax))

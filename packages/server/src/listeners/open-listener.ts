@@ -7,6 +7,7 @@ import type { ListenerConfig } from '../config/config.ts';
 import { FrequentLog } from '../log/frequent-log.ts';
 import type { Log } from '../log/log.ts';
 import { type Bind, type BindOptions, type BoundListener, bindListener } from './bind-listener.ts';
+import { originAdvice } from './origins.ts';
 import type { ServerMetrics } from './server-metrics.ts';
 
 export interface OpenListener extends BoundListener {
@@ -33,7 +34,7 @@ export async function openListener(
 ): Promise<OpenListener> {
   const { type } = config;
   const often = new FrequentLog(log);
-  const tls = type === 'mqtts' || type === 'wss' ? await tlsOptions(config) : undefined;
+  const tls = type === 'mqtts' || type === 'wss' ? await tlsOptions(config, log) : undefined;
   const listener = await bind(config, {
     tls,
     log,
@@ -44,17 +45,21 @@ export async function openListener(
     },
     onHandshakeError(error, remoteAddress) {
       metrics.handshakesFailed += 1;
-      onHandshakeError?.(error, remoteAddress);
-      log.debug('handshake failed', { type, remoteAddress, error: error.message });
+      const advice = originAdvice(error.message);
+      onHandshakeError?.(advice ? new Error(`${error.message}; ${advice}`) : error, remoteAddress);
+      const fields = { type, remoteAddress, error: error.message };
+      if (advice === undefined) log.debug('handshake failed', fields);
+      else often.write('warn', 'a WebSocket origin was refused', { ...fields, advice });
     },
   });
-  return tls ? secured(listener, config, tls) : { ...listener, files: [], reload: null };
+  return tls ? secured(listener, config, tls, log) : { ...listener, files: [], reload: null };
 }
 
 async function secured(
   listener: BoundListener,
   config: ListenerConfig,
   tls: TlsServerOptions,
+  log: Log,
 ): Promise<OpenListener> {
   const { certificateDates } = await import('../config/certificate-dates.ts');
   let certificates = certificateDates(config, tls);
@@ -64,7 +69,7 @@ async function secured(
     files: tlsFilesOf(config),
     certificates: () => certificates,
     async reload() {
-      const renewed = await tlsOptions(config);
+      const renewed = await tlsOptions(config, log);
       await listener.updateSecureContext!(renewed);
       certificates = certificateDates(config, renewed);
     },
@@ -72,11 +77,19 @@ async function secured(
 }
 
 /** Imports the certificate code lazily, so that only TLS listeners pay for it. */
-async function tlsOptions(config: ListenerConfig): Promise<TlsServerOptions> {
+async function tlsOptions(config: ListenerConfig, log: Log): Promise<TlsServerOptions> {
   const { credentialsOf } = await import('../config/tls-files.ts');
   const { minVersion, ciphers, curves, ca = config.caFolder, requireClientCert = false } = config;
+  const credentials = credentialsOf(config);
+  if (credentials.crl?.length) {
+    const { authoritiesWithoutIssuer } = await import('@godwit/transport/tls-server');
+    for (const { subject, issuer } of authoritiesWithoutIssuer(credentials.ca ?? '')) {
+      const advice = 'with crl, add every authority up to the root, and their revocation lists';
+      log.warn('the issuer of an authority is missing', { file: ca, subject, issuer, advice });
+    }
+  }
   return {
-    ...credentialsOf(config),
+    ...credentials,
     minVersion,
     ciphers,
     curves,

@@ -24,3 +24,12 @@ export function allowsOrigin(
   const name = hostname.replace(/^\[|\]$/g, '');
   return isLoopback(name) || (ownHost === host && (isProved || isIP(name) !== 0));
 }
+
+/**
+ * What the operator can set, if a handshake failed for its origin. Paho and some other libraries
+ * send the address that they connect to as their origin, which looks just like DNS rebinding.
+ */
+export function originAdvice(failure: string): string | undefined {
+  if (!/^a page of .* may not connect$/.test(failure)) return undefined;
+  return "if that is your page or this broker's address, add it to the listener's origins";
+}

@@ -7,7 +7,7 @@ import type {
   TlsListener,
   TlsServerOptions,
 } from '@godwit/transport/node';
-import { secureContextOptions } from '@godwit/transport/tls-server';
+import { secureContextOptions, tlsServerOptions } from '@godwit/transport/tls-server';
 import { loadSockets } from '../load-sockets.ts';
 import { acceptHandshakes } from '../native-handshakes.ts';
 import { Handshake, type HandshakeContext } from './handshake.ts';
@@ -32,7 +32,8 @@ export async function acceptTls(
   protocol: string,
   onSecure: HandshakeContext['onSecure'],
 ): Promise<TlsListener> {
-  const { tls, handshakeThreads } = options;
+  const { handshakeThreads } = options;
+  const tls = tlsServerOptions(options.tls);
   const context: HandshakeContext = {
     sockets: loadSockets(),
     codec: loadTlsCodec(),
@@ -48,7 +49,7 @@ export async function acceptTls(
     ...listener,
     // By default new contexts have new ticket keys, so no earlier session is resumed.
     updateSecureContext(credentials) {
-      context.credentials = compile(tls, credentials, protocol);
+      context.credentials = compile(tls, tlsServerOptions(credentials), protocol);
     },
   };
 }

@@ -3,6 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import type { PeerCertificate } from '@godwit/transport';
 import type { TlsServerOptions } from '@godwit/transport/node';
 import {
+  certificateRefusal,
   describeCertificate,
   handshakeRecord,
   isRecordWhole,
@@ -15,6 +16,7 @@ import { systemError } from '../system-error.ts';
 import type { HandshakeQueue, HandshakeStep } from './handshake-queue.ts';
 import type { HandshakeOutcome, TlsCodec } from './tls-codec.ts';
 import { TlsSocket } from './tls-socket.ts';
+import { verdictName } from './verdict-name.ts';
 
 /** The parts of a listener that its handshakes share. */
 export interface HandshakeContext {
@@ -100,11 +102,13 @@ export class Handshake implements SocketOwner, HandshakeStep {
     try {
       const outcome = codec.native.takeOutcome(this.fd);
       const { failure, unreadBytes } = outcome;
+      if (unreadBytes !== undefined) {
+        this.#admit(outcome, input.subarray(input.length - unreadBytes));
+        return;
+      }
       this.#socket.sendOutput();
-      if (failure !== undefined)
-        this.#pending.refuse(new Error(`TLS handshake failed: ${failure}`));
-      else if (unreadBytes === undefined) this.#watch(Watch.read);
-      else this.#admit(outcome, input.subarray(input.length - unreadBytes));
+      if (failure === undefined) this.#watch(Watch.read);
+      else this.#pending.refuse(new Error(`TLS handshake failed: ${failure}`));
     } catch (error) {
       this.#pending.refuse(error as Error);
     }
@@ -114,9 +118,10 @@ export class Handshake implements SocketOwner, HandshakeStep {
   #admit({ trustedCertificate, distrust }: HandshakeOutcome, early: Uint8Array): void {
     const { tls, onSecure } = this.#context;
     if (trustedCertificate === undefined && requiresTrust(tls, distrust !== undefined)) {
-      const why = distrust ?? 'UNABLE_TO_GET_ISSUER_CERT';
-      throw new Error(`the certificate of the client is refused: ${why}`);
+      throw certificateRefusal(distrust === undefined ? undefined : verdictName(distrust));
     }
+    // The output holds session tickets, which would make a refusal outlast its cause.
+    this.#socket.sendOutput();
     const certificate =
       trustedCertificate && describeCertificate(new X509Certificate(trustedCertificate));
     if (this.#pending.isOver) return;

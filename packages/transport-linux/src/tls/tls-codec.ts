@@ -23,8 +23,8 @@ export interface HandshakeOutcome {
   readonly unreadBytes?: number;
   /** The client's certificate in DER, if it passed verification. */
   readonly trustedCertificate?: Buffer;
-  /** Why the client's certificate failed verification, such as `CERT_REVOKED`. */
-  readonly distrust?: string;
+  /** OpenSSL's error number, if the client's certificate failed verification. */
+  readonly distrust?: number;
 }
 
 interface Identity {

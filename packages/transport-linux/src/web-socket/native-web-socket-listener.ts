@@ -3,6 +3,7 @@ import type { ByteStream } from '@godwit/transport';
 import {
   guardOnStream,
   Networks,
+  type NodeTlsOptions,
   type TlsListener,
   type TlsServerOptions,
 } from '@godwit/transport/node';
@@ -17,7 +18,7 @@ export interface ListenNativeWebSocketOptions
   extends Omit<ListenNativeTlsOptions, 'tls'>,
     UpgradeRules {
   /** Speaks TLS first. */
-  readonly tls?: TlsServerOptions | undefined;
+  readonly tls?: TlsServerOptions | NodeTlsOptions | undefined;
 }
 
 /**

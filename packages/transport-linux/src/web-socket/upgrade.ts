@@ -8,8 +8,9 @@ import {
   cookiesOf,
   forwardedClient,
   headerBytesMax,
-  isForPath,
-  noSubprotocol,
+  originRefusal,
+  type UpgradeRefusal,
+  upgradeRefusal,
 } from '@godwit/transport/web-socket-server';
 import type { NativeHandshake } from '../native-handshakes.ts';
 import type { NativeStream } from '../native-stream.ts';
@@ -28,22 +29,21 @@ export interface UpgradeContext {
   readonly onStream: (stream: ByteStream) => void;
 }
 
-/** The status line of each refusal, with the headers that it requires. */
-const Refusal = {
-  malformed: '400 Bad Request',
-  version: '400 Bad Request\r\nSec-WebSocket-Version: 13, 8',
-  origin: '403 Forbidden',
-  path: '404 Not Found',
-  method: '405 Method Not Allowed\r\nAllow: GET',
-  plainHttp: '426 Upgrade Required\r\nUpgrade: websocket',
-  tooLarge: '431 Request Header Fields Too Large',
-  failure: '500 Internal Server Error',
-} as const;
+const statusTexts: Readonly<Record<number, string>> = {
+  400: 'Bad Request',
+  403: 'Forbidden',
+  404: 'Not Found',
+  405: 'Method Not Allowed',
+  426: 'Upgrade Required',
+  431: 'Request Header Fields Too Large',
+  500: 'Internal Server Error',
+};
 
-/** A refusal, and its reason for `onHandshakeError` if it is to be reported. */
-type Refused = readonly [status: string, reason?: string];
-
-const notHttp: Refused = [Refusal.malformed, 'Parse Error: not a valid HTTP request'];
+const notHttp: UpgradeRefusal = { status: 400, reason: 'Parse Error: not a valid HTTP request' };
+const tooLarge: UpgradeRefusal = {
+  status: 431,
+  reason: `Parse Error: more than ${headerBytesMax} bytes of headers`,
+};
 
 const headEnd = '\r\n\r\n';
 const acceptSuffix = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
@@ -66,20 +66,25 @@ export class Upgrade implements StreamHandlers {
     const before = this.#text.length;
     const size = Math.min(chunk.length, headerBytesMax - before);
     const text = this.#text + Buffer.from(chunk.buffer, chunk.byteOffset, size).toString('latin1');
-    const end = text.indexOf(headEnd, before - headEnd.length);
     this.#text = text;
+    // Empty lines before the request are ignored (RFC 9112, section 2.2).
+    const start = text.search(/[^\r\n]|$/);
+    const from = Math.max(start, before - headEnd.length);
+    const end = text.indexOf(headEnd, from);
     if (end >= 0) {
-      const request = parseRequestHead(text.slice(0, end));
+      const request = parseRequestHead(text.slice(start, end));
       const refused = request === null ? notHttp : this.#check(request);
       if (refused !== null) this.#refuse(refused);
       else this.#accept(request!, chunk.subarray(end + headEnd.length - before));
-    } else if (!/^[A-Z]/.test(text) || text.includes('\n\n', before - 1)) this.#refuse(notHttp);
-    else if (text.length === headerBytesMax)
-      this.#refuse([Refusal.tooLarge, `Parse Error: more than ${headerBytesMax} bytes of headers`]);
+    } else if (/[^A-Z]/.test(text.charAt(start)) || text.includes('\n\n', from))
+      this.#refuse(notHttp);
+    else if (text.length === headerBytesMax) this.#refuse(tooLarge);
   }
 
   onEnd(): void {
-    this.#pending.close();
+    // A connection without a byte is a health check.
+    if (this.#text === '') this.#pending.close();
+    else this.#pending.refuse(new Error('Parse Error: closed before its request was whole'));
   }
 
   onDrain(): void {}
@@ -89,33 +94,22 @@ export class Upgrade implements StreamHandlers {
     else this.#pending.refuse(error);
   }
 
-  #check({ method, url, headers }: RequestHead): Refused | null {
-    const { upgrade, connection = '', origin, host = '' } = headers;
-    const isHere = isForPath(url, this.#context.rules.path);
-    if (upgrade === undefined || !/(?:^|[\t ,])upgrade(?:$|[\t ,])/i.test(connection)) {
-      return [isHere ? Refusal.plainHttp : Refusal.path];
-    }
-    if (!isHere) return [Refusal.path, 'asked for another path'];
-    const refused = origin === undefined ? null : this.#checkOrigin(origin, host);
-    if (refused !== null) return refused;
-    if (chooseSubprotocol(headers) === undefined) return [Refusal.malformed, noSubprotocol];
-    if (method !== 'GET') return [Refusal.method];
-    const isKey = /^[+/0-9A-Za-z]{22}==$/.test(headers['sec-websocket-key'] ?? '');
-    if (!isKey || upgrade.toLowerCase() !== 'websocket') return [Refusal.malformed];
-    const version = headers['sec-websocket-version'];
-    return version === '13' || version === '8' ? null : [Refusal.version];
+  #check(request: RequestHead): UpgradeRefusal | null {
+    const { origin, host = '' } = request.headers;
+    const refusal = upgradeRefusal(request, this.#context.rules.path);
+    return refusal ?? (origin === undefined ? null : this.#checkOrigin(origin, host));
   }
 
-  #checkOrigin(origin: string, host: string): Refused | null {
+  #checkOrigin(origin: string, host: string): UpgradeRefusal | null {
     const { rules, proxies } = this.#context;
     if (rules.allowsOrigin === undefined) return null;
     const isProved = this.#stream.kind === 'tls' || proxies.has(this.#stream.remoteAddress);
     try {
       if (rules.allowsOrigin(origin, host, isProved) === true) return null;
-      return [Refusal.origin, `a page of ${origin} may not connect`];
+      return originRefusal(origin);
     } catch (error) {
       warnOnce(rules, 'the WebSocket handshake', error);
-      return [Refusal.failure, `the WebSocket handshake failed: ${errorText(error)}`];
+      return { status: 500, reason: `the WebSocket handshake failed: ${errorText(error)}` };
     }
   }
 
@@ -139,10 +133,16 @@ export class Upgrade implements StreamHandlers {
   }
 
   /** The handshake's deadline stays in force, for a peer that does not close. */
-  #refuse([status, reason]: Refused): void {
-    this.#answer(`${status}\r\nConnection: close\r\nContent-Length: 0`);
+  #refuse({ status, reason, header }: UpgradeRefusal): void {
+    const lines = [
+      `${status} ${statusTexts[status]}`,
+      header,
+      'Connection: close',
+      'Content-Length: 0',
+    ];
+    this.#answer(lines.filter(Boolean).join('\r\n'));
     this.#stream.end();
-    this.#pending.report(reason === undefined ? null : new Error(reason));
+    this.#pending.report(new Error(reason));
   }
 
   #answer(head: string): void {

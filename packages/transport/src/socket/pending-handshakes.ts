@@ -135,6 +135,7 @@ export class PendingHandshake {
   readonly #options: ArrivalOptions;
   readonly #failed: (error: Error) => void;
   readonly #closed: () => void;
+  #isReported = false;
 
   constructor(socket: Socket, waiting: Set<PendingHandshake>, options: ArrivalOptions) {
     this.socket = socket;
@@ -173,9 +174,10 @@ export class PendingHandshake {
     this.drop(top);
   }
 
-  /** Calls `onHandshakeError`, unless the handshake is already over. */
+  /** Passes the first error to `onHandshakeError`, unless the handshake is already over. */
   report(error: Error): void {
-    if (this.isOver) return;
+    if (this.isOver || this.#isReported) return;
+    this.#isReported = true;
     callGuarded(
       () => this.#options.onHandshakeError?.(error, this.peer.remoteAddress),
       thrown => warnOnce(this.#options, 'onHandshakeError', thrown),

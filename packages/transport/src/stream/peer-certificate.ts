@@ -1,6 +1,7 @@
 /** Reads the peer's identity from its TLS certificate. */
 import type { X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
+import { systemClock } from '@godwit/runtime';
 import type { PeerCertificate } from './byte-stream.ts';
 
 /** Matches one alternative name. A value that contains a separator is quoted. */
@@ -10,7 +11,10 @@ const altName = /(?:[^,"]|"(?:[^"\\]|\\.)*")+/g;
 export function peerCertificateOf(socket: TLSSocket): PeerCertificate | undefined {
   if (!socket.authorized) return undefined;
   const certificate = socket.getPeerX509Certificate();
-  return certificate && describeCertificate(certificate);
+  if (certificate === undefined) return undefined;
+  // An application's own TLS server resumes sessions without looking at their certificates.
+  const hasExpired = certificate.validToDate.getTime() <= systemClock.wallMs();
+  return hasExpired && socket.isSessionReused() ? undefined : describeCertificate(certificate);
 }
 
 /** The names and the fingerprint of a certificate that the caller has verified. */

@@ -8,7 +8,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { TlsCertificate } from '../tls/tls-acceptor.ts';
+import type { TlsCertificate } from '../tls/tls-options.ts';
 
 const run = promisify(execFile);
 

@@ -2,7 +2,7 @@
  * The server's side of TLS: makes a secured socket of an accepted one. Which certificate it shows
  * follows the name that the client asks for, and can be exchanged while connections are open.
  */
-import { constants, randomBytes, X509Certificate } from 'node:crypto';
+import { constants, X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import {
   createSecureContext,
@@ -15,56 +15,14 @@ import {
 import { Portions, systemClock } from '@godwit/runtime';
 import type { PendingHandshake } from '../socket/pending-handshakes.ts';
 import { readFront } from '../socket/socket-stream.ts';
-
-/** A certificate and its key, in PEM. */
-export interface TlsCertificate {
-  /** The certificate, followed by its intermediate certificates. */
-  readonly cert: string;
-  readonly key: string;
-  /** The passphrase of an encrypted key. */
-  readonly passphrase?: string;
-  /** An OCSP response in DER, sent unchecked to clients that ask for the revocation status. */
-  readonly ocspResponse?: Buffer;
-}
-
-/** The TLS settings that a running listener can replace. */
-export interface TlsCredentials {
-  /**
-   * At least one. A client gets the first that is valid for the name that it asks for (SNI), the
-   * very first where none is, or where it asks for none.
-   */
-  readonly certificates: readonly TlsCertificate[];
-  /** Authorities trusted for client certificates, in PEM; the system's roots by default. */
-  readonly ca?: string;
-  /**
-   * Revocation lists in PEM, one for every authority in a client's chain. If an authority's list is
-   * missing or has expired, its certificates are refused.
-   */
-  readonly crl?: readonly string[];
-  /**
-   * 80 secret random bytes that protect session tickets; new random ones by default. Listeners with
-   * equal keys resume each other's sessions without checking certificates again, so use new keys
-   * whenever the other credentials change.
-   */
-  readonly ticketKeys?: Uint8Array | undefined;
-}
-
-/** How a listener speaks TLS. */
-export interface TlsServerOptions extends TlsCredentials {
-  /** `TLSv1.2` by default. */
-  readonly minVersion?: 'TLSv1.2' | 'TLSv1.3' | undefined;
-  /** OpenSSL's list of ciphers, instead of Node's. */
-  readonly ciphers?: string | undefined;
-  /** OpenSSL's list of groups for the key exchange, as `X25519:P-256`, instead of its own. */
-  readonly curves?: string | undefined;
-  /**
-   * Asks clients for a certificate; false by default. `optional` admits clients without one, and
-   * refuses clients with an untrusted one.
-   */
-  readonly requestClientCert?: boolean | 'optional' | undefined;
-  /** Refuses clients without a trusted certificate; true by default. */
-  readonly rejectUnauthorized?: boolean | undefined;
-}
+import { TicketExpiry } from './ticket-expiry.ts';
+import {
+  type NodeTlsOptions,
+  type TlsCredentials,
+  type TlsServerOptions,
+  tlsServerOptions,
+} from './tls-options.ts';
+import { certificateRefusal, requiresTrust, secureContextOptions } from './tls-rules.ts';
 
 /**
  * Handshakes begun in one turn of the event loop. Each costs up to a millisecond, and those whose clients are
@@ -89,6 +47,9 @@ export class TlsAcceptor {
   readonly #handshakes: Map<string, PendingHandshake>;
   readonly #turns: Portions<() => void>;
   #contexts: readonly NamedContext[];
+  #credentials: TlsCredentials;
+  /** Null if the listener asks for no client certificates, or has stopped issuing tickets. */
+  #ticketExpiry: TicketExpiry | null;
 
   /**
    * @param protocol that is spoken inside, for clients that ask (ALPN)
@@ -97,17 +58,20 @@ export class TlsAcceptor {
    *   certificate's
    */
   constructor(
-    options: TlsServerOptions,
+    given: NodeTlsOptions,
     protocol: string,
     onSecure: (socket: TLSSocket, handshake: PendingHandshake) => void,
   ) {
+    const options = tlsServerOptions(given);
     this.#options = options;
     this.#onSecure = onSecure;
     this.#handshakes = new Map();
     this.#turns = new Portions(systemClock, begunAtOnce, begin => begin());
     this.#contexts = this.#contextsOf(options);
+    this.#credentials = options;
+    this.#ticketExpiry = options.requestClientCert ? new TicketExpiry(options) : null;
     this.#server = createServer({
-      ...secureContextOptions(this.#options, options)[0],
+      ...this.#defaultContext(options),
       // Devices built for a cloud offer its name for MQTT, such as `x-amzn-mqtt-ca`.
       ALPNCallback: ({ protocols }) =>
         protocols.includes(protocol) ? protocol : (protocols.find(name => name !== 'h2') ?? 'h2'),
@@ -155,9 +119,16 @@ export class TlsAcceptor {
     if (handshake.isOver) return;
     const { socket } = handshake;
     const key = endsOf(socket);
+    if (this.#ticketExpiry?.isUnknown) this.#stopTickets();
+    // Handshakes that have begun keep the old context, so they issue no tickets with the new keys.
+    if (this.#ticketExpiry?.isOver) this.#use(this.#credentials);
     this.#handshakes.set(key, handshake);
-    socket.once('close', () => {
-      if (this.#handshakes.get(key) === handshake) this.#handshakes.delete(key);
+    // Node would otherwise keep waiting for a client that has left.
+    socket.allowHalfOpen = false;
+    socket.prependOnceListener('close', () => {
+      if (this.#handshakes.get(key) !== handshake) return;
+      this.#handshakes.delete(key);
+      handshake.report(new Error('closed before its handshake was over'));
     });
     this.#server.emit('connection', socket);
   }
@@ -168,24 +139,51 @@ export class TlsAcceptor {
    *
    * @throws Error as the constructor, and then nothing has changed
    */
-  update(credentials: TlsCredentials): void {
+  update(given: NodeTlsOptions): void {
+    const credentials = tlsServerOptions(given);
     const contexts = this.#contextsOf(credentials);
-    this.#server.setSecureContext(secureContextOptions(this.#options, credentials)[0]);
+    this.#use(credentials);
     this.#contexts = contexts;
+  }
+
+  #use(credentials: TlsCredentials): void {
+    this.#server.setSecureContext(this.#defaultContext(credentials));
+    this.#credentials = credentials;
+    this.#ticketExpiry = this.#options.requestClientCert ? new TicketExpiry(credentials) : null;
+  }
+
+  /** Ends all tickets, and issues no more until the next {@link update}. */
+  #stopTickets(): void {
+    const context = this.#defaultContext(this.#credentials);
+    const secureOptions = context.secureOptions! | constants.SSL_OP_NO_TICKET;
+    this.#server.setSecureContext({ ...context, secureOptions });
+    this.#ticketExpiry = null;
+  }
+
+  /** With client certificates the ticket keys are new: another listener's tickets have no known expiry. */
+  #defaultContext(credentials: TlsCredentials): SecureContextOptions {
+    const ticketKeys = this.#options.requestClientCert ? undefined : credentials.ticketKeys;
+    return secureContextOptions(this.#options, { ...credentials, ticketKeys })[0];
   }
 
   #secured(socket: TLSSocket): void {
     const handshake = this.#taken(socket);
-    if (handshake === undefined) socket.destroy();
-    else if (!socket.authorized && this.#requiresTrust(socket)) {
-      // A code, whatever its type says.
-      const why = String(socket.authorizationError);
-      handshake.fail(new Error(`the certificate of the client is refused: ${why}`), socket);
-    } else this.#onSecure(socket, handshake);
-  }
-
-  #requiresTrust(socket: TLSSocket): boolean {
-    return requiresTrust(this.#options, socket.getPeerCertificate().fingerprint256 !== undefined);
+    if (handshake === undefined) {
+      socket.destroy();
+      return;
+    }
+    const certificate = socket.getPeerX509Certificate();
+    // Some versions of Node call a resumed TLS 1.3 session authorized that never had a certificate.
+    if (certificate !== undefined && socket.authorized) {
+      if (!socket.isSessionReused()) this.#ticketExpiry?.add(certificate);
+    } else if (requiresTrust(this.#options, certificate !== undefined)) {
+      // `authorizationError` is a code, whatever its type says.
+      const error = certificateRefusal(certificate && String(socket.authorizationError));
+      handshake.fail(error, socket);
+      return;
+    }
+    socket.allowHalfOpen = true;
+    this.#onSecure(socket, handshake);
   }
 
   #failed(error: Error, socket: TLSSocket): void {
@@ -215,44 +213,6 @@ export class TlsAcceptor {
       certificate.checkHost(name) !== undefined;
     return (this.#contexts.find(isFor) ?? this.#contexts[0]).context;
   }
-}
-
-/** Whether a client without a trusted certificate is refused. */
-export function requiresTrust(options: TlsServerOptions, hasCertificate: boolean): boolean {
-  const { requestClientCert = false, rejectUnauthorized = true } = options;
-  return requestClientCert === 'optional'
-    ? hasCertificate
-    : requestClientCert && rejectUnauthorized;
-}
-
-/** The arguments of `createSecureContext` for each certificate of a listener. */
-export function secureContextOptions(
-  options: TlsServerOptions,
-  { certificates, ca, crl, ticketKeys = randomBytes(80) }: TlsCredentials,
-): SecureContextOptions[] {
-  const { minVersion = 'TLSv1.2', ciphers, curves } = options;
-  if (ticketKeys.length !== 80) throw new RangeError('ticketKeys: expected 80 bytes');
-  return certificates.map(({ cert, key, passphrase }) => ({
-    cert,
-    key,
-    passphrase,
-    ca,
-    crl: crl?.flatMap(revocationLists),
-    minVersion,
-    ciphers,
-    ecdhCurve: curves,
-    // Node's keys are shorter than OpenSSL's. Without any, a reload would keep the previous ones.
-    ticketKeys: Buffer.from(ticketKeys.subarray(0, 48)),
-    // Renegotiation costs the server much more than the client, and MQTT does not need it.
-    secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
-    // OpenSSL needs this to resume sessions that have a client certificate.
-    sessionIdContext: 'mqtt',
-  }));
-}
-
-/** Splits a PEM text into its CRLs: Node reads only the first list of each text. */
-function revocationLists(pem: string): string[] {
-  return pem.match(/-----BEGIN X509 CRL-----.*?-----END X509 CRL-----/gs) ?? [pem];
 }
 
 /** RFC 8446, section 5.1: type, version, and the length of the rest, which is 16 KiB at most. */

@@ -5,11 +5,12 @@ import { PendingHandshakes } from '../socket/pending-handshakes.ts';
 import { readSocketHeader } from '../socket/proxy-reader.ts';
 import { connectionSocket, tlsStream } from '../socket/socket-stream.ts';
 import type { ByteStream, Listener } from '../stream/byte-stream.ts';
-import { TlsAcceptor, type TlsCredentials, type TlsServerOptions } from './tls-acceptor.ts';
+import { TlsAcceptor } from './tls-acceptor.ts';
+import type { NodeTlsOptions, TlsCredentials, TlsServerOptions } from './tls-options.ts';
 
 /** Options of {@link listenTls}. */
 export interface ListenTlsOptions extends ListenPortOptions {
-  readonly tls: TlsServerOptions;
+  readonly tls: TlsServerOptions | NodeTlsOptions;
 }
 
 /** A listener whose certificates can be exchanged. */
@@ -20,7 +21,7 @@ export interface TlsListener extends Listener {
    *
    * @throws Error if the credentials are unusable; the previous ones stay in use
    */
-  updateSecureContext(credentials: TlsCredentials): void;
+  updateSecureContext(credentials: TlsCredentials | NodeTlsOptions): void;
 }
 
 /** Implements `listenTls`, which is documented in listen-on-demand.ts. */

@@ -4,7 +4,7 @@ import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { type ArrivalOptions, PendingHandshakes } from '../socket/pending-handshakes.ts';
 import type { ByteStream } from '../stream/byte-stream.ts';
-import { refuseUpgrade } from './upgrade.ts';
+import { refuseUpgrade, type Upgrade, upgradeOnlyToWebSockets } from './upgrade.ts';
 import { type UpgradeOptions, Upgrades } from './upgrades.ts';
 
 /** Options for taking WebSockets from an existing HTTP server. */
@@ -38,16 +38,37 @@ export function attachWebSocket(
   attached.set(onUpgrade, upgrades);
   server.on('upgrade', onUpgrade);
   const restore = hideFromWebSocketServers(server, upgrades);
+  const hasOtherListeners = (): boolean =>
+    server.listeners('upgrade').some(other => !attached.has(other));
+  const upgradeAsBefore = upgradeOnlyToWebSockets(server, hasOtherListeners);
   return () => {
     server.off('upgrade', onUpgrade);
     restore();
+    upgradeAsBefore();
     handshakes.close();
   };
 }
 
+/** Implements `handleWebSocketUpgrade`, which is documented in listen-on-demand.ts. */
+export function handleWebSocketUpgrade(
+  upgrade: Upgrade,
+  options: AttachOptions,
+  onStream: (stream: ByteStream) => void,
+): void {
+  const socket = upgrade.socket as Socket;
+  const upgrades = new Upgrades({ ...options, path: options.path ?? '*' });
+  // The client may have left, or another listener may have refused the request.
+  if (!socket.writable) return;
+  upgrades.accept(
+    { ...upgrade, socket, handshake: new PendingHandshakes(options).add(socket) },
+    onStream,
+  );
+}
+
 /**
  * Keeps MQTT requests away from the server's other WebSocket servers, which answer every upgrade
- * whatever its path. An event cannot be stopped from inside a listener, so this wraps `emit`.
+ * whatever its path. This is a fallback for programs that do not route upgrades themselves; add no
+ * more libraries to it. An event cannot be stopped from inside a listener, so this wraps `emit`.
  * @returns a function that undoes it
  */
 function hideFromWebSocketServers(server: EventEmitter, upgrades: Upgrades): () => void {

@@ -14,9 +14,15 @@ import { Networks } from '../stream/networks.ts';
 import { forwardedClient } from './forwarded-client.ts';
 import { httpRequestOf } from './http-request.ts';
 import { refuseUpgrade, type Upgrade } from './upgrade.ts';
-import { chooseSubprotocol, isForPath, noSubprotocol } from './web-socket-rules.ts';
+import {
+  asksForWebSocket,
+  isForPath,
+  originRefusal,
+  type UpgradeRefusal,
+  upgradeRefusal,
+} from './web-socket-rules.ts';
 import { WebSocketStream } from './web-socket-stream.ts';
-import { mqttUpgrader } from './web-socket-upgrade.ts';
+import { mqttUpgrader, upgradeToMqtt } from './web-socket-upgrade.ts';
 
 /** Which requests become streams. */
 export interface UpgradeOptions {
@@ -73,22 +79,23 @@ export class Upgrades {
     this.#webSockets = mqttUpgrader(options.messageBytesMax);
   }
 
-  /** Whether a request is for the path. */
-  isFor({ url = '' }: IncomingMessage): boolean {
-    return isForPath(url, this.#path);
+  /** Whether a request asks for a WebSocket at the path. */
+  isFor(request: IncomingMessage): boolean {
+    return isForPath(request.url ?? '', this.#path) && asksForWebSocket(request);
   }
 
   /** Answers the request. `onStream` gets the stream; a refusal is reported to the pending handshake. */
   accept(upgrade: UpgradeRequest, onStream: (stream: ByteStream) => void): void {
     const { request, socket, handshake } = upgrade;
     const { origin, host = '' } = request.headers;
-    if (!this.isFor(request)) {
-      refuse(upgrade, 404, 'asked for another path');
+    const refusal = upgradeRefusal(request, this.#path);
+    if (refusal !== null) {
+      refuse(upgrade, refusal);
       return;
     }
     const decide = (isAllowed: unknown): void => {
       if (isAllowed) this.#upgrade(upgrade, onStream);
-      else refuse(upgrade, 403, `a page of ${origin} may not connect`);
+      else refuse(upgrade, originRefusal(origin!));
     };
     const ask = (): unknown => {
       if (origin === undefined || !this.#allowsOrigin) return decide(true);
@@ -101,17 +108,16 @@ export class Upgrades {
     socket.on('error', ignore);
     callGuarded(ask, error => {
       warnOnce(this, 'the WebSocket handshake', error);
-      refuse(upgrade, 500, `the WebSocket handshake failed: ${errorText(error)}`);
+      refuse(upgrade, {
+        status: 500,
+        reason: `the WebSocket handshake failed: ${errorText(error)}`,
+      });
     });
   }
 
   #upgrade(upgrade: UpgradeRequest, onStream: (stream: ByteStream) => void): void {
-    const { request, socket, head, handshake } = upgrade;
-    if (chooseSubprotocol(request.headers) === undefined) {
-      refuse(upgrade, 400, noSubprotocol);
-      return;
-    }
-    this.#webSockets.handleUpgrade(request, socket, head, (webSocket: WebSocket) => {
+    const { request, socket, handshake } = upgrade;
+    upgradeToMqtt(this.#webSockets, upgrade, (webSocket: WebSocket) => {
       const client = forwardedClient(request.headers, handshake.peer, this.#proxies);
       const stream = new WebSocketStream(
         webSocket,
@@ -126,8 +132,11 @@ export class Upgrades {
   }
 }
 
-function refuse({ socket, handshake }: UpgradeRequest, status: number, reason: string): void {
-  refuseUpgrade(socket, status);
+function refuse(
+  { socket, handshake }: UpgradeRequest,
+  { status, reason, header }: UpgradeRefusal,
+): void {
+  refuseUpgrade(socket, status, header);
   handshake.report(new Error(reason));
 }
 

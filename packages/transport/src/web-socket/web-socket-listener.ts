@@ -1,20 +1,22 @@
 /** Listens for WebSockets as byte streams, with or without TLS; all other HTTP is refused. */
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { bindPort, type Handle, type ListenPortOptions } from '../socket/bound-server.ts';
 import { type PendingHandshake, PendingHandshakes } from '../socket/pending-handshakes.ts';
 import { readSocketHeader } from '../socket/proxy-reader.ts';
 import { connectionSocket } from '../socket/socket-stream.ts';
 import type { ByteStream } from '../stream/byte-stream.ts';
-import { TlsAcceptor, type TlsServerOptions } from '../tls/tls-acceptor.ts';
+import { TlsAcceptor } from '../tls/tls-acceptor.ts';
 import type { TlsListener } from '../tls/tls-listener.ts';
+import type { NodeTlsOptions, TlsServerOptions } from '../tls/tls-options.ts';
+import { refuseUpgrade } from './upgrade.ts';
 import { type UpgradeOptions, Upgrades } from './upgrades.ts';
 import { headerBytesMax } from './web-socket-rules.ts';
 
 /** Options of {@link listenWebSocket}. */
 export interface ListenWebSocketOptions extends ListenPortOptions, UpgradeOptions {
   /** Speaks TLS first. */
-  readonly tls?: TlsServerOptions;
+  readonly tls?: TlsServerOptions | NodeTlsOptions;
 }
 
 /** Implements `listenWebSocket`, which is documented in listen-on-demand.ts. */
@@ -56,11 +58,14 @@ class Requests {
     this.#handshakes = new WeakMap();
     // An import of `node:http` would also load Node's `fetch`, which takes 16 MB.
     const { createServer } = process.getBuiltinModule('node:http');
-    this.#http = createServer({ maxHeaderSize: headerBytesMax });
-    this.#http.on('request', (request, response) => this.#answer(request, response));
-    this.#http.on('upgrade', (request, socket, head) => {
-      this.#upgrade(request, socket as Socket, head);
-    });
+    this.#http = createServer({ maxHeaderSize: headerBytesMax, requireHostHeader: false });
+    for (const event of ['request', 'checkContinue', 'checkExpectation']) {
+      this.#http.on(event, request => this.#upgrade(request, request.socket, Buffer.alloc(0)));
+    }
+    for (const event of ['upgrade', 'connect']) {
+      this.#http.on(event, (request, socket, head) => this.#upgrade(request, socket, head));
+    }
+    this.#http.on('clientError', (error, socket) => this.#fail(error, socket as Socket));
   }
 
   /** @param socket that the request comes over: the pending handshake's own, or the secured one on it */
@@ -69,15 +74,16 @@ class Requests {
     this.#http.emit('connection', socket);
   }
 
-  /** A request that asks for no WebSocket. */
-  #answer(request: IncomingMessage, response: ServerResponse): void {
-    const isHere = this.#upgrades.isFor(request);
-    const headers = { connection: 'close', 'content-length': 0 };
-    response.writeHead(isHere ? 426 : 404, isHere ? { ...headers, upgrade: 'websocket' } : headers);
-    response.end();
+  /** Refuses a request that is not HTTP. */
+  #fail(error: NodeJS.ErrnoException, socket: Socket): void {
+    this.#handshakes.get(socket)!.report(error);
+    if (socket.writable) refuseUpgrade(socket, error.code === 'HPE_HEADER_OVERFLOW' ? 431 : 400);
+    else socket.destroy();
   }
 
+  /** Answers the first request of a connection; any answer but an upgrade closes it. */
   #upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
+    if (!socket.writable) return;
     const handshake = this.#handshakes.get(socket)!;
     this.#upgrades.accept({ request, socket, head, handshake }, this.#onStream);
   }

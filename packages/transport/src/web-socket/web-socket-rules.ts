@@ -30,6 +30,55 @@ export function isForPath(url: string, path = '/mqtt'): boolean {
   return path === '*' || url.split('?', 1)[0] === path;
 }
 
+/** The parts of an HTTP request that decide whether it may become a WebSocket. */
+export interface WebSocketRequest {
+  readonly method?: string | undefined;
+  readonly url?: string | undefined;
+  readonly headers: Readonly<Record<string, unknown>>;
+}
+
+/** The answer to a request that does not become a WebSocket, and its cause for the operator. */
+export interface UpgradeRefusal {
+  readonly status: number;
+  readonly reason: string;
+  /** The header line that the status requires. */
+  readonly header?: string;
+}
+
+/** False for an ordinary request, also one that offers another protocol, as in `Upgrade: h2c`. */
+export function asksForWebSocket({ headers }: WebSocketRequest): boolean {
+  const { upgrade, connection = '' } = headers;
+  if (!upgrade || !/(?:^|[\t ,])upgrade(?:$|[\t ,])/i.test(`${connection}`)) return false;
+  return /websocket/i.test(`${upgrade}`) || headers['sec-websocket-key'] !== undefined;
+}
+
+/** Why a request cannot become a WebSocket for MQTT (RFC 6455, section 4.2.1); null if it can. */
+export function upgradeRefusal(request: WebSocketRequest, path = '/mqtt'): UpgradeRefusal | null {
+  const { method, url = '', headers } = request;
+  if (!isForPath(url, path)) return { status: 404, reason: 'asked for another path' };
+  if (!asksForWebSocket(request)) {
+    const reason = 'asked for no WebSocket; a proxy must pass on Upgrade and Connection';
+    return { status: 426, reason, header: 'Upgrade: websocket' };
+  }
+  if (chooseSubprotocol(headers) === undefined) return { status: 400, reason: noSubprotocol };
+  if (method !== 'GET')
+    return { status: 405, reason: 'used another method than GET', header: 'Allow: GET' };
+  if (`${headers.upgrade}`.toLowerCase() !== 'websocket') {
+    return { status: 400, reason: 'sent another Upgrade than websocket' };
+  }
+  if (!/^[+/0-9A-Za-z]{22}==$/.test(`${headers['sec-websocket-key']}`)) {
+    return { status: 400, reason: 'sent no valid Sec-WebSocket-Key' };
+  }
+  if ([13, 8].includes(Number(headers['sec-websocket-version']))) return null;
+  const reason = 'asked for another WebSocket version than 13 or 8';
+  return { status: 400, reason, header: 'Sec-WebSocket-Version: 13, 8' };
+}
+
+/** The answer to a request whose Origin is not allowed. */
+export function originRefusal(origin: string): UpgradeRefusal {
+  return { status: 403, reason: `a page of ${origin} may not connect` };
+}
+
 /** Names the limit that a message has exceeded. */
 export function tooLargeCause(messageBytesMax: number | undefined): string {
   const limit =

@@ -4,7 +4,7 @@
  */
 
 import type { Socket } from 'node:net';
-import { WebSocketServer } from 'ws';
+import { type WebSocket, WebSocketServer } from 'ws';
 import type { ByteStream } from '../stream/byte-stream.ts';
 import { httpRequestOf } from './http-request.ts';
 import { refuseUpgrade, type Upgrade } from './upgrade.ts';
@@ -25,6 +25,25 @@ export function mqttUpgrader(messageBytesMax: number = strangerMessageBytes): We
   });
 }
 
+/** Completes the handshake of a request that offers a subprotocol of MQTT. */
+export function upgradeToMqtt(
+  upgrader: WebSocketServer,
+  { request, socket, head }: Upgrade,
+  onOpen: (webSocket: WebSocket) => void,
+): void {
+  // `ws` would refuse a list with repeats or with tokens in base64, which some clients send.
+  const headers = {
+    ...request.headers,
+    'sec-websocket-protocol': chooseSubprotocol(request.headers),
+  };
+  upgrader.handleUpgrade(
+    Object.create(request, { headers: { value: headers } }),
+    socket,
+    head,
+    onOpen,
+  );
+}
+
 /** Implements `acceptWebSocket`, which is documented in listen-on-demand.ts. */
 export function acceptWebSocket(
   { request, socket, head }: Upgrade,
@@ -35,7 +54,7 @@ export function acceptWebSocket(
     return;
   }
   shared ??= mqttUpgrader();
-  shared.handleUpgrade(request, socket, head, webSocket => {
+  upgradeToMqtt(shared, { request, socket, head }, webSocket => {
     onStream(new WebSocketStream(webSocket, socket as Socket, undefined, httpRequestOf(request)));
   });
 }

@@ -1,0 +1,138 @@
+/** The options of every TLS listener, in our own spelling and in that of `tls.createServer`. */
+import type { SecureContextOptions } from 'node:tls';
+import { nearest } from '@godwit/runtime';
+
+/** Options that go to `tls.createSecureContext` as they are. */
+export const contextOptionNames = [
+  'maxVersion',
+  'sigalgs',
+  'dhparam',
+  'honorCipherOrder',
+  'secureOptions',
+  'sessionTimeout',
+] as const;
+type ContextOptions = Pick<SecureContextOptions, (typeof contextOptionNames)[number]>;
+
+/** A certificate and its key, in PEM. */
+export interface TlsCertificate {
+  /** The certificate, followed by its intermediate certificates. */
+  readonly cert: string;
+  readonly key: string;
+  /** The passphrase of an encrypted key. */
+  readonly passphrase?: string;
+  /** An OCSP response in DER, sent unchecked to clients that ask for the revocation status. */
+  readonly ocspResponse?: Buffer;
+}
+
+/** The TLS settings that a running listener can replace. */
+export interface TlsCredentials {
+  /**
+   * At least one. A client gets the first that is valid for the name that it asks for (SNI), the
+   * very first where none is, or where it asks for none.
+   */
+  readonly certificates: readonly TlsCertificate[];
+  /**
+   * Authorities trusted for client certificates, in PEM; the system's roots by default. An
+   * intermediate authority needs its root only with `crl`.
+   */
+  readonly ca?: string;
+  /**
+   * Revocation lists in PEM, one for every authority in a client's chain. If an authority's list is
+   * missing or has expired, its certificates are refused.
+   */
+  readonly crl?: readonly string[];
+  /**
+   * 80 secret random bytes that protect session tickets; new random ones by default. Listeners with
+   * equal keys resume each other's sessions, so use new keys whenever the other credentials change.
+   * Node's TLS ignores them if it asks for client certificates.
+   */
+  readonly ticketKeys?: Uint8Array | undefined;
+}
+
+/** How a listener speaks TLS. */
+export interface TlsServerOptions extends TlsCredentials, ContextOptions {
+  /** `TLSv1.2` by default. */
+  readonly minVersion?: 'TLSv1.2' | 'TLSv1.3' | undefined;
+  /** OpenSSL's list of ciphers, instead of Node's. */
+  readonly ciphers?: string | undefined;
+  /** OpenSSL's list of groups for the key exchange, as `X25519:P-256`, instead of its own. */
+  readonly curves?: string | undefined;
+  /**
+   * Asks clients for a certificate; false by default. `optional` admits clients without one, and
+   * refuses clients with an untrusted one.
+   */
+  readonly requestClientCert?: boolean | 'optional' | undefined;
+  /** Refuses clients without a trusted certificate; true by default. */
+  readonly rejectUnauthorized?: boolean | undefined;
+}
+
+type Pem = string | Uint8Array;
+
+/** How a listener speaks TLS, with the names of `tls.createServer`. */
+export interface NodeTlsOptions extends Partial<Omit<TlsServerOptions, 'ca' | 'crl'>> {
+  /** One certificate chain, or one for each `key`. */
+  readonly cert?: Pem | readonly Pem[] | undefined;
+  readonly key?: Pem | readonly Pem[] | undefined;
+  readonly passphrase?: string | undefined;
+  readonly ca?: Pem | readonly Pem[] | undefined;
+  readonly crl?: Pem | readonly Pem[] | undefined;
+  /** Node's name for `requestClientCert`. */
+  readonly requestCert?: boolean | undefined;
+  /** Node's name for `curves`. */
+  readonly ecdhCurve?: string | undefined;
+}
+
+const knownNames: readonly string[] = [
+  ...contextOptionNames,
+  ...['certificates', 'cert', 'key', 'passphrase', 'ca', 'crl', 'ticketKeys'],
+  ...['minVersion', 'ciphers', 'curves', 'ecdhCurve'],
+  ...['requestClientCert', 'requestCert', 'rejectUnauthorized'],
+];
+
+/** The options whose unknown names have caused a warning. */
+const warned = new WeakSet<object>();
+
+/**
+ * Translates Node's names and forms into ours, and warns of names that have no effect.
+ * @throws TypeError if there is no certificate with a key
+ * @throws RangeError for a name that seems meant to demand or revoke client certificates
+ */
+export function tlsServerOptions(given: NodeTlsOptions): TlsServerOptions {
+  const { cert, key, passphrase, ca, crl, requestCert, ecdhCurve, ...rest } = given;
+  const [certs, keys] = [textsOf(cert), textsOf(key)];
+  if (certs.length !== keys.length || (certs.length === 0 && given.certificates === undefined)) {
+    throw new TypeError(
+      'tls: expected a key for each cert, in PEM, as { key, cert } or { certificates: [{ key, cert }] }',
+    );
+  }
+  checkNames(given);
+  const pairs = certs.map((one, at) => ({ cert: one, key: keys[at], passphrase }));
+  return {
+    ...rest,
+    certificates: [...pairs, ...(given.certificates ?? [])],
+    // An empty list trusts nobody, but an empty text would mean the system's roots.
+    ...(ca && { ca: `${textsOf(ca).join('\n')}\n` }),
+    ...(crl && { crl: textsOf(crl) }),
+    curves: given.curves ?? ecdhCurve,
+    requestClientCert: Boolean(requestCert) || given.requestClientCert,
+  };
+}
+
+function textsOf(pems: Pem | readonly Pem[] | undefined): string[] {
+  return [pems ?? []].flat().map(pem => Buffer.from(pem).toString());
+}
+
+function checkNames(given: NodeTlsOptions): void {
+  const isAsking = given.requestCert !== undefined || given.requestClientCert !== undefined;
+  const unknown = Object.entries(given).filter(([name, is]) => is && !knownNames.includes(name));
+  for (const [name] of unknown) {
+    const meant = /^(req|verify|need).*(cert|client|peer)/i.test(name)
+      ? 'requestCert'
+      : nearest(name, knownNames);
+    const message = `tls.${name}: there is no such option${meant ? `; did you mean ${meant}?` : ''}`;
+    const leavesOpen = meant?.startsWith('request') ? !isAsking : /^crl/i.test(name) && !given.crl;
+    if (leavesOpen) throw new RangeError(message);
+    if (!warned.has(given)) process.emitWarning(message, { code: 'GODWIT_UNKNOWN_OPTION' });
+  }
+  warned.add(given);
+}
