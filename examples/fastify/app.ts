@@ -2,6 +2,7 @@
  * A Fastify application with a broker on its HTTP port. People log in over HTTP and get a cookie;
  * the broker accepts that cookie and asks the database which rooms they may use.
  */
+import { createServer } from 'node:http';
 import cookie from '@fastify/cookie';
 import websocket from '@fastify/websocket';
 import type { ClientInfo } from '@godwit/broker';
@@ -22,7 +23,14 @@ const credentialsSchema = {
 
 /** @param siteOrigin the only origin whose pages may connect */
 export async function createApp(database: Database, siteOrigin: string): Promise<FastifyInstance> {
-  const app = Fastify({ forceCloseConnections: true, logger: { level: 'warn' } });
+  const app = Fastify({
+    forceCloseConnections: true,
+    logger: { level: 'warn' },
+    // A request that merely offers HTTP/2 stays an ordinary one.
+    http: {
+      shouldUpgradeCallback: ({ headers }) => headers.upgrade?.toLowerCase() === 'websocket',
+    },
+  });
   const broker = await createBroker({
     hooks: {
       async authenticate({ http }) {
@@ -38,10 +46,16 @@ export async function createApp(database: Database, siteOrigin: string): Promise
     },
   });
   // Browsers may send the cookie from other pages too, so a cookie login needs an origin check.
-  await broker.attach(app.server, { allowsOrigin: origin => origin === siteOrigin });
+  const allowsOrigin = (origin: string): boolean => origin === siteOrigin;
+  // The plugin answers every upgrade of its server, so it gets one that does not listen.
+  const others = createServer();
+  app.server.on('upgrade', (request, socket, head) => {
+    if (request.url === '/mqtt') broker.handleUpgrade(request, socket, head, { allowsOrigin });
+    else others.emit('upgrade', request, socket, head);
+  });
   app.addHook('preClose', () => broker.close());
   await app.register(cookie);
-  await app.register(websocket);
+  await app.register(websocket, { options: { server: others } });
 
   app.post<{ Body: Credentials }>(
     '/login',

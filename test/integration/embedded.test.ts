@@ -202,7 +202,10 @@ suite('callbacks', { timeout: suiteMs }, () => {
   }
 
   test('the test broker checks hook names and reports rejections', async () => {
-    await assert.rejects(createTestBroker({ hooks: { onPublsh: rejects } as never }), RangeError);
+    await assert.rejects(
+      createTestBroker({ hooks: { authorizePublsh: rejects } as never }),
+      RangeError,
+    );
     const heard = Promise.withResolvers<string>();
     await using broker = await createTestBroker({
       hooks: { onPublish: rejects, onProtocolError: (_, _code, text) => heard.resolve(text) },

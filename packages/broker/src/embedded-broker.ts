@@ -2,23 +2,39 @@
  * A broker for Node programs. It opens listeners, or takes connections from the program's own
  * servers.
  */
-import type { Server } from 'node:http';
+import type { IncomingMessage, Server } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { type Clock, systemClock } from '@godwit/runtime';
+import { type Clock, systemClock, warnOnce } from '@godwit/runtime';
 import { type ByteStream, memoryPair } from '@godwit/transport';
 import {
   type AttachOptions,
   attachWebSocket,
   duplexStream,
-  type ListenUrlOptions,
+  handleWebSocketUpgrade,
   listenUrl,
+  refuseUpgrade,
+  type ListenUrlOptions as TransportOptions,
   type UrlListener,
 } from '@godwit/transport/node';
+import type { EntranceOptions } from './admission/entrance.ts';
 import { Broker } from './broker.ts';
 import type { Awaitable } from './hooks/hook-types.ts';
 import type { BrokerOptions, CloseOptions } from './options/broker-options.ts';
-import { checkListenerOptions } from './options/check-options.ts';
+import { checkListenerOptions, entranceNames } from './options/check-options.ts';
 import { defaultLimits } from './settings/limits.ts';
+
+/** Options of {@link EmbeddedBroker.listen}: those of the transport, and rules for its clients. */
+export interface ListenUrlOptions extends TransportOptions, EntranceOptions {}
+
+/** Options of {@link EmbeddedBroker.attach}. */
+export interface AttachServerOptions extends AttachOptions, EntranceOptions {}
+
+/** Limits that span connections. A single request cannot enforce them. */
+const listenerLimits = ['connectionsMax', 'connectsPerSecond', 'handshakesMax'] as const;
+
+/** Options of {@link EmbeddedBroker.handleUpgrade}. They apply to one request. */
+export interface HandleUpgradeOptions
+  extends Omit<AttachServerOptions, (typeof listenerLimits)[number]> {}
 
 /** Engines that a broker has taken over. A failed start of another broker must not stop them. */
 const enginesInUse = new WeakSet<object>();
@@ -31,7 +47,7 @@ const enginesInUse = new WeakSet<object>();
  * const broker = await createBroker();
  * await broker.listen('mqtt://127.0.0.1:1883');
  * ```
- * @throws RangeError for an option that is unknown or out of its range
+ * @throws RangeError for an option that is out of its range, or misplaced access control
  * @throws EngineError when the engine cannot start
  */
 export function createBroker(options: BrokerOptions = {}): Promise<EmbeddedBroker> {
@@ -72,7 +88,7 @@ export class EmbeddedBroker extends Broker implements AsyncDisposable {
   /** Set by the first {@link close}. */
   #closing: Promise<void> | null = null;
 
-  /** @throws RangeError for an option that is unknown or out of its range */
+  /** @throws RangeError for an option that is out of its range, or misplaced access control */
   constructor(options: BrokerOptions = {}) {
     super(options);
     if (options.engine !== undefined) enginesInUse.add(options.engine);
@@ -86,6 +102,37 @@ export class EmbeddedBroker extends Broker implements AsyncDisposable {
    * `createServer(broker.handle)` works with `node:net` and `node:tls`.
    */
   readonly handle = (stream: Duplex): void => this.accept(duplexStream(stream));
+
+  /**
+   * Serves MQTT over WebSocket for one `upgrade` event of an HTTP or HTTPS server. The caller has
+   * chosen the request, so any path is accepted by default. The function is bound and never throws:
+   * an invalid option causes a warning and status 500, and a closed broker answers 503.
+   *
+   * ```ts
+   * server.on('upgrade', broker.handleUpgrade);
+   * ```
+   */
+  readonly handleUpgrade = (
+    request: IncomingMessage,
+    socket: Duplex,
+    head: Buffer,
+    options: HandleUpgradeOptions = {},
+  ): void => {
+    const handle = async (): Promise<void> => {
+      checkListenerOptions(options);
+      const limit = listenerLimits.find(name => Reflect.get(options, name) !== undefined);
+      if (limit) throw new RangeError(`options.${limit}: does not apply to a single request`);
+      const upgrade = { request, socket, head };
+      await handleWebSocketUpgrade(upgrade, this.#recording(options), this.#entranceFor(options));
+    };
+    if (this.#closing !== null) refuseUpgrade(socket, 503);
+    else {
+      handle().catch(error => {
+        warnOnce(this, 'handleUpgrade', error);
+        refuseUpgrade(socket, 500);
+      });
+    }
+  };
 
   /**
    * Pass this as the `transport` option of `@godwit/client` to connect within the process. The
@@ -104,11 +151,15 @@ export class EmbeddedBroker extends Broker implements AsyncDisposable {
    *
    * @throws TypeError for a URL of another form, and for `mqtts:` and `wss:` without `tls`
    * @throws Error with the system's `code` (`EADDRINUSE`, `EACCES`, …), or after `close`
-   * @throws RangeError for a misspelled option
+   * @throws RangeError for an invalid option, or misspelled access control
    */
   listen(url: string | URL, options: ListenUrlOptions = {}): Promise<UrlListener> {
     return this.#open(options, async () => {
-      const listener = await listenUrl(new URL(url), options, stream => this.accept(stream));
+      const listener = await listenUrl(
+        new URL(url),
+        this.#recording(options),
+        this.#entranceFor(options),
+      );
       const close = (): Promise<void> => {
         this.#entries.delete(close);
         return listener.close();
@@ -122,13 +173,20 @@ export class EmbeddedBroker extends Broker implements AsyncDisposable {
    * Serves MQTT over WebSocket on an existing HTTP or HTTPS server, at `path` (default: `/mqtt`).
    * All other requests and upgrades are left to the server's own listeners.
    *
+   * It also hides its requests from `ws` and `@fastify/websocket`, which is deprecated: beside
+   * other WebSockets, route the upgrades yourself and call {@link handleUpgrade}.
+   *
    * @returns a function that detaches the broker; connected clients stay connected
-   * @throws RangeError for an invalid network in `forwardedFor`, or a misspelled option
+   * @throws RangeError for an invalid option, or misspelled access control
    * @throws Error after `close`
    */
-  attach(server: Server, options: AttachOptions = {}): Promise<() => void> {
+  attach(server: Server, options: AttachServerOptions = {}): Promise<() => void> {
     return this.#open(options, async () => {
-      const end = await attachWebSocket(server, options, stream => this.accept(stream));
+      const end = await attachWebSocket(
+        server,
+        this.#recording(options),
+        this.#entranceFor(options),
+      );
       const detach = (): void => {
         this.#entries.delete(detach);
         end();
@@ -136,6 +194,26 @@ export class EmbeddedBroker extends Broker implements AsyncDisposable {
       this.#entries.add(detach);
       return detach;
     });
+  }
+
+  /** Without rules of their own, connections go through `accept`, which a subclass may override. */
+  #entranceFor(options: EntranceOptions): (stream: ByteStream) => void {
+    const rules = entranceNames.map(name => [name, Reflect.get(options, name)]);
+    if (rules.every(([, value]) => value === undefined)) return stream => this.accept(stream);
+    return this.entrance(Object.fromEntries(rules));
+  }
+
+  /** Adds failed handshakes to `refusals`, besides passing them to `onHandshakeError`. */
+  #recording<Options extends AttachOptions>(options: Options): Options {
+    const onHandshakeError = (
+      error: Error & { reason?: string },
+      remoteAddress: string,
+    ): unknown => {
+      this.refusals.failedHandshake(remoteAddress, error.reason ?? error.message);
+      return options.onHandshakeError?.(error, remoteAddress);
+    };
+    // Options may be an instance of a class, whose methods a copy would lose.
+    return Object.setPrototypeOf({ ...options, onHandshakeError }, options);
   }
 
   /** Runs `open` and makes {@link close} wait for it. */

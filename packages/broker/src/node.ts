@@ -1,3 +1,10 @@
 export type { Listener } from '@godwit/transport';
-export type { ListenUrlOptions, UpgradeOptions, UrlListener } from '@godwit/transport/node';
-export { createBroker, EmbeddedBroker, startBroker } from './embedded-broker.ts';
+export type { UpgradeOptions, UrlListener } from '@godwit/transport/node';
+export {
+  type AttachServerOptions,
+  createBroker,
+  EmbeddedBroker,
+  type HandleUpgradeOptions,
+  type ListenUrlOptions,
+  startBroker,
+} from './embedded-broker.ts';

@@ -3,7 +3,7 @@
  * injection.
  */
 import type { Duplex } from 'node:stream';
-import type { AcceptOptions, BrokerOptions, CloseOptions } from '@godwit/broker';
+import type { AcceptOptions, BrokerOptions, CloseOptions, EntranceOptions } from '@godwit/broker';
 import {
   EmbeddedBroker,
   type ListenUrlOptions,
@@ -82,6 +82,11 @@ export class TestBroker extends EmbeddedBroker {
 
   override accept(stream: ByteStream, options?: AcceptOptions): void {
     super.accept(this.#board.connect(stream), options);
+  }
+
+  override entrance(options: EntranceOptions): (stream: ByteStream, node?: string) => void {
+    const enter = super.entrance(options);
+    return (stream, node) => enter(this.#board.connect(stream), node);
   }
 
   /** A client of `@godwit/client` on the broker's time, which needs no port. */

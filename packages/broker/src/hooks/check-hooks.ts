@@ -1,6 +1,7 @@
 /**
  * Finds misnamed hooks, which would leave a broker open without any sign. An object of hooks may
- * have helper members, so only functions that look like a missing hook are refused.
+ * have helper members, so only functions that look like a missing access hook are refused. Those
+ * that look like another missing hook cause a warning.
  */
 import { editDistance, isThenable } from '@godwit/runtime';
 import type { AsyncHooks } from './hooks.ts';
@@ -28,6 +29,26 @@ const aliases: Readonly<Record<HookName, readonly string[]>> = {
 };
 const hookNames = Object.keys(aliases) as HookName[];
 
+/** Whether a broker without this hook lets clients do more. */
+export function isAccessHook(hook: HookName): boolean {
+  return hook.startsWith('auth') || hook === 'isStillWelcome';
+}
+
+/** Upper bound on the different warnings about names in one process. */
+const warningsMax = 100;
+const warned = new Set<string>();
+
+/**
+ * Reports a name that has no effect.
+ * @param leavesOpen throws a RangeError; otherwise the process gets one warning
+ */
+export function reportUnknownName(message: string, leavesOpen: boolean): void {
+  if (leavesOpen) throw new RangeError(message);
+  if (warned.has(message) || warned.size >= warningsMax) return;
+  warned.add(message);
+  globalThis.process?.emitWarning?.(message, { code: 'GODWIT_UNKNOWN_OPTION' });
+}
+
 /** The hook that `name` is, misspells, or stands for in another broker. */
 export function hookMeantBy(name: string): HookName | undefined {
   return hookNames.find(hook => aliases[hook].includes(name)) ?? misspelled(name, hookNames);
@@ -48,7 +69,7 @@ export function misspelled<Name extends string>(
 /**
  * Checks an object of hooks as a broker does. Call it before wrapping somebody else's hooks.
  * @param path names the object in error messages
- * @throws RangeError for a misnamed hook, or a hook that is not a function
+ * @throws RangeError for a misnamed access hook, or a hook that is not a function
  */
 export function checkHooks(hooks: AsyncHooks, path = 'hooks'): void {
   if (isThenable(hooks)) throw new RangeError(`${path}: is a promise; did you forget await?`);
@@ -70,10 +91,10 @@ export function checkHooks(hooks: AsyncHooks, path = 'hooks'): void {
     if (meant === 'authMethods' ? typeof value !== 'object' : typeof value !== 'function') continue;
     const unknown = `${path}.${name}: there is no such hook`;
     if (meant !== undefined && !present.includes(meant)) {
-      throw new RangeError(`${unknown}; did you mean ${meant}?`);
-    }
-    if (present.length === 0 && /^(on[A-Z]|auth)/.test(name)) {
-      throw new RangeError(`${unknown}; expected one of ${hookNames.join(', ')}`);
+      reportUnknownName(`${unknown}; did you mean ${meant}?`, isAccessHook(meant));
+    } else if (present.length === 0 && /^(on[A-Z]|auth)/.test(name)) {
+      const expected = `expected one of ${hookNames.join(', ')}`;
+      reportUnknownName(`${unknown}; ${expected}`, /^(onA|a)uth/.test(name));
     }
   }
 }

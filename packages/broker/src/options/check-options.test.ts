@@ -14,8 +14,9 @@ class MisspelledHooks {
 const refused: readonly [options: object, message: RegExp][] = [
   [{ authenticate: no }, /did you mean hooks.authenticate/],
   [{ hook: {} }, /did you mean hooks\?/],
-  [{ persistence: {} }, /did you mean engine/],
-  [{ connectTimeout: 1 }, /did you mean limits.connectTimeoutMs/],
+  [{ allowsOrigin: no }, /did you mean broker.listen/],
+  [{ ban: [] }, /did you mean bans/],
+  [{ access: { authenticate: no } }, /options.access: there is no such/],
   [{ limits: { connectionMax: 1 } }, /did you mean connectionsMax/],
   [{ features: { retained: false } }, /did you mean retain/],
   [{ engine: Promise.resolve() }, /engine: is a promise/],
@@ -24,12 +25,35 @@ const refused: readonly [options: object, message: RegExp][] = [
   [{ hooks: { authenticate: false } }, /authenticate: expected a function/],
   [{ hooks: { autenticate: no, onConnect: no } }, /did you mean authenticate/],
   [{ hooks: { authorizeForward: no } }, /did you mean authorizeReceive/],
-  [{ hooks: { onMessage: no } }, /onMessage: there is no such hook/],
+  [{ hooks: { authUser: no } }, /authUser: there is no such hook/],
   [{ hooks: new MisspelledHooks() }, /did you mean authorizePublish/],
 ];
 for (const [options, message] of refused) {
   test(`refuses options: ${message.source}`, () => {
     assert.throws(() => testBroker(options), { name: 'RangeError', message });
+  });
+}
+
+const warnedOf: readonly [options: object, message: RegExp][] = [
+  [{ url: 'mqtt://x' }, /^options.url: there is no such option$/],
+  [{ persistence: {} }, /did you mean engine/],
+  [{ connectTimeout: 1 }, /did you mean limits.connectTimeoutMs/],
+  [{ authentication: 'ldap' }, /did you mean hooks.authenticate/],
+  [
+    { authorizePublish: no, hooks: { authorizePublish: no } },
+    /did you mean hooks.authorizePublish/,
+  ],
+  [{ onConnect: no }, /did you mean hooks.onConnect/],
+  [{ hooks: { onMessage: no } }, /onMessage: there is no such hook/],
+  [{ hooks: { published: no, onConnect: no } }, /did you mean onPublish/],
+];
+for (const [options, message] of warnedOf) {
+  test(`warns once of options: ${message.source}`, t => {
+    const warn = t.mock.method(process, 'emitWarning', () => {});
+    testBroker(options);
+    testBroker(options);
+    assert.equal(warn.mock.callCount(), 1);
+    assert.match(String(warn.mock.calls[0].arguments[0]), message);
   });
 }
 
@@ -53,6 +77,8 @@ test('hooks may have helper members and private fields', async () => {
 test('an entrance checks its options and hooks', () => {
   const { broker } = testBroker();
   assert.throws(() => broker.entrance({ acess: {} } as never), /did you mean access/);
+  assert.throws(() => broker.entrance({ mountpoint: 'a/' } as never), /did you mean mountPoint/);
+  assert.throws(() => broker.entrance({ requestCert: true, tls: {} } as never), /tls.requestCert/);
   assert.throws(() => broker.entrance({ access: new MisspelledHooks() as never }), RangeError);
 });
 

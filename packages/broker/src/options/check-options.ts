@@ -1,7 +1,17 @@
-/** Refuses unknown option names, and says which name was probably meant. */
+/**
+ * Reports unknown option names, and says which name was probably meant. Programs pass their own
+ * settings along, so a name is an error only if ignoring it would leave the broker open.
+ */
 
 import { isThenable, nearest } from '@godwit/runtime';
-import { checkHooks, hookMeantBy, misspelled } from '../hooks/check-hooks.ts';
+import type { EntranceOptions } from '../admission/entrance.ts';
+import {
+  checkHooks,
+  hookMeantBy,
+  isAccessHook,
+  misspelled,
+  reportUnknownName,
+} from '../hooks/check-hooks.ts';
 import { topicRuleFaults } from '../routing/topic-rules.ts';
 import { defaultFeatures } from '../settings/features.ts';
 import { limitRanges } from '../settings/limits.ts';
@@ -43,12 +53,17 @@ const counterparts: ReadonlyMap<string, string> = new Map([
   ['keepaliveLimit', 'limits.keepAliveMaxSeconds'],
   ['drainTimeout', 'limits.slowClientTimeoutMs'],
   ['port', 'broker.listen(url)'],
-  ['allowsOrigin', 'broker.attach(server, { allowsOrigin })'],
+  ['allowsOrigin', 'broker.listen(url, { allowsOrigin })'],
+  ['mountPoint', 'broker.listen(url, { mountPoint })'],
 ]);
 
-/** @throws RangeError for an unknown option, limit, feature or hook */
+/** @throws RangeError for an unknown limit or feature, and for misplaced access control */
 export function checkOptions(options: BrokerOptions): void {
-  refuseUnknown(options, optionNames, 'option', optionMeantBy);
+  for (const [name, value] of Object.entries(options)) {
+    if (value === undefined || optionNames.includes(name)) continue;
+    const meant = optionMeantBy(name);
+    reportUnknownName(noSuch('option', name, meant), leavesOpen(options, name, value));
+  }
   refuseUnknown(options.limits ?? {}, limitNames, 'limit');
   refuseUnknown(options.features ?? {}, featureNames, 'feature');
   refuseUnknown(options.topics ?? {}, ['rewrite', 'subscribe', 'delayMaxSeconds'], 'topic');
@@ -59,18 +74,34 @@ export function checkOptions(options: BrokerOptions): void {
     throw new RangeError('engine: is a promise; did you forget await?');
 }
 
-function refuseUnknown(
-  given: object,
-  known: readonly string[],
-  kind: string,
-  meantBy: (name: string) => string | undefined = name => nearest(name, known),
-): void {
+function refuseUnknown(given: object, known: readonly string[], kind: string): void {
   for (const [name, value] of Object.entries(given)) {
     if (value === undefined || known.includes(name)) continue;
-    const meant = meantBy(name);
-    const hint = meant === undefined ? '' : `; did you mean ${meant}?`;
-    throw new RangeError(`${kind}s.${name}: there is no such ${kind}${hint}`);
+    throw new RangeError(noSuch(kind, name, nearest(name, known)));
   }
+}
+
+function noSuch(kind: string, name: string, meant: string | undefined): string {
+  const hint = meant === undefined ? '' : `; did you mean ${meant}?`;
+  return `${kind}s.${name}: there is no such ${kind}${hint}`;
+}
+
+/** Whether an unknown option of the broker looks like access control that is otherwise missing. */
+function leavesOpen({ hooks, bans }: BrokerOptions, name: string, value: unknown): boolean {
+  const hook = hookMeantBy(name);
+  if (hook !== undefined) return isAccessHook(hook) && isHook(value) && !hooks?.[hook];
+  if (name === 'allowsOrigin' || name === 'mountPoint') return true;
+  if (typeof value !== 'object' || value === null) return false;
+  const meant = misspelled(name, ['hooks', 'bans']);
+  if (meant === 'bans') return bans === undefined && Array.isArray(value);
+  const hasHooks = ['authenticate', 'authorizePublish', 'authorizeSubscribe'].some(
+    one => one in value,
+  );
+  return hooks === undefined && (meant === 'hooks' || (name === 'access' && hasHooks));
+}
+
+function isHook(value: unknown): boolean {
+  return typeof value === 'function' || Array.isArray(value);
 }
 
 function optionMeantBy(name: string): string | undefined {
@@ -82,41 +113,52 @@ function optionMeantBy(name: string): string | undefined {
   return `${limitNames.includes(near) ? 'limits' : 'features'}.${near}`;
 }
 
+/** The options of a listener that the broker enforces, as opposed to the transport. */
+export const entranceNames: readonly string[] = Object.keys({
+  name: true,
+  ack: true,
+  access: true,
+  connectionsMax: true,
+  connectsPerSecond: true,
+  protocolVersions: true,
+  allowEmptyClientId: true,
+  assignedClientIdPrefix: true,
+  requiredClientIdPrefix: true,
+  usernameAsClientId: true,
+  mountPoint: true,
+} satisfies Record<keyof EntranceOptions, true>);
 const listenerNames = [
-  'access',
-  'ack',
-  'allowsOrigin',
-  'backlog',
-  'connectionsMax',
-  'connectsPerSecond',
-  'forwardedFor',
-  'handshakesMax',
-  'handshakeTimeoutMs',
-  'messageBytesMax',
-  'onAcceptError',
-  'onHandshakeError',
-  'path',
-  'proxyProtocol',
-  'allowEmptyClientId',
-  'assignedClientIdPrefix',
-  'requiredClientIdPrefix',
-  'usernameAsClientId',
-  'mountPoint',
+  ...entranceNames,
+  ...['allowsOrigin', 'forwardedFor', 'messageBytesMax', 'path', 'proxyProtocol'],
+  ...['backlog', 'handshakesMax', 'handshakeTimeoutMs', 'onAcceptError', 'onHandshakeError'],
+];
+/** The options without which a listener admits more clients, or lets them do more. */
+const guardNames = [
+  ...['access', 'allowsOrigin', 'mountPoint', 'proxyProtocol'],
+  ...['requiredClientIdPrefix', 'usernameAsClientId'],
 ];
 const originAliases = ['verifyClient', 'origin', 'origins', 'allowedOrigins', 'checkOrigin'];
+const clientCertNames = ['requestCert', 'requestClientCert', 'requireClientCert'];
 
 /**
- * Checks the options of `listen`, `attach` and `entrance`. Unrelated members are ignored, because
- * programs pass one object to several listeners.
- * @throws RangeError for a misspelled option, or a hook that belongs in the broker's options
+ * Checks the options of `listen`, `attach`, `handleUpgrade` and `entrance`. Unrelated members are
+ * ignored, because programs pass one object to several listeners.
+ * @throws RangeError for misspelled or misplaced access control; other misspellings cause a warning
  */
 export function checkListenerOptions(options: object): void {
+  const { tls } = options as { tls?: Record<string, unknown> };
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined || listenerNames.includes(name)) continue;
+    const report = (meant: string, isOpen: boolean): void =>
+      reportUnknownName(noSuch('option', name, meant), isOpen);
     const hook = hookMeantBy(name);
-    let meant = originAliases.includes(name) ? 'allowsOrigin' : misspelled(name, listenerNames);
-    if (hook !== undefined) meant = `the broker's hooks.${hook}`;
-    if (meant === undefined) continue;
-    throw new RangeError(`options.${name}: there is no such option; did you mean ${meant}?`);
+    const meant = originAliases.includes(name) ? 'allowsOrigin' : misspelled(name, listenerNames);
+    if (hook !== undefined) {
+      report(`the broker's hooks.${hook}`, isAccessHook(hook) && isHook(value));
+    } else if (meant !== undefined) {
+      report(meant, guardNames.includes(meant) && Reflect.get(options, meant) === undefined);
+    } else if (value && tls && clientCertNames.includes(name)) {
+      report('tls.requestCert', !tls.requestCert && !tls.requestClientCert);
+    }
   }
 }
