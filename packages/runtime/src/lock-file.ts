@@ -40,7 +40,11 @@ export async function lockFile(path: string, what: string): Promise<() => void> 
   }
   return () => {
     if (!lock.isOpen) return;
-    rmSync(`${path}.holder`, { force: true });
+    try {
+      rmSync(`${path}.holder`, { force: true });
+    } catch {
+      // The file system may be read-only. The note means nothing without the lock.
+    }
     lock.close();
   };
 }

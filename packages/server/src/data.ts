@@ -1,4 +1,6 @@
-export { backupStore, repairStore, restoreStore } from './data/backup.ts';
+export { backupStore, restoreStore } from './data/backup.ts';
+export { hasManifest } from './data/backup-manifest.ts';
+export { repairStore } from './data/repair.ts';
 export {
   compactStore,
   DamageError,

@@ -19,6 +19,17 @@ const HOMES_FORMAT = 4;
 export const NEWEST_FORMAT: number = Math.max(DATA_FORMAT, STREAMS_FORMAT, HOMES_FORMAT);
 
 const SUPERBLOCK = 'godwit.json';
+/** A file that exists while a directory's data is being replaced. Nothing opens such data. */
+export const UNFINISHED_MARKER = 'import.unfinished';
+
+/** The error for a directory with {@link UNFINISHED_MARKER}. */
+export function unfinishedError(path: string): EngineError {
+  return new EngineError(
+    'corrupt',
+    `a restore or import into ${path} has not finished; run that "godwit store" command again, ` +
+      'with --replace if it has that option',
+  );
+}
 
 /** A locked directory. Open it once; close it when no engine uses it any more. */
 export class DataDirectory {
@@ -95,6 +106,7 @@ export class DataDirectory {
 /** The format of the data; null if there is none. Rejects with `EngineError` if it is unknown. */
 export async function checkSuperblock(disk: Disk): Promise<number | null> {
   const names = await disk.list();
+  if (names.includes(UNFINISHED_MARKER)) throw unfinishedError(disk.name);
   if (!names.includes(SUPERBLOCK)) {
     const log = names.find(name => name.endsWith('.log'));
     if (log !== undefined) throw damage(disk.name, SUPERBLOCK, 0, `missing, but ${log} is there`);

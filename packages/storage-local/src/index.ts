@@ -1,4 +1,10 @@
-export { DATA_FORMAT, DataDirectory, NEWEST_FORMAT } from './data-directory.ts';
+export {
+  DATA_FORMAT,
+  DataDirectory,
+  NEWEST_FORMAT,
+  UNFINISHED_MARKER,
+  unfinishedError,
+} from './data-directory.ts';
 export type { Disk, DiskFile } from './disk/disk.ts';
 export { NodeDisk } from './disk/node-disk.ts';
 export { LocalEngine, type LocalEngineOptions } from './local-engine.ts';

@@ -5,6 +5,7 @@ import {
   compactStore,
   DamageError,
   exportStore,
+  hasManifest,
   importStore,
   inspectStore,
   repairStore,
@@ -106,6 +107,11 @@ async function backup(folder: string, target: string, { since }: Values): Promis
 async function restore(folder: string, source: string, { replace }: Values): Promise<number> {
   await restoreStore(folder, source, replace === true);
   process.stdout.write(`restored ${folder} from ${source}\n`);
+  if (!hasManifest(source)) {
+    process.stderr.write(
+      `godwit store: ${source} has no backup.json, so the ends of its logs could not be checked\n`,
+    );
+  }
   return ExitCode.success;
 }
 

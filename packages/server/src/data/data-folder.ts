@@ -2,12 +2,27 @@
  * Maintenance access to a stopped server's data directory. Opens only an existing directory, and
  * fills one completely or not at all.
  */
-import { mkdir, readdir, rename, rm } from 'node:fs/promises';
+import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { ShareMap } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
 import type { Engine } from '@godwit/storage';
-import { DataDirectory, LocalEngine, type LocalLimits, NodeDisk } from '@godwit/storage-local';
-import { homeFolderPattern, identityName, mapName } from './home-folders.ts';
+import {
+  DataDirectory,
+  LocalEngine,
+  type LocalLimits,
+  NodeDisk,
+  UNFINISHED_MARKER,
+} from '@godwit/storage-local';
+import { manifestName } from './backup-manifest.ts';
+import {
+  homeFolderPattern,
+  homeFolders,
+  identityName,
+  isUnfinished,
+  mapName,
+  stagingName,
+} from './home-folders.ts';
 
 /** Maintenance has no limits, so that any existing data can be read and rewritten. */
 export const noLimits: Partial<LocalLimits> = {
@@ -26,15 +41,22 @@ const stopMs = 60_000;
 const superblock = 'godwit.json';
 const dataFile = /^(godwit\.json|(accept|state|flows|(flow|dead)-\w+)-\d+\.log)$/;
 const lockFile = /^lock(\.holder|-journal)?$/;
-/** The staging folder. It is inside the data directory, which may be its own file system. */
-const stagingName = 'import.new';
 
 /** Opens the data directory at `path`. Rejects if it holds no server data. */
 export async function openDisk(path: string): Promise<NodeDisk> {
-  if (!(await namesIn(path)).some(name => dataFile.test(name))) {
-    throw new Error(`${path} is not a Godwit data directory`);
-  }
+  await readDisk(path);
   return NodeDisk.open(path);
+}
+
+/** Like {@link openDisk}, for a directory that is only read. */
+export async function readDisk(path: string): Promise<NodeDisk> {
+  if (!(await hasData(path))) throw new Error(`${path} is not a Godwit data directory`);
+  return NodeDisk.readOnly(path);
+}
+
+/** Whether a folder has any file of a home's data. */
+export async function hasData(path: string): Promise<boolean> {
+  return (await namesIn(path)).some(name => dataFile.test(name));
 }
 
 /** Calls `use` with an engine on `path`. Rejects with `EngineError` `locked` if a server runs. */
@@ -54,7 +76,7 @@ export async function withEngine<T>(
 
 /**
  * Lets `fill` create data in an empty staging folder, then moves it to `path`. An earlier failure
- * leaves `path` unchanged, and no server starts on it after a crash during the move.
+ * leaves `path` unchanged, and no server starts on it after a crash at any step.
  *
  * @param replace whether existing data in `path` may be removed
  */
@@ -68,21 +90,41 @@ export async function fillFolder(
   const staging = join(path, stagingName);
   const unlock = await disk.lock();
   try {
-    const found = (await namesIn(path)).filter(name => name !== stagingName);
+    const found = (await namesIn(path)).filter(
+      name => name !== stagingName && name !== UNFINISHED_MARKER,
+    );
     if (found.length > 0 && !replace) {
       throw new Error(`${path} is not empty; choose a new folder, or use --replace`);
     }
+    const wasUnfinished = isUnfinished(path);
+    await writeFile(join(path, UNFINISHED_MARKER), '', { mode: 0o600 });
+    await disk.syncDirectory();
     await rm(staging, { recursive: true, force: true });
     await fill(staging).catch(async error => {
       await rm(staging, { recursive: true, force: true });
+      if (!wasUnfinished) await unmark(disk);
       throw error;
     });
     await removeData(disk);
     await moveData(staging, disk);
     await rm(staging, { recursive: true });
+    await unmark(disk);
   } finally {
     unlock();
   }
+}
+
+/** Completes a copy of several homes' folders. */
+export async function addShareMap(target: string, map: ShareMap | null): Promise<void> {
+  if (map === null) return;
+  await writeFile(join(target, mapName), JSON.stringify(map), { mode: 0o600, flush: true });
+  for (const folder of homeFolders(target))
+    await (await openDisk(join(target, folder))).syncDirectory();
+}
+
+async function unmark(disk: NodeDisk): Promise<void> {
+  await disk.remove(UNFINISHED_MARKER);
+  await disk.syncDirectory();
 }
 
 async function removeData(disk: NodeDisk): Promise<void> {
@@ -92,7 +134,7 @@ async function removeData(disk: NodeDisk): Promise<void> {
     await disk.syncDirectory();
   }
   const homes = (await namesIn(disk.name)).filter(name => homeFolderPattern.test(name));
-  for (const name of [...homes, mapName, identityName, ...names]) {
+  for (const name of [...homes, mapName, identityName, manifestName, ...names]) {
     await rm(join(disk.name, name), { recursive: true, force: true });
   }
 }

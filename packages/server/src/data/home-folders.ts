@@ -6,10 +6,13 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { checkShareMap, type ShareMap } from '@godwit/broker';
+import { UNFINISHED_MARKER, unfinishedError } from '@godwit/storage-local';
 
 export const mapName = 'homes.json';
 /** A hard link to the `godwit.json` by which flows knew the data before it was divided. */
 export const identityName = 'godwit.id';
+/** The staging folder. It is inside the data directory, which may be its own file system. */
+export const stagingName = 'import.new';
 export const homeFolderPattern: RegExp = /^home-\d+$/;
 
 /** A home's folder, relative to the data directory. */
@@ -27,6 +30,12 @@ export function isDivided(dataDir: string): boolean {
   }
 }
 
+/** Whether a restore or import has not finished. Earlier versions left only the staging folder. */
+export function isUnfinished(dataDir: string): boolean {
+  const has = (name: string): boolean => existsSync(join(dataDir, name));
+  return has(UNFINISHED_MARKER) || (has(stagingName) && !has('godwit.json'));
+}
+
 /**
  * Returns null if the data is not divided.
  * @throws Error if a part of the data is missing, or `dataDir` is only one home's folder
@@ -36,6 +45,7 @@ export function readShareMap(dataDir: string): ShareMap | null {
   if (homeFolderPattern.test(basename(resolve(dataDir))) && existsSync(join(parent, mapName))) {
     throw new Error(`${dataDir} holds only one home's part of the data; use ${parent}`);
   }
+  if (isUnfinished(dataDir)) throw unfinishedError(dataDir);
   if (!isDivided(dataDir)) return null;
   const map = parseMap(join(dataDir, mapName));
   for (const home of map.homes) {
@@ -59,11 +69,15 @@ export function refuseDivided(dataDir: string): void {
   );
 }
 
-function parseMap(file: string): ShareMap {
+/** @throws Error if the file is missing or damaged */
+export function parseMap(file: string): ShareMap {
   try {
     return checkShareMap(JSON.parse(readFileSync(file, 'utf8')));
   } catch (cause) {
     const { message } = cause as Error;
-    throw new Error(`cannot read the list of homes in ${file}: ${message}`, { cause });
+    throw new Error(
+      `cannot read the list of homes in ${file}: ${message}; see "godwit store repair"`,
+      { cause },
+    );
   }
 }

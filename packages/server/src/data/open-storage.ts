@@ -5,6 +5,7 @@ import { systemClock } from '@godwit/runtime';
 import type { Engine } from '@godwit/storage';
 import { DataDirectory, type Disk, LocalEngine, NodeDisk } from '@godwit/storage-local';
 import type { StorageConfig } from '../config/config.ts';
+import { removeManifest } from './backup-manifest.ts';
 import { refuseNodeFolder, removeMarker } from './copy-marker.ts';
 import { refuseDivided } from './home-folders.ts';
 
@@ -46,7 +47,7 @@ export async function openStorage(
   const data = await DataDirectory.open(
     disk ?? (await openFolder(part ? join(dataDir, folder) : dataDir, count)),
   );
-  if (disk === undefined) await removeMarker(dataDir);
+  if (disk === undefined) await Promise.all([removeMarker(dataDir), removeManifest(dataDir)]);
   const limits = { acceptBytesMax: bytesMax, cacheBytesMax, ...(disk && replicatedLimits) };
   const engine = new LocalEngine({ clock: systemClock, data, limits });
   const stats = engine.stats as unknown as Readonly<Record<string, number>>;

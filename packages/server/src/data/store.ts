@@ -1,5 +1,5 @@
 /** Inspects, verifies, compacts, exports and imports the data of a stopped server. */
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import {
   type ArchivedTarget,
   ArchiveWriter,
@@ -18,7 +18,8 @@ import {
   verifyData,
 } from '@godwit/storage-local';
 import { ArchiveError, archiveLines, archiveRecords } from './archive-lines.ts';
-import { fillFolder, noLimits, openDisk, withEngine } from './data-folder.ts';
+import { manifestName, readManifest, removeManifest, sizesIn } from './backup-manifest.ts';
+import { fillFolder, noLimits, openDisk, readDisk, withEngine } from './data-folder.ts';
 import { homeFolders, refuseDivided } from './home-folders.ts';
 
 /** The pending messages of one session. */
@@ -142,15 +143,35 @@ function countIn(
   queue.payloadBytes += payloadBytes;
 }
 
-/** Reads all files in `path`. @throws DamageError if any data is corrupt */
+/**
+ * Reads all files in `path`, and compares a backup with the sizes that it recorded.
+ * @throws DamageError if any data is corrupt or missing
+ */
 export async function verifyStore(path: string): Promise<void> {
+  const problems = await problemsOf(path, await readManifest(path));
+  if (problems.length > 0) throw new DamageError(path, problems);
+}
+
+/** @param sizes the expected sizes of logs, by path; null if their list is damaged */
+export async function problemsOf(
+  path: string,
+  sizes: ReadonlyMap<string, number> | null,
+): Promise<DataProblem[]> {
   const problems: DataProblem[] = [];
-  for (const folder of homeFolders(path)) {
-    for (const problem of await verifyData(await openDisk(join(path, folder)))) {
+  if (sizes === null)
+    problems.push({ file: manifestName, offset: 0, what: 'it is no list of sizes' });
+  const folders = homeFolders(path);
+  for (const folder of folders) {
+    const expected = sizesIn(sizes, folder);
+    for (const problem of await verifyData(await readDisk(join(path, folder)), expected)) {
       problems.push({ ...problem, file: join(folder, problem.file) });
     }
   }
-  if (problems.length > 0) throw new DamageError(path, problems);
+  for (const file of sizes?.keys() ?? []) {
+    if (!folders.includes(dirname(file)))
+      problems.push({ file, offset: 0, what: 'its home is missing' });
+  }
+  return problems;
 }
 
 /** Rewrites the files in `path` to free unused space. */
@@ -160,6 +181,7 @@ export async function compactStore(path: string): Promise<Compacted> {
     const sizes = await compactData(await openDisk(join(path, folder)), systemClock, noLimits);
     total = sum(total, sizes);
   }
+  await removeManifest(path);
   return total;
 }
 

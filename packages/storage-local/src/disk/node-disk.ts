@@ -19,9 +19,16 @@ const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = constants;
  */
 export class NodeDisk implements Disk {
   readonly name: string;
+  readonly #isReadOnly: boolean;
 
-  private constructor(path: string) {
+  private constructor(path: string, isReadOnly = false) {
     this.name = path;
+    this.#isReadOnly = isReadOnly;
+  }
+
+  /** The files of a directory that is only read, so it may be on a read-only file system. */
+  static readOnly(path: string): NodeDisk {
+    return new NodeDisk(path, true);
   }
 
   /** Rejects with the system's error if the directory cannot be created. */
@@ -34,7 +41,8 @@ export class NodeDisk implements Disk {
   }
 
   async open(name: string, create: boolean): Promise<DiskFile> {
-    const flags = create ? O_RDWR | O_CREAT | O_EXCL : O_RDWR;
+    const access = this.#isReadOnly ? O_RDONLY : O_RDWR;
+    const flags = create ? access | O_CREAT | O_EXCL : access;
     return new NodeFile(await open(join(this.name, name), flags, 0o600));
   }
 
@@ -64,8 +72,16 @@ export class NodeDisk implements Disk {
   }
 
   lock(): Promise<() => void> {
-    return lockDirectory(this.name);
+    return this.#isReadOnly ? lockToRead(this.name) : lockDirectory(this.name);
   }
+}
+
+/** Refuses a directory that is in use, but does without a lock file that is damaged or read-only. */
+function lockToRead(path: string): Promise<() => void> {
+  return lockDirectory(path).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'locked') throw error;
+    return () => {};
+  });
 }
 
 async function syncFolder(path: string): Promise<void> {

@@ -65,9 +65,22 @@ export async function inspectData(disk: Disk): Promise<DataReport> {
 /**
  * Reads all data and returns each damaged spot with its file and offset; an empty list means no
  * damage. Rejects like `inspectData`, but never because of damage.
+ *
+ * @param sizes the bytes of good records that files must have, by name. Without them, a log that
+ *   was cut short looks like one after a power cut.
  */
-export async function verifyData(disk: Disk): Promise<readonly DataProblem[]> {
-  return (await scanData(disk, () => {})).problems;
+export async function verifyData(
+  disk: Disk,
+  sizes: ReadonlyMap<string, number> = new Map(),
+): Promise<readonly DataProblem[]> {
+  const { segments, problems } = await scanData(disk, () => {});
+  const found = new Map([...segments.values()].flat().map(({ file, bytes }) => [file, bytes]));
+  const differences = [...sizes].flatMap(([file, size]) => {
+    const offset = found.get(file) ?? 0;
+    if (offset === size || problems.some(problem => problem.file === file)) return [];
+    return { file, offset, what: `it is missing or has changed; ${size} bytes were written` };
+  });
+  return [...problems, ...differences];
 }
 
 /** Sizes of the live items in bytes, by position or key. */

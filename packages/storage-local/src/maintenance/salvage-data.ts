@@ -1,5 +1,5 @@
 /** Rebuilds the logs of a damaged data directory from all records whose checksums are right. */
-import { readFile, writeFile } from 'node:fs/promises';
+import { open, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { EngineError } from '@godwit/storage';
 import { checkSuperblock, DataDirectory, STREAMS_FORMAT } from '../data-directory.ts';
@@ -14,25 +14,46 @@ import {
   SEGMENT_HEADER_BYTES,
   sealRecord,
 } from '../log/log-format.ts';
-import { listLogs, segmentName } from '../log/segment-files.ts';
+import { LogName, listLogs, segmentName } from '../log/segment-files.ts';
 import type { DataProblem } from './scan-data.ts';
 
 const saltAt = 24;
+const blockBytes = 4096;
 
-/** Fills the new folder `target`, and leaves `source` unchanged. @returns the places that are lost */
-export async function salvageData(source: NodeDisk, target: string): Promise<DataProblem[]> {
+/**
+ * Fills the new folder `target`, and leaves `source` unchanged.
+ * @param sizes the sizes that files are known to have had, by name
+ * @returns the places that are lost
+ */
+export async function salvageData(
+  source: NodeDisk,
+  target: string,
+  sizes: ReadonlyMap<string, number> = new Map(),
+): Promise<DataProblem[]> {
   const unlock = await source.lock();
   try {
     const format = await checkSuperblock(source).catch(error => {
-      if (error instanceof EngineError && error.code === 'corrupt') return null;
-      throw error;
+      // A superblock that is damaged or unreadable holds nothing but the format.
+      if (error instanceof EngineError && error.code === 'version') throw error;
+      return null;
     });
     const data = await DataDirectory.open(await NodeDisk.open(target));
     await data.useFormat(format ?? STREAMS_FORMAT).finally(() => data.close());
-    const losses: DataProblem[][] = [];
-    for (const [log, numbers] of await listLogs(source))
+    const logs = await listLogs(source);
+    // A broker creates both logs when it first starts.
+    const absent = Object.values(LogName).filter(log => logs.size > 0 && !logs.has(log));
+    const losses: DataProblem[][] = [
+      absent.map(log => ({ file: `${log}-*.log`, offset: 0, what: 'all files are missing' })),
+    ];
+    for (const [log, numbers] of logs)
       losses.push(await salvageLog(source.name, target, log, numbers));
-    return losses.flat();
+    const lost = losses.flat();
+    for (const [file, size] of sizes) {
+      const { size: offset } = await stat(join(source.name, file)).catch(() => ({ size: 0 }));
+      if (offset >= size || lost.some(loss => loss.file === file)) continue;
+      lost.push({ file, offset, what: `${size - offset} bytes are missing` });
+    }
+    return lost;
   } finally {
     unlock();
   }
@@ -54,7 +75,10 @@ async function salvageLog(
       previous = null;
       continue;
     }
-    const bytes = await readFile(join(source, file));
+    const bytes = await readAround(join(source, file)).catch((error: NodeJS.ErrnoException) => {
+      losses.push({ file, offset: 0, what: `the file cannot be read (${error.code})` });
+      return Buffer.alloc(0);
+    });
     const header = decodeSegmentHeader(bytes);
     if (header !== null && previous !== null && previous.end < header.previousEnd) {
       losses.push({
@@ -78,6 +102,21 @@ async function salvageLog(
     next.previousEnd = content.length;
   }
   return losses;
+}
+
+/** Reads a file. Blocks that the disk cannot read are left as filler, which counts as damage. */
+async function readAround(path: string): Promise<Buffer> {
+  try {
+    return await readFile(path);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EIO') throw error;
+  }
+  await using file = await open(path);
+  const bytes = Buffer.alloc((await file.stat()).size, 0xff);
+  for (let at = 0; at < bytes.length; at += blockBytes) {
+    await file.read(bytes, at, Math.min(blockBytes, bytes.length - at), at).catch(() => {});
+  }
+  return bytes;
 }
 
 /** Finds the whole records of a segment, and reseals them for a new place. */

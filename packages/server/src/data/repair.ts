@@ -1,0 +1,127 @@
+/** Saves what is readable of damaged data, whichever file or folder is missing. */
+import { readdir, rm } from 'node:fs/promises';
+import { basename, dirname, join, resolve } from 'node:path';
+import {
+  type ArchiveRecord,
+  ArchiveWriter,
+  homesFormat,
+  readArchive,
+  readStreamArchive,
+  type ShareMap,
+} from '@godwit/broker';
+import type { Engine } from '@godwit/storage';
+import { NodeDisk, salvageData } from '@godwit/storage-local';
+import { readManifest, sizesIn } from './backup-manifest.ts';
+import { addShareMap, fillFolder, hasData, readDisk, withEngine } from './data-folder.ts';
+import {
+  folderOf,
+  homeFolderPattern,
+  isDivided,
+  isUnfinished,
+  mapName,
+  parseMap,
+} from './home-folders.ts';
+import { ShareCensus } from './share-census.ts';
+
+export interface RepairReport {
+  /** The number of saved records, by kind. */
+  readonly saved: Record<string, number>;
+  readonly lost: string[];
+}
+
+/** Saves everything readable in `source` into the new folder `target`. */
+export async function repairStore(source: string, target: string): Promise<RepairReport> {
+  const parent = dirname(resolve(source));
+  if (
+    homeFolderPattern.test(basename(resolve(source))) &&
+    (await hasData(parent)) &&
+    isDivided(parent)
+  ) {
+    throw new Error(`${source} holds only one home's part of the data; use ${parent}`);
+  }
+  if (!isDivided(source)) await readDisk(source);
+  const report: RepairReport = { saved: {}, lost: [] };
+  if (isUnfinished(source))
+    report.lost.push('the data of a restore or import that has not finished');
+  await fillFolder(target, false, async staging => {
+    const map = storedMap(source);
+    const census = new ShareCensus();
+    const homes = new Set(map?.homes ?? (await homesIn(source)));
+    // The loop also visits the homes that are added during it.
+    for (const home of homes) {
+      await repairHome(source, staging, home, report, record => census.add(home, record));
+      if (map === null) for (const peer of census.peers) homes.add(peer);
+    }
+    if (map === null && homes.size === 1 && census.peers.size === 0) return;
+    for (const home of homes) {
+      await withEngine(join(staging, folderOf(home)), async engine => {
+        await engine.start();
+        await engine.useFormat?.(homesFormat);
+      });
+    }
+    await addShareMap(staging, map ?? census.map([...homes].sort((a, b) => Number(a) - Number(b))));
+  });
+  return report;
+}
+
+function storedMap(source: string): ShareMap | null {
+  try {
+    return parseMap(join(source, mapName));
+  } catch {
+    return null;
+  }
+}
+
+/** The homes that have a folder. */
+async function homesIn(source: string): Promise<string[]> {
+  const folders = (await readdir(source)).filter(name => homeFolderPattern.test(name));
+  return ['0', ...folders.map(name => name.slice('home-'.length))];
+}
+
+/** A home whose folder is missing or unreadable becomes an empty one. */
+async function repairHome(
+  source: string,
+  staging: string,
+  home: string,
+  report: RepairReport,
+  onSaved: (record: ArchiveRecord) => void,
+): Promise<void> {
+  const folder = folderOf(home);
+  const salvaged = join(staging, 'salvaged');
+  if (await hasData(join(source, folder)).catch(() => false)) {
+    const sizes = sizesIn(await readManifest(source), folder);
+    const losses = await salvageData(NodeDisk.readOnly(join(source, folder)), salvaged, sizes);
+    for (const { file, offset, what } of losses)
+      report.lost.push(`${join(folder, file)}, byte ${offset}: ${what}`);
+  } else
+    report.lost.push(`all data of home ${home}: ${join(source, folder)} has no readable files`);
+  await withEngine(salvaged, from =>
+    withEngine(join(staging, folder), to => rewrite(from, to, report, onSaved)),
+  );
+  await rm(salvaged, { recursive: true });
+}
+
+/** Copies record by record, which leaves out those that depend on a lost record. */
+async function rewrite(
+  from: Engine,
+  to: Engine,
+  { saved, lost }: RepairReport,
+  onSaved: (record: ArchiveRecord) => void,
+): Promise<void> {
+  const writer = new ArchiveWriter(to);
+  await from.start();
+  await writer.start();
+  for (const records of [readArchive(from), readStreamArchive(from)]) {
+    for await (const record of records) {
+      try {
+        await writer.add(record);
+        saved[record.kind] = (saved[record.kind] ?? 0) + 1;
+        if (record.kind !== 'chunk') onSaved(record);
+      } catch (error) {
+        if (!(error instanceof RangeError)) throw error;
+        lost.push(`a ${record.kind}: ${error.message}`);
+      }
+    }
+  }
+  await writer.finish();
+}
