@@ -4,10 +4,11 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { PortCalls } from '@godwit/runtime/port-calls';
 import { dedicateThread, nativeMissing } from '@godwit/transport-linux';
 import { type DoorOwner, DoorThread } from './door-thread.ts';
+import { isPreloaded } from './is-preloaded.ts';
 
 const door = new DoorThread(workerData, {
   log: (...record) => main.tell('log', ...record),
   report: (...report) => main.tell('report', ...report),
 });
 const main: PortCalls<DoorOwner> = new PortCalls(parentPort!, door);
-if (nativeMissing() === null) dedicateThread();
+if (nativeMissing() === null && !isPreloaded()) dedicateThread();

@@ -8,6 +8,7 @@ import { dedicateThread, nativeMissing } from '@godwit/transport-linux';
 import type { LoadedConfig } from '../config/config-sources.ts';
 import { FrontEnd } from '../listeners/front-end.ts';
 import { type HomeParts, HomeThread } from './home-thread.ts';
+import { isPreloaded } from './is-preloaded.ts';
 import { type LogSink, ThreadLog } from './thread-log.ts';
 
 type Settings = Omit<LoadedConfig, 'again'>;
@@ -58,4 +59,4 @@ const worker: HomeWorker = {
   close: () => home.close(),
 };
 const main: PortCalls<HomeOwner> = new PortCalls(parentPort!, worker);
-if (nativeMissing() === null) dedicateThread();
+if (nativeMissing() === null && !isPreloaded()) dedicateThread();

@@ -14,6 +14,7 @@ import { StorageError } from '../data/storage-error.ts';
 import { Log, type LogStream } from '../log/log.ts';
 import { Server } from '../server.ts';
 import { doorCount } from './door-count.ts';
+import { isPreloaded } from './is-preloaded.ts';
 
 export type RunningServer = Pick<
   Server,
@@ -38,9 +39,11 @@ export async function startServer(source: LoadedConfig, stream: LogStream): Prom
 /**
  * Lets the main thread wait for its sockets more cheaply, at the price that Node's
  * `eventLoopUtilization` reads 1. Call it after {@link startServer}, if the process only runs a server.
+ * It does nothing with a preloaded module, so that monitoring agents read true values.
  */
 export async function dedicateProcess(): Promise<void> {
-  if (process.platform === 'linux') (await import('@godwit/transport-linux')).dedicateThread();
+  if (process.platform !== 'linux' || isPreloaded()) return;
+  (await import('@godwit/transport-linux')).dedicateThread();
 }
 
 /** @throws ConfigError if threads are demanded and cannot run */
