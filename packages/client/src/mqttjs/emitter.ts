@@ -4,14 +4,24 @@
 export type Listener = (...args: any[]) => void;
 type EventName = string | symbol;
 
-/** The listener of an event. A misspelled name accepts none; a name known only at run time, any. */
+// biome-ignore lint/suspicious/noExplicitAny: programs read members that the types do not promise
+type Any = any;
+
+/** An argument with its required texts and numbers typed. Every other member may be anything. */
+type Loose<T> = T extends object
+  ? { [K in keyof T]-?: T[K] extends string | number | boolean ? T[K] : Any } & Record<string, Any>
+  : T;
+
+type LooseEach<Args extends unknown[]> = {
+  [At in keyof Args]: 0 extends 1 & Args[At] ? Any : Loose<Args[At]>;
+};
+
+/** The listener of an event. Programs may also emit events of their own. */
 type ListenerOf<Events, E> = E extends keyof Events
-  ? Extract<Events[E], Listener>
-  : string extends E
-    ? Listener
-    : E extends symbol
-      ? Listener
-      : never;
+  ? Events[E] extends (...args: infer Args) => void
+    ? (...args: [...LooseEach<Args>, ...Any[]]) => void
+    : Listener
+  : Listener;
 
 interface Entry {
   readonly listener: Listener;
@@ -20,7 +30,10 @@ interface Entry {
   isSpent?: boolean;
 }
 
-/** Works like EventEmitter, but never warns of many listeners; `setMaxListeners` does nothing. */
+/**
+ * Works like EventEmitter, but never warns of many listeners; `setMaxListeners` does nothing. Each
+ * method's first signature types a listener's arguments; the second takes any types that it declares.
+ */
 export class Emitter<Events = Record<string, Listener>> {
   /** Listeners by event. A list is replaced, never changed, so `emit` can iterate safely. */
   readonly #entries: Map<EventName, readonly Entry[]> = new Map();
@@ -33,25 +46,35 @@ export class Emitter<Events = Record<string, Listener>> {
     return 'Emitter';
   }
 
-  on<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this {
+  on<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this;
+  on(event: EventName, listener: Listener): this;
+  on(event: EventName, listener: Listener): this {
     return this.#set(event, [...this.#of(event), { listener, isOnce: false }]);
   }
 
-  once<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this {
+  once<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this;
+  once(event: EventName, listener: Listener): this;
+  once(event: EventName, listener: Listener): this {
     return this.#set(event, [...this.#of(event), { listener, isOnce: true }]);
   }
 
-  off<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this {
+  off<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this;
+  off(event: EventName, listener: Listener): this;
+  off(event: EventName, listener: Listener): this {
     const entries = this.#of(event);
     const last = entries.findLastIndex(entry => entry.listener === listener);
     return last < 0 ? this : this.#set(event, entries.toSpliced(last, 1));
   }
 
-  addListener<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this {
+  addListener<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this;
+  addListener(event: EventName, listener: Listener): this;
+  addListener(event: EventName, listener: Listener): this {
     return this.on(event, listener);
   }
 
-  removeListener<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this {
+  removeListener<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this;
+  removeListener(event: EventName, listener: Listener): this;
+  removeListener(event: EventName, listener: Listener): this {
     return this.off(event, listener);
   }
 
@@ -61,11 +84,15 @@ export class Emitter<Events = Record<string, Listener>> {
     return this;
   }
 
-  prependListener<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this {
+  prependListener<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this;
+  prependListener(event: EventName, listener: Listener): this;
+  prependListener(event: EventName, listener: Listener): this {
     return this.#set(event, [{ listener, isOnce: false }, ...this.#of(event)]);
   }
 
-  prependOnceListener<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this {
+  prependOnceListener<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this;
+  prependOnceListener(event: EventName, listener: Listener): this;
+  prependOnceListener(event: EventName, listener: Listener): this {
     return this.#set(event, [{ listener, isOnce: true }, ...this.#of(event)]);
   }
 

@@ -31,8 +31,15 @@ export class Bridge {
     };
     this.client = mqtt.connect(url, options);
     this.client.on('message', this.onMessage).on('error', (error: Error) => error.message);
-    // @ts-expect-error there is no such event
-    this.client.on('mesage', () => {});
+    this.client.on('my-event', (count, name) => count + name).emit('my-event', 1, 'a');
+    this.client.on('error', error => error.errno + error.reasonCode);
+    this.client.on('message', (_, __, packet) => packet.properties.userProperties.site.trim());
+    this.client.on('message', (_, __, packet) => packet.payload.readUInt8(0));
+    this.client.on('message', (_, __, packet) => this.onMessage('', Buffer.alloc(0), packet));
+    this.client.on('message', topic => topic.split('/').map(level => level.trim()));
+    this.client.on('packetreceive', packet => packet.topic.trim());
+    this.client.once('connect', (packet: { own: number }) => packet.own);
+    this.client.on('close', error => error?.message);
     // @ts-expect-error a topic is a string
     this.client.on('message', topic => topic.toFixed());
     this.client.on('message', (_, payload) => payload.readUInt8(0));
