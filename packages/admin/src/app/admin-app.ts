@@ -123,9 +123,19 @@ async function answer(
   }
   const query = checked(route.query, tables(call.req.query()), 'query');
   const body = route.body === undefined ? undefined : checked(route.body, await json(call), 'body');
-  const input = { params: call.req.param(), query, body, caller, call, note };
+  const input = { params: paramsOf(call), query, body, caller, call, note };
   const result = await parts.view.answer(route, input, parts);
   return route.answer === undefined ? call.body(null, 204) : call.json(result as object);
+}
+
+/** URLs cannot have the segments `.` and `..`, so these names follow an `@` that is not encoded. */
+function paramsOf({ req }: Call): Record<string, string> {
+  const segments = new URL(req.url).pathname.split('/');
+  const nameOf = (value: string): string =>
+    /^@\.\.?$/.test(value) && segments.includes(value) ? value.slice(1) : value;
+  return Object.fromEntries(
+    Object.entries<string>(req.param()).map(([key, value]) => [key, nameOf(value)]),
+  );
 }
 
 /** What a query says of parts of a field, as `attr.site=north`, becomes one table. */

@@ -18,6 +18,8 @@ With tokens configured, each request has \`Authorization: Bearer\` and one that 
 here. Errors are \`application/problem+json\`: 400 for what is not valid, 401 and 403 for who may not,
 404 for what there is not, 429 for too many requests, 503 for changes while the server starts.
 
+Percent-encode names in a path. URLs drop the names \`.\` and \`..\`, so write them as \`@.\` and \`@..\`.
+
 Lists come in pages. With \`offset\`, each page walks the list from its start. To read a long list, ask
 with \`cursor=start\`, then repeat the request with each answer's \`cursor\` until that is null. A cursor
 works once, for five minutes, and the server keeps the latest 64. After a 409, continue with

@@ -26,7 +26,12 @@ import type {
 } from './answers.ts';
 import { ApiError, request } from './request.ts';
 
-const client = (clientId: string): string => `/clients/${encodeURIComponent(clientId)}`;
+/** A name as a part of a path. URLs drop `.` and `..`, so the API takes them after an `@`. */
+function pathSegment(name: string): string {
+  return name === '.' || name === '..' ? `@${name}` : encodeURIComponent(name);
+}
+
+const client = (clientId: string): string => `/clients/${pathSegment(clientId)}`;
 
 function nullWhereMissing(error: unknown): null {
   if (error instanceof ApiError && error.status === 404) return null;
@@ -96,8 +101,8 @@ export const api = {
   addUser: (user: User & { password: string }) => request<User>('POST', '/users', { body: user }),
   /** An undefined password leaves the password unchanged. */
   changeUser: ({ name, ...change }: User & { password: string | undefined }) =>
-    request<User>('PATCH', `/users/${encodeURIComponent(name)}`, { body: change }),
-  removeUser: (name: string) => request<void>('DELETE', `/users/${encodeURIComponent(name)}`),
+    request<User>('PATCH', `/users/${pathSegment(name)}`, { body: change }),
+  removeUser: (name: string) => request<void>('DELETE', `/users/${pathSegment(name)}`),
 
   bans: (query: Query, signal?: AbortSignal) =>
     request<Page<Ban>>('GET', '/bans', { query, signal }),
