@@ -388,18 +388,32 @@ export type Transport = (url: URL, options: {
 // mqttjs/emitter.d.ts
 export type Listener = (...args: any[]) => void;
 type EventName = string | symbol;
-type ListenerOf<Events, E> = E extends keyof Events ? Extract<Events[E], Listener> : string extends E ? Listener : E extends symbol ? Listener : never;
+type Any = any;
+type Loose<T> = T extends object ? {
+    [K in keyof T]-?: T[K] extends string | number | boolean ? T[K] : Any;
+} & Record<string, Any> : T;
+type LooseEach<Args extends unknown[]> = {
+    [At in keyof Args]: 0 extends 1 & Args[At] ? Any : Loose<Args[At]>;
+};
+type ListenerOf<Events, E> = E extends keyof Events ? Events[E] extends (...args: infer Args) => void ? (...args: [...LooseEach<Args>, ...Any[]]) => void : Listener : Listener;
 export declare class Emitter<Events = Record<string, Listener>> {
     #private;
     get [Symbol.toStringTag](): string;
     on<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this;
+    on(event: EventName, listener: Listener): this;
     once<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this;
+    once(event: EventName, listener: Listener): this;
     off<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this;
+    off(event: EventName, listener: Listener): this;
     addListener<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this;
+    addListener(event: EventName, listener: Listener): this;
     removeListener<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this;
+    removeListener(event: EventName, listener: Listener): this;
     removeAllListeners(event?: EventName): this;
     prependListener<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this;
+    prependListener(event: EventName, listener: Listener): this;
     prependOnceListener<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this;
+    prependOnceListener(event: EventName, listener: Listener): this;
     emit(event: EventName, ...args: unknown[]): boolean;
     eventNames(): EventName[];
     listeners(event: EventName): Listener[];

@@ -31,8 +31,7 @@ class Bench {
       ...more,
       ...options,
     });
-    await clock.settle();
-    this.broker = await starting;
+    [this.broker] = await Promise.all([starting, clock.settle()]);
     return this;
   }
 
