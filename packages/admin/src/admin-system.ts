@@ -62,6 +62,8 @@ export interface AdminSystem {
   urls(): readonly string[];
   /** Whether the native TCP driver is in use. */
   isNative(): boolean;
+  /** False until the ports for clients are open, and once they close. Default: true. */
+  isListening?(): boolean;
   readonly configuration: Configuration;
   /** Null if no authenticator uses the user store. */
   readonly users: UserDirectory | null;

@@ -18,6 +18,7 @@ export class Server extends HomeServer {
   /** Null if the caller of {@link start} has lent its own front end. */
   #front: FrontEnd | null = null;
   /** Null if no admin listener is configured. */
+  #isListening = false;
   #admin: AdminServer | null = null;
 
   /**
@@ -62,6 +63,7 @@ export class Server extends HomeServer {
         onCreated: () => server.#administrate(front),
         async onRecovered() {
           for (const listener of config.listeners) await front.listeners.open(listener);
+          server.#isListening = true;
         },
       },
     });
@@ -82,6 +84,7 @@ export class Server extends HomeServer {
   override async close(): Promise<void> {
     // Wait, or a listener that a reload is opening would stay open.
     await this.stopReloading();
+    this.#isListening = false;
     const listening = this.#front?.listeners.close();
     await super.close();
     await listening;
@@ -94,7 +97,7 @@ export class Server extends HomeServer {
     const { admin } = this.config;
     if (admin.port === undefined) return;
     const { openAdmin } = await import('./admin/open-admin.ts');
-    this.#admin = await openAdmin(admin, this, front).catch(cause => {
+    this.#admin = await openAdmin(admin, this, front, () => this.#isListening).catch(cause => {
       throw new ListenError(admin, cause);
     });
     this.log.info('admin listener', { url: this.#admin.url });

@@ -68,13 +68,14 @@ export function adminApp(parts: Parts): AdminApp {
 }
 
 /** Open to everybody who reaches the listener: they say nothing but yes or no. */
-function addHealth(app: AdminApp, { broker, cluster }: AdminSystem, view: View): void {
+function addHealth(app: AdminApp, { broker, cluster, isListening }: AdminSystem, view: View): void {
   app.get('/livez', call => call.text('alive\n'));
   app.get('/readyz', call => {
     const { phase, storage = 'ready' } = broker.inspector;
     const { state, reasons } = broker.load;
     const faults = [
       ...(phase === 'running' ? [] : [phase]),
+      ...(phase === 'running' && isListening?.() === false ? ['not listening'] : []),
       ...(broker.drains.refusal(cluster?.control?.node) ? ['draining'] : []),
       ...(storage === 'ready' ? [] : [`storage is ${storage}`]),
       ...(state === 'normal' ? [] : [`${state}, ${reasons.join(', ')}`]),

@@ -15,14 +15,18 @@ import { type Administered, adminSystem } from './admin-system.ts';
 
 type Reloading = Pick<FrontEnd, 'log' | 'reloader'>;
 
-/** @throws Error from the system, or for an unusable token file */
+/**
+ * @param isListening tells whether the ports for clients are open
+ * @throws Error from the system, or for an unusable token file
+ */
 export async function openAdmin(
   config: AdminConfig,
   server: Administered,
   front: Reloading,
+  isListening: () => boolean = () => true,
 ): Promise<AdminServer> {
   const { host, port = 0 } = config;
-  const system = adminSystem(server);
+  const system = Object.assign(adminSystem(server), { isListening });
   return AdminServer.listen({
     ...adminAccess(config, front, () => server.config.admin),
     system,
@@ -39,9 +43,10 @@ export function adminHandler(
   server: Administered,
   cluster: ClusterView,
   front: Reloading,
+  isListening: () => boolean = () => true,
 ): AdminHandler {
   const serverStats = (): Record<string, number> => ({ ...server.metrics, ...cluster.stats() });
-  const system = Object.assign(adminSystem(server), { cluster, serverStats });
+  const system = Object.assign(adminSystem(server), { cluster, serverStats, isListening });
   return new AdminHandler({
     ...adminAccess(config, front, () => server.config.admin),
     system,

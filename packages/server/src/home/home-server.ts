@@ -286,7 +286,8 @@ export class HomeServer {
     this.#sys.stop();
     this.#homeAdmin?.close();
     await this.#flows?.close();
-    await this.broker.close(this.#config.shutdown);
+    const { shutdown } = this.#config;
+    await this.broker.close({ ...shutdown, notify: this.#host.notifies?.() ?? shutdown.notify });
     this.#access.security?.close();
     await this.#stopTelemetry?.();
     this.#storage?.close();

@@ -37,6 +37,7 @@ export class ThreadedServer {
   /** The latest change of the listeners; never rejects. */
   #changing: Promise<unknown> = Promise.resolve();
   #closing: Promise<void> | null = null;
+  #isListening = false;
 
   /** Throws like `Server.start`. The data must already be divided as `map` says. */
   static async start(
@@ -120,10 +121,12 @@ export class ThreadedServer {
     this.#first = await this.#homes.start(this.#source);
     this.#target.broker = this.#first.broker;
     for (const listener of listeners) await this.#front.listeners.open(listener);
+    this.#isListening = true;
   }
 
   async #close(): Promise<void> {
     await this.#changing;
+    this.#isListening = false;
     await this.#front.listeners.close();
     this.#dispatcher.close();
     // The doors stay until the homes have sent their clients the last packets.
@@ -162,9 +165,11 @@ export class ThreadedServer {
     const { admin } = first.config;
     if (admin.port === undefined) return;
     const { openAdmin } = await import('../admin/open-admin.ts');
-    this.#admin = await openAdmin(admin, first, this.#front).catch(cause => {
-      throw new ListenError(admin, cause);
-    });
+    this.#admin = await openAdmin(admin, first, this.#front, () => this.#isListening).catch(
+      cause => {
+        throw new ListenError(admin, cause);
+      },
+    );
     this.log.info('admin listener', { url: this.#admin.url });
   }
 }
