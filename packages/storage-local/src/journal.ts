@@ -1,7 +1,8 @@
 /**
  * Group commit. Writes wait in lanes, one for each log. At most one batch is in flight, with all
  * its lanes written in parallel; writes that arrive meanwhile form the next batch. Callers are
- * notified when the whole batch is durable. The journal does not interpret the data.
+ * notified when the whole batch is durable. Writes that nobody waits for stay in their lane for up to
+ * the sync interval. The journal does not interpret the data.
  */
 
 import type { Clock, Timer } from '@godwit/runtime';
@@ -18,6 +19,8 @@ const RETRY_MS = 1000;
 export interface Lane {
   /** Whether there is something for the next batch. */
   readonly waiting: boolean;
+  /** Ends the delay of the writes that nobody waits for. */
+  hurry(): void;
   /** Moves the pending writes into the batch. */
   take(): void;
   /** Writes the batch and makes it durable. Rejects when the medium fails. */
@@ -42,10 +45,13 @@ export class Journal {
   readonly #stats: LocalStats;
   readonly #lanes: Lane[] = [];
   readonly #pauses = new Set<{ timer: Timer; reject: (error: EngineError) => void }>();
+  readonly #syncIntervalMs: number;
+  #syncTimer: Timer | null = null;
   #running: Promise<void> | null = null;
   #error: EngineError | null = new EngineError('closed', 'the engine is not started');
 
-  constructor(clock: Clock, stats: LocalStats, events: JournalEvents) {
+  constructor(clock: Clock, stats: LocalStats, events: JournalEvents, syncIntervalMs: number) {
+    this.#syncIntervalMs = syncIntervalMs;
     this.#stats = stats;
     this.#clock = clock;
     this.#events = events;
@@ -73,6 +79,25 @@ export class Journal {
     if (this.#running === null && this.#error === null) this.#running = this.#run();
   }
 
+  /** Schedules a batch with everything that the lanes hold, including delayed writes. */
+  flush(): void {
+    this.#cancelDelay();
+    for (const lane of this.#lanes) lane.hurry();
+    this.kick();
+  }
+
+  /** Schedules a flush for the end of the sync interval. @returns false if there is no interval */
+  delay(): boolean {
+    if (this.#syncIntervalMs === 0) return false;
+    this.#syncTimer ??= this.#clock.after(this.#syncIntervalMs, () => this.flush());
+    return true;
+  }
+
+  #cancelDelay(): void {
+    this.#syncTimer?.cancel();
+    this.#syncTimer = null;
+  }
+
   /** Runs a caller's callback, so that an exception from it affects no other caller. */
   tell(call: () => void): void {
     try {
@@ -88,6 +113,7 @@ export class Journal {
   /** Fails all pending and future writes with `error`. */
   end(error: EngineError): void {
     this.#error = error;
+    this.#cancelDelay();
     this.#endPauses(error);
     for (const lane of this.#lanes) lane.fail(error);
   }
@@ -95,6 +121,7 @@ export class Journal {
   /** Ends the journal without notifying any caller. */
   kill(): void {
     this.#error = new EngineError('closed', 'killed');
+    this.#cancelDelay();
     this.#endPauses(this.#error);
   }
 

@@ -20,7 +20,7 @@ import { AcceptStore } from './accept/accept-store.ts';
 import { LocalAcceptLog } from './accept/local-accept-log.ts';
 import { type DataDirectory, STREAMS_FORMAT } from './data-directory.ts';
 import { diskFailure } from './disk/disk-failure.ts';
-import { Journal } from './journal.ts';
+import { Journal, type JournalEvents } from './journal.ts';
 import { completeLimits, type LocalLimits } from './local-limits.ts';
 import { LocalStats } from './local-stats.ts';
 import { LogName, listLogs, openSegments, readSegments } from './log/segment-files.ts';
@@ -39,6 +39,8 @@ export interface LocalEngineOptions {
   readonly data: DataDirectory;
   readonly limits?: Partial<LocalLimits>;
   readonly random?: Random;
+  /** The longest delay of a write that nobody waits for, in milliseconds. Default: 0. */
+  readonly syncIntervalMs?: number;
 }
 
 /**
@@ -87,7 +89,8 @@ export class LocalEngine implements Engine {
   #stopTimer: Timer | null = null;
 
   /** @throws RangeError if the limits are invalid */
-  constructor({ clock, data, limits = {}, random = systemRandom }: LocalEngineOptions) {
+  constructor(options: LocalEngineOptions) {
+    const { clock, data, limits = {}, random = systemRandom, syncIntervalMs = 0 } = options;
     const { disk } = data;
     const stats = new LocalStats();
     this.durability = disk.durability ?? 'disk';
@@ -102,14 +105,15 @@ export class LocalEngine implements Engine {
     const onError = (error: unknown): void => this.#fail(error);
     disk.onFailure?.(onError);
     const onRoom = (): void => this.#report();
-    const journal = new Journal(clock, stats, {
+    const events: JournalEvents = {
       onStall: stalled => {
         this.#stalled = stalled;
         this.#report();
       },
       onFailure: onError,
       onIdle: () => this.#stopIfDone(),
-    });
+    };
+    const journal = new Journal(clock, stats, events, syncIntervalMs);
     this.#journal = journal;
     const acceptSet = new SegmentSet();
     this.#acceptStore = new AcceptStore({

@@ -45,11 +45,16 @@ export interface AcceptLog {
   /**
    * Appends a copy of `bytes[start..end)`, kept until all `holders` (1 or more) release it.
    *
+   * @param canWait nobody waits for the entry, so the engine may write it later, together with
+   * others. {@link flush}, {@link settle} and any offer or table write that cannot wait end the delay.
    * @returns the entry's position, an increasing safe integer that is never reused, even after a
    * restart; 0 if the log is full or the engine has stopped
    * @throws RangeError if the entry exceeds `entryBytesMax`
    */
-  offer(bytes: Uint8Array, start: number, end: number, holders: number): number;
+  offer(bytes: Uint8Array, start: number, end: number, holders: number, canWait?: boolean): number;
+
+  /** Starts writing the entries that were offered with `canWait`. */
+  flush?(): void;
 
   /**
    * Calls `listener` once per batch, when all entries up to position `upTo` are durable. It is
@@ -88,8 +93,10 @@ export interface AcceptLog {
   /**
    * Flags mark `key` (0 to 2^32-1) as changed. It is written with the next batch, or soon if no
    * batch follows. Repeated changes are coalesced.
+   *
+   * @param canWait the engine may keep the mark until it writes something else, or stops
    */
-  touch(key: number): void;
+  touch(key: number, canWait?: boolean): void;
 
   /** Removes mark `key`. The removal is written with the next batch, or soon if there is none. */
   forget(key: number): void;

@@ -17,8 +17,10 @@ export interface Table {
    * Stores a copy of `bytes` under `key`, or removes the key with null. The copy is made before the
    * call returns. Resolves when the change is durable. Rejects with `EngineError` `full` at a limit
    * or on a full disk; a removal is never refused for lack of space.
+   *
+   * @param canWait nobody waits for the change, so the engine may write it later, with others
    */
-  put(key: string, bytes: Uint8Array | null): Promise<void>;
+  put(key: string, bytes: Uint8Array | null, canWait?: boolean): Promise<void>;
 
   /** Yields all entries in no particular order; do not put meanwhile. Throws `EngineError`. */
   load(): AsyncIterable<TableEntry>;

@@ -162,7 +162,9 @@ export class Acceptor {
     const id = hop === 0 ? packetId : 0;
     const size = writer.write(message, targets, count, retained, inbound, id, willId, timeMs, hop);
     const holders = count + (retained ? 1 : 0) + (willId === 0 ? 0 : 1);
-    const at = this.#log.offer(writer.bytes, 0, size, holders);
+    // Nobody waits for an entry that only retains a message, unless `acknowledge` follows.
+    const canWait = count === 0 && publisher === null && willId === 0;
+    const at = this.#log.offer(writer.bytes, 0, size, holders, canWait);
     if (at === 0) {
       this.isFull = true;
       for (let i = count - 1; i >= 0; i -= 1) {
@@ -175,10 +177,7 @@ export class Acceptor {
       for (let i = 0; i < count; i += 1) targets[i].durable!.consumer.offered(writer.messageSize);
       this.#pending.push(at, null, 0, 0, 0);
       if (willId !== 0) this.#handlers.onWill(willId, at);
-      if (this.#timedAt === 0) {
-        this.#timedAt = at;
-        this.#timedSinceMs = this.#context.clock.monotonicMs();
-      }
+      if (this.#timedAt === 0 && !canWait) this.#startTiming();
     }
     if (at !== 0 && targets.length > targetsKept) this.#targets = [];
     return at === 0 ? Accepted.refused : Accepted.offered;
@@ -214,7 +213,15 @@ export class Acceptor {
     else {
       this.#pending.push(this.lastAt, publisher, packetId, type, reasonCode);
       publisher.deferAnswer();
+      this.#log.flush?.();
+      if (this.#timedAt === 0) this.#startTiming();
     }
+  }
+
+  /** Measures the time until the newest entry is durable. */
+  #startTiming(): void {
+    this.#timedAt = this.lastAt;
+    this.#timedSinceMs = this.#context.clock.monotonicMs();
   }
 
   /** Whether any entry is not durable yet. */

@@ -35,7 +35,8 @@ export class RetainedSaver {
       waiting.push(at);
       return;
     }
-    this.write(topic, message).then(
+    // The entry keeps the message safe, so the table's copy can wait for a shared sync.
+    this.write(topic, message, true).then(
       () => this.#saved(at),
       () => this.#leave(topic, [at]),
     );
@@ -75,10 +76,10 @@ export class RetainedSaver {
   }
 
   /** Writes a topic's message to the table, or removes it. */
-  write(topic: string, message: Message | null): Promise<void> {
-    if (message === null || message.payloadSize === 0) return this.#table.put(topic, null);
+  write(topic: string, message: Message | null, canWait = false): Promise<void> {
+    if (message === null || message.payloadSize === 0) return this.#table.put(topic, null, canWait);
     const length = this.#writer.write(message, [], 0, true, 0, 0);
-    return this.#table.put(topic, this.#writer.bytes.subarray(0, length));
+    return this.#table.put(topic, this.#writer.bytes.subarray(0, length), canWait);
   }
 
   #leave(topic: string, ats: readonly number[]): void {
@@ -88,7 +89,7 @@ export class RetainedSaver {
   #saved(at: number): void {
     if (this.#unsaved.size === 0) {
       this.#savedUpTo = Math.max(this.#savedUpTo, at);
-      this.#log.touch(brokerMark);
+      this.#log.touch(brokerMark, true);
     }
     this.#log.release(at);
   }

@@ -71,11 +71,21 @@ export function distribute(
   const accepted =
     durability === null
       ? Accepted.notNeeded
-      : durability.acceptor.commit(message, isRetained, publisher, packetId);
+      : durability.acceptor.commit(
+          message,
+          isRetained && !isStatistic(message, route),
+          publisher,
+          packetId,
+        );
   if (accepted === Accepted.refused) return unstored;
   if (isRetained) retained.put(message, Math.floor(clock.calendarMs() / 1000));
   if (accepted === Accepted.offered) return isWanted ? stored : retainedOnly;
   return isWanted ? delivered : unrouted;
+}
+
+/** Statistics under `$SYS/broker` are published anew at each start, so they stay off the disk. */
+function isStatistic({ qos, payloadSize }: Message, { isReserved, topic }: Route): boolean {
+  return isReserved && qos === 0 && payloadSize > 0 && topic.startsWith('$SYS/broker/');
 }
 
 /** Whether a full queue here or on another home, or a move, keeps a message from being published. */

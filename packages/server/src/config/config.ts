@@ -162,7 +162,11 @@ export interface StorageConfig {
   readonly ackRules: readonly AckRule[];
   readonly bytesMax: number;
   readonly cacheBytesMax: number;
+  /** Default: {@link defaultSyncIntervalMs}. */
+  readonly syncIntervalMs?: number | undefined;
 }
+
+export const defaultSyncIntervalMs = 5_000;
 
 export interface ThreadsConfig {
   readonly homes: number;

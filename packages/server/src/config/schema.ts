@@ -24,6 +24,7 @@ import {
   attributeOrigins,
   type Config,
   defaultConfig,
+  defaultSyncIntervalMs,
   pathLengthMax,
 } from './config.ts';
 import { flows, remotes } from './flow-schema.ts';
@@ -239,6 +240,16 @@ const storage = z
       .max(Number.MAX_SAFE_INTEGER)
       .default(defaultConfig.storage.cacheBytesMax)
       .describe('Bytes of cache for recently written or read messages.'),
+    syncIntervalMs: z
+      .int()
+      .min(0)
+      .max(3_600_000)
+      .optional()
+      .describe(
+        'Milliseconds for which writes that nobody waits for are collected, so that they share a ' +
+          'disk sync: retained messages with QoS 0 or `ack = "memory"`. A crash loses at most ' +
+          `this much of them. 0 writes each at once, as a cluster does. Default: ${defaultSyncIntervalMs}.`,
+      ),
   })
   .prefault({})
   .describe('Durable storage and acknowledgement levels.');

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { systemClock } from '@godwit/runtime';
 import type { Engine } from '@godwit/storage';
 import { DataDirectory, type Disk, LocalEngine, NodeDisk } from '@godwit/storage-local';
-import type { StorageConfig } from '../config/config.ts';
+import { defaultSyncIntervalMs, type StorageConfig } from '../config/config.ts';
 import { removeManifest } from './backup-manifest.ts';
 import { refuseNodeFolder, removeMarker } from './copy-marker.ts';
 import { refuseDivided } from './home-folders.ts';
@@ -49,7 +49,9 @@ export async function openStorage(
   );
   if (disk === undefined) await Promise.all([removeMarker(dataDir), removeManifest(dataDir)]);
   const limits = { acceptBytesMax: bytesMax, cacheBytesMax, ...(disk && replicatedLimits) };
-  const engine = new LocalEngine({ clock: systemClock, data, limits });
+  // A failover is routine in a cluster, and must not take retained messages back in time.
+  const syncIntervalMs = disk ? 0 : (config.syncIntervalMs ?? defaultSyncIntervalMs);
+  const engine = new LocalEngine({ clock: systemClock, data, limits, syncIntervalMs });
   const stats = engine.stats as unknown as Readonly<Record<string, number>>;
   return { engine, stats, close: () => data.close() };
 }

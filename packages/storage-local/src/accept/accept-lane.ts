@@ -49,6 +49,8 @@ export class AcceptLane implements Lane {
   #reserveFull = false;
   #closing = false;
   #marksDue = false;
+  /** Nobody waits for any of the queued entries, and their delay has not ended. */
+  #isDelayed = false;
   /** Number of dead segments at the time when the current batch took its marks. */
   #deadSegments = 0;
   #marksTimer: Timer | null = null;
@@ -84,12 +86,20 @@ export class AcceptLane implements Lane {
   }
 
   /** Encodes an entry and returns its offset in its batch. */
-  add(position: number, bytes: Uint8Array, start: number, end: number): number {
+  add(position: number, bytes: Uint8Array, start: number, end: number, canWait: boolean): number {
     let batch = this.#last;
+    const mayDelay = canWait && (this.#batches.length === 0 || (this.#isDelayed && !batch?.full));
     if (batch === null || batch.full) batch = this.#newBatch(position);
     const at = batch.add(bytes, start, end);
-    this.#journal.kick();
+    this.#isDelayed = mayDelay && this.#journal.delay();
+    if (!this.#isDelayed) this.#journal.kick();
     return at;
+  }
+
+  hurry(): void {
+    if (!this.#isDelayed) return;
+    this.#isDelayed = false;
+    this.#journal.kick();
   }
 
   /** Returns the bytes of an entry that is still in its batch, at the offset from `add`. */
@@ -111,12 +121,14 @@ export class AcceptLane implements Lane {
   /** Calls `done` when all marks and entries up to `position` are durable. */
   settle(position: number, done: () => void): void {
     this.#settles.add(position, done);
+    this.#isDelayed = false;
     this.#journal.kick();
   }
 
   /** Writes changed marks without delay from now on. */
   close(): void {
     this.#closing = true;
+    this.hurry();
     this.#writeMarks();
   }
 
@@ -124,6 +136,7 @@ export class AcceptLane implements Lane {
   roomIsBack(): void {
     this.#parked = false;
     this.#reserveFull = false;
+    this.#isDelayed = false;
     this.#journal.kick();
     this.#onRoom();
   }
@@ -134,7 +147,7 @@ export class AcceptLane implements Lane {
     if (set.oldestIsDead) return true;
     if (this.#reserveFull) return false;
     return (
-      (this.#batches.length > 0 && !this.#parked) ||
+      (this.#batches.length > 0 && !this.#parked && !this.#isDelayed) ||
       this.#settles.ready(this.#accepted) ||
       (this.#marksDue && marks.dirty) ||
       mover.waiting
@@ -145,7 +158,8 @@ export class AcceptLane implements Lane {
     if (!this.#isOpen) return;
     const { marks, mover, set } = this.#store;
     this.#deadSegments = set.deadCount;
-    const batch = this.#parked || this.#reserveFull ? null : (this.#batches.shift() ?? null);
+    const isHeld = this.#parked || this.#reserveFull || this.#isDelayed;
+    const batch = isHeld ? null : (this.#batches.shift() ?? null);
     if (batch === this.#last) this.#last = null;
     this.#batch = batch;
     this.#marksDue = false;

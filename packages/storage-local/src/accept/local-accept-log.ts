@@ -92,7 +92,7 @@ export class LocalAcceptLog implements AcceptLog {
     this.#onRoom();
   }
 
-  offer(bytes: Uint8Array, start: number, end: number, holders: number): number {
+  offer(bytes: Uint8Array, start: number, end: number, holders: number, canWait = false): number {
     const length = end - start;
     if (length > this.entryBytesMax) {
       throw new RangeError(`entry of ${length} bytes, entryBytesMax is ${this.entryBytesMax}`);
@@ -106,12 +106,16 @@ export class LocalAcceptLog implements AcceptLog {
       return this.#refuse(cost);
     }
     const position = this.#next;
-    const at = this.lane.add(position, bytes, start, end);
+    const at = this.lane.add(position, bytes, start, end, canWait);
     this.#next = position + 1;
     this.#store.index.add(position, placeInBatch(at), length, holders);
     this.#stats.entries += 1;
     this.#stats.entryBytes += length;
     return position;
+  }
+
+  flush(): void {
+    this.lane.hurry();
   }
 
   onAccepted(listener: (upTo: number) => void): void {
@@ -154,10 +158,10 @@ export class LocalAcceptLog implements AcceptLog {
     this.#store.marks.onMark = encode;
   }
 
-  touch(key: number): void {
+  touch(key: number, canWait = false): void {
     if (this.#journal.error !== null) return;
     this.#store.marks.touch(key);
-    this.lane.touched();
+    if (!canWait || !this.#open) this.lane.touched();
   }
 
   forget(key: number): void {
@@ -189,7 +193,10 @@ export class LocalAcceptLog implements AcceptLog {
     this.#stats.fullRefusals += 1;
     const first = this.#refusedCost === Number.POSITIVE_INFINITY;
     this.#refusedCost = Math.min(this.#refusedCost, cost);
-    if (first) this.#onRoom();
+    if (!first) return 0;
+    // Delayed writes hold room, which they free once they are done.
+    this.#journal.flush();
+    this.#onRoom();
     return 0;
   }
 

@@ -23,9 +23,9 @@ export class LocalTable implements Table {
     this.#options = options;
   }
 
-  put(key: string, bytes: Uint8Array | null): Promise<void> {
+  put(key: string, bytes: Uint8Array | null, canWait = false): Promise<void> {
     checkKey(key);
-    return this.#options.lane.put(this.#options.held, key, bytes);
+    return this.#options.lane.put(this.#options.held, key, bytes, canWait);
   }
 
   async *load(): AsyncGenerator<TableEntry> {

@@ -33,6 +33,8 @@ export class StateLane implements Lane {
   #reserveFull = false;
   #refusing = false;
   #closing = false;
+  /** Nobody waits for any of the queued changes, and their delay has not ended. */
+  #isDelayed = false;
 
   constructor({ journal, stats, store, onRoom }: StateLaneOptions) {
     this.#journal = journal;
@@ -52,7 +54,7 @@ export class StateLane implements Lane {
   }
 
   /** Sets a key's value, or removes it with null; resolves when that is durable. */
-  put(held: HeldValues, key: string, bytes: Uint8Array | null): Promise<void> {
+  put(held: HeldValues, key: string, bytes: Uint8Array | null, canWait: boolean): Promise<void> {
     if (this.#journal.error !== null) return Promise.reject(this.#journal.error);
     if (this.#closing) return Promise.reject(new EngineError('closed', 'the engine is stopping'));
     if (bytes !== null && this.#reserveFull) return Promise.reject(this.#refusal());
@@ -61,20 +63,31 @@ export class StateLane implements Lane {
       return Promise.reject(held.quota.refusal());
     }
     let batch = this.#last;
+    const mayDelay = canWait && (this.empty || (this.#isDelayed && !batch?.full));
     if (batch === null || batch.full) batch = this.#newBatch();
-    this.#journal.kick();
+    // A change that somebody waits for may refer to a delayed entry of the accept log.
+    if (!canWait) this.#journal.flush();
+    else if (mayDelay && this.#journal.delay()) this.#isDelayed = true;
+    else this.hurry();
     return bytes === null ? batch.remove(held, key) : batch.put(held, key, bytes);
   }
 
   /** Rejects all further puts and removals. */
   close(): void {
     this.#closing = true;
+    this.hurry();
+  }
+
+  hurry(): void {
+    this.#isDelayed = false;
+    if (!this.empty) this.#journal.kick();
   }
 
   /** Resumes writing when a full disk has space again. */
   roomIsBack(): void {
     this.#refusing = false;
     this.#reserveFull = false;
+    this.#isDelayed = false;
     this.#journal.kick();
     this.#onRoom();
   }
@@ -82,12 +95,12 @@ export class StateLane implements Lane {
   get waiting(): boolean {
     const { set, mover } = this.#store;
     if (set.oldestIsDead) return true;
-    return !this.#reserveFull && (this.#batches.length > 0 || mover.waiting);
+    return !this.#reserveFull && ((!this.empty && !this.#isDelayed) || mover.waiting);
   }
 
   take(): void {
     if (this.#reserveFull) return;
-    this.#batch = this.#batches.shift() ?? null;
+    this.#batch = this.#isDelayed ? null : (this.#batches.shift() ?? null);
     if (this.#batch === this.#last) this.#last = null;
     this.#store.mover.take();
   }

@@ -83,7 +83,13 @@ class Trial {
 
   async #start(): Promise<LocalEngine> {
     const data = await DataDirectory.open(this.#disk);
-    const engine = new LocalEngine({ clock: this.#clock, data, limits, random: this.#random });
+    const engine = new LocalEngine({
+      clock: this.#clock,
+      data,
+      limits,
+      random: this.#random,
+      syncIntervalMs: this.#random.int(0, 2) * 10,
+    });
     this.#engine = engine;
     engine.accepts.onAccepted(upTo => {
       assert.ok(!this.#dead, 'a dead engine calls nobody');
@@ -166,7 +172,7 @@ class Trial {
   #offer(engine: LocalEngine): void {
     for (let count = this.#random.int(1, 4); count > 0; count -= 1) {
       const { name, bytes } = this.#text();
-      const at = engine.accepts.offer(bytes, 0, bytes.length, 1);
+      const at = engine.accepts.offer(bytes, 0, bytes.length, 1, this.#random.int(0, 1) === 0);
       if (at > 0) this.#accepts.offer(at, name);
     }
   }
@@ -217,7 +223,7 @@ class Trial {
       `${table} ${key} ${name}`,
       !removing,
       seen => void seen.set(`${table} ${key}`, removing ? '' : name),
-      engine[table].put(key, removing ? null : bytes),
+      engine[table].put(key, removing ? null : bytes, this.#random.int(0, 1) === 0),
     );
   }
 }

@@ -1,0 +1,127 @@
+/** What the broker writes to a memory card, on a simulated disk and virtual time. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Broker, type BrokerOptions } from '@godwit/broker';
+import { PacketType, type PublishPacket } from '@godwit/protocol';
+import { DataDirectory, LocalEngine } from '@godwit/storage-local';
+import { SimulatedDisk } from '@godwit/storage-local/simulated-disk';
+import { RawClient, SeededRandom, VirtualClock } from '@godwit/testkit';
+import { MemoryNetwork } from '@godwit/transport';
+
+const syncIntervalMs = 5_000;
+
+class House {
+  readonly clock = new VirtualClock();
+  readonly disk = new SimulatedDisk({ random: new SeededRandom(1), clock: this.clock });
+  engine!: LocalEngine;
+  broker!: Broker;
+
+  async start(options: BrokerOptions = {}): Promise<void> {
+    const { clock } = this;
+    const starting = async (): Promise<void> => {
+      const data = await DataDirectory.open(this.disk);
+      const limits = { segmentBytes: 4 * 1024 ** 2 };
+      this.engine = new LocalEngine({ clock, data, limits, syncIntervalMs });
+      this.broker = new Broker({ ...options, engine: this.engine, clock, memoryBytes: () => 0 });
+      await this.broker.start();
+    };
+    await Promise.all([starting(), clock.advance(1000)]);
+  }
+
+  async connect(clientId: string, sessionExpiryInterval = 0): Promise<RawClient> {
+    const network = new MemoryNetwork(this.clock.defer);
+    network.listen('broker', stream => this.broker.accept(stream));
+    const client = new RawClient(network.connect('broker'), { clock: this.clock, version: 5 });
+    await client.connect({ clientId, keepAlive: 0, properties: { sessionExpiryInterval } });
+    return client;
+  }
+
+  async cutPower(): Promise<void> {
+    void this.engine.kill();
+    this.disk.powerCut();
+    await this.start();
+  }
+
+  retained(topic: string): string | undefined {
+    const payload = this.broker.inspector.retainedMessage(topic)?.payload;
+    return payload && Buffer.from(payload).toString();
+  }
+}
+
+function reading(topic: string, text: string, qos: 0 | 1 = 0): PublishPacket {
+  const fields = { topic, payload: Buffer.from(text), qos, packetId: qos };
+  return { type: PacketType.publish, ...fields, retain: true, dup: false };
+}
+
+for (const [qos, ack] of [
+  [0, 'disk'],
+  [1, 'memory'],
+] as const) {
+  test(`retained readings with QoS ${qos} and ack = "${ack}" share their syncs`, async () => {
+    const house = new House();
+    await house.start({ ackRules: [{ filter: '#', ack }] });
+    const sensor = await house.connect('sensor');
+    const before = house.engine.stats.syncs;
+    for (let step = 1; step <= 120; step += 1) {
+      sensor.send(reading('hall', `${step}`, qos));
+      await house.clock.advance(500);
+    }
+    // One sync of each log for each interval.
+    assert.ok(house.engine.stats.syncs - before <= 2 * (60_000 / syncIntervalMs));
+    await house.clock.advance(syncIntervalMs);
+    await house.cutPower();
+    assert.equal(house.retained('hall'), '120');
+  });
+}
+
+test('with ack = "disk", PUBACK does not wait for the interval, and survives a power cut', async () => {
+  const house = new House();
+  await house.start();
+  const sensor = await house.connect('sensor');
+  const sinceMs = house.clock.monotonicMs();
+  sensor.send(reading('hall', 'delayed'));
+  sensor.send(reading('door', 'open', 1));
+  await sensor.expect(PacketType.puback);
+  assert.equal(house.clock.monotonicMs(), sinceMs);
+  await house.cutPower();
+  assert.deepEqual([house.retained('hall'), house.retained('door')], ['delayed', 'open']);
+});
+
+test('a persistent subscriber does not wait for the interval either', async () => {
+  const house = new House();
+  await house.start({ ackRules: [{ filter: '#', ack: 'memory' }] });
+  const hub = await house.connect('hub', 3600);
+  const options = { noLocal: false, retainAsPublished: false, retainHandling: 0 } as const;
+  const subscriptions = [{ filter: 'door', qos: 1, ...options } as const];
+  hub.send({ type: PacketType.subscribe, packetId: 1, subscriptions });
+  await hub.expect(PacketType.suback);
+  const sensor = await house.connect('sensor');
+  const sinceMs = house.clock.monotonicMs();
+  sensor.send(reading('hall', 'delayed'));
+  sensor.send(reading('door', 'open', 1));
+  await hub.expect({ type: PacketType.publish, topic: 'door' });
+  assert.equal(house.clock.monotonicMs(), sinceMs);
+});
+
+test('a clean stop writes what was delayed', async () => {
+  const house = new House();
+  await house.start();
+  house.broker.publish('hall', '21', { retain: true });
+  await Promise.all([house.broker.close(), house.clock.advance(100)]);
+  await house.cutPower();
+  assert.equal(house.retained('hall'), '21');
+});
+
+test('an idle broker does not touch the disk, even while it publishes statistics', async () => {
+  const house = new House();
+  await house.start();
+  (await house.connect('hub', 86_400)).send(reading('hall', '21'));
+  await house.clock.advance(3 * syncIntervalMs);
+  const { calls } = house.disk;
+  for (let minute = 0; minute < 10; minute += 1) {
+    house.broker.publish('$SYS/broker/uptime', `${minute}`, { retain: true });
+    await house.clock.advance(60_000);
+  }
+  assert.equal(house.disk.calls, calls);
+  assert.equal(house.retained('$SYS/broker/uptime'), '9');
+});
