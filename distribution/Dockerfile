@@ -24,6 +24,8 @@ VOLUME /var/lib/godwit
 EXPOSE 1883
 # Behind a sidecar or a proxy every client seems local, so local clients need a password too.
 ENV GODWIT_START_CLOSED=true
+# Mosquitto's clients disconnect when they receive a topic with a control character.
+ENV GODWIT_CONTROL_CHARACTERS=refuse
 # /dev/shm is writable in a read-only container.
 ENV GODWIT_HEARTBEAT_FILE=/dev/shm/godwit-heartbeat
 HEALTHCHECK --interval=30s --timeout=10s --start-period=300s \

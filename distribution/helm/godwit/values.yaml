@@ -14,6 +14,9 @@ config: |
   host = "0.0.0.0"
   port = 1883
 
+  [topics]
+  controlCharacters = "refuse"
+
 # The listeners' ports, by name; `mqtt: null` removes the default. The port named admin gets an
 # internal Service of its own, and its /readyz decides whether the pod is ready.
 ports:

@@ -39,6 +39,7 @@ import { type PublishedDurably, publishDurably } from './publishing/publish-dura
 import type { Reader, Readers } from './reader/reader.ts';
 import { ReaderTable } from './reader/reader-table.ts';
 import type { RefusalLog } from './refusals/refusal-log.ts';
+import { admitsTopic, controlCharacterFault } from './routing/control-characters.ts';
 import { type AckLevel, checkAckLevel, checkQuorum } from './settings/ack-level.ts';
 import type { ClientLimitRule } from './settings/client-limits.ts';
 import type { Features } from './settings/features.ts';
@@ -213,6 +214,10 @@ export class Broker {
     if (init.retain && !this.#context.features.retain) {
       throw new RangeError('retain: expected false, since features.retain is off');
     }
+    // A retained message from the time when its topic was allowed can still be removed.
+    const isRemoval = init.retain && init.payload.length === 0;
+    if (!isRemoval && !admitsTopic(this.#context, null, topic))
+      throw new RangeError(controlCharacterFault);
     return this.#publisher.publish(init);
   }
 

@@ -29,7 +29,7 @@ import type { OtherHomes } from './routing/other-homes.ts';
 import { QueueGate } from './routing/queue-gate.ts';
 import { Router } from './routing/router.ts';
 import { sharedStrategy } from './routing/shared-strategy.ts';
-import type { TopicRules } from './routing/topic-rules.ts';
+import { activeRules, type TopicRules } from './routing/topic-rules.ts';
 import { QueueTotal } from './session/delivery.ts';
 import type { Session } from './session/session.ts';
 import { type SessionTakeover, sessionTakeovers } from './session/session-owner.ts';
@@ -68,6 +68,7 @@ export interface BrokerParts {
   readonly turns: Turns;
   readonly router: Router;
   readonly topicRules: TopicRules | null;
+  readonly refusesControlCharacters: boolean;
   readonly retained: Retained;
   readonly sessions: SessionTable;
   readonly attributes: AttributeTable<Session>;
@@ -133,7 +134,8 @@ export function newContext(options: BrokerOptions): BrokerParts {
       newStrategy,
       ackRules(options.ackRules ?? []),
     ),
-    topicRules: options.topics ?? null,
+    topicRules: activeRules(options.topics),
+    refusesControlCharacters: options.topics?.controlCharacters === 'refuse',
     retained: new Retained(limits, metrics, random.uint32()),
     sessions: new SessionTable(() => parts),
     attributes: new AttributeTable(options.indexedAttributes ?? []),

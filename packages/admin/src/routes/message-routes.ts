@@ -164,7 +164,7 @@ export const messageRoutes: readonly Route[] = [
       if (qos > 0 && isWithinLimits(broker, topic)) {
         return { isWanted: await publishDurably(broker, [{ topic, payload: bytes, qos, retain }]) };
       }
-      const isWanted = broker.publish(topic, bytes, { qos, retain });
+      const isWanted = publishAtOnce(broker, topic, bytes, { qos, retain });
       // An empty list waits for everything that was published before.
       if (qos > 0) await broker.publishDurably([]);
       return { isWanted };
@@ -220,4 +220,13 @@ async function publishDurably(
     'not published: the storage or a queue is full, shares are moving, or the server is stopping',
     1,
   );
+}
+
+/** @throws Problem if the broker's settings refuse the message */
+function publishAtOnce(broker: Broker, ...message: Parameters<Broker['publish']>): boolean {
+  try {
+    return broker.publish(...message);
+  } catch (error) {
+    throw error instanceof RangeError ? new Problem(409, error.message) : error;
+  }
 }

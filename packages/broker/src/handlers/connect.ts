@@ -29,6 +29,7 @@ import {
 import type { AuthenticateAnswer, ConnectRefusal, Welcome } from '../hooks/hook-types.ts';
 import type { Latencies } from '../metrics/latencies.ts';
 import type { OtherHomes } from '../routing/other-homes.ts';
+import { quotedTopic } from '../routing/topic-text.ts';
 import { neverExpires, type Session } from '../session/session.ts';
 import { mayTakeOver, provedName } from '../session/session-owner.ts';
 import { PendingWill } from '../session/will.ts';
@@ -180,7 +181,11 @@ export class ConnectHandler {
       if (protocolVersion === 3) return ReasonCode.clientIdentifierNotValid;
       if (protocolVersion === 4 && !cleanStart) return ReasonCode.clientIdentifierNotValid;
     }
-    return will === undefined ? 0 : willRefusal(will, this.#context);
+    if (will === undefined) return 0;
+    const refusal = willRefusal(will, client, this.#context);
+    if (refusal !== 0)
+      context.refusals.note(client, { detail: `its will for ${quotedTopic(will.topic)}` });
+    return refusal;
   }
 
   #authenticate(

@@ -19,8 +19,14 @@ import { Message } from '../message/message.ts';
 import { publishHeader } from '../message/publish-header.ts';
 import { type DelayedMessages, splitDelay } from '../publishing/delayed-messages.ts';
 import { causeOf } from '../refusals/causes.ts';
+import {
+  admitsTopic,
+  type ControlContext,
+  controlCharacterFault,
+} from '../routing/control-characters.ts';
 import type { Route } from '../routing/route.ts';
 import { rewriteTopic, type TopicRules } from '../routing/topic-rules.ts';
+import { quotedTopic } from '../routing/topic-text.ts';
 import type { Session } from '../session/session.ts';
 import { accountName } from '../session/session-owner.ts';
 import { storedInflightMax } from '../session/session-store.ts';
@@ -35,7 +41,7 @@ import {
   recordRefusal,
 } from './publish-acceptance.ts';
 
-export interface PublishContext extends AcceptanceContext {
+export interface PublishContext extends AcceptanceContext, ControlContext {
   readonly limits: Limits;
   readonly features: Features;
   readonly checkPayloadFormat: boolean;
@@ -196,6 +202,10 @@ export class PublishHandler {
     const message = this.#message(connection, view, route);
     if (message.payloadSize > connection.payloadBytesMax) {
       this.#refuseSize(connection, message, packetId);
+      return undefined;
+    }
+    if (route.hasControl && !admitsTopic(this.#context, connection.client, route.topic)) {
+      refuseTopic(connection, message, packetId);
       return undefined;
     }
     if (this.#mustCheckPayload(view) && !hasTextPayload(view)) {
@@ -360,12 +370,15 @@ export class PublishHandler {
     const { topicBytesMax, topicLevelsMax } = this.#context.limits;
     // The topic may be empty only with a Topic Alias. (Section 3.3.2.3.4)
     if (start === end) throw new ProtocolError(ReasonCode.protocolError, 'PUBLISH has no topic');
-    if (end - start > topicBytesMax) {
-      throw new ProtocolError(ReasonCode.topicNameInvalid, 'topic is too long');
-    }
-    const route = this.#context.router.route(bytes, start, end);
-    if (route.levels > topicLevelsMax) {
-      throw new ProtocolError(ReasonCode.topicNameInvalid, 'topic has too many levels');
+    let route: Route;
+    try {
+      if (end - start > topicBytesMax)
+        throw new ProtocolError(ReasonCode.topicNameInvalid, 'topic is too long');
+      route = this.#context.router.route(bytes, start, end);
+      if (route.levels > topicLevelsMax)
+        throw new ProtocolError(ReasonCode.topicNameInvalid, 'topic has too many levels');
+    } catch (error) {
+      throw withTopic(error, bytes.subarray(start, end));
     }
     return route;
   }
@@ -393,6 +406,21 @@ export class PublishHandler {
     }
     return message;
   }
+}
+
+/** Names the topic in the error, for the log. The client gets only the reason code. */
+function withTopic(error: unknown, topic: Uint8Array): unknown {
+  if (!(error instanceof ProtocolError)) return error;
+  const text = quotedTopic(new TextDecoder().decode(topic));
+  return new ProtocolError(error.reasonCode, `${error.message}: ${text}`);
+}
+
+/** Drops the message but keeps the connection: after a disconnect, the client would resend it. */
+function refuseTopic(connection: Connection, message: Message, packetId: number): void {
+  const { context, client } = connection;
+  context.refusals.note(client, { topic: message.topic, detail: controlCharacterFault });
+  recordRefusal(connection, message, 'topic');
+  acknowledge(connection, message, packetId, ReasonCode.topicNameInvalid);
 }
 
 /** Lets the client repeat this topic, QoS and RETAIN flag without asking the hook again. */

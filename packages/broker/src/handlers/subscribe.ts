@@ -32,6 +32,7 @@ import type { Router } from '../routing/router.ts';
 import { splitFilter } from '../routing/split-filter.ts';
 import type { Subscription, SubscriptionOptions } from '../routing/subscription.ts';
 import { autoSubscriptions, rewriteFilter, type TopicRules } from '../routing/topic-rules.ts';
+import { quotedTopic } from '../routing/topic-text.ts';
 import { retainedWalk } from '../session/retained-feed.ts';
 import type { Session } from '../session/session.ts';
 import type { Features } from '../settings/features.ts';
@@ -230,7 +231,7 @@ function unsubscribe(
     const filter = session.subscriptions.get(mounted)
       ? mounted
       : mountFilter(connection.mountPoint, rewriteFilter(context.topicRules, given));
-    if (parseTopicFilter(filter) === null) return invalidFilter(connection);
+    if (parseTopicFilter(filter) === null) return invalidFilter(connection, filter);
     const subscription = session.subscriptions.get(filter);
     if (subscription === undefined) return ReasonCode.noSubscriptionExisted;
     session.unsubscribe(subscription);
@@ -263,7 +264,7 @@ function refusal(
   filter: string,
 ): number | undefined {
   const parsed = parseTopicFilter(filter);
-  if (parsed === null) return invalidFilter(connection);
+  if (parsed === null) return invalidFilter(connection, filter);
   if (context.router.isPrivate(parsed.filter)) return ReasonCode.notAuthorized;
   const { limits, features, metrics } = context;
   if (parsed.share !== null && !features.sharedSubscriptions) {
@@ -302,9 +303,12 @@ function ask(
 }
 
 /** Refuses an invalid filter. Before 5.0 that ends the connection. */
-function invalidFilter(connection: Connection): number {
+function invalidFilter(connection: Connection, filter: string): number {
   if (connection.withProperties) return ReasonCode.topicFilterInvalid;
-  throw new ProtocolError(ReasonCode.topicFilterInvalid, 'topic filter is not valid');
+  throw new ProtocolError(
+    ReasonCode.topicFilterInvalid,
+    `topic filter is not valid: ${quotedTopic(filter)}`,
+  );
 }
 
 /** Subscribes to the filters in order, and collects the results for one SUBACK. [MQTT-3.8.4-5] */

@@ -2,12 +2,14 @@
 
 import { isUtf8 } from 'node:buffer';
 import { ReasonCode, type Will } from '@godwit/protocol';
+import type { ClientInfo } from '../hooks/hook-types.ts';
+import { admitsTopic, type ControlContext } from '../routing/control-characters.ts';
 import { isReserved } from '../routing/reserved-topic.ts';
 import type { Router } from '../routing/router.ts';
 import type { Features } from '../settings/features.ts';
 import type { Limits } from '../settings/limits.ts';
 
-export interface WillRules {
+export interface WillRules extends ControlContext {
   readonly router: Router;
   readonly limits: Limits;
   readonly features: Features;
@@ -15,7 +17,7 @@ export interface WillRules {
 }
 
 /** The CONNACK reason code that refuses this will; 0 if the will is acceptable. */
-export function willRefusal(will: Will, context: WillRules): number {
+export function willRefusal(will: Will, client: ClientInfo, context: WillRules): number {
   const { limits, features, checkPayloadFormat } = context;
   // [MQTT-3.2.2-12]
   if (will.qos > limits.maximumQoS) return ReasonCode.qosNotSupported;
@@ -28,6 +30,7 @@ export function willRefusal(will: Will, context: WillRules): number {
   const delaySeconds = will.properties?.willDelayInterval ?? 0;
   if (delaySeconds > limits.willDelayMaxSeconds) return ReasonCode.quotaExceeded;
   if (will.topic.split('/').length > limits.topicLevelsMax) return ReasonCode.topicNameInvalid;
+  if (!admitsTopic(context, client, will.topic)) return ReasonCode.topicNameInvalid;
   const isText = checkPayloadFormat && will.properties?.payloadFormatIndicator === 1;
   return isText && !isUtf8(will.payload) ? ReasonCode.payloadFormatInvalid : 0;
 }

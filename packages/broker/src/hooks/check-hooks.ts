@@ -25,6 +25,7 @@ const aliases: Readonly<Record<HookName, readonly string[]>> = {
   onLoad: [],
   onQueueAlarm: [],
   onStorageHealth: [],
+  onControlCharacter: [],
   onProtocolError: ['clientError', 'connectionError'],
 };
 const hookNames = Object.keys(aliases) as HookName[];

@@ -70,6 +70,11 @@ export interface Hooks {
   onQueueAlarm?(alarm: QueueAlarm): void;
   /** The storage engine's health has changed, for example to `full`. */
   onStorageHealth?(health: EngineHealth): void;
+  /**
+   * A message or will has a topic with a control character, which `topics.controlCharacters`
+   * allows. `client` is null for a message that no client has published.
+   */
+  onControlCharacter?(client: ClientInfo | null, topic: string): void;
   /** A client broke the protocol, or a hook threw or rejected (0x83); `message` is for logs. */
   onProtocolError?(client: ClientInfo, reasonCode: number, message: string): void;
 }

@@ -66,7 +66,11 @@ export function checkOptions(options: BrokerOptions): void {
   }
   refuseUnknown(options.limits ?? {}, limitNames, 'limit');
   refuseUnknown(options.features ?? {}, featureNames, 'feature');
-  refuseUnknown(options.topics ?? {}, ['rewrite', 'subscribe', 'delayMaxSeconds'], 'topic');
+  refuseUnknown(
+    options.topics ?? {},
+    ['rewrite', 'subscribe', 'delayMaxSeconds', 'controlCharacters'],
+    'topic',
+  );
   const [fault] = topicRuleFaults(options.topics ?? {}, options.features?.retain);
   if (fault !== undefined) throw new RangeError(`topics.${fault.join(': ')}`);
   if (options.hooks !== undefined) checkHooks(options.hooks);

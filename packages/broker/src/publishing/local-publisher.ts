@@ -6,6 +6,7 @@ import { encodeMessage, type MessageInit } from '../message/encode-message.ts';
 import type { Message } from '../message/message.ts';
 import type { PermissionContext } from '../permissions/permission-context.ts';
 import { isStillAllowed } from '../permissions/reauthorize.ts';
+import { hasControlCharacter } from '../routing/topic-text.ts';
 import type { QueueTotal } from '../session/delivery.ts';
 import type { PendingWill } from '../session/will.ts';
 import { type DistributeContext, distribute, isBlocked, noteWill, unstored } from './distribute.ts';
@@ -13,6 +14,7 @@ import { WillsUnderWay } from './wills-under-way.ts';
 
 interface LocalContext extends DistributeContext, PermissionContext {
   readonly queued: QueueTotal;
+  readonly refusesControlCharacters: boolean;
 }
 
 export class LocalPublisher {
@@ -49,7 +51,10 @@ export class LocalPublisher {
 
   /** Publishes a will, unless its client has lost the permission since it disconnected. */
   publishWill(will: PendingWill): void {
-    const isAllowed = isStillAllowed(will, this.#context);
+    // The will may have been stored while its topic was allowed.
+    const isRefused =
+      this.#context.refusesControlCharacters && hasControlCharacter(will.will.topic);
+    const isAllowed = !isRefused && isStillAllowed(will, this.#context);
     const publishing = isPending(isAllowed)
       ? isAllowed.then(answer => this.#finishWill(will, answer))
       : this.#finishWill(will, isAllowed);

@@ -4,6 +4,11 @@ import { publishedMessage } from '../hooks/hook-arguments.ts';
 import type { HookRunner } from '../hooks/hook-runner.ts';
 import type { AsyncHooks } from '../hooks/hooks.ts';
 import { encodeMessage, type MessageInit } from '../message/encode-message.ts';
+import {
+  admitsTopic,
+  type ControlContext,
+  controlCharacterFault,
+} from '../routing/control-characters.ts';
 import type { Features } from '../settings/features.ts';
 import type { Limits } from '../settings/limits.ts';
 import {
@@ -14,7 +19,7 @@ import {
   unstored,
 } from './distribute.ts';
 
-export interface DurablePublishContext extends DistributeContext {
+export interface DurablePublishContext extends DistributeContext, ControlContext {
   readonly limits: Limits;
   readonly features: Features;
   readonly hooks: AsyncHooks;
@@ -58,6 +63,8 @@ function publish(context: DurablePublishContext, init: MessageInit): boolean {
   if (route.topicBytes.length > limits.topicBytesMax || route.levels > limits.topicLevelsMax) {
     throw new RangeError('the topic is above limits.topicBytesMax or limits.topicLevelsMax');
   }
+  if (route.hasControl && !admitsTopic(context, null, route.topic))
+    throw new RangeError(controlCharacterFault);
   if (durability?.isFull && needsStorage(message, route)) return false;
   if (isBlocked(context, message, route)) return false;
   message.startExpiry(clock.wallMs());

@@ -8,6 +8,7 @@ import type { PlainQoS } from './interest.ts';
 import { isReserved } from './reserved-topic.ts';
 import type { SharedGroup } from './shared-group.ts';
 import type { Subscription } from './subscription.ts';
+import { hasControlCharacter } from './topic-text.ts';
 
 /** Estimated bytes of a route without its topic and lists, and of each topic level. */
 const plainBytes = 450;
@@ -25,6 +26,8 @@ export class Route {
   readonly levels: number;
   /** Only the broker may publish to this topic. */
   readonly isReserved: boolean;
+  /** The topic has a control character, so its messages never take the fast lane. */
+  readonly hasControl: boolean;
   /** The topic's acknowledgement level; null if the listener's level applies. */
   readonly ackLevel: AckLevel | null;
   /** The counters in `FilterChanges` that concern this topic. */
@@ -54,6 +57,7 @@ export class Route {
     this.places = placesOf(topic);
     this.levels = this.places.length - 2;
     this.isReserved = isPrivate || isReserved(topic);
+    this.hasControl = hasControlCharacter(topic);
     this.ackLevel = ackLevel;
     this.changes = -1;
     this.generation = -1;

@@ -212,7 +212,7 @@ export class Router {
     this.#metrics.topicsResolved += 1;
     this.#filters.match(route.topic, found);
     this.#metrics.routesResolved += 1;
-    route.plainQoS = 2;
+    route.plainQoS = route.hasControl ? -1 : 2;
     route.groups = none;
     for (const { plainQoS, groups } of found) {
       if (plainQoS < route.plainQoS) route.plainQoS = plainQoS;

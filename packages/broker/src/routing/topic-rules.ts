@@ -1,4 +1,4 @@
-/** Optional rules about topics: rewriting, automatic subscriptions and delayed publishing. */
+/** Optional rules about topics: control characters, rewriting, automatic subscriptions and delays. */
 import { isValidTopicName, parseTopicFilter, type QoS, topicMatchesFilter } from '@godwit/protocol';
 
 export interface TopicRewrite {
@@ -16,6 +16,11 @@ export interface AutoSubscription {
 }
 
 export interface TopicRules {
+  /**
+   * What happens to a message whose topic has a control character or a non-character. `allow`, the
+   * default, calls the hook `onControlCharacter`. `refuse` drops the message with 0x90.
+   */
+  readonly controlCharacters?: 'allow' | 'refuse' | undefined;
   /** Applies to the topics that clients publish and subscribe to. The first match wins. */
   readonly rewrite?: readonly TopicRewrite[] | undefined;
   /** Subscriptions that each client gets when it connects. */
@@ -30,9 +35,11 @@ const clientField = /\{(clientId|username)\}/g;
 
 /** Lists the mistakes in `rules`, each with its key, such as `rewrite.0.to`. */
 export function* topicRuleFaults(
-  { rewrite = [], subscribe = [], delayMaxSeconds }: TopicRules,
+  { rewrite = [], subscribe = [], delayMaxSeconds, controlCharacters = 'allow' }: TopicRules,
   mayRetain = true,
 ): Generator<[key: string, message: string]> {
+  if (!['allow', 'refuse'].includes(controlCharacters))
+    yield ['controlCharacters', 'must be allow or refuse'];
   if (delayMaxSeconds && !mayRetain) yield ['delayMaxSeconds', 'needs features.retain'];
   for (const [at, { from, to }] of rewrite.entries()) {
     const wildcards = from.split('/').filter(isWildcard).length;
@@ -58,6 +65,11 @@ export function* topicRuleFaults(
     }
     if (![0, 1, 2].includes(qos)) yield [`subscribe.${at}.qos`, 'must be 0, 1 or 2'];
   }
+}
+
+/** Null unless a rule changes topics or subscriptions, so that other brokers skip the lookups. */
+export function activeRules(rules: TopicRules | undefined): TopicRules | null {
+  return rules?.rewrite || rules?.subscribe || rules?.delayMaxSeconds ? rules : null;
 }
 
 /** Applies the first matching rule to a topic. */

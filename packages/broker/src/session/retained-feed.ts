@@ -12,6 +12,7 @@ import type { Metrics } from '../metrics/metrics.ts';
 import type { Retained } from '../retained/retained.ts';
 import type { OtherHomes, RetainedWalk, WalkStep } from '../routing/other-homes.ts';
 import type { Subscription } from '../routing/subscription.ts';
+import { hasControlCharacter } from '../routing/topic-text.ts';
 import { Outcome } from './outcome.ts';
 import type { Outlet } from './outlet.ts';
 import type { SessionQueue } from './session-queue.ts';
@@ -31,6 +32,7 @@ export interface FeedContext {
   readonly metrics: Metrics;
   readonly retained: Retained;
   readonly turns: Turns;
+  readonly refusesControlCharacters: boolean;
   readonly homes: OtherHomes | null;
   readonly durability: FeedStorage | null;
 }
@@ -178,6 +180,8 @@ export class RetainedFeed {
     const { durability } = session.context;
     const qos = Math.min(message.qos, subscription.qos) as QoS;
     if (queuedTopics !== null && (qos === 0 || queuedTopics.has(message.topic))) return true;
+    // The message may have been retained while its topic was allowed.
+    if (session.context.refusesControlCharacters && hasControlCharacter(message.topic)) return true;
     const isStored = qos > 0 && subscription.isStored;
     if (isStored && !session.queue.hasRoomFor(message.size)) return false;
     const outcome = session.takeRetained(message, qos, subscription);

@@ -14,8 +14,8 @@ import type { ConnectPacket, Will } from './packets.ts';
 import { willContext } from './property.ts';
 import { readProperties, writeProperties } from './property-codec.ts';
 import { malformed, ProtocolError } from './protocol-error.ts';
-import { unsupportedProtocolVersion } from './reasons.ts';
-import { emptyTopicName } from './topic-field.ts';
+import { topicNameInvalid, unsupportedProtocolVersion } from './reasons.ts';
+import { emptyTopicName, hasWildcard } from './topic-field.ts';
 
 /** Mosquitto's bridges set this bit in the protocol level of 3.1 and 3.1.1. */
 const bridgeBit = 0x80;
@@ -76,8 +76,12 @@ function checkFlags(flags: number, version: ProtocolVersion): void {
 
 function readWill(reader: FieldReader, flags: number, version: ProtocolVersion): Will {
   const properties = version === 5 ? readProperties(reader, willContext) : undefined;
-  const topic = reader.topicName();
+  const topic = reader.string();
   if (topic === '') throw emptyTopicName();
+  if (hasWildcard(topic)) {
+    const text = `the will's topic has a wildcard: ${JSON.stringify(topic.slice(0, 120))}`;
+    throw new ProtocolError(topicNameInvalid, text);
+  }
   const will: Will = {
     topic,
     payload: reader.binary(),

@@ -88,6 +88,12 @@ suite('serverHooks', () => {
       null,
       log,
     );
-    deepEqual(Object.keys(hooks), ['onQueueAlarm', 'onStorageHealth', 'onLoad', 'onProtocolError']);
+    deepEqual(Object.keys(hooks), [
+      'onQueueAlarm',
+      'onStorageHealth',
+      'onControlCharacter',
+      'onLoad',
+      'onProtocolError',
+    ]);
   });
 });

@@ -16,6 +16,7 @@ import type { Config } from '../config/config.ts';
 import { FrequentLog } from '../log/frequent-log.ts';
 import type { Log, LogFields } from '../log/log.ts';
 import { storageWarnings } from '../log/storage-warnings.ts';
+import { topicWarnings } from '../log/topic-warnings.ts';
 import { isLocalClient } from '../loopback.ts';
 import { attributesOf } from './attributes-of.ts';
 import type { Security } from './security.ts';
@@ -46,6 +47,7 @@ export function serverHooks(
     ...accessHooks(auth, security, log, clock, note),
     ...(attributes.length > 0 && { attributesOf: attributesOf(attributes) }),
     ...storageWarnings(often),
+    ...topicWarnings(often, clock),
     onLoad({ state, reasons, loopDelayMs, memoryBytes }) {
       const fields = { reasons: reasons.join(', '), loopDelayMs, memoryBytes };
       if (state === 'normal') log.info('load is normal again', fields);

@@ -8,6 +8,7 @@ import { decodeText, whyUnreadable } from '@godwit/runtime/text-file';
 import { type Config, defaultConfig, defaultListener, environmentPrefix } from './config.ts';
 import { ConfigError } from './config-error.ts';
 import type { ConfigSources, LoadedConfig } from './config-sources.ts';
+import { applyControlCharacters } from './control-characters-default.ts';
 import { applyStartClosed } from './start-closed.ts';
 
 /** @throws ConfigError listing every issue */
@@ -17,7 +18,11 @@ export async function loadConfig(sources: ConfigSources): Promise<Config> {
 
 /** Like {@link loadConfig}, but the result can also be reloaded. */
 export async function readConfig(sources: ConfigSources): Promise<LoadedConfig> {
-  const loaded = applyStartClosed(await read(sources), sources.environment);
+  const { environment } = sources;
+  const loaded = applyControlCharacters(
+    applyStartClosed(await read(sources), environment),
+    environment,
+  );
   return { ...loaded, again: () => readConfig(sources) };
 }
 

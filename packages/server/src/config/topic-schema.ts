@@ -7,6 +7,14 @@ const topic = z.string().min(1).max(65_535);
 
 export const topics: z.ZodType<TopicRules | undefined> = z
   .strictObject({
+    controlCharacters: z
+      .enum(['allow', 'refuse'])
+      .optional()
+      .describe(
+        'What happens to a message whose topic has a control character, such as `\\r`. ' +
+          'Mosquitto’s clients disconnect when they receive one. `allow`, the default, logs a ' +
+          'warning. `refuse` drops the message, and answers with 0x90.',
+      ),
     delayMaxSeconds: z
       .int()
       .min(1)
@@ -44,6 +52,4 @@ export const topics: z.ZodType<TopicRules | undefined> = z
       .describe('Subscriptions that each client gets when it connects.'),
   })
   .optional()
-  .describe(
-    'Delayed publishing, topic rewriting and automatic subscriptions. All are off by default.',
-  );
+  .describe('Control characters, delayed publishing, topic rewriting and automatic subscriptions.');

@@ -16,7 +16,12 @@ export function prettyLine(json: string): string {
   const words = [String(time), levelNames[level as number] ?? String(level), String(msg)];
   for (const [name, value] of Object.entries(fields)) {
     const text = typeof value === 'string' ? value : JSON.stringify(value);
-    words.push(`${name}=${plain.test(text) ? text : JSON.stringify(value)}`);
+    words.push(`${name}=${plain.test(text) ? text : escaped(JSON.stringify(value))}`);
   }
   return `${words.join(' ')}\n`;
+}
+
+/** JSON leaves some characters as they are that a terminal acts on, or does not show. */
+function escaped(json: string): string {
+  return json.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, char => `\\u{${char.codePointAt(0)!.toString(16)}}`);
 }

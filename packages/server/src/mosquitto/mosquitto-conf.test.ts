@@ -23,6 +23,7 @@ suite('mapMosquittoConf', () => {
       auth: { allowAnonymous: 'loopback' },
       storage: { dataDir: '/data' },
       sys: { intervalSeconds: 10 },
+      topics: { controlCharacters: 'refuse' },
       shutdown: { notify: false },
     });
   });

@@ -71,6 +71,8 @@ export function mapMosquittoConf(
     ...(hasNoRetain && { features: { retain: false } }),
     ...(Object.keys(limits).length > 0 && { limits }),
     sys: { intervalSeconds: Math.max(0, global.integer('sys_interval') ?? 10) },
+    // Mosquitto refuses these topics too, and its clients disconnect on receiving one.
+    topics: { controlCharacters: 'refuse' },
     // Mosquitto just closes connections, and its older clients exit on a DISCONNECT.
     shutdown: { notify: false },
     ...flowTables,

@@ -1,0 +1,20 @@
+/** Finds the characters of a topic that cannot be shown, and quotes topics for error messages. */
+
+const controlCharacter = /[\p{Cc}\p{Noncharacter_Code_Point}]/u;
+/** Characters that are invisible, or that change how a terminal shows the text around them. */
+const unprintable = /[\p{C}\p{Zl}\p{Zp}]/gu;
+/** Upper bound on a quoted topic before escaping, in characters. */
+const shownLengthMax = 120;
+
+export function hasControlCharacter(topic: string): boolean {
+  return controlCharacter.test(topic);
+}
+
+/** Quotes, escapes and shortens a topic or filter that a client has sent. */
+export function quotedTopic(topic: string): string {
+  const shown = topic.length > shownLengthMax ? `${topic.slice(0, shownLengthMax)}…` : topic;
+  return JSON.stringify(shown).replace(
+    unprintable,
+    char => `\\u{${char.codePointAt(0)!.toString(16)}}`,
+  );
+}
