@@ -7,6 +7,7 @@ import { adminFaults } from './admin-rules.ts';
 import { clusterIssues } from './cluster-rules.ts';
 import type { Config } from './config.ts';
 import { ConfigError, type ConfigIssue } from './config-error.ts';
+import { expandHomePaths } from './home-paths.ts';
 import { isNetwork } from './is-network.ts';
 import type { Layers } from './layers.ts';
 import { listenerFaults } from './listener-rules.ts';
@@ -22,6 +23,7 @@ const listedMax = 24;
 
 /** @throws ConfigError listing every issue */
 export async function checkConfig(layers: Layers): Promise<Config> {
+  expandHomePaths(layers.value);
   const { success, data, error } = configSchema.safeParse(layers.value);
   const faults = error?.issues.flatMap(issue => faultsOf(issue, layers)) ?? [];
   if (success) {
