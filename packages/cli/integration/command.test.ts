@@ -152,7 +152,8 @@ suite('exit codes', { timeout }, () => {
   });
 
   test('what cannot work ends with 1, and one line', async () => {
-    const refused = 'connect ECONNREFUSED 127.0.0.1:1';
+    const refused =
+      'nothing listens there (ECONNREFUSED); start the broker, or give its address with -h and -p';
     deepEqual(await outcomeOf(godwit('pub', '-h', '127.0.0.1', '-p', '1', '-t', 'a', '-n')), [
       1,
       `godwit pub: cannot connect to 127.0.0.1:1: ${refused}\n`,
@@ -202,7 +203,7 @@ suite('godwit serve', { timeout }, () => {
     const [server, port] = await startServer();
     const { code, stderr } = await godwit('serve', '--port', port).outcome;
     await server.close();
-    const message = `cannot listen on 127.0.0.1, port ${port}: another program listens there`;
+    const message = `cannot listen on 127.0.0.1, port ${port}: another program listens there; stop it (often mosquitto or the godwit service), or choose another port`;
     deepEqual([code, stderr], [1, `godwit serve: ${message}\n`]);
   });
 

@@ -1,5 +1,8 @@
-/** Converts an error to a one-line message and an exit code. */
+/** Converts an error to a one-line message with the user's next step, and an exit code. */
 import { MqttError } from '@godwit/client';
+import { processUser } from '@godwit/runtime/text-file';
+import type { Command } from 'commander';
+import { adviceFor, explainCause, type Invocation } from './advice.ts';
 import { ExitCode } from './exit-code.ts';
 
 export interface Failure {
@@ -7,16 +10,40 @@ export interface Failure {
   readonly exitCode: number;
 }
 
+/** The client library's advice names its own options. */
+const libraryAdvice = /: for MQTT 3\.1\.1, set protocolVersion: 4/;
+
+export function invocationOf(parser: Command): Invocation {
+  return { flags: parser.options.flatMap(({ long }) => long ?? []), values: parser.opts() };
+}
+
 /** A reason code of the server is the exit code; every other failure is 1. */
-export function failureOf(error: unknown): Failure {
-  if (!(error instanceof MqttError)) return { message: text(error), exitCode: ExitCode.failure };
-  const { reasonCode, reasonString } = error;
+export function failureOf(error: unknown, invocation?: Invocation): Failure {
+  if (!(error instanceof MqttError)) return { message: ownText(error), exitCode: ExitCode.failure };
+  const { reasonCode, reasonString, cause } = error;
   const said = reasonString === undefined ? '' : `; it says ${JSON.stringify(reasonString)}`;
-  const why = error.cause === undefined ? '' : `: ${text(error.cause)}`;
+  const explained = explainCause(cause);
+  const why = cause ? `: ${explained ?? text(cause)}` : '';
+  const advice = explained === undefined && invocation && adviceFor(error, invocation);
   return {
-    message: `${error.message}${why}${said}`,
+    message: `${error.message.replace(libraryAdvice, '')}${why}${said}${advice ? `; ${advice}` : ''}`,
     exitCode: reasonCode !== undefined && reasonCode >= 0x80 ? reasonCode : ExitCode.failure,
   };
+}
+
+function ownText(error: unknown): string {
+  const { code, path, syscall, cause } = Object(error);
+  // Files are replaced through a temporary file, whose name would only confuse.
+  const file = syscall && path && String(path).replace(/\.[\da-f-]{36}$/, '');
+  if (file && code === 'ENOENT') return `${file} does not exist`;
+  if (file && code === 'EISDIR') return `${file} is a folder; expected a file`;
+  if (file && code === 'ENOTDIR') return `a part of ${file} is a file; expected a folder`;
+  if (file && code === 'EROFS') return `${file} is on a read-only file system`;
+  if (file && (code === 'EACCES' || code === 'EPERM'))
+    return `${processUser()} has no permission for ${file}; use sudo`;
+  if (Object(cause).code === 'EADDRINUSE')
+    return `${text(error)}; stop it (often mosquitto or the godwit service), or choose another port`;
+  return text(error);
 }
 
 function text(error: unknown): string {

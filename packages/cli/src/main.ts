@@ -71,6 +71,29 @@ const commands: Readonly<Record<string, Entry>> = {
   },
 };
 
+/** Commands of other programs, and options without their command, with what they mean here. */
+const otherNames: ReadonlyMap<string, string> = new Map([
+  ['publish', 'pub'],
+  ['subscribe', 'sub'],
+  ['start', 'serve'],
+  ['run', 'serve'],
+  ['-c', 'serve -c'],
+  ['init', 'setup'],
+  ['status', 'ctl status'],
+  ['login', 'ctl login'],
+  ['backup', 'store backup'],
+  ['restore', 'store restore'],
+]);
+
+const completionHelp = `Usage: godwit completion bash|zsh|fish
+
+Prints a script that completes commands and options. The Debian package installs all three.
+
+  bash, in ~/.bashrc:            source <(godwit completion bash)
+  zsh, in ~/.zshrc:              source <(godwit completion zsh)
+  fish, in its config.fish:      godwit completion fish | source
+`;
+
 /**
  * Runs the command line.
  *
@@ -82,23 +105,59 @@ export async function main(args: readonly string[]): Promise<number> {
     // In `godwit … | head`, the reader closes the pipe early.
     if ((error as NodeJS.ErrnoException).code !== 'EPIPE') throw error;
   });
-  const [name = '--help', ...rest] = args;
-  if (name === '--version') {
-    process.stdout.write(`godwit ${version()}\n`);
-    return ExitCode.success;
+  const [name = 'help', ...rest] = args;
+  if (['version', '--version', '-v', '-V'].includes(name)) return print(`godwit ${version()}\n`);
+  if (['help', '--help', '-h'].includes(name)) {
+    const isAboutCommand =
+      rest.length > 0 && !['help', 'version'].includes(rest[0]) && !rest[0].startsWith('-');
+    return isAboutCommand ? main([...rest, '--help']) : print(help());
   }
-  if (name === '--help') {
-    process.stdout.write(help());
-    return ExitCode.success;
-  }
-  const entry = Object.hasOwn(commands, name) ? commands[name] : undefined;
-  if (entry === undefined) {
-    const names = Object.keys(commands).join(', ');
-    process.stderr.write(`godwit: there is no command '${name}'; expected ${names} or --help\n`);
-    return ExitCode.failure;
-  }
+  if (name === 'completion') return printCompletionScript(rest[0]);
+  if (name === '__complete') return print((await complete(rest)).map(one => `${one}\n`).join(''));
+  const entry = entryOf(name);
+  if (entry === undefined) return refuseUnknown(name);
   const [{ runCommand }, command] = await Promise.all([import('./run-command.ts'), entry.load()]);
   return runCommand(command, rest);
+}
+
+function entryOf(name: string): Entry | undefined {
+  return Object.hasOwn(commands, name) ? commands[name] : undefined;
+}
+
+function print(text: string): number {
+  process.stdout.write(text);
+  return ExitCode.success;
+}
+
+async function refuseUnknown(name: string): Promise<number> {
+  const { nearest } = await import('@godwit/runtime');
+  const names = Object.keys(commands);
+  const guess = otherNames.get(name) ?? nearest(name, names);
+  const advice = guess
+    ? `did you mean "godwit ${guess}"?`
+    : `expected ${names.join(', ')} or --help`;
+  process.stderr.write(`godwit: there is no command '${name}'; ${advice}\n`);
+  return ExitCode.failure;
+}
+
+async function printCompletionScript(shell = ''): Promise<number> {
+  const { completionScripts } = await import('./completion.ts');
+  if (Object.hasOwn(completionScripts, shell)) return print(completionScripts[shell]);
+  if (shell === '--help' || shell === '-h') return print(completionHelp);
+  process.stderr.write(completionHelp);
+  return ExitCode.failure;
+}
+
+/** @param words the words after `godwit`; the last one is unfinished */
+async function complete([name = '', ...rest]: readonly string[]): Promise<readonly string[]> {
+  const { completionScripts, completions } = await import('./completion.ts');
+  const names = [...Object.keys(commands), 'completion', 'help', 'version'];
+  if (rest.length === 0) return names.filter(one => one.startsWith(name));
+  if (name === 'help') return complete(rest);
+  if (name === 'completion')
+    return Object.keys(completionScripts).filter(one => one.startsWith(rest[0]));
+  const command = await entryOf(name)?.load();
+  return command === undefined ? [] : completions(command.parser, rest);
 }
 
 function help(): string {
@@ -111,7 +170,10 @@ Usage: godwit <command> [options]
 
 ${rows.join('\n')}
 
-  godwit <command> --help   lists the options of a command
-  godwit --version          prints the version
+New here? "godwit setup" makes a broker with a password for your network.
+
+  godwit help <command>      lists the options of a command
+  godwit completion <shell>  prints the completions for bash, zsh or fish
+  godwit version             prints the version
 `;
 }

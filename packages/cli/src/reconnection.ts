@@ -1,6 +1,7 @@
 /** Reconnects the commands that run for a long time: `sub` and `pub -l`. */
 import type { Client } from '@godwit/client';
 import { createClient, type NodeClientOptions } from '@godwit/client/node';
+import { noteConnected } from './advice.ts';
 import { failureOf } from './failure.ts';
 
 export interface ReconnectValues {
@@ -21,7 +22,11 @@ export function reconnectingClient(
   options: NodeClientOptions,
   { reconnect, quiet = false }: ReconnectValues,
 ): Client {
-  if (!reconnect) return createClient(url, options);
+  if (!reconnect) {
+    const client = createClient(url, options);
+    client.on('up', noteConnected);
+    return client;
+  }
   let state: 'new' | 'up' | 'down' = 'new';
   const client = createClient(url, {
     ...options,
@@ -42,6 +47,7 @@ export function reconnectingClient(
   });
   client.on('up', () => {
     state = 'up';
+    noteConnected();
   });
   return client;
 }

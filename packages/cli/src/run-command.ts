@@ -1,8 +1,9 @@
 /** Parses a subcommand's arguments, runs it and prints errors to standard error. */
-import { CommanderError } from 'commander';
+import { type Command, CommanderError } from 'commander';
 import { joinProperties, wordSeparator } from './arguments/join-properties.ts';
+import { expandHomeIn } from './arguments/paths.ts';
 import type { CliCommand } from './cli-command.ts';
-import { failureOf } from './failure.ts';
+import { failureOf, invocationOf } from './failure.ts';
 
 /** @returns the exit code */
 export async function runCommand(command: CliCommand, args: readonly string[]): Promise<number> {
@@ -14,9 +15,12 @@ export async function runCommand(command: CliCommand, args: readonly string[]): 
   try {
     for (const each of [parser, ...parser.commands]) {
       each.exitOverride();
-      each.configureOutput({ outputError: message => complain(oneLine(message)) });
+      each.configureOutput({ outputError: message => complain(oneLine(message, each)) });
+      if (!each.options.some(({ short }) => short === '-h'))
+        each.helpOption('-h, --help', 'show this');
+      expandHomeIn(each);
     }
-    parser.parse(joinProperties(args, parser.options), { from: 'user' });
+    parser.parse(joinProperties(withHelpFlag(parser, args), parser.options), { from: 'user' });
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode;
     throw error;
@@ -24,17 +28,27 @@ export async function runCommand(command: CliCommand, args: readonly string[]): 
   try {
     return await command.run();
   } catch (error) {
-    const { message, exitCode } = failureOf(error);
+    const { message, exitCode } = failureOf(error, invocationOf(parser));
     if (parser.opts().quiet !== true) complain(message);
     return exitCode;
   }
 }
 
+/** Turns `help [action]` into `--help`, and also a lone `-h` where that otherwise names the host. */
+function withHelpFlag({ commands }: Command, args: readonly string[]): readonly string[] {
+  const [first, ...rest] = args;
+  const isAsked = first === '-h' ? rest.length === 0 : first === 'help' && commands.length > 0;
+  return isAsked ? [...rest, '--help'] : args;
+}
+
 /** The parser's `error: what\n(Did you mean …?)\n` in one line, without what is not needed. */
-function oneLine(message: string): string {
+function oneLine(message: string, { parent }: Command): string {
   return message
     .replace(/^error: /, '')
     .trim()
     .replaceAll('\n', ' ')
-    .replaceAll(wordSeparator, ' ');
+    .replaceAll(wordSeparator, ' ')
+    .replace(/^too many arguments.*/, found =>
+      parent ? found : `${found} Quote text that has spaces, and see --help.`,
+    );
 }

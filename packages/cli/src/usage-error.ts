@@ -7,3 +7,10 @@ export class UsageError extends Error {
     this.name = 'UsageError';
   }
 }
+
+/** The error for a file that `flag` names. */
+export function unreadableFile(flag: string, file: string, error: unknown): UsageError {
+  // The system's message ends with the call and the path.
+  const [why] = (error as Error).message.split(', ');
+  return new UsageError(`cannot read ${file}: ${why}; check ${flag}`);
+}

@@ -1,11 +1,12 @@
 /** The server address and transport options shared by `pub`, `sub` and `bench`. */
 
-import { resolve } from 'node:path';
+import { readdirSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import type { TlsClientOptions } from '@godwit/client/node';
 import { readTextFile, trimPem } from '@godwit/runtime/text-file';
 import { checkServerUrl } from '@godwit/transport/node';
 import type { Command } from 'commander';
-import { UsageError } from '../usage-error.ts';
+import { UsageError, unreadableFile } from '../usage-error.ts';
 import { integer } from './numbers.ts';
 import { readUrl, type ServerUrl } from './server-url.ts';
 
@@ -17,6 +18,7 @@ export interface ServerValues {
   readonly username?: string;
   readonly pw?: string;
   readonly cafile?: string;
+  readonly capath?: string;
   readonly cert?: string;
   readonly key?: string;
   readonly insecure?: boolean;
@@ -51,6 +53,7 @@ export function addServerOptions(command: Command, host: string): Command {
     .option('-u, --username <name>', 'user name')
     .option('-P, --pw <password>', 'password')
     .option('--cafile <file>', 'TLS: trusted CA certificates, in PEM')
+    .option('--capath <folder>', 'TLS: a folder of trusted CA certificates, in PEM')
     .option('--cert <file>', 'TLS: client certificate, in PEM')
     .option('--key <file>', 'TLS: its key, in PEM')
     .option('--insecure', 'TLS: do not verify the server certificate')
@@ -87,6 +90,9 @@ function ownUrl({ host, port, unix }: ServerValues, isSecure: boolean): string {
     if (port !== undefined) throw new UsageError('a Unix socket has no port: leave out -p');
     return `unix:${resolve(unix).split('/').map(encodeURIComponent).join('/')}`;
   }
+  if (host.includes('://')) throw new UsageError(`-h takes only a host; for a URL, use -L ${host}`);
+  const [, alone, own] = /^([^:]+):(\d+)$/.exec(host) ?? [];
+  if (own !== undefined) throw new UsageError(`-h takes only a host; use -h ${alone} -p ${own}`);
   const name = host.includes(':') ? `[${host}]` : host;
   // As in Mosquitto's clients, port 8883 alone implies TLS.
   if (isSecure || port === securePort) return `mqtts://${name}:${port ?? securePort}`;
@@ -94,24 +100,44 @@ function ownUrl({ host, port, unix }: ServerValues, isSecure: boolean): string {
 }
 
 function tlsOptions(values: ServerValues): TlsClientOptions | undefined {
-  const { cafile, cert, key, insecure } = values;
+  const { cafile, capath, cert, key, insecure } = values;
   if ((cert === undefined) !== (key === undefined)) {
     throw new UsageError('--cert and --key must both be given');
   }
-  if ((cafile ?? cert ?? insecure) === undefined) return undefined;
+  if ((cafile ?? capath ?? cert ?? insecure) === undefined) return undefined;
+  const authorities = [
+    ...(cafile === undefined ? [] : [pemIn(cafile, '--cafile')]),
+    ...(capath === undefined ? [] : certificatesIn(capath)),
+  ];
   return {
-    ca: content(cafile),
-    cert: content(cert),
-    key: content(key),
+    ca: authorities.length === 0 ? undefined : authorities.join('\n'),
+    cert: cert && pemIn(cert, '--cert'),
+    key: key && pemIn(key, '--key'),
     rejectUnauthorized: insecure !== true,
   };
 }
 
-function content(file: string | undefined): string | undefined {
-  if (file === undefined) return undefined;
+function pemIn(file: string, flag: string): string {
   try {
     return trimPem(readTextFile(file));
   } catch (error) {
-    throw new UsageError(`cannot read ${file}: ${(error as NodeJS.ErrnoException).code}`);
+    throw unreadableFile(flag, file, error);
   }
+}
+
+/** Reads `.pem` and `.crt` files as well as hashed names, so the folder needs no `openssl rehash`. */
+function certificatesIn(folder: string): string[] {
+  const texts = readdirSync(folder)
+    .filter(name => /\.(pem|crt|\d+)$/.test(name))
+    .flatMap(name => {
+      try {
+        return pemIn(join(folder, name), '--capath');
+      } catch {
+        // Private keys and dangling links often lie beside the certificates.
+        return [];
+      }
+    })
+    .filter(text => text.includes('CERTIFICATE-----'));
+  if (texts.length > 0) return [...new Set(texts)];
+  throw new UsageError(`--capath: ${folder} has no readable .pem or .crt file with a certificate`);
 }

@@ -19,9 +19,12 @@ import { Command } from 'commander';
 import { append } from '../arguments/append.ts';
 import type { CliCommand } from '../cli-command.ts';
 import { ExitCode } from '../exit-code.ts';
+import { loadAsUser } from '../service-user/check-as-user.ts';
+import { namedUser, serviceUserOf } from '../service-user/service-user.ts';
 
 interface Values {
   readonly set?: readonly string[];
+  readonly user?: string;
   readonly json?: boolean;
   readonly jsonSchema?: boolean;
 }
@@ -41,7 +44,10 @@ export function configCommand(): CliCommand {
         const files = given.slice(0, -2) as (string | undefined)[];
         chosen = () => run(files, given.at(-2) as Values);
       });
-  withSources(add('check <file>', 'Says what is wrong with it, or that nothing is.', check));
+  withSources(add('check <file>', 'Says what is wrong with it, or that nothing is.', check)).option(
+    '--user <name>',
+    "read its files as this user (default for root: the service's, in /etc/godwit)",
+  );
   withSources(
     add('print [file]', 'Prints all a server would run on, secrets hidden.', print),
   ).option('--json', 'as JSON instead of TOML');
@@ -75,7 +81,9 @@ function load(file: string | undefined, { set }: Values): Promise<Config> {
 }
 
 async function check([file]: readonly (string | undefined)[], values: Values): Promise<void> {
-  const certificates = configuredCertificates(await load(file, values));
+  const user = values.user === undefined ? serviceUserOf(file!) : namedUser(values.user);
+  const sources = { file: file!, set: values.set, environment: process.env };
+  const certificates = configuredCertificates(await loadAsUser(user, sources));
   let verdict = 'is valid';
   if (certificates.length > 0) {
     const { certificateAlarms } = await import('@godwit/admin');

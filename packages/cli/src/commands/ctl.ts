@@ -3,17 +3,17 @@
 import { Command } from 'commander';
 import type { CliCommand } from '../cli-command.ts';
 import { accessCommands } from '../ctl/access-commands.ts';
+import { addAccessOptions } from '../ctl/admin-access.ts';
 import { AdminClient } from '../ctl/admin-client.ts';
 import { clientCommands } from '../ctl/client-commands.ts';
 import type { CtlCommand, CtlValues } from '../ctl/ctl-command.ts';
 import { diagnosisCommands } from '../ctl/diagnosis-commands.ts';
 import { drainCommands } from '../ctl/drain-commands.ts';
 import { flowCommands } from '../ctl/flow-commands.ts';
+import { logIn, logOut } from '../ctl/login.ts';
 import { messageCommands } from '../ctl/message-commands.ts';
 import { serverCommands } from '../ctl/server-commands.ts';
 import { ExitCode } from '../exit-code.ts';
-
-const defaultUrl = 'http://127.0.0.1:9090';
 
 const groups: Readonly<Record<string, readonly CtlCommand[]>> = {
   'The server:': serverCommands,
@@ -31,6 +31,17 @@ export function ctlCommand(): CliCommand {
     .helpOption('--help', 'show this')
     .helpCommand(false);
   let chosen = async (): Promise<number> => parser.help();
+  const choose = (action: () => Promise<void>): void => {
+    chosen = () => action().then(() => ExitCode.success);
+  };
+  parser.commandsGroup('Your login:');
+  addAccessOptions(parser.command('login'))
+    .description('checks an address and a login, and remembers them for later commands')
+    .action(values => choose(() => logIn(values)));
+  parser
+    .command('logout')
+    .description('forgets them')
+    .action(() => choose(logOut));
   for (const [heading, commands] of Object.entries(groups)) {
     parser.commandsGroup(heading);
     for (const command of commands) {
@@ -43,13 +54,8 @@ export function ctlCommand(): CliCommand {
 }
 
 function add(parser: Command, { usage, summary, options = [] }: CtlCommand): Command {
-  const command = parser
-    .command(usage)
+  const command = addAccessOptions(parser.command(usage))
     .description(summary)
-    .helpOption('--help', 'show this')
-    .option('--url <url>', 'admin listener of the server', defaultUrl)
-    .option('--token-file <file>', 'file that a token for it is in')
-    .option('--user <name>', 'instead of a token: sign in, with a password that is asked for')
     .option('--json', 'print what the server answers');
   for (const { flags, summary, parse } of options) {
     if (parse === undefined) command.option(flags, summary);
@@ -63,12 +69,7 @@ async function run(
   given: readonly string[],
   values: CtlValues,
 ): Promise<number> {
-  const {
-    url = defaultUrl,
-    tokenFile,
-    user,
-  } = values as Readonly<Record<string, string | undefined>>;
-  const api = await AdminClient.open({ url, tokenFile, user });
+  const api = await AdminClient.open(values);
   try {
     return (await command.run(api, given, values)) ?? ExitCode.success;
   } finally {

@@ -1,17 +1,17 @@
 /** `godwit migrate`: imports another broker's data and configuration. */
-import { existsSync } from 'node:fs';
-import { rm, writeFile } from 'node:fs/promises';
+import { existsSync, rmSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { ConfigError, loadConfig } from '@godwit/server';
-import {
-  type MigrationReport,
-  mapMosquittoConf,
-  migrateMosquitto,
-  readMosquittoConf,
-} from '@godwit/server/data';
+import { ConfigError } from '@godwit/server';
+import { mapMosquittoConf, migrateMosquitto, readMosquittoConf } from '@godwit/server/data';
 import { Command } from 'commander';
 import type { CliCommand } from '../cli-command.ts';
 import { ExitCode } from '../exit-code.ts';
+import { holdsData, reportText } from '../migration.ts';
+import { withProgress } from '../progress.ts';
+import { loadAsUser, serviceDataDir } from '../service-user/check-as-user.ts';
+import { handOverData, writeForBroker } from '../service-user/ownership.ts';
+import { serviceUserOf } from '../service-user/service-user.ts';
+import { hasOwnSettings } from '../setup/config-file.ts';
 import { whenStopped } from '../store/when-stopped.ts';
 import { UsageError } from '../usage-error.ts';
 
@@ -59,7 +59,7 @@ async function migrate(values: Values): Promise<number> {
   if (db === undefined && !hasConfig) {
     throw new UsageError('there is nothing to take over; expected --db, --conf, --passwd or --acl');
   }
-  if (hasConfig && !replace && existsSync(config)) {
+  if (hasConfig && !replace && hasOwnSettings(config)) {
     throw new UsageError(`${config} is there already; expected a new file, or --replace`);
   }
   const mapped = mapMosquittoConf(
@@ -74,11 +74,11 @@ async function migrate(values: Values): Promise<number> {
   const { unmapped, closed = [], bridgeNotes = [], secrets = [] } = mapped;
   const taken = secrets.find(({ path }) => !replace && existsSync(path));
   if (taken) throw new UsageError(`${taken.path} is there already; move it, or use --replace`);
-  const report = db === undefined ? null : await migrateMosquitto({ db, dataDir, replace });
-  if (hasConfig) await writeFile(config, mapped.toml);
+  const report = db === undefined ? null : await migrateData(db, values);
+  if (hasConfig) writeForBroker(config, mapped.toml);
   for (const { path, text } of secrets) {
-    await rm(path, { force: true });
-    await writeFile(path, text, { mode: 0o600, flag: 'wx' });
+    rmSync(path, { force: true });
+    writeForBroker(path, text);
   }
   if (values.json === true) {
     process.stdout.write(`${JSON.stringify({ ...report, unmapped, closed, bridgeNotes })}\n`);
@@ -92,7 +92,7 @@ async function migrate(values: Values): Promise<number> {
     for (const { file, line, text } of values.verbose ? unmapped : []) {
       process.stdout.write(`  ${file}, line ${line}: ${text}\n`);
     }
-    await loadConfig({ file: config }).catch(error => {
+    await loadAsUser(serviceUserOf(config), { file: config }).catch(error => {
       if (!(error instanceof ConfigError)) throw error;
       process.stdout.write(`Fix this before the broker can start:\n${error.message}\n`);
     });
@@ -100,20 +100,13 @@ async function migrate(values: Values): Promise<number> {
   return ExitCode.success;
 }
 
-function reportText({ version, counts, left }: MigrationReport, isVerbose: boolean): string {
-  const { session, subscription, message, retained, unpublished } = counts;
-  const lines = [
-    `version ${version} of mosquitto.db: taken over`,
-    `  ${session} sessions, ${subscription} subscriptions, ${retained} retained messages`,
-    `  ${message} messages that wait or are in flight`,
-    `  ${unpublished} messages of QoS 2 that clients have not released yet`,
-  ];
-  const reasons = Map.groupBy(left, ({ reason }) => reason);
-  if (left.length > 0) lines.push('not taken over');
-  for (const [reason, items] of reasons) {
-    lines.push(`  ${items.length} ${reason}`);
-    // Quote the names: they may contain anything, including line feeds.
-    if (isVerbose) for (const { what } of items) lines.push(`    ${JSON.stringify(what)}`);
+async function migrateData(db: string, values: Values): ReturnType<typeof migrateMosquitto> {
+  const { dataDir, config } = values;
+  const isForService = resolve(dataDir) === serviceDataDir;
+  try {
+    const replace = values.replace === true || !(await holdsData(dataDir));
+    return await withProgress(`reading ${db}`, migrateMosquitto({ db, dataDir, replace }));
+  } finally {
+    handOverData(dataDir, serviceUserOf(isForService ? '/etc/godwit/godwit.toml' : config));
   }
-  return `${lines.join('\n')}\n`;
 }

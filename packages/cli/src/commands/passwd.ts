@@ -1,13 +1,13 @@
 /** `godwit passwd`: adds, changes and removes the users of a password file. */
 
-import { randomUUID } from 'node:crypto';
-import { chown, readFile, rename, stat, unlink, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { argon2Hash, scramHash, userNameFault, withoutUser, withUser } from '@godwit/auth';
 import { decodeText } from '@godwit/runtime/text-file';
 import { Command } from 'commander';
 import type { CliCommand } from '../cli-command.ts';
 import { ExitCode } from '../exit-code.ts';
 import { promptedPassword } from '../password-prompt.ts';
+import { writeForBroker } from '../service-user/ownership.ts';
 import { UsageError } from '../usage-error.ts';
 
 interface Values {
@@ -33,7 +33,7 @@ export function passwdCommand(): CliCommand {
     .option('-D, --delete', 'remove the user')
     .option('-b, --batch', 'take the password from the command line')
     .option('--scram', 'store a SCRAM credential instead of an argon2id hash');
-  return { parser, run: () => passwd(parser.args, parser.opts<Values>()) };
+  return { parser, run: () => passwd(parser.processedArgs, parser.opts<Values>()) };
 }
 
 async function passwd(args: readonly string[], values: Values): Promise<number> {
@@ -56,10 +56,10 @@ async function passwd(args: readonly string[], values: Values): Promise<number> 
   if (values.delete) {
     const rest = withoutUser(text, user);
     if (rest === null) throw new UsageError(`${file} has no user ${JSON.stringify(user)}`);
-    await replace(file, rest);
+    writeForBroker(file, rest);
   } else {
     const password = given ?? (await promptedPassword());
-    await replace(file, withUser(text, user, await hashOf(password, values.scram)));
+    writeForBroker(file, withUser(text, user, await hashOf(password, values.scram)));
   }
   return ExitCode.success;
 }
@@ -72,23 +72,7 @@ async function textOf(file: string): Promise<string> {
   try {
     return decodeText(await readFile(file));
   } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException;
-    throw new UsageError(code === 'ENOENT' ? `there is no ${file}; -c makes it` : message);
-  }
-}
-
-/** Replaces a file atomically. A newly created file is readable only by its owner. */
-async function replace(file: string, text: string): Promise<void> {
-  const found = await stat(file).catch(() => undefined);
-  const mode = found === undefined ? 0o600 : found.mode & 0o777;
-  const next = `${file}.${randomUUID()}`;
-  try {
-    await writeFile(next, text, { mode, flush: true });
-    // Keep the file's owner, so that the broker can still read it.
-    if (found !== undefined) await chown(next, found.uid, found.gid);
-    await rename(next, file);
-  } catch (error) {
-    await unlink(next).catch(() => {});
-    throw error;
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    throw new UsageError(`there is no ${file}; -c makes it`);
   }
 }

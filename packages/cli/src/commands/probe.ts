@@ -75,7 +75,10 @@ async function probe(
     await client.close();
     return ExitCode.success;
   } catch (error) {
-    const { message } = failureOf(error);
+    const { message } = failureOf(error, {
+      flags: [],
+      values: { ...values, url: argument ?? values.url },
+    });
     if (values.refusedOk === true && isPermanentRefusal(error)) {
       say(process.stdout, `${url} answered ${took()}: ${message}`);
       return ExitCode.success;

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import type { Client, PublishInit } from '@godwit/client';
-import type { QoS } from '@godwit/protocol';
+import { isValidTopicName, type QoS } from '@godwit/protocol';
 import { type Clock, systemClock } from '@godwit/runtime';
 import { Command } from 'commander';
 import {
@@ -16,7 +16,7 @@ import { debugTo } from '../debug.ts';
 import { ExitCode } from '../exit-code.ts';
 import { linesOf } from '../lines.ts';
 import { type ReconnectValues, reconnectingClient } from '../reconnection.ts';
-import { UsageError } from '../usage-error.ts';
+import { UsageError, unreadableFile } from '../usage-error.ts';
 
 interface Values extends ConnectionValues, ReconnectValues {
   readonly topic?: string;
@@ -59,6 +59,10 @@ async function publish(values: Values, clock: Clock): Promise<number> {
   const { url, options, closing } = connecting(values);
   const topic = values.topic ?? values.url?.topic;
   if (topic === undefined) throw new UsageError('no topic; expected -t, or one in -L');
+  if (!isValidTopicName(topic))
+    throw new UsageError(
+      `cannot publish to ${JSON.stringify(topic)}; -t needs a topic without + and #, which are for subscribing`,
+    );
   const { qos, retain } = values;
   const init: PublishInit = { qos, retain, ...values.property?.publish };
   const payload = await payloadOf(values);
@@ -97,7 +101,7 @@ async function fileContent(file: string): Promise<Uint8Array> {
   try {
     return await readFile(file);
   } catch (error) {
-    throw new UsageError(`cannot read ${file}: ${(error as NodeJS.ErrnoException).code}`);
+    throw unreadableFile('-f', file, error);
   }
 }
 

@@ -1,4 +1,5 @@
 /** `godwit serve`: runs a server until it is told to stop. */
+import { existsSync } from 'node:fs';
 import { systemClock } from '@godwit/runtime';
 import {
   type ConfigSources,
@@ -13,8 +14,10 @@ import { append } from '../arguments/append.ts';
 import { integer } from '../arguments/numbers.ts';
 import type { CliCommand } from '../cli-command.ts';
 import { reportToContainer } from '../container.ts';
+import { adminPorts } from '../ctl/admin-ports.ts';
 import { ExitCode } from '../exit-code.ts';
 import { ServiceManager } from '../service-manager.ts';
+import { handOverData } from '../service-user/ownership.ts';
 import { onStopSignals } from '../stop-signals.ts';
 import { version } from '../version.ts';
 
@@ -29,7 +32,9 @@ interface Values {
 }
 
 const [{ host, port }] = defaultConfig.listeners;
-const adminPort = 9090;
+const [adminPort] = adminPorts;
+const ignoredFileText =
+  'godwit serve: ignoring godwit.toml in this folder; to use it, add -c godwit.toml\n';
 
 export function serveCommand(): CliCommand {
   const parser = new Command('godwit serve')
@@ -78,7 +83,9 @@ async function serve(values: Values): Promise<number> {
     isReloadDue = true;
   });
   let exitCode: number = ExitCode.success;
+  if (file === undefined && existsSync('godwit.toml')) process.stderr.write(ignoredFileText);
   const loaded = await readConfig(sources);
+  using _data = handingOver(loaded.config.storage.dataDir);
   const server = loaded.config.cluster
     ? await (await import('@godwit/server/cluster')).ClusterNode.start(loaded, process.stderr)
     : await startServer(loaded, process.stderr);
@@ -127,4 +134,9 @@ async function serve(values: Values): Promise<number> {
 /** Reloads the configuration. The server itself logs any errors. */
 async function reload(server: Pick<Server, 'reread'>): Promise<void> {
   await server.reread().catch(() => {});
+}
+
+/** On disposal, returns the files that a run under sudo has created to the folder's owner. */
+function handingOver(dataDir: string | undefined): Disposable {
+  return { [Symbol.dispose]: () => dataDir !== undefined && handOverData(dataDir) };
 }

@@ -1,9 +1,8 @@
 /** `godwit setup`: writes a safe configuration with a user and a certificate, and proves it. */
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { argon2Hash, withUser } from '@godwit/auth';
-import { systemClock } from '@godwit/runtime';
-import { decodeText } from '@godwit/runtime/text-file';
+import { withUser } from '@godwit/auth';
+import { readTextFile } from '@godwit/runtime/text-file';
 import { portMax } from '@godwit/server';
 import { Command, Option } from 'commander';
 import { append } from '../arguments/append.ts';
@@ -11,12 +10,36 @@ import { integer } from '../arguments/numbers.ts';
 import type { CliCommand } from '../cli-command.ts';
 import { say } from '../ctl/ctl-command.ts';
 import { ExitCode } from '../exit-code.ts';
-import { issueOwnCertificate, orderAcmeCertificate } from '../setup/certificates.ts';
+import { failureOf } from '../failure.ts';
+import { loadAsUser } from '../service-user/check-as-user.ts';
+import { handOverData, writeForBroker } from '../service-user/ownership.ts';
+import type { ServiceUser } from '../service-user/service-user.ts';
+import { orderAcmeCertificate, stopCertbotHook } from '../setup/certbot.ts';
+import { administration, hasOwnSettings, replaceConfig } from '../setup/config-file.ts';
 import { configText } from '../setup/config-text.ts';
-import { makePlan, type Plan, reaches, type SetupFlags, tlsSources } from '../setup/plan.ts';
+import { issueOwnCertificate, renewOwnCertificate } from '../setup/own-authority.ts';
+import {
+  installedMosquitto,
+  makePlan,
+  type Plan,
+  reaches,
+  type SetupFlags,
+  type Takeover,
+  tlsSources,
+} from '../setup/plan.ts';
 import { proveConfig, proveLogin } from '../setup/prove.ts';
+import { Rollback } from '../setup/rollback.ts';
 import { shellWord } from '../setup/run-program.ts';
-import { checkService, installService, startService } from '../setup/service.ts';
+import {
+  checkService,
+  createServiceUser,
+  installService,
+  isLive,
+  rememberService,
+  shareWithService,
+  startService,
+} from '../setup/service.ts';
+import { takeOverMosquitto } from '../setup/take-over.ts';
 import { UsageError } from '../usage-error.ts';
 
 export function setupCommand(): CliCommand {
@@ -30,6 +53,15 @@ export function setupCommand(): CliCommand {
     )
     .option('--no-user', 'no passwords; only with --reach local')
     .addOption(new Option('--tls <source>', 'where the certificate comes from').choices(tlsSources))
+    .option(
+      '--plain [port]',
+      'beside TLS, also serve plain MQTT (default: 1883)',
+      integer(1, portMax),
+    )
+    .option('--no-plain', 'serve TLS only')
+    .option('--mosquitto [file]', "take over Mosquitto's settings, users and data")
+    .option('--no-mosquitto', 'do not offer that')
+    .option('--renew', 'only renew the certificate of --tls own; --name adds names')
     .option('--service', 'install and start a systemd service')
     .option('--no-service', 'only write the files')
     .option('--name <host>', 'a host name or address that clients use; repeatable', append)
@@ -49,61 +81,102 @@ export function setupCommand(): CliCommand {
 }
 
 async function setup(flags: SetupFlags): Promise<number> {
+  if (flags.renew) {
+    renewOwnCertificate(flags);
+    return ExitCode.success;
+  }
   const plan = await makePlan(flags);
-  const { folder, configFile, login, tls, isService, port } = plan;
-  if (isService) checkService(plan);
-  if (existsSync(configFile) && !flags.replace)
-    throw new UsageError(`${configFile} exists; --replace replaces it and keeps a copy`);
-  mkdirSync(folder, { recursive: true });
-  const ca = tls === 'own' ? issueOwnCertificate(plan) : undefined;
-  if (tls === 'acme') orderAcmeCertificate(plan, flags.certbotArg ?? []);
-  const files = await writeConfig(plan);
-  if (tls === 'own' || tls === 'acme') files.push(plan.cert, plan.key);
-  if (isService) installService(plan, files);
-  if (isService && plan.root === '/') {
-    startService();
-    await proveLogin(plan, port);
-    say('The service godwit is running, and starts with the machine.');
-  } else say(`Start:      godwit serve -c ${shellWord(configFile)}`);
-  const host = plan.names[0].includes(':') ? `[${plan.names[0]}]` : plan.names[0];
-  const words = [`${tls === 'none' ? 'mqtt' : 'mqtts'}://${host}:${port}`];
-  if (ca) words.push('--cafile', ca);
-  if (login) words.push('-u', login.username, '-P', 'PASSWORD');
-  say(`Connect:    godwit probe ${words.map(shellWord).join(' ')}`);
-  say('Dashboard:  http://127.0.0.1:9090');
-  if (ca) say(`Copy ${ca} to your devices, so that they trust the broker.`);
+  if (plan.isService) checkService(plan);
+  if (!flags.replace && hasOwnSettings(plan.configFile))
+    throw new UsageError(`${plan.configFile} exists; --replace replaces it and keeps a copy`);
+  const rollback = new Rollback();
+  try {
+    await carryOut(plan, flags, rollback);
+  } catch (cause) {
+    const faults = rollback.run().map(fault => `could not undo a step: ${fault}`);
+    const end = faults.length > 0 ? faults : ['setup has undone its changes'];
+    throw new Error([failureOf(cause).message, ...end].join('\n'), { cause });
+  }
   return ExitCode.success;
 }
 
-/** Writes the configuration and the first user once a draft has worked. @returns their files */
-async function writeConfig(plan: Plan): Promise<string[]> {
-  const { folder, configFile, login } = plan;
+async function carryOut(
+  plan: Plan | Takeover,
+  flags: SetupFlags,
+  rollback: Rollback,
+): Promise<void> {
+  const { folder, configFile } = plan;
+  mkdirSync(folder, { recursive: true });
+  const user = plan.isService ? createServiceUser(plan) : undefined;
+  if (user) shareWithService([configFile], user);
+  if (isLive(plan)) rememberService(rollback);
+  const isNew = !('mosquittoConf' in plan);
+  const adminPort = isNew
+    ? await writeFiles(plan, flags, user, rollback)
+    : await takeOverMosquitto(plan, user, rollback);
+  if (user) await installService(plan, user, rollback);
+  if (isLive(plan)) {
+    startService(rollback);
+    if (isNew) for (const url of urlsOf(plan, '127.0.0.1')) await proveLogin(url, plan.login);
+    else say('Mosquitto is stopped and disabled. Its files are unchanged.');
+    say('The service godwit is running, and starts with the machine.');
+  } else say(`Start:      godwit serve -c ${shellWord(configFile)}`);
+  if (isNew) sayNextSteps(plan);
+  if (adminPort !== undefined) say(`Dashboard:  http://127.0.0.1:${adminPort}`);
+  if (isNew && flags.mosquitto === undefined && installedMosquitto(plan.root))
+    say('Mosquitto is installed too. "godwit setup --mosquitto --replace" takes it over instead.');
+}
+
+/** Writes certificate, first user and configuration, and proves them. @returns the admin port */
+async function writeFiles(
+  plan: Plan,
+  { certbotArg = [] }: SetupFlags,
+  user: ServiceUser | undefined,
+  rollback: Rollback,
+): Promise<number> {
+  const { folder, configFile, login, tls } = plan;
+  stopCertbotHook(plan, rollback);
+  if (tls === 'own') issueOwnCertificate(plan, rollback);
+  if (tls === 'acme') orderAcmeCertificate(plan, certbotArg, rollback);
+  const admin = await administration(configFile, login);
   const usersFile = join(folder, 'users');
-  const hash = login ? await argon2Hash(login.password) : '';
-  const others = existsSync(usersFile) ? decodeText(readFileSync(usersFile)) : '';
-  const write = (suffix: string): void => {
-    const options = { mode: 0o600, flush: true };
-    if (login) writeFileSync(usersFile + suffix, withUser(others, login.username, hash), options);
-    writeFileSync(configFile + suffix, configText(plan, usersFile + suffix, hash), options);
-  };
-  const draft = `.draft-${process.pid}`;
-  try {
-    write(draft);
-    await proveConfig(plan, configFile + draft);
-  } finally {
-    for (const file of [usersFile, configFile]) rmSync(file + draft, { force: true });
+  if (admin.user) {
+    const others = existsSync(usersFile) ? readTextFile(usersFile) : '';
+    rollback.remember(usersFile);
+    writeForBroker(usersFile, withUser(others, admin.user.name, admin.user.passwordHash));
   }
+  const ownPems = tls === 'own' || tls === 'acme' ? [plan.cert, plan.key] : [];
+  if (user) shareWithService([usersFile, ...ownPems], user);
+  handOverData(plan.dataDir, user);
+  replaceConfig(configFile, configText(plan, usersFile, admin), rollback);
+  await proveConfig(plan, configFile);
+  // The folder of a rehearsal may be closed to the service's user.
+  if (isLive(plan)) await loadAsUser(user, { file: configFile });
   say(
     login
       ? `${login.username} connected to a trial broker; a client without a password was refused.`
       : 'Connected to a trial broker.',
   );
-  if (existsSync(configFile)) {
-    const copy = `${configFile}.${systemClock.wallMs()}`;
-    renameSync(configFile, copy);
-    say(`Kept the old configuration as ${copy}`);
+  return admin.port;
+}
+
+function urlsOf({ tls, port, plainPort }: Plan, name: string): string[] {
+  const host = name.includes(':') ? `[${name}]` : name;
+  const first = `${tls === 'none' ? 'mqtt' : 'mqtts'}://${host}:${port}`;
+  return plainPort === undefined ? [first] : [first, `mqtt://${host}:${plainPort}`];
+}
+
+function sayNextSteps(plan: Plan): void {
+  const { folder, login, tls, isService } = plan;
+  const ca = tls === 'own' ? join(folder, 'ca.pem') : undefined;
+  const sudo = isService ? 'sudo ' : '';
+  for (const url of urlsOf(plan, plan.names[0])) {
+    const words = [url];
+    if (ca && url.startsWith('mqtts:')) words.push('--cafile', ca);
+    if (login) words.push('-u', login.username, '-P', 'PASSWORD');
+    say(`Connect:    godwit probe ${words.map(shellWord).join(' ')}`);
   }
-  write('');
-  say(`Wrote ${configFile}`);
-  return login ? [configFile, usersFile] : [configFile];
+  if (login) say(`Add a user: ${sudo}godwit passwd ${shellWord(join(folder, 'users'))} NAME`);
+  if (ca) say(`Trust:      copy ${ca} to the devices that use TLS`);
+  if (ca) say(`Renew:      ${sudo}godwit setup --renew, within 825 days`);
 }

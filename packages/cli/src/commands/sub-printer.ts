@@ -7,6 +7,8 @@ import { topicMatchesFilter } from '@godwit/protocol';
 export interface PrinterOptions {
   /** The bytes to print for a message. */
   print(message: Message): Uint8Array;
+  /** Gets the topic of each retained message that `filterOut` lets through, printed or not. */
+  readonly onRetained?: (topic: string) => void;
   readonly filterOut?: readonly string[];
   readonly skipRetained?: boolean;
   readonly retainedOnly?: boolean;
@@ -37,14 +39,16 @@ export class Printer {
    * @returns whether no more messages are wanted
    */
   async take(message: Message): Promise<boolean> {
-    const { print, filterOut = [], skipRetained, retainedOnly } = this.#options;
+    const { print, filterOut = [], skipRetained, retainedOnly, onRetained } = this.#options;
     if (this.#left === 0 || this.#isGone) return true;
     if (retainedOnly && !message.retain) {
       this.#left = 0;
       return true;
     }
-    if (skipRetained && message.retain) return false;
     if (filterOut.some(filter => topicMatchesFilter(message.topic, filter))) return false;
+    // An empty message is itself a removal.
+    if (onRetained && message.retain && message.payload.length > 0) onRetained(message.topic);
+    if (skipRetained && message.retain) return false;
     this.#left -= 1;
     const isReady = this.#output.write(print(message));
     if (!isReady) await once(this.#output, 'drain').catch(() => {});

@@ -1,6 +1,6 @@
 /** `godwit sub`: subscribes, and prints what arrives. */
 import type { Client, Message } from '@godwit/client';
-import { type QoS, reasonCodeName } from '@godwit/protocol';
+import { parseTopicFilter, type QoS, reasonCodeName } from '@godwit/protocol';
 import { type Clock, systemClock } from '@godwit/runtime';
 import { Command, Option } from 'commander';
 import { append } from '../arguments/append.ts';
@@ -18,6 +18,7 @@ import { type ReconnectValues, reconnectingClient } from '../reconnection.ts';
 import { onStopSignals } from '../stop-signals.ts';
 import { UsageError } from '../usage-error.ts';
 import { Printer } from './sub-printer.ts';
+import { RetainedRemover } from './sub-remover.ts';
 
 interface Values extends ConnectionValues, OutputValues, ReconnectValues {
   readonly topic?: readonly string[];
@@ -30,6 +31,7 @@ interface Values extends ConnectionValues, OutputValues, ReconnectValues {
   readonly skipRetained?: boolean;
   readonly retainedOnly?: boolean;
   readonly retainAsPublished?: boolean;
+  readonly removeRetained?: boolean;
 }
 
 const countMax = 2 ** 53 - 1;
@@ -49,6 +51,7 @@ export function subCommand(): CliCommand {
       .option('--no-reconnect', 'end when the connection is lost')
       .option('-R, --skip-retained', 'leave out retained messages')
       .option('--retained-only', 'end at the first message that is not retained')
+      .option('--remove-retained', 'remove each retained message that arrives, except those of -T')
       .option('--retain-as-published', 'keep the retain flag as it was published')
       .option('-v, --verbose', 'print the topic before the payload')
       .option('-F, --format <format>', "print in this format, as '%I %t %p'")
@@ -67,18 +70,33 @@ async function subscribe(values: Values, clock: Clock): Promise<number> {
   if (filters.length + unsubscribe.length === 0) {
     throw new UsageError('no topic; expected -t or -U, or a topic in -L');
   }
+  const wrong = [...filters, ...unsubscribe].find(filter => parseTopicFilter(filter) === null);
+  if (wrong !== undefined) {
+    throw new UsageError(
+      `${JSON.stringify(wrong)} is not a topic filter; + stands for a whole level, and # for the last levels, as in -t 'house/+/lamp/#'`,
+    );
+  }
   const print = formatterOf(values, clock);
   const client = reconnectingClient('godwit sub', url, options, values);
+  const remover = values.removeRetained ? new RetainedRemover(client) : undefined;
+  const close = async (): Promise<void> => {
+    await remover?.finish();
+    await client.close(closing);
+  };
   let exitCode: number | undefined;
   const end = (code: number): void => {
     exitCode ??= code;
-    void client.close(closing);
+    void close();
   };
   const ignoreSignals = onStopSignals(
     () => end(ExitCode.success),
     () => process.exit(ExitCode.failure),
   );
-  const printer = new Printer(process.stdout, { ...values, print }, () => end(ExitCode.success));
+  const printer = new Printer(
+    process.stdout,
+    { ...values, print, onRetained: topic => remover?.remove(topic) },
+    () => end(ExitCode.success),
+  );
   let timer: ReturnType<Clock['after']> | undefined;
   client.on('up', () => {
     if (timeout !== undefined) timer ??= clock.after(timeout, () => end(ExitCode.timedOut));
@@ -89,9 +107,10 @@ async function subscribe(values: Values, clock: Clock): Promise<number> {
     if (exitCode === undefined) throw error;
   } finally {
     timer?.cancel();
-    await client.close(closing);
+    await close();
     ignoreSignals();
   }
+  remover?.check();
   return exitCode ?? ExitCode.success;
 }
 

@@ -3,16 +3,14 @@ import type { Sample } from '@godwit/admin';
 import { Command } from 'commander';
 import { integer } from '../arguments/numbers.ts';
 import type { CliCommand } from '../cli-command.ts';
+import { type AdminAccess, addAccessOptions } from '../ctl/admin-access.ts';
 import { AdminClient } from '../ctl/admin-client.ts';
 import type { Row } from '../ctl/table.ts';
 import { type Alarm, topLine, topScreen } from '../ctl/top-view.ts';
 import { ExitCode } from '../exit-code.ts';
 import { onStopSignals } from '../stop-signals.ts';
 
-interface Values {
-  readonly url: string;
-  readonly tokenFile?: string;
-  readonly user?: string;
+interface Values extends AdminAccess {
   readonly interval: number;
   readonly count?: number;
   readonly sort: string;
@@ -27,13 +25,10 @@ const clientsMax = 100;
 const clear = '\u001b[H\u001b[J';
 
 export function topCommand(): CliCommand {
-  const parser = new Command('godwit top')
+  const parser = addAccessOptions(new Command('godwit top'))
     .usage('[options]')
     .description('Shows what a running server does, and its busiest clients, until SIGINT.')
     .helpOption('--help', 'show this')
-    .option('--url <url>', 'admin listener of the server', 'http://127.0.0.1:9090')
-    .option('--token-file <file>', 'file containing an API token')
-    .option('--user <name>', 'sign in as this user; prompts for the password')
     .option('--interval <seconds>', 'time between updates', integer(1, secondsMax), 2)
     .option('--count <times>', 'exit after this many updates', integer(1, countMax))
     .option('--sort <field>', 'sort clients by this field, largest first', 'outboundBytes');
@@ -41,7 +36,6 @@ export function topCommand(): CliCommand {
 }
 
 async function top({ interval, count, sort, ...access }: Values): Promise<number> {
-  const { url } = access;
   const api = await AdminClient.open(access);
   const stopping = new AbortController();
   const { signal } = stopping;
@@ -56,7 +50,7 @@ async function top({ interval, count, sort, ...access }: Values): Promise<number
       seen += 1;
       if ((seen - 1) % interval !== 0) continue;
       process.stdout.write(
-        process.stdout.isTTY ? await screen(api, samples, url, sort) : topLine(sample as Sample),
+        process.stdout.isTTY ? await screen(api, samples, sort) : topLine(sample as Sample),
       );
       if ((seen - 1) / interval + 1 === count) break;
     }
@@ -69,12 +63,7 @@ async function top({ interval, count, sort, ...access }: Values): Promise<number
   return ExitCode.success;
 }
 
-async function screen(
-  api: AdminClient,
-  samples: readonly Sample[],
-  url: string,
-  sort: string,
-): Promise<string> {
+async function screen(api: AdminClient, samples: readonly Sample[], sort: string): Promise<string> {
   const { columns, rows } = process.stdout;
   const query = { sort, descending: 'true', connected: 'true', limit: `${clientsMax}` };
   const [alarms, clients] = await Promise.all([
@@ -86,7 +75,8 @@ async function screen(
     return { ...row, address, username, outboundBytes };
   });
   return (
-    clear + topScreen(`Godwit at ${url}`, { samples, alarms, clients: flat }, { columns, rows })
+    clear +
+    topScreen(`Godwit at ${api.origin}`, { samples, alarms, clients: flat }, { columns, rows })
   );
 }
 

@@ -1,10 +1,16 @@
 /** The command line's client for the admin HTTP API. */
 
-import { readFile } from 'node:fs/promises';
-import { systemClock } from '@godwit/runtime';
-import { decodeText } from '@godwit/runtime/text-file';
+import { sleep, systemClock } from '@godwit/runtime';
 import { promptedPassword } from '../password-prompt.ts';
-import { UsageError } from '../usage-error.ts';
+import {
+  type AdminAccess,
+  type Remembered,
+  remember,
+  resolveAccess,
+  tokenIn,
+} from './admin-access.ts';
+
+export type { AdminAccess };
 
 const prefix = '/api/v1';
 
@@ -16,33 +22,49 @@ interface Request {
 
 export type Query = Readonly<Record<string, string | undefined>>;
 
-/** The server's URL and optional credentials: a token or a user. */
-export interface AdminAccess {
-  readonly url: string;
-  readonly tokenFile?: string | undefined;
-  readonly user?: string | undefined;
+/** The API has answered with an error. */
+export class ApiError extends Error {
+  readonly status: number;
+
+  constructor(status: number, detail: string) {
+    super(`${status}, ${detail}`);
+    this.name = 'ApiError';
+    this.status = status;
+  }
 }
 
 export class AdminClient {
   readonly #url: URL;
   #credentials: Readonly<Record<string, string>>;
+  /** The login belongs to this command alone, and ends with it. */
+  #signsOut = false;
   /** The homes that the last warning named. */
   #missingHomes = '';
 
   /**
-   * If a user is given, prompts for the password and signs in.
+   * Completes the flags as {@link resolveAccess} does. For a user, signs in with the password from
+   * `GODWIT_ADMIN_PASSWORD` or a prompt.
    *
    * @throws UsageError for an invalid URL or an unreadable token file
    */
-  static async open({ url, tokenFile, user }: AdminAccess): Promise<AdminClient> {
-    if (!/^https?:\/\//.test(url) || !URL.canParse(url)) {
-      throw new UsageError(`--url is ${JSON.stringify(url)}; expected http://host:port`);
-    }
+  static async open(flags: AdminAccess): Promise<AdminClient> {
+    const { isRemembered, token, ...access } = await resolveAccess(flags);
+    const { url, tokenFile, user } = access;
     const client = new AdminClient(new URL(url));
-    if (tokenFile !== undefined) {
-      client.#credentials = { authorization: `Bearer ${await text(tokenFile)}` };
-    } else if (user !== undefined) await client.#signIn(user, await promptedPassword(false));
+    const bearer = token ?? (tokenFile === undefined ? undefined : tokenIn(tokenFile));
+    if (bearer !== undefined) client.#credentials = { authorization: `Bearer ${bearer}` };
+    else if (user !== undefined && isRemembered) await client.#resume(user, access);
+    else if (user !== undefined) {
+      await client.#signIn(user);
+      client.#signsOut = true;
+    }
     return client;
+  }
+
+  static async endLogin(url: string, cookie: string): Promise<void> {
+    const client = new AdminClient(new URL(url));
+    client.#useCookie(cookie);
+    await client.call('POST', '/logout');
   }
 
   private constructor(url: URL) {
@@ -50,15 +72,42 @@ export class AdminClient {
     this.#credentials = {};
   }
 
-  /** Signs out, if this client signed in. */
-  async close(): Promise<void> {
-    if (this.#credentials.cookie !== undefined) await this.call('POST', '/logout');
+  get origin(): string {
+    return this.#url.origin;
   }
 
-  async #signIn(username: string, password: string): Promise<void> {
+  /** The cookie of the user's login; undefined without one. */
+  get cookie(): string | undefined {
+    return this.#credentials.cookie;
+  }
+
+  /** Signs out, if this client signed in for itself. */
+  async close(): Promise<void> {
+    if (this.#signsOut) await this.call('POST', '/logout');
+  }
+
+  /** Uses a remembered login. If that has ended and the password can be had, signs in again. */
+  async #resume(user: string, login: Remembered): Promise<void> {
+    this.#useCookie(login.cookie ?? '');
+    if (!process.stdin.isTTY && !process.env.GODWIT_ADMIN_PASSWORD) return;
+    try {
+      await this.call('GET', '/me');
+    } catch (error) {
+      if (!(error instanceof ApiError && error.status === 401)) throw error;
+      process.stderr.write(`The login of ${user} has ended.\n`);
+      await this.#signIn(user);
+      remember({ ...login, cookie: this.cookie });
+    }
+  }
+
+  async #signIn(username: string): Promise<void> {
+    const password = process.env.GODWIT_ADMIN_PASSWORD || (await promptedPassword(false));
     const path = `${prefix}/login`;
     const { headers } = await this.#fetch('POST', path, { body: { username, password } });
-    const [cookie] = (headers.get('set-cookie') ?? '').split(';');
+    this.#useCookie((headers.get('set-cookie') ?? '').split(';')[0]);
+  }
+
+  #useCookie(cookie: string): void {
     // Requests with a cookie must carry the server's own Origin, as a browser's would.
     this.#credentials = { cookie, origin: this.#url.origin };
   }
@@ -103,7 +152,7 @@ export class AdminClient {
       },
       ...(body !== undefined && { body: JSON.stringify(body) }),
     }).catch(error => {
-      throw new Error(`cannot reach ${this.#url.origin}: ${error.cause?.code ?? error.message}`);
+      throw new Error(`cannot reach ${this.#url.origin}: ${whyUnreachable(error)}`);
     });
     const missing = response.headers.get('godwit-missing-homes');
     if (missing !== null && missing !== this.#missingHomes) {
@@ -112,13 +161,26 @@ export class AdminClient {
     }
     if (response.ok) return response;
     const said = await response.text();
-    // Reading a long list can reach the limit on requests per second.
-    if (response.status === 429 && method === 'GET' && retries > 0) {
-      await new Promise<void>(resolve => systemClock.after(1000, resolve));
+    // A long list or many removals can reach the limit on requests per second.
+    const isLogin = path === `${prefix}/login`;
+    if (response.status === 429 && !isLogin && retries > 0) {
+      await sleep(systemClock, 1000);
       return this.#fetch(method, path, request, retries - 1);
     }
-    throw new Error(`${response.status}, ${detailOf(said)}`);
+    const needsLogin = response.status === 401 && !isLogin;
+    const advice = needsLogin ? '; run "godwit ctl login", or give --user or --token-file' : '';
+    throw new ApiError(response.status, detailOf(said) + advice);
   }
+}
+
+function whyUnreachable({ cause, message }: Error): string {
+  const { code = '' } = Object(cause);
+  if (code === 'ECONNREFUSED')
+    return 'nothing listens there; start the broker with --admin, or check --url';
+  if (/^(ENOTFOUND|EAI_AGAIN)$/.test(code)) return 'there is no such host; check --url';
+  if (/^(HPE_|UND_ERR_SOCKET|ECONNRESET|ERR_SSL)/.test(code))
+    return 'that is no admin listener; --url takes the port of [admin], not that of MQTT';
+  return code || (Object(cause).message ?? message);
 }
 
 function detailOf(text: string): string {
@@ -127,14 +189,5 @@ function detailOf(text: string): string {
     return `${title}: ${detail}`;
   } catch {
     return 'this is not the admin listener of a Godwit server';
-  }
-}
-
-async function text(file: string): Promise<string> {
-  try {
-    return decodeText(await readFile(file)).trim();
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    throw new UsageError(`--token-file is ${JSON.stringify(file)}, which cannot be read (${code})`);
   }
 }

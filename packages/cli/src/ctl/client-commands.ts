@@ -10,8 +10,10 @@ import {
   paging,
   print,
   queryOf,
+  readList,
   repeated,
 } from './ctl-command.ts';
+import { removalOptions, removeMany } from './remove-many.ts';
 import type { Row } from './table.ts';
 
 const expected = (text: string): Error => new UsageError(`${text}: expected path=value`);
@@ -115,6 +117,30 @@ export const clientCommands: readonly CtlCommand[] = [
     summary: 'ends a session, and all that waits in it',
     async run(api, [id]) {
       await api.call('DELETE', clientPath(id));
+    },
+  },
+  {
+    usage: 'end-offline',
+    summary: 'ends the sessions of offline clients that match, after asking',
+    options: [
+      option('--search <text>', 'part of the client identifier'),
+      option('--prefix <text>', 'prefix of the client identifier'),
+      option('--owner <name>', 'the user whose session it is'),
+      repeated('--attr <path=value>', 'value of an attribute'),
+      ...removalOptions,
+    ],
+    async run(api, _, { owner, ...values }) {
+      const query = { ...clientQuery(values), connected: 'false' };
+      const { items } = await readList(api, '/clients', query, { all: true });
+      const owned = items.filter(item => owner === undefined || item.owner === owner);
+      const remove = async (id: string): Promise<boolean> => {
+        // The client may have returned while the question was open.
+        if (((await api.call('GET', clientPath(id))) as Row).isConnected) return false;
+        await api.call('DELETE', clientPath(id));
+        return true;
+      };
+      const names = owned.map(({ clientId }) => String(clientId));
+      await removeMany({ what: 'offline sessions', names, remove }, values);
     },
   },
   listing({

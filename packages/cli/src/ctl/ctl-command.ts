@@ -40,7 +40,7 @@ export const paging: readonly CtlOption[] = [
 ];
 
 /** Options of every command. */
-const ours = ['url', 'tokenFile', 'user', 'json', 'all'];
+const ours = ['url', 'tokenFile', 'user', 'json', 'all', 'yes', 'dryRun'];
 
 /** Converts options to query parameters, leaving out those of `ctl` itself. */
 export function queryOf(values: CtlValues): Query {

@@ -1,5 +1,15 @@
 /** The `ctl` commands for retained messages, publishing, events and traces. */
-import { type CtlCommand, listing, option, paging, print, queryOf, say } from './ctl-command.ts';
+import {
+  type CtlCommand,
+  listing,
+  option,
+  paging,
+  print,
+  queryOf,
+  readList,
+  say,
+} from './ctl-command.ts';
+import { removalOptions, removeMany } from './remove-many.ts';
 import type { Row } from './table.ts';
 
 export const messageCommands: readonly CtlCommand[] = [
@@ -31,9 +41,17 @@ export const messageCommands: readonly CtlCommand[] = [
   },
   {
     usage: 'unretain <topic>',
-    summary: 'removes a retained message',
-    async run(api, [topic]) {
-      await api.call('DELETE', '/retained/message', { topic });
+    summary: 'removes a retained message; with + or #, all that match, after asking',
+    options: removalOptions,
+    async run(api, [filter], values) {
+      const remove = async (topic: string): Promise<boolean> => {
+        await api.call('DELETE', '/retained/message', { topic });
+        return true;
+      };
+      if (!/[+#]/.test(filter) && !values.dryRun) return void (await remove(filter));
+      const { items } = await readList(api, '/retained', { filter }, { all: true });
+      const names = items.map(({ topic }) => String(topic));
+      await removeMany({ what: 'retained messages', names, remove }, values);
     },
   },
   {

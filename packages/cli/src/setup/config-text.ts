@@ -1,25 +1,28 @@
 /** The commented configuration that `godwit setup` writes. */
 import type { Plan } from './plan.ts';
 
+/** The dashboard's port, and its first user unless every local process may use it. */
+export interface Administration {
+  readonly port: number;
+  readonly user: { readonly name: string; readonly passwordHash: string } | undefined;
+}
+
 const quoted = (text: string): string => JSON.stringify(text);
 
-export function configText(plan: Plan, usersFile: string, passwordHash: string): string {
-  const { host, port, tls, cert, key, dataDir, login } = plan;
+export function configText(plan: Plan, usersFile: string, admin: Administration): string {
+  const { host, port, plainPort, tls, cert, key, dataDir, login } = plan;
   const secured = `type = "mqtts"
 # The broker reloads these files when they change.
 cert = ${quoted(cert)}
 key = ${quoted(key)}
 `;
-  const passwords =
-    login &&
-    `
-# The administrator's password is separate from the MQTT login, but starts out the same.
-# "godwit passwd - NAME" prints a new hash.
-[[admin.users]]
-name = ${quoted(login.username)}
-passwordHash = ${quoted(passwordHash)}
-scopes = ["read", "write"]
-
+  const plain = `
+# For devices without TLS. Their passwords and messages travel unencrypted.
+[[listeners]]
+host = ${quoted(host)}
+port = ${plainPort}
+`;
+  const passwords = `
 # Every client needs a password. Add users with "godwit passwd FILE NAME".
 # Each user may use all topics until you add [acl].
 [[authenticators]]
@@ -32,13 +35,29 @@ file = ${quoted(usersFile)}
 # 127.0.0.1 serves only this machine; 0.0.0.0 serves all its networks.
 host = ${quoted(host)}
 port = ${port}
-${tls === 'none' ? '' : secured}
+${tls === 'none' ? '' : secured}${plainPort === undefined ? '' : plain}
 # Sessions, queued messages and retained messages survive a restart here.
 [storage]
 dataDir = ${quoted(dataDir)}
 
+# Mosquitto's clients disconnect when they receive a topic with a control character.
+[topics]
+controlCharacters = "refuse"
+${adminText(admin)}${login ? passwords : ''}`;
+}
+
+export function adminText({ port, user }: Administration): string {
+  const listener = `
 # The dashboard and "godwit ctl", for this machine only.
 [admin]
-port = 9090
-${passwords ?? ''}`;
+port = ${port}
+`;
+  if (user === undefined) return listener;
+  return `${listener}
+# This password is separate from the user's MQTT login. "godwit passwd - NAME" prints a new hash.
+[[admin.users]]
+name = ${quoted(user.name)}
+passwordHash = ${quoted(user.passwordHash)}
+scopes = ["read", "write"]
+`;
 }

@@ -8,14 +8,15 @@ import { systemClock } from '@godwit/runtime';
 import { defaultConfig, loadConfig, Server } from '@godwit/server';
 import type { Plan } from './plan.ts';
 
-/** Tries `file` in a temporary broker on a free loopback port, without touching the data. */
+/** Tries `file` in a temporary broker on free loopback ports, without touching the data. */
 export async function proveConfig(plan: Plan, file: string): Promise<void> {
-  const config = await loadConfig({ file, firstListener: { host: '127.0.0.1', port: 0 } });
+  const config = await loadConfig({ file });
   if (plan.tls !== 'none') checkCertificate(plan);
   const { storage, admin } = defaultConfig;
-  const server = await Server.start({ ...config, storage, admin }, { write() {} });
+  const listeners = config.listeners.map(one => ({ ...one, host: '127.0.0.1', port: 0 }));
+  const server = await Server.start({ ...config, listeners, storage, admin }, { write() {} });
   try {
-    await proveLogin(plan, Number(new URL(server.urls[0]).port));
+    for (const url of server.urls) await proveLogin(url, plan.login);
   } finally {
     await server.close();
   }
@@ -32,10 +33,9 @@ function checkCertificate({ cert, names }: Plan): void {
 }
 
 /** Checks that the first user gets in, and that a client without a password does not. */
-export async function proveLogin({ tls: source, login }: Plan, port: number): Promise<void> {
-  const url = `${source === 'none' ? 'mqtt' : 'mqtts'}://127.0.0.1:${port}`;
+export async function proveLogin(url: string, login: Plan['login']): Promise<void> {
   // The peer is our own broker on loopback, and `checkCertificate` has checked names and dates.
-  const tls = source === 'none' ? undefined : { rejectUnauthorized: false };
+  const tls = url.startsWith('mqtts:') ? { rejectUnauthorized: false } : undefined;
   const visit = async (credentials: Plan['login']): Promise<void> => {
     const client = await connect(url, { credentials, tls, reconnect: false });
     await client.close();

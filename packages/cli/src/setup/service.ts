@@ -1,4 +1,5 @@
 /** Installs the broker as a systemd service with a user of its own. */
+import { spawnSync } from 'node:child_process';
 import {
   chmodSync,
   chownSync,
@@ -9,44 +10,128 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { asUser, type ServiceUser } from '../service-user/service-user.ts';
 import { UsageError } from '../usage-error.ts';
-import type { Plan } from './plan.ts';
+import type { Place } from './plan.ts';
+import type { Rollback } from './rollback.ts';
 import { runProgram } from './run-program.ts';
 
+const unit = 'godwit.service';
 const unitFolders = ['etc/systemd/system', 'lib/systemd/system', 'usr/lib/systemd/system'];
 
+/** Whether setup starts and stops this machine's services, as opposed to only writing files. */
+export const isLive = ({ isService, root }: Place): boolean => isService && root === '/';
+
 /** @throws UsageError if no service can be installed */
-export function checkService({ root }: Plan): void {
+export function checkService(place: Place): void {
   if (process.getuid?.() !== 0) throw new UsageError('installing a service needs root; use sudo');
-  if (root === '/' && !existsSync('/run/systemd/system'))
+  if (isLive(place) && !existsSync('/run/systemd/system'))
     throw new UsageError('systemd is not running; use --no-service');
 }
 
-/** Enables the service and lets it read `files`. An existing unit, such as Debian's, is kept. */
-export function installService({ root, folder, configFile }: Plan, files: readonly string[]): void {
+/** Creates the service's user, and a folder that passes the user's group on to new files. */
+export function createServiceUser({ root, folder }: Place): ServiceUser {
   runProgram(
     'systemd-sysusers',
     [`--root=${root}`, '-'],
     'u godwit - "Godwit MQTT broker" /var/lib/godwit\n',
   );
-  const group = readFileSync(join(root, 'etc/group'), 'utf8').match(/^godwit:[^:]*:(\d+)/m);
-  if (group === null) throw new Error('the group godwit was not created');
-  chmodSync(folder, 0o755);
-  for (const file of files) {
-    chownSync(file, 0, Number(group[1]));
-    chmodSync(file, 0o640);
-  }
-  if (!unitFolders.some(units => existsSync(join(root, units, 'godwit.service')))) {
-    mkdirSync(join(root, unitFolders[0]), { recursive: true });
-    writeFileSync(join(root, unitFolders[0], 'godwit.service'), unitText(configFile));
-  }
-  runProgram('systemctl', [`--root=${root}`, 'enable', 'godwit.service']);
+  const found = /^godwit:[^:]*:(\d+):(\d+)/m.exec(readFileSync(join(root, 'etc/passwd'), 'utf8'));
+  if (found === null) throw new Error('the user godwit was not created');
+  const user = { name: 'godwit', uid: Number(found[1]), gid: Number(found[2]) };
+  chownSync(folder, 0, user.gid);
+  // Everybody may read ca.pem. The other files have their own modes.
+  chmodSync(folder, 0o2755);
+  return user;
 }
 
-/** Returns when the broker is ready. */
-export function startService(): void {
+/** Lets the service read files that an earlier setup or an editor has left to root alone. */
+export function shareWithService(files: readonly string[], { gid }: ServiceUser): void {
+  for (const file of files.filter(one => existsSync(one))) {
+    chownSync(file, 0, gid);
+    chmodSync(file, 0o640);
+  }
+}
+
+/** Enables the service. An existing unit, such as Debian's, is kept. */
+export async function installService(
+  place: Place,
+  user: ServiceUser,
+  rollback: Rollback,
+): Promise<void> {
+  const { root, configFile } = place;
+  if (!unitFolders.some(units => existsSync(join(root, units, unit)))) {
+    if (isLive(place)) await checkProgram(user);
+    const file = join(root, unitFolders[0], unit);
+    mkdirSync(join(root, unitFolders[0]), { recursive: true });
+    rollback.remember(file);
+    writeFileSync(file, unitText(configFile));
+  }
+  const where = `--root=${root}`;
+  if (succeeds(where, 'is-enabled', unit)) return;
+  runProgram('systemctl', [where, 'enable', unit]);
+  rollback.add(() => runProgram('systemctl', [where, 'disable', unit]));
+}
+
+/** Adds the step that runs last in a rollback: the service starts again if it is running now. */
+export function rememberService(rollback: Rollback): void {
+  if (succeeds('is-active', unit)) rollback.add(() => restart(unit));
+}
+
+/** Returns when the broker is ready. @throws Error with the broker's last log lines */
+export function startService(rollback: Rollback): void {
+  rollback.add(() => {
+    runProgram('systemctl', ['stop', unit]);
+    succeeds('reset-failed', unit);
+  });
   runProgram('systemctl', ['daemon-reload']);
-  runProgram('systemctl', ['restart', 'godwit.service']);
+  try {
+    restart(unit);
+  } catch (cause) {
+    const args = ['--unit', unit, '--lines', '10', '--output', 'cat', '--no-pager'];
+    const { stdout } = spawnSync('journalctl', args, { encoding: 'utf8' });
+    const hint = succeeds('is-active', 'mosquitto.service')
+      ? '\nMosquitto is running. Take it over with --mosquitto, or run "systemctl disable --now mosquitto".'
+      : '';
+    const log = stdout?.trim() || (cause as Error).message;
+    throw new Error(`the service did not start:\n${log}${hint}`, { cause });
+  }
+}
+
+/** Stops another program's unit, if there is one, and keeps it from starting with the machine. */
+export function disableUnit(name: string, rollback: Rollback): void {
+  if (succeeds('is-enabled', name)) {
+    runProgram('systemctl', ['disable', name]);
+    rollback.add(() => runProgram('systemctl', ['enable', name]));
+  }
+  if (succeeds('is-active', name)) rollback.add(() => restart(name));
+  succeeds('stop', name);
+}
+
+/** Frees the data directory. {@link rememberService} undoes this. */
+export function stopService(): void {
+  succeeds('stop', unit);
+}
+
+function restart(name: string): void {
+  // After five failed starts, systemd refuses the next one.
+  succeeds('reset-failed', name);
+  runProgram('systemctl', ['restart', name]);
+}
+
+function succeeds(...args: readonly string[]): boolean {
+  return spawnSync('systemctl', args, { stdio: 'ignore' }).status === 0;
+}
+
+/** @throws UsageError if the service's user cannot read Node or Godwit */
+async function checkProgram(user: ServiceUser): Promise<void> {
+  for (const file of [process.execPath, realpathSync(process.argv[1])]) {
+    await asUser(user, async () => realpathSync(file)).catch(() => {
+      throw new UsageError(
+        `user godwit cannot reach ${file}; install the Debian package, or Node and Godwit outside your home folder`,
+      );
+    });
+  }
 }
 
 function unitText(configFile: string): string {

@@ -1,0 +1,123 @@
+/**
+ * Decides which admin listener a command talks to, and with which credentials. Flags come first,
+ * then variables, then what `godwit ctl login` has remembered, then a broker on this machine.
+ */
+import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { readTextFile, whyUnreadable } from '@godwit/runtime/text-file';
+import type { Command } from 'commander';
+import { UsageError } from '../usage-error.ts';
+import { adminPorts } from './admin-ports.ts';
+
+/** The server's URL and optional credentials: a token or a user. */
+export interface AdminAccess {
+  readonly url?: string | undefined;
+  readonly tokenFile?: string | undefined;
+  readonly user?: string | undefined;
+}
+
+/** The content of the login file. It never holds a password. */
+export interface Remembered extends AdminAccess {
+  readonly url: string;
+  /** The cookie of the user's login. */
+  readonly cookie?: string | undefined;
+}
+
+export interface ResolvedAccess extends Remembered {
+  readonly token?: string | undefined;
+  /** The credentials come from the login file. */
+  readonly isRemembered: boolean;
+}
+
+const probeTimeoutMs = 2_000;
+
+/** Adds the options of {@link AdminAccess}. */
+export function addAccessOptions(command: Command): Command {
+  return command
+    .option(
+      '--url <url>',
+      `the admin listener (default: that of "ctl login", or port ${adminPorts.join(' or ')} here)`,
+    )
+    .option('--token-file <file>', 'file containing an API token')
+    .option('--user <name>', 'sign in as this user; prompts for the password');
+}
+
+/** @throws UsageError for an invalid URL or a damaged login file */
+export async function resolveAccess(flags: AdminAccess): Promise<ResolvedAccess> {
+  const { env } = process;
+  const named = flags.url ?? (env.GODWIT_ADMIN_URL || undefined);
+  const credentials = [
+    { tokenFile: flags.tokenFile, user: flags.user },
+    {
+      token: env.GODWIT_ADMIN_TOKEN || undefined,
+      tokenFile: env.GODWIT_ADMIN_TOKEN_FILE || undefined,
+      user: env.GODWIT_ADMIN_USER || undefined,
+    },
+  ].find(one => Object.values(one).some(value => value !== undefined));
+  const remembered = named && credentials ? undefined : readRemembered();
+  const url = named ?? remembered?.url ?? (await findLocalBroker());
+  if (!/^https?:\/\//.test(url) || !URL.canParse(url)) {
+    const source = flags.url === undefined ? 'GODWIT_ADMIN_URL' : '--url';
+    throw new UsageError(`${source} is ${JSON.stringify(url)}; expected http://host:port`);
+  }
+  // A remembered login goes only to the server that it is for.
+  if (!credentials && remembered && new URL(remembered.url).origin === new URL(url).origin)
+    return { ...remembered, isRemembered: true };
+  return { url, ...credentials, isRemembered: false };
+}
+
+/** The first of the usual ports at which Godwit answers. No credentials are sent. */
+export async function findLocalBroker(ports: readonly number[] = adminPorts): Promise<string> {
+  const urls = ports.map(port => `http://127.0.0.1:${port}`);
+  for (const url of urls) {
+    const signal = AbortSignal.timeout(probeTimeoutMs);
+    const answer = await fetch(`${url}/api/v1/me`, { signal, redirect: 'error' })
+      .then(response => response.json())
+      .catch(() => undefined);
+    const { scopes, status, detail } = Object(answer);
+    if (scopes !== undefined || (typeof status === 'number' && detail !== undefined)) return url;
+  }
+  throw new Error(
+    `cannot reach ${urls.join(' or ')}: no broker answers there; start it with --admin, or give --url`,
+  );
+}
+
+function loginFile(): string {
+  return join(process.env.XDG_CONFIG_HOME || join(homedir(), '.config'), 'godwit/login.json');
+}
+
+export function readRemembered(): Remembered | undefined {
+  const file = loginFile();
+  try {
+    const found = JSON.parse(readTextFile(file));
+    if (URL.canParse(found.url)) return found;
+  } catch (error) {
+    // In a container, the home folder may be missing or somebody else's.
+    if ((error as NodeJS.ErrnoException).code !== undefined) return undefined;
+  }
+  throw new UsageError(`${file} is damaged; "godwit ctl logout" removes it`);
+}
+
+/** Writes the login file, which only its owner can read. @returns its path */
+export function remember(login: Remembered): string {
+  const file = loginFile();
+  const next = `${file}.${process.pid}`;
+  mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+  writeFileSync(next, `${JSON.stringify(login, null, 2)}\n`, { mode: 0o600 });
+  renameSync(next, file);
+  return file;
+}
+
+export function forget(): void {
+  rmSync(loginFile(), { force: true });
+}
+
+/** @throws UsageError */
+export function tokenIn(file: string): string {
+  try {
+    return readTextFile(file).trim();
+  } catch (error) {
+    throw new UsageError(`--token-file is ${JSON.stringify(file)}, which ${whyUnreadable(error)}`);
+  }
+}

@@ -1,0 +1,36 @@
+/** What `godwit migrate` and `godwit setup` share when they take over another broker's data. */
+import { existsSync, readdirSync } from 'node:fs';
+import { inspectStore, type MigrationReport } from '@godwit/server/data';
+
+/** The files of a data directory with one home and no flows. */
+const plainData = /^(godwit\.json|lock.*|(accept|state)-\d+\.log|lost\+found)$/;
+
+/**
+ * Whether replacing the folder's content would lose anything. A broker that has only started, or
+ * failed to, leaves files without any data.
+ */
+export async function holdsData(dataDir: string): Promise<boolean> {
+  const names = existsSync(dataDir) ? readdirSync(dataDir) : [];
+  if (!names.every(name => plainData.test(name))) return true;
+  if (!names.some(name => name.endsWith('.log'))) return false;
+  const { counts } = await inspectStore(dataDir, 0);
+  return Object.values(counts).some(count => count > 0);
+}
+
+export function reportText({ version, counts, left }: MigrationReport, isVerbose: boolean): string {
+  const { session, subscription, message, retained, unpublished } = counts;
+  const lines = [
+    `version ${version} of mosquitto.db: taken over`,
+    `  ${session} sessions, ${subscription} subscriptions, ${retained} retained messages`,
+    `  ${message} messages that wait or are in flight`,
+    `  ${unpublished} messages of QoS 2 that clients have not released yet`,
+  ];
+  const reasons = Map.groupBy(left, ({ reason }) => reason);
+  if (left.length > 0) lines.push('not taken over');
+  for (const [reason, items] of reasons) {
+    lines.push(`  ${items.length} ${reason}`);
+    // Quote the names: they may contain anything, including line feeds.
+    if (isVerbose) for (const { what } of items) lines.push(`    ${JSON.stringify(what)}`);
+  }
+  return `${lines.join('\n')}\n`;
+}

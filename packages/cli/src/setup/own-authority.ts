@@ -1,0 +1,87 @@
+/** Issues and renews the broker's certificate with OpenSSL, from an authority in its folder. */
+import { X509Certificate } from 'node:crypto';
+import { chmodSync, existsSync, readFileSync } from 'node:fs';
+import { isIP } from 'node:net';
+import { join, resolve } from 'node:path';
+import { say } from '../ctl/ctl-command.ts';
+import { writeForBroker } from '../service-user/ownership.ts';
+import { UsageError } from '../usage-error.ts';
+import { checkedNames, type Plan, type SetupFlags } from './plan.ts';
+import type { Rollback } from './rollback.ts';
+import { runProgram } from './run-program.ts';
+
+type Request = Pick<Plan, 'folder' | 'names' | 'cert' | 'key'>;
+
+/** Some small devices support only RSA. */
+const keyOptions = ['-algorithm', 'RSA', '-pkeyopt', 'rsa_keygen_bits:2048'];
+/** Apple's systems accept no longer lifetime. */
+const certificateDays = '825';
+const authorityDays = '7300';
+
+const caOf = (folder: string): string => join(folder, 'ca.pem');
+const caKeyOf = (folder: string): string => join(folder, 'ca-key.pem');
+
+/** Reuses an existing authority, so that devices keep their trust. */
+export function issueOwnCertificate(request: Request, rollback: Rollback): void {
+  const { folder, cert, key } = request;
+  const [ca, caKey] = [caOf(folder), caKeyOf(folder)];
+  rollback.remember(ca, caKey, cert, key);
+  if (!existsSync(ca)) {
+    runProgram('openssl', ['genpkey', ...keyOptions, '-out', caKey]);
+    const subject = ['-subj', '/CN=Godwit authority'];
+    issue(
+      ['-key', caKey, '-out', ca, '-days', authorityDays, ...subject],
+      ['keyUsage=critical,keyCertSign,cRLSign'],
+    );
+    chmodSync(ca, 0o644);
+  }
+  if (!existsSync(key)) writeForBroker(key, runProgram('openssl', ['genpkey', ...keyOptions]));
+  signCertificate(request);
+}
+
+/** `godwit setup --renew`: replaces only the certificate. A running broker reloads it. */
+export function renewOwnCertificate({ dir, root, name = [] }: SetupFlags): void {
+  const places = dir === undefined ? ['.', join(root, 'etc/godwit')] : [dir];
+  const folder = places.map(one => resolve(one)).find(one => existsSync(caKeyOf(one)));
+  if (folder === undefined) {
+    throw new UsageError(
+      `found no ca-key.pem in ${places.map(one => resolve(one)).join(' or ')}. ` +
+        '--renew is for --tls own; give its folder with --dir, or use sudo for the service',
+    );
+  }
+  const [cert, key] = ['cert', 'key'].map(part => join(folder, `broker-${part}.pem`));
+  // Fails with the name of the file if this needs sudo.
+  readFileSync(caKeyOf(folder));
+  const { subjectAltName = '' } = new X509Certificate(readFileSync(cert));
+  const kept = subjectAltName.matchAll(/(?:DNS|IP Address):([^,]+)/g);
+  const names = [...new Set([...kept.map(([, one]) => one), ...checkedNames(name)])];
+  signCertificate({ folder, names, cert, key });
+  const until = new X509Certificate(readFileSync(cert)).validToDate.toISOString().slice(0, 10);
+  say(`Renewed ${cert} until ${until}, for ${names.join(', ')}.`);
+  say('A running broker loads it by itself, and devices keep their ca.pem.');
+}
+
+function signCertificate({ folder, names, cert, key }: Request): void {
+  const addresses = names.filter(name => isIP(name));
+  const altNames = [
+    ...names.map(name => `${isIP(name) ? 'IP' : 'DNS'}:${name}`),
+    // Mbed TLS 2 compares the host with DNS names only, even if it is an address.
+    ...addresses.map(address => `DNS:${address}`),
+  ];
+  const authority = ['-CA', caOf(folder), '-CAkey', caKeyOf(folder)];
+  const subject = ['-subj', `/CN=${names[0].slice(0, 64)}`];
+  const text = issue(
+    ['-key', key, ...authority, '-days', certificateDays, ...subject],
+    [
+      'basicConstraints=critical,CA:FALSE',
+      'extendedKeyUsage=serverAuth',
+      `subjectAltName=${altNames.join()}`,
+    ],
+  );
+  writeForBroker(cert, text);
+}
+
+function issue(args: readonly string[], extensions: readonly string[]): string {
+  const added = extensions.flatMap(one => ['-addext', one]);
+  return runProgram('openssl', ['req', '-x509', ...args, ...added]);
+}

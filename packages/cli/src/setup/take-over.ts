@@ -1,0 +1,154 @@
+/**
+ * Takes over an installed Mosquitto's settings, users and data. Mosquitto's own files stay as they
+ * are, so it can be started again.
+ */
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { basename, join, resolve } from 'node:path';
+import { whyUnreadable } from '@godwit/runtime/text-file';
+import { mapMosquittoConf, migrateMosquitto, readMosquittoConf } from '@godwit/server/data';
+import { say } from '../ctl/ctl-command.ts';
+import { holdsData, reportText } from '../migration.ts';
+import { withProgress } from '../progress.ts';
+import { loadAsUser } from '../service-user/check-as-user.ts';
+import { handOverData, writeForBroker } from '../service-user/ownership.ts';
+import { asUser, type ServiceUser } from '../service-user/service-user.ts';
+import { UsageError } from '../usage-error.ts';
+import { administration, replaceConfig } from './config-file.ts';
+import { adminText } from './config-text.ts';
+import type { Takeover } from './plan.ts';
+import type { Rollback } from './rollback.ts';
+import { shellWord } from './run-program.ts';
+import { disableUnit, isLive, stopService } from './service.ts';
+
+type ConfLine = Awaited<ReturnType<typeof readMosquittoConf>>[number];
+
+/** Copied in any case, so that purging Mosquitto takes no users away. */
+const accessFiles = /^(password|acl)_file$/;
+/** Copied only if the service cannot read them, because something may renew them in place. */
+const tlsFiles = /^(bridge_)?(cert|key|ca|crl)file$/;
+
+/** @returns the dashboard's port, if there is an administrator */
+export async function takeOverMosquitto(
+  plan: Takeover,
+  user: ServiceUser | undefined,
+  rollback: Rollback,
+): Promise<number | undefined> {
+  const { folder, configFile, dataDir, login } = plan;
+  const conf = await withCopies(await readMosquittoConf(plan.mosquittoConf), plan, user, rollback);
+  const mapped = mapMosquittoConf(conf, dataDir, {}, folder);
+  const { unmapped, closed = [], bridgeNotes = [], secrets = [] } = mapped;
+  if (closed.length > 0) {
+    const advice = '"godwit migrate mosquitto" converts the rest, for you to complete by hand';
+    throw new UsageError([...closed, advice].join('\n'));
+  }
+  for (const { path, text } of secrets) {
+    rollback.remember(path);
+    writeForBroker(path, text);
+  }
+  const admin = login && (await administration(configFile, login));
+  replaceConfig(configFile, mapped.toml + (admin ? adminText(admin) : ''), rollback);
+  if (unmapped.length > 0)
+    say(`${unmapped.length} settings have no equivalent; its end lists them.`);
+  for (const note of bridgeNotes) say(note);
+  handOverData(dataDir, user);
+  // The folder of a rehearsal may be closed to the service's user.
+  await loadAsUser(isLive(plan) ? user : undefined, { file: configFile });
+  if (isLive(plan)) {
+    // Mosquitto saves its data when it stops.
+    disableUnit('mosquitto.service', rollback);
+    stopService();
+  }
+  await takeData(conf, plan, rollback);
+  handOverData(dataDir, user);
+  return admin?.port;
+}
+
+/** Copies the files that the broker needs into its folder. @returns the lines, naming the copies */
+async function withCopies(
+  conf: readonly ConfLine[],
+  { folder }: Takeover,
+  user: ServiceUser | undefined,
+  rollback: Rollback,
+): Promise<ConfLine[]> {
+  const copies = new Map<string, string>();
+  const lines: ConfLine[] = [];
+  for (const line of conf) {
+    const [name, file] = settingOf(line);
+    const isNeeded =
+      accessFiles.test(name) || (tlsFiles.test(name) && !(await canRead(file, user)));
+    if (isNeeded && !copies.has(file)) {
+      const wanted = join(folder, name === 'password_file' ? 'users' : basename(file));
+      const copy = existsSync(wanted) ? freeName(wanted) : wanted;
+      rollback.remember(copy);
+      writeForBroker(copy, contentOf(file, line));
+      copies.set(file, copy);
+      say(`Copied ${file} to ${copy}; change or renew the copy from now on.`);
+    }
+    lines.push(isNeeded ? { ...line, text: `${name} ${copies.get(file)}` } : line);
+  }
+  return lines;
+}
+
+async function takeData(
+  conf: readonly ConfLine[],
+  { dataDir }: Takeover,
+  rollback: Rollback,
+): Promise<void> {
+  const settings = new Map(conf.map(settingOf));
+  const location = settings.get('persistence_location') ?? '';
+  const db = resolve(location, settings.get('persistence_file') ?? 'mosquitto.db');
+  if (
+    !/^(true|1)/.test(settings.get('persistence') ?? settings.get('retained_persistence') ?? '')
+  ) {
+    say('Mosquitto has no persistence, so there is no data to take over.');
+    return;
+  }
+  if (isRunning(settings.get('pid_file')))
+    throw new UsageError('Mosquitto is running; stop it, so that it saves its data');
+  if (!existsSync(db)) {
+    say(`There is no ${db}, so there is no data to take over.`);
+    return;
+  }
+  if (await holdsData(dataDir)) {
+    throw new UsageError(
+      `${dataDir} already holds sessions or messages; move ${shellWord(dataDir)} away first`,
+    );
+  }
+  const migrating = migrateMosquitto({ db, dataDir, replace: true });
+  const report = await withProgress(`reading ${db}`, migrating);
+  rollback.add(() => rmSync(dataDir, { recursive: true, force: true }));
+  process.stdout.write(reportText(report, false));
+}
+
+/** A line's name and value. As in Mosquitto, `#` starts a comment unless a file has that name. */
+function settingOf({ text }: ConfLine): [name: string, value: string] {
+  const [, name = '', value = ''] = /^(\w+)\s+(.*)/.exec(text) ?? [];
+  return [name, existsSync(value) ? value : value.replace(/\s+#.*/, '')];
+}
+
+function canRead(file: string, user: ServiceUser | undefined): Promise<boolean> {
+  return asUser(user, async () => readFileSync(file)).then(Boolean, () => false);
+}
+
+function contentOf(path: string, { file, line }: ConfLine): Buffer {
+  try {
+    return readFileSync(path);
+  } catch (error) {
+    throw new UsageError(`${file}, line ${line}: ${path} ${whyUnreadable(error)}`);
+  }
+}
+
+function freeName(path: string): string {
+  let number = 2;
+  while (existsSync(`${path}-${number}`)) number += 1;
+  return `${path}-${number}`;
+}
+
+function isRunning(pidFile: string | undefined): boolean {
+  try {
+    const pid = Number(readFileSync(pidFile ?? '', 'utf8'));
+    return readFileSync(`/proc/${pid}/comm`, 'utf8').startsWith('mosquitto');
+  } catch {
+    return false;
+  }
+}
