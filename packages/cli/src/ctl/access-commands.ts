@@ -1,6 +1,7 @@
 /** The `ctl` commands for users, bans and access rules. */
 import { promptedPassword } from '../password-prompt.ts';
 import { type CtlCommand, listing, option, paging, print, repeated, say } from './ctl-command.ts';
+import { pathSegment } from './path-segment.ts';
 
 interface Explanation {
   readonly isAllowed: boolean;
@@ -9,7 +10,7 @@ interface Explanation {
   readonly steps: readonly { authenticator: string; verdict: string; why: string }[];
 }
 
-const userPath = (name: string): string => `/users/${encodeURIComponent(name)}`;
+const userPath = (name: string): string => `/users/${pathSegment(name)}`;
 
 export const accessCommands: readonly CtlCommand[] = [
   listing({

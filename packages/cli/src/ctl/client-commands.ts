@@ -13,13 +13,14 @@ import {
   readList,
   repeated,
 } from './ctl-command.ts';
+import { pathSegment } from './path-segment.ts';
 import { removalOptions, removeMany } from './remove-many.ts';
 import type { Row } from './table.ts';
 
 const expected = (text: string): Error => new UsageError(`${text}: expected path=value`);
 
 function clientPath(clientId: string): string {
-  return `/clients/${encodeURIComponent(clientId)}`;
+  return `/clients/${pathSegment(clientId)}`;
 }
 
 function clientQuery({ attr = [], ...values }: CtlValues): Query {
