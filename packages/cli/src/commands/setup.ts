@@ -11,6 +11,7 @@ import type { CliCommand } from '../cli-command.ts';
 import { say } from '../ctl/ctl-command.ts';
 import { ExitCode } from '../exit-code.ts';
 import { failureOf } from '../failure.ts';
+import { shellWord } from '../run-program.ts';
 import { loadAsUser } from '../service-user/check-as-user.ts';
 import { handOverData, writeForBroker } from '../service-user/ownership.ts';
 import type { ServiceUser } from '../service-user/service-user.ts';
@@ -29,7 +30,6 @@ import {
 } from '../setup/plan.ts';
 import { proveConfig, proveLogin } from '../setup/prove.ts';
 import { Rollback } from '../setup/rollback.ts';
-import { shellWord } from '../setup/run-program.ts';
 import {
   checkService,
   createServiceUser,

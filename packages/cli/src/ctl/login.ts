@@ -1,6 +1,6 @@
 /** `godwit ctl login` and `logout`: remember and forget a server's address and credentials. */
 import { resolve } from 'node:path';
-import { ask } from '../setup/questions.ts';
+import { ask } from '../questions.ts';
 import {
   type AdminAccess,
   forget,

@@ -2,7 +2,7 @@
 import { closeSync, existsSync, openSync, readdirSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { type Config, ConfigError, type ConfigSources, loadConfig } from '@godwit/server';
-import { shellWord } from '../setup/run-program.ts';
+import { shellWord } from '../run-program.ts';
 import { asUser, isServiceFile, type ServiceUser } from './service-user.ts';
 
 /** The packaged unit passes this folder to `--data-dir`. */

@@ -5,10 +5,10 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { say } from '../ctl/ctl-command.ts';
+import { runProgram, shellWord } from '../run-program.ts';
 import { writeForBroker } from '../service-user/ownership.ts';
 import type { Plan } from './plan.ts';
 import type { Rollback } from './rollback.ts';
-import { runProgram, shellWord } from './run-program.ts';
 
 const hookLine = /^(renew|deploy)_hook\s*=.*\n?/m;
 

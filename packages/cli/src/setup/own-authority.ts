@@ -4,11 +4,11 @@ import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
 import { say } from '../ctl/ctl-command.ts';
+import { runProgram } from '../run-program.ts';
 import { writeForBroker } from '../service-user/ownership.ts';
 import { UsageError } from '../usage-error.ts';
 import { checkedNames, type Plan, type SetupFlags } from './plan.ts';
 import type { Rollback } from './rollback.ts';
-import { runProgram } from './run-program.ts';
 
 type Request = Pick<Plan, 'folder' | 'names' | 'cert' | 'key'>;
 

@@ -5,8 +5,8 @@ import { hostname, networkInterfaces } from 'node:os';
 import { join, resolve } from 'node:path';
 import { userNameFault } from '@godwit/auth';
 import { promptedPassword } from '../password-prompt.ts';
+import { ask, choose, confirm } from '../questions.ts';
 import { UsageError } from '../usage-error.ts';
-import { ask, choose, confirm } from './questions.ts';
 
 export const reaches = ['local', 'lan', 'internet'] as const;
 export const tlsSources = ['none', 'own', 'acme', 'files'] as const;

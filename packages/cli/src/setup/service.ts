@@ -10,11 +10,11 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { runProgram } from '../run-program.ts';
 import { asUser, type ServiceUser } from '../service-user/service-user.ts';
 import { UsageError } from '../usage-error.ts';
 import type { Place } from './plan.ts';
 import type { Rollback } from './rollback.ts';
-import { runProgram } from './run-program.ts';
 
 const unit = 'godwit.service';
 const unitFolders = ['etc/systemd/system', 'lib/systemd/system', 'usr/lib/systemd/system'];

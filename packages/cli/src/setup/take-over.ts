@@ -9,6 +9,7 @@ import { mapMosquittoConf, migrateMosquitto, readMosquittoConf } from '@godwit/s
 import { say } from '../ctl/ctl-command.ts';
 import { holdsData, reportText } from '../migration.ts';
 import { withProgress } from '../progress.ts';
+import { shellWord } from '../run-program.ts';
 import { loadAsUser } from '../service-user/check-as-user.ts';
 import { handOverData, writeForBroker } from '../service-user/ownership.ts';
 import { asUser, type ServiceUser } from '../service-user/service-user.ts';
@@ -17,7 +18,6 @@ import { administration, replaceConfig } from './config-file.ts';
 import { adminText } from './config-text.ts';
 import type { Takeover } from './plan.ts';
 import type { Rollback } from './rollback.ts';
-import { shellWord } from './run-program.ts';
 import { disableUnit, isLive, stopService } from './service.ts';
 
 type ConfLine = Awaited<ReturnType<typeof readMosquittoConf>>[number];

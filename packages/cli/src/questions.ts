@@ -1,6 +1,6 @@
 /** Asks questions on the terminal. Without one, the error names the flag that gives the answer. */
 import { createInterface } from 'node:readline/promises';
-import { UsageError } from '../usage-error.ts';
+import { UsageError } from './usage-error.ts';
 
 export async function ask(flag: string, question: string): Promise<string> {
   if (!process.stdin.isTTY) throw new UsageError(`there is no terminal to ask on; give ${flag}`);
