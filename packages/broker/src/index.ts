@@ -103,7 +103,12 @@ export type {
   ReaderStats,
   Readers,
 } from './reader/reader.ts';
-export { type RefusalEntry, type RefusalLog, refusalKinds } from './refusals/refusal-log.ts';
+export {
+  type ConnectionEnd,
+  type RefusalEntry,
+  type RefusalLog,
+  refusalKinds,
+} from './refusals/refusal-log.ts';
 export { mountPointFault } from './routing/mount-point.ts';
 export { isReserved } from './routing/reserved-topic.ts';
 export { type SharedStrategyName, sharedStrategyNames } from './routing/shared-strategy.ts';

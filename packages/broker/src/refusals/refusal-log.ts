@@ -34,6 +34,19 @@ export interface RefusalEntry {
   lastAtMs: number;
 }
 
+/** The end of a connection that its client did not ask for. */
+export interface ConnectionEnd {
+  /** `connect`: the client was never accepted. */
+  readonly kind: RefusalKind;
+  /** `lost`: the socket closed or broke, and the broker had no part in it. */
+  readonly cause: RefusalCause | 'lost';
+  readonly reason: string;
+  readonly detail: string;
+  readonly client: RefusedClient;
+}
+
+const lostReason = 'The connection closed or broke without a DISCONNECT.';
+
 interface Note {
   readonly detail: string;
   readonly cause?: RefusalCause;
@@ -55,6 +68,8 @@ class Section {
 }
 
 export class RefusalLog {
+  /** Gets each end at once, except those of a shutdown. It must not throw or call the broker. */
+  onEnd: ((end: ConnectionEnd) => void) | null = null;
   readonly #clock: Clock;
   readonly #shownUsername: (name: string) => string | undefined;
   readonly #sections = new Map(refusalKinds.map(kind => [kind, new Section()]));
@@ -76,8 +91,23 @@ export class RefusalLog {
   ended(kind: RefusalKind, client: RefusedClient, reasonCode: number): void {
     if (reasonCode === ReasonCode.serverShuttingDown) return;
     const note = this.#notes.size === 0 ? undefined : this.#notes.get(noteKey(client, ''));
-    if (note === undefined && reasonCode === ReasonCode.unspecifiedError) return;
-    this.add(kind, note?.cause ?? causeOf(reasonCode), client);
+    const isLost = note === undefined && reasonCode === ReasonCode.unspecifiedError;
+    const cause = note?.cause ?? causeOf(reasonCode);
+    const { clientId, username, remoteAddress, remotePort } = client;
+    this.onEnd?.({
+      kind,
+      cause: isLost ? 'lost' : cause,
+      reason: isLost ? lostReason : causes[cause].reason,
+      detail: note?.detail ?? '',
+      client: {
+        clientId,
+        username: username && this.#shownUsername(username),
+        remoteAddress,
+        remotePort,
+      },
+    });
+    if (isLost) return;
+    this.add(kind, cause, client);
     this.#notes.delete(noteKey(client, ''));
   }
 

@@ -25,6 +25,7 @@ import { StorageError } from '../data/storage-error.ts';
 import { entranceOptions } from '../listeners/entrance-options.ts';
 import type { FrontEnd } from '../listeners/front-end.ts';
 import type { ServerMetrics } from '../listeners/server-metrics.ts';
+import { ConnectionLog } from '../log/connection-log.ts';
 import type { Log } from '../log/log.ts';
 import { fixedProtections } from '../reload/fixed-protections.ts';
 import { checkedReaders, openFlows } from './open-flows.ts';
@@ -85,6 +86,7 @@ export class HomeServer {
   readonly #storage: OpenStorage | null;
   readonly #access: AccessKeeper;
   readonly #sys: SysTopics;
+  readonly #connectionLog: ConnectionLog;
   readonly #reloads = new Serializer();
   #config: Config;
   #loaded: LoadedConfig | null;
@@ -120,6 +122,7 @@ export class HomeServer {
       throw error;
     }
     this.#sys = new SysTopics(this.broker, clock);
+    this.#connectionLog = new ConnectionLog(this.broker.refusals, this.log, clock);
   }
 
   /** The users of the `store` authenticator; null if none is configured. */
@@ -288,6 +291,7 @@ export class HomeServer {
     await this.#flows?.close();
     const { shutdown } = this.#config;
     await this.broker.close({ ...shutdown, notify: this.#host.notifies?.() ?? shutdown.notify });
+    this.#connectionLog.close();
     this.#access.security?.close();
     await this.#stopTelemetry?.();
     this.#storage?.close();

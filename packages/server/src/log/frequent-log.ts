@@ -55,7 +55,8 @@ export class FrequentLog {
   }
 }
 
-function shortened(fields: LogFields): LogFields {
+/** Truncates the long texts among `fields`. */
+export function shortened(fields: LogFields): LogFields {
   return Object.fromEntries(
     Object.entries(fields).map(([name, value]) => {
       const isLong = typeof value === 'string' && value.length > textLengthMax;

@@ -1,0 +1,126 @@
+/**
+ * Logs every end of a connection that the client did not ask for, refused topics, and clients that
+ * fight over one identifier. Lines are limited for each client and in total, so that one flapping
+ * device neither fills the disk nor hides the others.
+ */
+import type { ConnectionEnd, RefusalEntry, RefusalLog } from '@godwit/broker';
+import type { Clock, Timer } from '@godwit/runtime';
+import { shortened } from './frequent-log.ts';
+import type { Log, LogFields } from './log.ts';
+
+const windowMs = 60_000;
+/** Upper bound on the lines with one message about one client in a window, before its summary. */
+const linesPerClientMax = 3;
+/** Upper bound on the clients that are named in a window, and on those watched for takeovers. */
+const clientsMax = 1_000;
+/** This many takeovers of one identifier within `fightMs` mean that two devices share it. */
+const fightTakeovers = 3;
+const fightMs = 600_000;
+
+/** Authentication and the listeners log these refusals themselves, with more detail. */
+const loggedElsewhere = ['bad_credentials', 'not_authorized', 'protocol', 'handshake'];
+
+/** The events with one message about one client in the current window. */
+interface Repeats {
+  readonly message: string;
+  count: number;
+  last: LogFields;
+  lastAtMs: number;
+}
+
+interface Takeovers {
+  readonly sinceMs: number;
+  readonly addresses: string[];
+}
+
+export class ConnectionLog {
+  readonly #log: Log;
+  readonly #clock: Clock;
+  readonly #repeats = new Map<string, Repeats>();
+  /** By client identifier, oldest first. */
+  readonly #takeovers = new Map<string, Takeovers>();
+  readonly #stopWatching: () => void;
+  /** Events of this window whose clients were too many to be named. */
+  #unnamed = 0;
+  #timer: Timer | null = null;
+
+  constructor(refusals: Pick<RefusalLog, 'watch' | 'onEnd'>, log: Log, clock: Clock) {
+    this.#log = log;
+    this.#clock = clock;
+    refusals.onEnd = end => this.#ended(end);
+    const unwatch = refusals.watch(entry => this.#refused(entry));
+    this.#stopWatching = () => {
+      refusals.onEnd = null;
+      unwatch();
+    };
+  }
+
+  /** Writes the pending summaries. Nothing is logged after this. */
+  close(): void {
+    this.#stopWatching();
+    this.#endWindow();
+  }
+
+  #ended({ kind, cause, reason, detail, client }: ConnectionEnd): void {
+    // A connection without CONNECT is a port scan or a health check.
+    if (kind === 'connect' && (client.clientId === '' || loggedElsewhere.includes(cause))) return;
+    const message = kind === 'connect' ? 'connection refused' : 'connection ended';
+    this.#write(message, client.clientId, { ...client, cause, reason, ...(detail && { detail }) });
+    if (cause === 'taken_over') this.#tookOver(client.clientId, client.remoteAddress ?? '');
+  }
+
+  #refused({ kind, cause, clientId, address, topic, detail, reason }: RefusalEntry): void {
+    if (cause !== 'topic' || (kind !== 'publish' && kind !== 'subscribe')) return;
+    const fields = { clientId, remoteAddress: address, topic, reason: detail || reason };
+    this.#write(`refused to ${kind}`, clientId, fields);
+  }
+
+  #tookOver(clientId: string, address: string): void {
+    const nowMs = this.#clock.monotonicMs();
+    const all = this.#takeovers;
+    for (const [id, { sinceMs }] of all) {
+      if (nowMs - sinceMs < fightMs) break;
+      all.delete(id);
+    }
+    if (!all.has(clientId) && all.size < clientsMax)
+      all.set(clientId, { sinceMs: nowMs, addresses: [] });
+    const addresses = all.get(clientId)?.addresses;
+    if (addresses === undefined || addresses.length === fightTakeovers) return;
+    if (addresses.push(address) < fightTakeovers) return;
+    this.#log.warn(
+      'clients keep taking over one identifier from each other; give each device its own',
+      shortened({ clientId, addresses: [...new Set(addresses)].join(', ') }),
+    );
+  }
+
+  #write(message: string, clientId: string, fields: LogFields): void {
+    if (!this.#log.has('info')) return;
+    this.#timer ??= this.#clock.after(windowMs, () => this.#endWindow());
+    const key = `${message}\0${clientId}`;
+    if (!this.#repeats.has(key) && this.#repeats.size >= clientsMax) {
+      this.#unnamed += 1;
+      return;
+    }
+    const repeats = this.#repeats.get(key) ?? { message, count: 0, last: fields, lastAtMs: 0 };
+    this.#repeats.set(key, repeats);
+    repeats.count += 1;
+    repeats.last = fields;
+    repeats.lastAtMs = this.#clock.wallMs();
+    if (repeats.count <= linesPerClientMax) this.#log.info(message, shortened(fields));
+  }
+
+  /** Logs the last suppressed event of each client, so that its final departure is never missing. */
+  #endWindow(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+    for (const { message, count, last, lastAtMs } of this.#repeats.values()) {
+      if (count <= linesPerClientMax) continue;
+      const lastAt = new Date(lastAtMs).toISOString();
+      this.#log.info(message, { ...shortened(last), more: count - linesPerClientMax, lastAt });
+    }
+    if (this.#unnamed > 0)
+      this.#log.info('too many clients to name in one minute', { more: this.#unnamed });
+    this.#repeats.clear();
+    this.#unnamed = 0;
+  }
+}
