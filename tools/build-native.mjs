@@ -37,16 +37,22 @@ const addOns = [
  *
  * @param {string} into the folder for the compiled files
  * @param {string[]} options further options of the compiler
+ * @param {{ arch: string, compiler: string }} machine another processor, and its cross compiler
  * @returns {string | null} why it could not be; null when all is well
  */
-export function buildNative(into = folder, options = ['-s']) {
+export function buildNative(
+  into = folder,
+  options = ['-s'],
+  { arch, compiler } = { arch: process.arch, compiler: 'gcc' },
+) {
   if (process.platform !== 'linux') return null;
   for (const { prefix, files, linking } of addOns) {
-    const target = join(into, `${prefix}${process.platform}-${process.arch}.node`);
+    const target = join(into, `${prefix}${process.platform}-${arch}.node`);
     const fault = compile(
       files.map(file => join(folder, file)),
       target,
       [...options, ...linking],
+      compiler,
     );
     if (fault !== null) return fault;
   }
@@ -57,8 +63,9 @@ export function buildNative(into = folder, options = ['-s']) {
  * @param {string[]} files
  * @param {string} target
  * @param {string[]} options
+ * @param {string} compiler
  */
-function compile(files, target, options) {
+function compile(files, target, options, compiler) {
   const builtMs = existsSync(target) ? statSync(target).mtimeMs : -1;
   if (files.every(file => statSync(file).mtimeMs <= builtMs)) return null;
   const sources = files.filter(file => file.endsWith('.c'));
@@ -66,7 +73,7 @@ function compile(files, target, options) {
   if (include === undefined) return 'there are no headers of Node';
   const made = `${target}.${process.pid}`;
   const args = [...flags, ...warnings, ...options, '-I', include, ...sources, '-o', made];
-  const { status, error, stderr } = spawnSync('gcc', args, { encoding: 'utf8' });
+  const { status, error, stderr } = spawnSync(compiler, args, { encoding: 'utf8' });
   if (status !== 0) return error?.message ?? stderr;
   // A process that has the old file loaded keeps it.
   renameSync(made, target);

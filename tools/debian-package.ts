@@ -1,6 +1,6 @@
 /**
- * `node tools/debian-package.ts FOLDER`: makes a package for Debian and its relatives in a folder that
- * exists, for the processor of this machine, with the Node that it runs on. Needs dpkg-deb.
+ * `node tools/debian-package.ts FOLDER [--arch amd64|arm64]`: makes a package for Debian and its
+ * relatives, with its own Node, in a folder that exists. Needs dpkg-deb.
  */
 import { execFileSync } from 'node:child_process';
 import {
@@ -15,13 +15,30 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { assemble } from './distribution/assemble.ts';
+import { processors, retarget, withPackage } from './distribution/other-processor.ts';
+import { sayStep } from './distribution/workspace.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const distribution = join(root, 'distribution');
-const [target] = process.argv.slice(2);
+const { positionals, values } = parseArgs({
+  allowPositionals: true,
+  options: { arch: { type: 'string' } },
+});
+const [target] = positionals;
 if (target === undefined) throw new Error('expected the folder that the package is put into');
+
+const architecture =
+  values.arch ?? execFileSync('dpkg', ['--print-architecture'], { encoding: 'utf8' }).trim();
+const processor = processors.get(architecture);
+if (processor === undefined) {
+  console.error(
+    `There is no Node for ${architecture}; expected --arch amd64 or arm64. A Raspberry Pi needs a 64-bit system.`,
+  );
+  process.exit(1);
+}
 
 const stage = mkdtempSync(join(tmpdir(), 'godwit-debian-'));
 chmodSync(stage, 0o755);
@@ -39,12 +56,23 @@ function run(program: string, ...args: string[]): string {
 }
 
 const { version } = JSON.parse(readFileSync(join(root, 'packages/cli/package.json'), 'utf8'));
-const architecture = run('dpkg', '--print-architecture');
-const node = join(root, 'node_modules', `node-linux-${process.arch}`);
+const lib = join(stage, 'usr/lib/godwit');
 
-assemble(join(stage, 'usr/lib/godwit'));
-cpSync(join(node, 'bin/node'), join(stage, 'usr/lib/godwit/node'));
-add('usr/share/doc/godwit/LICENSE.node', readFileSync(join(node, 'LICENSE')));
+assemble(lib);
+const shells = {
+  bash: 'bash-completion/completions/godwit',
+  zsh: 'zsh/vendor-completions/_godwit',
+  fish: 'fish/vendor_completions.d/godwit.fish',
+};
+for (const [shell, path] of Object.entries(shells)) {
+  const command = join(lib, 'node_modules/godwit/bin/godwit.js');
+  add(`usr/share/${path}`, `${run(process.execPath, command, 'completion', shell)}\n`);
+}
+if (processor.arch !== process.arch) retarget(lib, processor);
+withPackage(`node-linux-${processor.arch}`, node => {
+  cpSync(join(node, 'bin/node'), join(lib, 'node'));
+  add('usr/share/doc/godwit/LICENSE.node', readFileSync(join(node, 'LICENSE')));
+});
 add('usr/share/doc/godwit/copyright', readFileSync(join(distribution, 'debian/copyright')));
 const changes = readFileSync(join(root, 'CHANGELOG.md'));
 add('usr/share/doc/godwit/changelog.gz', gzipSync(changes, { level: 9 }));
@@ -73,7 +101,7 @@ Installed-Size: ${sizeKib}
 Maintainer: The authors of Godwit <godwit@localhost>
 Section: net
 Priority: optional
-Depends: adduser, init-system-helpers, libc6 (>= 2.28), libgcc-s1, libstdc++6 (>= 8)
+Depends: adduser, init-system-helpers, libc6 (>= 2.28), libgcc-s1, libstdc++6 (>= 8), openssl
 Description: MQTT 5.0 broker and its tools
  A broker for MQTT 5.0, 3.1.1 and 3.1 that runs as a service, with what
  publishes, subscribes, measures and looks into it. It brings its own Node.
@@ -81,7 +109,9 @@ Description: MQTT 5.0 broker and its tools
 );
 
 const file = join(target, `godwit_${version}_${architecture}.deb`);
-run('chmod', '-R', 'go-w', '.');
+// The service's user has to read everything, whatever the umask of this build was.
+run('chmod', '-R', 'go+rX,go-w', '.');
+sayStep(`Compressing ${file}`);
 execFileSync('dpkg-deb', ['--root-owner-group', '--build', stage, file], {
   stdio: ['ignore', 'ignore', 2],
 });

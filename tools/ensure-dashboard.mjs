@@ -37,6 +37,7 @@ export function ensureDashboard(root) {
   const dashboard = join(packages, 'dashboard');
   const builtAt = changedAt(join(dashboard, 'dist/page/index.html'));
   if (PAGE_PACKAGES.every(name => changedAt(join(packages, name, 'src')) < builtAt)) return;
+  process.stderr.write('Building the dashboard ...\n');
   const build = () => run('npm run --silent prepack', dashboard);
   if (existsSync(join(root, 'node_modules/vite'))) build();
   else withBuildTools(root, dashboard, build);
@@ -64,7 +65,6 @@ function withBuildTools(root, dashboard, build) {
   const remove = () => {
     for (const folder of [project, tools]) rmSync(folder, { recursive: true, force: true });
   };
-  process.stderr.write('Building the dashboard ...\n');
   remove();
   try {
     for (const name of ['package-lock.json', '.npmrc'])

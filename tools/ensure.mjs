@@ -1,8 +1,8 @@
 /**
- * Runs before `npm start` and `npm test`: installs what a fresh machine lacks. It is what an old
- * Node meets first, so it is plain JavaScript without dependencies, for Node 18 and later.
+ * Runs before each npm script: installs what a fresh machine lacks. It is what an old Node meets
+ * first, so it is plain JavaScript without dependencies, for Node 18 and later.
  * By default it installs only what the broker needs to run. `--tools` adds the development tools,
- * and `--tests` also the Debian packages that the tests talk to.
+ * and `--tests` also the Debian packages that the tests talk to. `--npm-only` builds nothing.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -235,6 +235,7 @@ if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
   process.env.PATH = [join(root, 'node_modules', '.bin'), process.env.PATH].join(delimiter);
   ensureNode();
   ensureNativeTools(root);
+  if (process.argv.includes('--npm-only')) process.exit();
   if (needsTools) ensureDashboard(root);
   else prepareToRun(root);
   if (isForTests) ensureDebianPackages();

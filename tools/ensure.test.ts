@@ -1,5 +1,5 @@
 import { equal } from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -52,5 +52,14 @@ test('changedAt finds the newest file, wherever it is below a folder', () => {
     equal(changedAt(join(folder, 'nothing')), 0);
   } finally {
     rmSync(folder, { recursive: true });
+  }
+});
+
+test('every npm script installs what it needs first, in a shell of its own', () => {
+  const { scripts } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8'));
+  for (const [name, command] of Object.entries<string>(scripts)) {
+    if (name.startsWith('pre') || command.startsWith('npm run ')) continue;
+    // A shell remembers where it found the old Node, so the installation cannot share it.
+    equal(scripts[`pre${name}`]?.startsWith('node tools/ensure.mjs'), true, name);
   }
 });

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { buildPackages } from './build-packages.ts';
 import { assembleClient } from './client-package.ts';
 import { assembleCommand } from './command-package.ts';
-import { packageFolders, root } from './workspace.ts';
+import { packageFolders, root, sayStep } from './workspace.ts';
 
 /** Packages whose archives need no other archive, with the functions that write their content. */
 const assemblers = new Map<string, (folder: string) => void | Promise<void>>([
@@ -25,7 +25,7 @@ export async function packArchives(
       ['pack', '--loglevel=error', '--ignore-scripts', '--pack-destination', folder, ...sources],
       {
         cwd: root,
-        stdio: ['ignore', 'ignore', 'inherit'],
+        stdio: ['ignore', 2, 2],
       },
     );
   buildPackages();
@@ -33,6 +33,7 @@ export async function packArchives(
   if (plain.length > 0) pack(...plain.flatMap(name => ['-w', name]));
   for (const [name, assemble] of assemblers) {
     if (!names.includes(name)) continue;
+    sayStep(`Packing ${name}`);
     const content = mkdtempSync(join(tmpdir(), 'godwit-archive-'));
     try {
       await assemble(content);

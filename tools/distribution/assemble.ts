@@ -3,7 +3,7 @@ import { cpSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildPackages } from './build-packages.ts';
 import { copyPackages } from './copy-packages.ts';
-import { root } from './workspace.ts';
+import { root, sayStep } from './workspace.ts';
 
 /**
  * Writes the command `node_modules/godwit/bin/godwit.js` into `folder`, with everything that it can
@@ -12,6 +12,7 @@ import { root } from './workspace.ts';
  */
 export function assemble(folder: string, extras: readonly string[] = []): void {
   buildPackages();
+  sayStep('Copying the packages');
   rmSync(join(folder, 'node_modules'), { recursive: true, force: true });
   const names = ['godwit', ...extras];
   const manifests = copyPackages(names, folder, { optionalLibraries: true, declarations: false });

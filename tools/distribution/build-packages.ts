@@ -1,10 +1,15 @@
 /** Brings everything that is packed up to date: code, dashboard and native add-on. */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import { packageFolders, root } from './workspace.ts';
+import { packageFolders, root, sayStep } from './workspace.ts';
+
+export function ensureTools(): void {
+  node('tools/ensure.mjs', '--tools');
+}
 
 export function buildPackages(): void {
-  node('tools/ensure.mjs', '--tools');
+  ensureTools();
+  sayStep('Compiling the packages');
   node(join(root, 'node_modules/typescript/bin/tsc'), '-b', ...packageFolders().values());
 }
 

@@ -34,3 +34,8 @@ export function packageFolders(): Map<string, string> {
   const published = folders.filter(folder => readManifest(folder).private !== true);
   return new Map(published.map(folder => [readManifest(folder).name, folder]));
 }
+
+/** Announces a slow step of a build. Standard output stays free for the result. */
+export function sayStep(text: string): void {
+  process.stderr.write(`${text} ...\n`);
+}
