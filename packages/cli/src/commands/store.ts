@@ -1,5 +1,6 @@
 /** `godwit store`: looks after the data directory of a broker. */
-import { createReadStream } from 'node:fs';
+import { createReadStream, existsSync } from 'node:fs';
+import { join } from 'node:path';
 import {
   backupStore,
   compactStore,
@@ -17,6 +18,8 @@ import { integer } from '../arguments/numbers.ts';
 import type { CliCommand } from '../cli-command.ts';
 import { ExitCode } from '../exit-code.ts';
 import { linesOf } from '../lines.ts';
+import { withProgress } from '../progress.ts';
+import { handOverData } from '../service-user/ownership.ts';
 import { damageText, storeText } from '../store/store-text.ts';
 import { TextFile } from '../store/text-file.ts';
 import { whenStopped } from '../store/when-stopped.ts';
@@ -95,7 +98,10 @@ export function storeCommand(): CliCommand {
 }
 
 async function backup(folder: string, target: string, { since }: Values): Promise<number> {
-  const { copiedBytes, linkedBytes } = await backupStore(folder, target, since);
+  const { copiedBytes, linkedBytes } = await withProgress(
+    'backing up',
+    backupStore(folder, target, since),
+  );
   const shared =
     since === undefined ? '' : `, ${linkedBytes.toLocaleString('en')} shared with ${since}`;
   process.stdout.write(
@@ -105,7 +111,7 @@ async function backup(folder: string, target: string, { since }: Values): Promis
 }
 
 async function restore(folder: string, source: string, { replace }: Values): Promise<number> {
-  await restoreStore(folder, source, replace === true);
+  await workIn(folder, 'restoring', restoreStore(folder, source, replace === true));
   process.stdout.write(`restored ${folder} from ${source}\n`);
   if (!hasManifest(source)) {
     process.stderr.write(
@@ -116,7 +122,7 @@ async function restore(folder: string, source: string, { replace }: Values): Pro
 }
 
 async function repair(folder: string, target: string): Promise<number> {
-  const { saved, lost } = await repairStore(folder, target);
+  const { saved, lost } = await withProgress('repairing', repairStore(folder, target));
   for (const loss of lost) process.stdout.write(`lost: ${loss}\n`);
   const counts = Object.entries(saved).map(([kind, count]) => `${kind} ${count}`);
   process.stdout.write(`saved in ${target}: ${counts.join(', ') || 'nothing'}\n`);
@@ -124,21 +130,21 @@ async function repair(folder: string, target: string): Promise<number> {
 }
 
 async function inspect(folder: string, { json, top }: Values): Promise<number> {
-  const report = await readable(inspectStore(folder, top), json);
+  const report = await readable(workIn(folder, 'inspecting', inspectStore(folder, top)), json);
   if (report === null) return ExitCode.failure;
   process.stdout.write(json === true ? `${JSON.stringify(report)}\n` : storeText(report));
   return ExitCode.success;
 }
 
 async function verify(folder: string, { json }: Values): Promise<number> {
-  const isGood = (await readable(verifyStore(folder), json)) !== null;
+  const isGood = (await readable(workIn(folder, 'verifying', verifyStore(folder)), json)) !== null;
   if (!isGood) return ExitCode.failure;
   process.stdout.write(json === true ? '{"problems":[]}\n' : 'everything is as it was written\n');
   return ExitCode.success;
 }
 
 async function compact(folder: string, { json }: Values): Promise<number> {
-  const sizes = await compactStore(folder);
+  const sizes = await workIn(folder, 'compacting', compactStore(folder));
   const { sizeBefore, sizeAfter } = sizes;
   const text = `${sizeBefore.toLocaleString('en')} bytes before, ${sizeAfter.toLocaleString('en')} after\n`;
   process.stdout.write(json === true ? `${JSON.stringify(sizes)}\n` : text);
@@ -150,8 +156,16 @@ async function exportTo(folder: string, { out }: Values): Promise<number> {
     const { stdout } = process;
     await exportStore(folder, async line => {
       if (!stdout.write(line)) await new Promise(resolve => stdout.once('drain', resolve));
-    });
-  } else await TextFile.write(out, file => exportStore(folder, line => file.add(line)));
+    }).finally(() => handOver(folder));
+  } else {
+    await TextFile.write(out, file =>
+      workIn(
+        folder,
+        'exporting',
+        exportStore(folder, line => file.add(line)),
+      ),
+    );
+  }
   return ExitCode.success;
 }
 
@@ -162,9 +176,24 @@ async function importFrom(
 ): Promise<number> {
   const input = file === undefined ? process.stdin : createReadStream(file);
   const lines = linesOf(input, archiveLineBytesMax);
-  const count = await importStore(folder, lines, replace === true);
+  const count = await workIn(folder, 'importing', importStore(folder, lines, replace === true));
   process.stderr.write(`godwit store: took ${count.toLocaleString('en')} records\n`);
   return ExitCode.success;
+}
+
+/** Shows the progress of work that may create files in `folder`, and gives them to its owner. */
+function workIn<T>(folder: string, label: string, work: Promise<T>): Promise<T> {
+  return withProgress(label, work).finally(() => handOver(folder));
+}
+
+/** Leaves alone a mistyped path, which holds no data, and a read-only disk. */
+function handOver(folder: string): void {
+  if (!['godwit.json', 'import.unfinished'].some(name => existsSync(join(folder, name)))) return;
+  try {
+    handOverData(folder);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EROFS') throw error;
+  }
 }
 
 /** Awaits `reading`. If the data is damaged, prints the damage and returns null. */
