@@ -55,6 +55,7 @@ export class QueueReader implements Reader, Receiver, SessionReader {
   #lastNumber: number;
   #unsyncedMessages = 0;
   #unsyncedBytes = 0;
+  #reservedBytes = 0;
   #dropped = 0;
   #isClosed = false;
   #spilling: Promise<void> | null = null;
@@ -143,6 +144,10 @@ export class QueueReader implements Reader, Receiver, SessionReader {
     }
     if (count > 0) await new Promise<void>(resolve => durability.engine.accepts.settle(resolve));
     return count;
+  }
+
+  reserve(bytes: number): void {
+    this.#reservedBytes = bytes;
   }
 
   close(): void {
@@ -240,7 +245,8 @@ export class QueueReader implements Reader, Receiver, SessionReader {
   /** An empty reader takes a message of any size; otherwise its publisher could wait for ever. */
   #hasRoomFor(size: number): boolean {
     const bytes = this.#bytes;
-    return bytes === 0 || bytes + size + rowBytes <= this.bounds.bytesMax;
+    const room = this.bounds.bytesMax - this.#reservedBytes;
+    return (bytes === 0 && room > 0) || bytes + size + rowBytes <= room;
   }
 
   #isDiskBehind(): boolean {

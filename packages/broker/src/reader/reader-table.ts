@@ -178,7 +178,7 @@ export class ReaderTable implements Readers {
     if (this.#context.durability?.engine.streams === undefined) {
       fail('readers need a storage engine that has streams');
     }
-    if (!/^[a-z][a-z0-9_]{0,31}$/.test(name)) fail('the name must match [a-z][a-z0-9_]{0,31}');
+    if (!/^[a-z][a-z0-9_-]{0,31}$/.test(name)) fail('the name must match [a-z][a-z0-9_-]{0,31}');
     const bad = filters.find(filter => parseTopicFilter(filter)?.share !== null);
     if (bad !== undefined) fail(`${JSON.stringify(bad)} is shared or is not a topic filter`);
     if (!(bytesMax >= 1)) fail(`bytesMax is ${bytesMax}; expected 1 or more`);

@@ -70,6 +70,11 @@ export interface Reader {
    * @returns how many were taken, once they are durable
    */
   add(messages: readonly MessageInit[]): Promise<number>;
+  /**
+   * Counts `bytes` that the consumer keeps elsewhere against `bytesMax`, in place of the last value.
+   * They leave less room for `add` and for `whenFull: 'refuse'`, but never make the reader drop.
+   */
+  reserve(bytes: number): void;
   /** Ends reading for this run of the broker. Messages still queue up for the next run. */
   close(): void;
 }
@@ -82,7 +87,7 @@ export interface Readers {
    * Creates a reader or changes its filters and bounds. Name it in `BrokerOptions.readers` at the
    * next start. Rejects with RangeError for a bad name or option, and with `EngineError`.
    *
-   * @param name a lower-case letter, then up to 31 lower-case letters, digits and `_`
+   * @param name a lower-case letter, then up to 31 lower-case letters, digits, `_` and `-`
    */
   set(name: string, options: ReaderOptions): Promise<Reader>;
   /** Removes a reader and its messages for good. @returns false if there is no such reader */
