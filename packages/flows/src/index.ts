@@ -11,16 +11,20 @@ export { Flows, type FlowsOptions } from './host/flows.ts';
 export { kindOf, remoteSchemes } from './remotes/kinds.ts';
 export type {
   BatchBounds,
+  Blame,
   FlowContext,
   FlowRecord,
+  Outcome,
   Position,
   Refusal,
   RemoteConfig,
   RemoteKind,
+  Review,
   Role,
   Source,
   SourceRecord,
   Target,
+  TargetOptions,
 } from './remotes/remote.ts';
-export { RemoteError, type RemoteErrorKind } from './remotes/remote-error.ts';
+export { PartialWrite, RemoteError, type RemoteErrorKind } from './remotes/remote-error.ts';
 export { localRunner } from './run/run-flow.ts';

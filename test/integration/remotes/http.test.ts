@@ -1,32 +1,25 @@
 /** An HTTP service as a target. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { kindOf } from '@godwit/flows';
-import { type Clock, systemClock } from '@godwit/runtime';
+import { kindOf, type PartialWrite } from '@godwit/flows';
 import { certificatesMissing } from '@godwit/transport/test-certificates';
 import { assertVerifiesTls, makeCertificate } from '../../support/remotes/certificate.ts';
 import { remoteContract } from '../../support/remotes/remote-contract.ts';
-import { scratchFolder } from '../../support/remotes/server-process.ts';
+import { startFlow } from '../../support/remotes/running-flow.ts';
+import { eventually, scratchFolder } from '../../support/remotes/server-process.ts';
+import { SkippingClock } from '../../support/remotes/skipping-clock.ts';
 import {
   assertOrderByKey,
   numberOf,
   openTarget,
+  password,
+  payloadOf,
   range,
   recordOf,
 } from '../../support/remotes/test-remote.ts';
 import { startWebhook, type Webhook, webhookUnderTest } from '../../support/remotes/webhook.ts';
 
 const noCertificates = await certificatesMissing();
-
-/** Records the pauses between retries and skips them. Timeouts keep their length. */
-function clockWithoutPauses(pausesMs: number[] = []): Clock {
-  const after: Clock['after'] = (delayMs, call) => {
-    if (delayMs > 10_000) return systemClock.after(delayMs, call);
-    pausesMs.push(delayMs);
-    return systemClock.after(0, call);
-  };
-  return { ...systemClock, after };
-}
 
 const accepted = ({ requests }: Webhook): number[] =>
   requests.filter(({ status }) => status < 300).map(({ body }) => numberOf(body));
@@ -63,56 +56,104 @@ describe('HTTP', () => {
     assert.equal(hook.requests.length, 6);
   });
 
-  for (const bad of [3, 100]) {
-    test(`record ${bad} always gets 500: other keys go on, and it is refused after 10 tries`, async () => {
+  test('403 for one message makes a dead letter; for all messages, a failed flow', async () => {
+    await using hook = await startWebhook();
+    hook.statusOf = body => (numberOf(body) === 3 ? 403 : 200);
+    await using flow = await startFlow(hook, '/');
+    await flow.publish(range(0, 99).map(payloadOf)).then(flow.drained);
+    assert.deepEqual([accepted(hook).length, await flow.reasons()], [99, ['HTTP 403 Forbidden']]);
+    hook.statusOf = () => 403;
+    await flow.publish(range(0, 99).map(payloadOf));
+    await flow.until(({ state }) => state === 'failed');
+    assert.partialDeepStrictEqual(flow.status(), { waitingMessages: 100, deadLetters: 1 });
+  });
+
+  for (const batch of ['none', 'array'] as const) {
+    test(`batch ${batch}: an outage in the middle refuses nothing and repeats nothing`, async () => {
       await using hook = await startWebhook();
-      hook.statusOf = body => (numberOf(body) === bad ? 500 : 200);
-      await using target = await openTarget(hook, `/bad${bad}`, { clock: clockWithoutPauses() });
-      const refusals = await target.append(...records(100));
-      assert.deepEqual(
-        refusals.map(({ record }) => record.position.number),
-        [bad],
+      await using flow = await startFlow(hook, '/{topic}', { batch });
+      hook.statusOf = () => (hook.requests.length < 10 ? 200 : 500);
+      await flow.publish(range(0, 199).map(payloadOf));
+      await flow.until(({ state }) => state === 'waiting');
+      hook.statusOf = () => 200;
+      await flow.drained();
+      const arrived = hook.requests.flatMap(({ status, body }) =>
+        status === 200 ? [JSON.parse(body)].flat().map(({ n }) => n) : [],
       );
-      const tries = hook.requests.flatMap(({ status }, index) => (status === 500 ? [index] : []));
-      assert.equal(tries.length, 10);
-      assert.ok(tries[1] > 95);
-      assert.equal(accepted(hook).length, 99);
-      assertOrderByKey(accepted(hook));
+      assert.deepEqual([arrived.length, new Set(arrived).size], [200, 200]);
+      assertOrderByKey(arrived);
     });
   }
 
-  test('an outage in the middle of a batch refuses nothing and repeats nothing', async () => {
+  test('silence on one record leaves the outcomes of the others known', async () => {
     await using hook = await startWebhook();
-    const write = async (): Promise<unknown> => {
-      await using target = await openTarget(hook, '/outage', { clock: clockWithoutPauses() });
-      return await target.append(...records(200));
-    };
-    hook.statusOf = () => (hook.requests.length < 50 ? 200 : 500);
-    for (const _ of range(1, 12))
-      await assert.rejects(write, { kind: 'down', message: /HTTP 500/ });
-    hook.statusOf = () => 200;
-    assert.deepEqual(await write(), []);
-    assert.equal(accepted(hook).length, 200);
-    assertOrderByKey(accepted(hook));
+    hook.statusOf = body => (numberOf(body) === 2 ? 0 : 200);
+    const clock = new SkippingClock();
+    await using target = await openTarget(hook, '/', { clock });
+    await target.append(recordOf('/', 0));
+    const writing = target.append(...records(2)).catch((error: PartialWrite) => error.outcomes);
+    await eventually(() => assert.equal(hook.requests.length, 3));
+    await target.append(recordOf('/', 0));
+    assert.deepEqual(
+      (await clock.hurry(writing)).map(({ reason }) => reason),
+      [undefined, 'no answer for 30 s'],
+    );
   });
 
   test('after 429 it waits for Retry-After and repeats the same Idempotency-Key', async () => {
     await using hook = await startWebhook();
     hook.statusOf = (_, response) => {
-      response.setHeader('Retry-After', '5');
+      response.setHeader('Retry-After', hook.requests.length === 1 ? '0.01' : '50');
       return [1, 2].includes(hook.requests.length) ? 429 : 200;
     };
-    const pausesMs: number[] = [];
-    const batch = records(3).map(record => ({ ...record, key: 'same' }));
-    await using target = await openTarget(hook, '/busy', { clock: clockWithoutPauses(pausesMs) });
-    await assert.rejects(target.append(...batch), { kind: 'down', retryAfterMs: 5000 });
-    assert.deepEqual(pausesMs, [5000]);
-    await target.append(...batch);
+    await using flow = await startFlow(hook, '/', { key: '"same"' });
+    await flow.publish(range(1, 3).map(payloadOf));
+    await flow.until(({ retryInSeconds }) => retryInSeconds! > 30);
+    await flow.flows.setPaused('f', false).then(flow.drained);
     assert.deepEqual(
       hook.requests.map(({ body }) => numberOf(body)),
       [1, 2, 2, 2, 3],
     );
     assert.equal(new Set(hook.requests.map(({ headers }) => headers['idempotency-key'])).size, 3);
+  });
+
+  test('method and headers are sent, and a batch is halved until its bad line is found', async () => {
+    await using hook = await startWebhook();
+    hook.statusOf = body => (body.includes('bad') ? 400 : 200);
+    const remote = { ...hook, headers: { 'X-Key': '{password}' } };
+    await using flow = await startFlow(remote, '/', {
+      method: 'PUT',
+      batch: 'lines',
+      headers: { 'content-type': 'text/csv' },
+    });
+    await flow
+      .publish(['a,1\n', '{\n"b": 2}', 'bad', 'c,3', Buffer.from([255])])
+      .then(flow.drained);
+    const good = hook.requests.filter(({ status }) => status === 200);
+    assert.deepEqual(
+      good.map(({ body }) => body),
+      ['a,1\n{ "b": 2}\n', 'c,3\n'],
+    );
+    assert.partialDeepStrictEqual(good[0], {
+      method: 'PUT',
+      headers: { 'x-key': password, 'content-type': 'text/csv' },
+    });
+    assert.equal(good[0].headers.authorization, undefined);
+    assert.deepEqual(await flow.reasons(), ['HTTP 400 Bad Request', 'the payload is not text']);
+  });
+
+  test("the service's explanation is shown, without the secrets that it repeats", async () => {
+    await using hook = await startWebhook();
+    hook.statusOf = (_, response) => {
+      response.writeHead(400).end(`${response.req.url} ${response.req.headers.authorization}`);
+      return 0;
+    };
+    await using flow = await startFlow(hook, '/in?key=abc');
+    await flow.publish(['1']).then(flow.drained);
+    assert.deepEqual(await flow.reasons(), [
+      'HTTP 400 Bad Request: /v1/in?key=(hidden) Bearer (hidden)',
+    ]);
+    assert.equal(flow.status().to, 'r:/in?key=(hidden)');
   });
 
   test("a publisher's text never becomes a header or another path", async () => {

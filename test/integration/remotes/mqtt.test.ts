@@ -1,21 +1,25 @@
 /** Another MQTT broker as a target and a source, against the real Mosquitto. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { mosquittoMissing } from '@godwit/testkit/mosquitto';
 import { certificatesMissing } from '@godwit/transport/test-certificates';
+import { generate, parser } from 'mqtt-packet';
 import { skipWhereMissing } from '../../support/program.ts';
 import { assertVerifiesTls } from '../../support/remotes/certificate.ts';
 import {
   type Mosquitto,
   mosquittoUnderTest,
-  oversizedPayload,
   startMosquitto,
 } from '../../support/remotes/mosquitto.ts';
 import { remoteContract } from '../../support/remotes/remote-contract.ts';
+import { startFlow } from '../../support/remotes/running-flow.ts';
 import {
   numberOf,
   openSource,
   openTarget,
+  range,
   recordOf,
   removeSource,
 } from '../../support/remotes/test-remote.ts';
@@ -67,19 +71,18 @@ for (const version of ['5', '3.1.1'] as const) {
     });
 
     if (version === '3.1.1') {
-      test('a record that closes the connection three times is refused', async () => {
-        const { place, stored } = await cloud.target('closing');
-        await using target = await openTarget(cloud, place);
-        const refusals = await target.append(
-          recordOf(place, 1),
-          recordOf(place, 2, oversizedPayload),
-          recordOf(place, 3),
-        );
+      test('a source gets the retained values once, and without the flag', async () => {
+        await using target = await openTarget(cloud, 'door');
+        await target.append(recordOf('door', 1, 'open', { retain: true }));
+        const first = await openSource(cloud, 'door', { name: 'doors' });
+        assert.partialDeepStrictEqual(await first.take(1), [{ retain: false }]);
+        await first.close();
+        await using second = await openSource(cloud, 'door', { name: 'doors' });
+        await cloud.publish('door', ['closed']);
         assert.deepEqual(
-          refusals.map(({ record }) => record.position.number),
-          [2],
+          (await second.take(1)).map(({ payload }) => Buffer.from(payload).toString()),
+          ['closed'],
         );
-        assert.deepEqual([...new Set((await stored()).map(numberOf))], [1, 3]);
       });
 
       test('MQTT 3.1 works, too', async () => {
@@ -93,6 +96,15 @@ for (const version of ['5', '3.1.1'] as const) {
       });
       return;
     }
+
+    test('a flow can read from the broker that it writes to', async () => {
+      const { stored } = await cloud.target('copy');
+      await using flow = await startFlow(cloud, 'copy', { from: 'r:original' });
+      await flow.until(({ state }) => state === 'flowing');
+      await cloud.publish('original', ['1', '2']);
+      await flow.until(({ counts }) => counts.done === 2);
+      assert.deepEqual([await stored(), flow.status().lastError], [['1', '2'], null]);
+    });
 
     test('TLS is verified', () =>
       assertVerifiesTls({ ...cloud, url: cloud.tlsUrl }, cloud.certificate.cert, 'tls'));
@@ -128,3 +140,43 @@ test('client identifiers differ between brokers, and a takeover is named', async
   await using _clone = await openTarget(address, 'up');
   assert.match((await lost.promise).message, /0x8E/);
 });
+
+for (const refusal of ['0x97', 'hanging up'] as const) {
+  test(`a broker that throttles by ${refusal} gets every message once`, async () => {
+    const arrived: number[] = [];
+    let isBusy = true;
+    await using server = createServer(socket => {
+      const options = { protocolVersion: 5 };
+      const packets = parser(options).on('packet', packet => {
+        if (packet.cmd === 'connect')
+          socket.write(generate({ cmd: 'connack', reasonCode: 0, sessionPresent: false }, options));
+        if (packet.cmd !== 'publish') return;
+        const isTaken = !isBusy || arrived.length < 10;
+        if (isTaken) arrived.push(Number(String(packet.payload)));
+        else if (refusal === 'hanging up') socket.end();
+        if (socket.writable)
+          socket.write(
+            generate(
+              { cmd: 'puback', messageId: packet.messageId, reasonCode: isTaken ? 0 : 0x97 },
+              options,
+            ),
+          );
+      });
+      socket.on('error', () => {}).on('data', bytes => packets.parse(bytes as Buffer));
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    await using flow = await startFlow(
+      { url: `mqtt://127.0.0.1:${(server.address() as AddressInfo).port}` },
+      '{topic}',
+    );
+    await flow.publish(range(0, 39).map(String));
+    await flow.until(({ state }) => state === 'waiting');
+    assert.equal(flow.status().waitingMessages, 30);
+    isBusy = false;
+    await flow.drained();
+    assert.deepEqual(
+      arrived.sort((a, b) => a - b),
+      range(0, 39),
+    );
+  });
+}

@@ -12,6 +12,7 @@ import {
 } from '../../support/remotes/postgres.ts';
 import { remoteContract } from '../../support/remotes/remote-contract.ts';
 import { eventually } from '../../support/remotes/server-process.ts';
+import { tableContract } from '../../support/remotes/table-contract.ts';
 import { openTarget, password, range, recordOf } from '../../support/remotes/test-remote.ts';
 
 const rows = (...payloads: string[]) => payloads.map((payload, n) => recordOf('', n, payload));
@@ -25,6 +26,11 @@ describe('PostgreSQL', { skip }, () => {
   });
   after(() => db.close());
   remoteContract(postgresUnderTest, () => db);
+  tableContract(() => db, {
+    bytes: 'bytea',
+    hexOf: column => `encode(${column}, 'hex')`,
+    time: 'timestamp',
+  });
 
   const table = async (place: string, columns: string) => {
     await db.sql(`create table ${place.split('/')[0]} (${columns})`);
@@ -38,6 +44,35 @@ describe('PostgreSQL', { skip }, () => {
       db.certificate.cert,
       place,
     );
+  });
+
+  test('`prefer` uses TLS if the server has it, and connects without if not', async t => {
+    const { place } = await db.target('preferred');
+    const usesTls = async (): Promise<string[]> => {
+      await using _target = await openTarget({ ...db, url: `${db.url}?sslmode=prefer` }, place);
+      return await db.sql(
+        "select distinct ssl from pg_stat_ssl join pg_stat_activity using (pid) where application_name = 'godwit preferred'",
+      );
+    };
+    assert.deepEqual(await usesTls(), ['t']);
+    const plain = await startPostgres('off');
+    t.after(plain.close);
+    await plain.target(place);
+    await (await openTarget({ ...plain, url: `${plain.url}?sslmode=prefer` }, place)).close();
+    await assert.rejects(
+      openTarget({ ...plain, url: `${plain.url}?sslmode=require` }, place),
+      /does not support SSL/,
+    );
+  });
+
+  test('the server ends a write before the flow gives up on it, unless it would do so sooner', async () => {
+    await db.sql(`create table limits (n int, lock text default current_setting('lock_timeout'), run text default current_setting('statement_timeout'));
+      create user hasty superuser password '${password}'; alter user hasty set lock_timeout = '5s'`);
+    for (const username of ['godwit', 'hasty']) {
+      await using target = await openTarget({ ...db, username }, 'limits');
+      await target.append(...rows('{"n":1}'));
+    }
+    assert.deepEqual(await db.sql('table limits'), ['1|20s|28s', '1|5s|28s']);
   });
 
   test('a missing field gets its default, and rows keep their order', async () => {
@@ -66,8 +101,14 @@ describe('PostgreSQL', { skip }, () => {
 
   test('a time is the same instant in any time zone; a column without zone gets UTC', async () => {
     await using target = await table('times', 'zoned timestamptz, plain timestamp');
-    await target.append(...rows('{"zoned":"2026-01-01T04:00:00Z","plain":"2026-01-01T04:00:00Z"}'));
+    await target.append(
+      ...rows(
+        '{"zoned":"2026-01-01T04:00:00Z","plain":"2026-01-01T04:00:00Z"}',
+        '{"zoned":"2026-01-01 04:00","plain":"2026-01-01T01:00:00-03"}',
+      ),
+    );
     assert.deepEqual(await db.sql('table times'), [
+      '2026-01-01 09:30:00+05:30|2026-01-01 04:00:00',
       '2026-01-01 09:30:00+05:30|2026-01-01 04:00:00',
     ]);
   });

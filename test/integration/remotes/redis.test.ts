@@ -4,8 +4,14 @@ import { after, before, describe, test } from 'node:test';
 import { certificatesMissing } from '@godwit/transport/test-certificates';
 import { isInstalled, skipWhereMissing } from '../../support/program.ts';
 import { assertVerifiesTls } from '../../support/remotes/certificate.ts';
-import { type Redis, redisUnderTest, startRedis } from '../../support/remotes/redis.ts';
+import {
+  type Redis,
+  redisUnderTest,
+  startRedis,
+  startSentinel,
+} from '../../support/remotes/redis.ts';
 import { remoteContract } from '../../support/remotes/remote-contract.ts';
+import { startFlow } from '../../support/remotes/running-flow.ts';
 import { eventually } from '../../support/remotes/server-process.ts';
 import {
   openSource,
@@ -93,6 +99,44 @@ describe('Redis', { skip }, () => {
     );
     await eventually(() => assert.equal(dropped, 5));
     assert.equal((await source.take(10_000))[0].topic, 'command/a');
+  });
+
+  test('keys of another type make dead letters of their messages alone', async () => {
+    await redis.cli('SET', 'at:site/1', 'text');
+    await using flow = await startFlow(redis, 'stream/at:{topic}');
+    await flow.publish(range(0, 39).map(String)).then(flow.drained);
+    assert.deepEqual([flow.status().counts.done, await redis.cli('XLEN', 'at:site/2')], [38, 2]);
+    assert.deepEqual(
+      await flow.reasons(),
+      Array(2).fill('WRONGTYPE: the key holds a string, not a stream'),
+    );
+  });
+
+  test('a flow follows the failover of a sentinel, with or without a password of its own', async t => {
+    const [first, second] = await Promise.all([startRedis(), startRedis()]);
+    t.after(() => Promise.all([first.close(), second.close()]));
+    await first.cli('CONFIG', 'SET', 'repl-diskless-sync-delay', '0');
+    await second.cli('CONFIG', 'SET', 'masterauth', redis.password);
+    await second.cli('REPLICAOF', '127.0.0.1', `${first.port}`);
+    await eventually(async () => assert.equal((await second.cli('ROLE'))[3], 'connected'));
+    const sentinel = await startSentinel(first.port);
+    t.after(sentinel.close);
+    const url = `redis://127.0.0.1:${sentinel.port}?sentinel=`;
+    await assert.rejects(openTarget({ ...redis, url: `${url}other` }, 'stream/a'), {
+      kind: 'failed',
+      message: /no primary named other/,
+    });
+    await using flow = await startFlow({ ...redis, url: `${url}my.main` }, 'stream/followed');
+    await flow.publish(['1']).then(flow.drained);
+    await eventually(async () => assert.equal(await second.cli('XLEN', 'followed'), 1));
+    await eventually(async () =>
+      assert.equal(await sentinel.cli('SENTINEL', 'FAILOVER', 'my.main'), 'OK'),
+    );
+    await eventually(async () => assert.equal((await second.cli('ROLE'))[0], 'master'));
+    await sentinel.cli('ACL', 'SETUSER', 'default', `>${redis.password}`);
+    await first.close();
+    await flow.publish(['2']).then(flow.drained);
+    assert.equal(await second.cli('XLEN', 'followed'), 2);
   });
 
   test('when the primary becomes read-only, the next server is used', async t => {

@@ -18,7 +18,8 @@ export function mosquittoUnderTest(version: '5' | '3.1.1'): RemoteUnderTest {
     keepsPositions: false,
     hasServer: true,
     hasSource: true,
-    // MQTT 3 refuses by disconnecting, which may repeat other records; it has a test of its own.
+    // MQTT 3 can refuse only by closing the connection.
+    doubtful: version === '5' ? undefined : { payload: oversizedPayload, reason: /connection/ },
     refusedPayload: version === '5' ? oversizedPayload : undefined,
     start: () => startMosquitto(version),
   };

@@ -1,5 +1,5 @@
 /** A real NATS server with JetStream. */
-import { type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
+import { DiscardPolicy, type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import type { Certificate } from './certificate.ts';
 import { ServerProcess, scratchFolder, stablePort } from './server-process.ts';
@@ -7,12 +7,16 @@ import { password, type RemoteUnderTest } from './test-remote.ts';
 
 export type Nats = Awaited<ReturnType<typeof startNats>>;
 
+/** Too small for the doubtful payload. */
+const smallStream = { max_bytes: 50_000, max_msg_size: -1, discard: DiscardPolicy.New };
+
 export const natsUnderTest: RemoteUnderTest = {
   name: 'nats',
   keepsPositions: false,
   hasServer: true,
   hasSource: true,
   refusedPayload: 'x'.repeat(20_000),
+  doubtful: { payload: 'x'.repeat(60_000), reason: /maximum bytes exceeded/ },
   start: startNats,
 };
 
@@ -43,7 +47,14 @@ export async function startNats(certificate?: Certificate) {
     manage(async () => {}),
   ).start();
   const addStream = (name: string, subject = name) =>
-    manage(({ streams }) => streams.add({ name, subjects: [subject], max_msg_size: 10_000 }));
+    manage(({ streams }) =>
+      streams.add({
+        name,
+        subjects: [subject],
+        max_msg_size: 10_000,
+        ...(['doubtful', 'stuck'].includes(name) && smallStream),
+      }),
+    );
   const messages = (stream: string) =>
     manage(async manager => {
       const count = (await manager.streams.info(stream)).state.messages;

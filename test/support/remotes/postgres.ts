@@ -18,10 +18,11 @@ export const postgresUnderTest: RemoteUnderTest = {
   hasServer: true,
   hasSource: false,
   refusedPayload: '{"n":"warm"}',
+  doubtful: { payload: '{"n":-1}', reason: /XX000/ },
   start: startPostgres,
 };
 
-export async function startPostgres() {
+export async function startPostgres(ssl: 'on' | 'off' = 'on') {
   const [folder, port] = [scratchFolder(), await stablePort()];
   const certificate = makeCertificate(folder);
   const program = (name: string): string => join(initdb!, '..', name);
@@ -47,7 +48,7 @@ export async function startPostgres() {
     timezone: 'Asia/Kolkata',
     fsync: 'off',
     dynamic_shared_memory_type: 'mmap',
-    ssl: 'on',
+    ssl,
     ssl_cert_file: certificate.certFile,
     ssl_key_file: certificate.keyFile,
   };
@@ -67,7 +68,10 @@ export async function startPostgres() {
     server,
     sql,
     async target(name: string) {
-      await sql(`create table ${name} (id bigserial, n integer)`);
+      // The check fails with an internal error, as PostGIS does for a bad geometry.
+      await sql(
+        `create table ${name} (id bigserial, n integer check (n >= 0 or pg_describe_object(1, 1, n) is null))`,
+      );
       return {
         place: name,
         stored: () => sql(`select json_build_object('n', n) from ${name} order by id`),

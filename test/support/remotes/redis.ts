@@ -1,6 +1,8 @@
 /** A real Redis server, inspected with redis-cli. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { makeCertificate } from './certificate.ts';
 import { ServerProcess, scratchFolder, stablePort } from './server-process.ts';
@@ -62,4 +64,20 @@ export async function startRedis() {
     }),
     close: () => server.kill(),
   };
+}
+
+/** A sentinel without a password, which knows the server at `primaryPort` as `my.main`. */
+export async function startSentinel(primaryPort: number) {
+  const [folder, port] = [scratchFolder(), await stablePort()];
+  const file = join(folder, 'sentinel.conf');
+  writeFileSync(
+    file,
+    `bind 127.0.0.1\nport ${port}\nsentinel monitor my.main 127.0.0.1 ${primaryPort} 1\nsentinel auth-pass my.main ${password}\n`,
+  );
+  const cli = async (...args: string[]): Promise<string> =>
+    (await promisify(execFile)('redis-cli', ['-p', `${port}`, ...args])).stdout.trim();
+  const server = await new ServerProcess(['redis-server', file, '--sentinel'], () => cli('PING'), {
+    cwd: folder,
+  }).start();
+  return { port, cli, close: () => server.kill() };
 }

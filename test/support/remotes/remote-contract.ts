@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import dns from 'node:dns';
 import { test } from 'node:test';
+import { startFlow } from './running-flow.ts';
 import { eventually } from './server-process.ts';
 import { SkippingClock } from './skipping-clock.ts';
 import {
@@ -84,6 +85,7 @@ export function remoteContract(kind: RemoteUnderTest, remote: () => TestRemote):
     });
   }
 
+  failureContract(kind, remote);
   if (!kind.hasServer) return;
 
   test('a wrong password is `failed`, and the error does not show it', async () => {
@@ -205,5 +207,62 @@ export function remoteContract(kind: RemoteUnderTest, remote: () => TestRemote):
       await next.append(...records(101, 200));
     });
     assert.deepEqual(ascending(await numbers()), range(1, 200));
+  });
+}
+
+/** How a whole flow deals with messages that the server does not take. */
+function failureContract(
+  { refusedPayload, doubtful }: RemoteUnderTest,
+  remote: () => TestRemote,
+): void {
+  if (doubtful !== undefined) {
+    test('a message that keeps failing while others succeed is a dead letter', async () => {
+      const { place, stored } = await remote().target('doubtful');
+      await using flow = await startFlow(remote(), place);
+      await flow.publish(range(0, 99).map(n => (n === 7 ? doubtful.payload : payloadOf(n))));
+      await flow.drained();
+      const arrived = (await stored()).map(numberOf);
+      assert.deepEqual(ascending(new Set(arrived)), [...range(0, 6), ...range(8, 99)]);
+      assertOrderByKey(arrived);
+      assert.match((await flow.reasons()).join(), doubtful.reason);
+    });
+
+    test('if all messages fail, the flow keeps them, and an operator can set one aside', async () => {
+      const { place } = await remote().target('stuck');
+      await using flow = await startFlow(remote(), place);
+      await flow.publish(range(1, 3).map(() => doubtful.payload));
+      await flow.until(({ stuck }) => stuck !== null);
+      assert.match(flow.status().stuck!.reason, doubtful.reason);
+      assert.partialDeepStrictEqual(flow.status(), { deadLetters: 0, stuck: { topic: 'site/0' } });
+      assert.equal(await flow.flows.setAside('f'), 1);
+      await flow.until(({ stuck }) => stuck?.topic === 'site/1');
+      assert.equal(flow.status().deadLetters, 1);
+    });
+  }
+
+  if (refusedPayload !== undefined && refusedPayload.length < 100_000) {
+    test('a streak of refusals pauses the flow until a message succeeds', async () => {
+      const { place, stored } = await remote().target('streak');
+      await using flow = await startFlow(remote(), place, {
+        payload: `payload == 1 ? '${payloadOf(1)}' : '${refusedPayload}'`,
+      });
+      await flow.publish(range(1, 120).map(() => '0'));
+      await flow.until(({ state }) => state === 'paused');
+      assert.equal(flow.status().waitingMessages, 120);
+      await flow.publish(['1']);
+      await flow.drained();
+      assert.deepEqual([(await stored()).map(numberOf), flow.status().deadLetters], [[1], 120]);
+    });
+  }
+
+  test('the records of `each` arrive once', async () => {
+    const { place, stored } = await remote().target('items');
+    await using flow = await startFlow(remote(), place, {
+      each: 'payload',
+      payload: '{"n": item}',
+    });
+    await flow.publish(['[1,2,3]', '[]', '[4]']);
+    await flow.drained();
+    assert.deepEqual(ascending((await stored()).map(numberOf)), [1, 2, 3, 4]);
   });
 }

@@ -44,6 +44,8 @@ export interface RemoteUnderTest {
   readonly hasSource: boolean;
   /** A payload that the server refuses, if there is one. */
   readonly refusedPayload?: string;
+  /** A payload that always fails with an answer that would fit an outage, too; and that answer. */
+  readonly doubtful?: { readonly payload: string; readonly reason: RegExp };
   start(): Promise<TestRemote>;
 }
 

@@ -9,6 +9,7 @@ import { password, type RemoteUnderTest } from './test-remote.ts';
 export type Webhook = Awaited<ReturnType<typeof startWebhook>>;
 
 export interface Request {
+  readonly method: string | undefined;
   readonly path: string;
   readonly headers: http.IncomingHttpHeaders;
   readonly body: string;
@@ -21,6 +22,7 @@ export const webhookUnderTest: RemoteUnderTest = {
   hasServer: true,
   hasSource: false,
   refusedPayload: 'invalid',
+  doubtful: { payload: 'crash', reason: /HTTP 500 Internal Server Error: no luck$/ },
   start: startWebhook,
 };
 
@@ -38,11 +40,12 @@ export async function startWebhook(certificate?: Certificate) {
         const { url = '', headers } = request;
         const body = Buffer.concat(chunks).toString();
         const status =
-          headers.authorization === `Bearer ${webhook.password}`
+          headers.authorization === `Bearer ${webhook.password}` ||
+          headers['x-key'] === webhook.password
             ? webhook.statusOf(body, response)
             : 401;
-        requests.push({ path: url, headers, body, status });
-        response.writeHead(status).end();
+        requests.push({ method: request.method, path: url, headers, body, status });
+        if (status > 0) response.writeHead(status).end(status === 500 ? 'no\nluck' : undefined);
       });
   });
   const start = () => once(server.listen(port, '127.0.0.1'), 'listening');
@@ -55,8 +58,9 @@ export async function startWebhook(certificate?: Certificate) {
     password,
     requests,
     server: { start, kill, signal },
+    /** 0: no answer. */
     statusOf: (body: string, _response: http.ServerResponse): number =>
-      body === 'invalid' ? 422 : 204,
+      ({ invalid: 422, crash: 500 })[body] ?? 204,
     target: async (name: string) => ({
       place: `/${name}`,
       stored: async () =>

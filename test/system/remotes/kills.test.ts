@@ -1,6 +1,7 @@
 /** Kills the broker and each kind of remote under load: once here, 20 times with `npm run kills`. */
 import { describe, test } from 'node:test';
 import { folderUnderTest } from '../../support/remotes/folder.ts';
+import { mariadbUnderTest } from '../../support/remotes/mariadb.ts';
 import { mosquittoUnderTest } from '../../support/remotes/mosquitto.ts';
 import { natsUnderTest } from '../../support/remotes/nats.ts';
 import { postgresUnderTest } from '../../support/remotes/postgres.ts';
@@ -15,6 +16,7 @@ const kinds = [
   kafkaUnderTest,
   s3UnderTest,
   redisUnderTest,
+  mariadbUnderTest,
   postgresUnderTest,
   mosquittoUnderTest('5'),
   mosquittoUnderTest('3.1.1'),

@@ -1,7 +1,7 @@
 /** Checks remotes and flows without I/O. */
 import { isValidTopicName, parseTopicFilter } from '@godwit/protocol';
 import { nearest } from '@godwit/runtime';
-import type { RemoteKind, Role } from '../remotes/remote.ts';
+import type { RemoteKind, Role, TargetOptions } from '../remotes/remote.ts';
 import { parseEndpoint } from '../rules/endpoint.ts';
 import { RuleSyntaxError } from '../rules/expression.ts';
 import { Rule } from '../rules/rule.ts';
@@ -24,9 +24,16 @@ export interface FlowFault {
 
 /** Each flow to files may hold a batch of 32 MiB. */
 const fileFlowsMax = 8;
-const validName = /^(?!.*__)[a-z][a-z0-9_]{0,31}$/;
+const targetOfOption: Readonly<Record<keyof TargetOptions, string>> = {
+  unknownFields: 'a table',
+  existingRows: 'a table',
+  method: 'an HTTP service',
+  headers: 'an HTTP service',
+  batch: 'an HTTP service',
+};
+const validName = /^(?!.*__)[a-z][a-z0-9_-]{0,31}$/;
 const nameRule =
-  'a name is a lower-case letter, then up to 31 lower-case letters, digits and single "_"';
+  'a name is a lower-case letter, then up to 31 lower-case letters, digits, "-" and single "_"';
 
 export function checkFlows(settings: FlowsSettings): FlowFault[] {
   const { remotes = {}, flows = [] } = settings;
@@ -39,6 +46,8 @@ export function checkFlows(settings: FlowsSettings): FlowFault[] {
     ...flows.flatMap((flow, index) => below(['flows', `${index}`], flowFaults(flow, settings))),
   ];
   if (faults.length > 0) return faults;
+  const shared = sharedIdFault(settings);
+  if (shared !== null) return [shared];
   const toFiles = flows.filter(({ to }) =>
     /^\s*(file|s3):/i.test(remoteOf(settings, to)?.url ?? ''),
   );
@@ -67,6 +76,10 @@ function* remoteFaults(name: string, remote: RemoteSettings): Generator<FlowFaul
   if ((remote.cert === undefined) !== (remote.key === undefined)) {
     yield { path: [], message: 'cert and key must be given together' };
   }
+  if (remote.headers !== undefined && kindIfValid(remote)?.schemes.includes('http') === false) {
+    yield { path: ['headers'], message: 'only an HTTP remote has headers' };
+  }
+  yield* headerFaults(remote.headers, remote);
   if (remote.stateTopic !== undefined && !isValidTopicName(remote.stateTopic)) {
     yield { path: ['stateTopic'], message: 'expected a topic without wildcards' };
   }
@@ -79,9 +92,10 @@ function* flowFaults(flow: FlowSettings, settings: FlowsSettings): Generator<Flo
   }
   const message = endFault(flow.from, parseEndpoint(flow.from).place, 'source', settings);
   if (message !== null) yield { path: ['from'], message };
-  for (const key of ['to', 'when', 'payload', 'key', 'changed'] as const) {
+  yield* optionFaults(flow, remoteOf(settings, flow.to));
+  for (const key of ['to', 'each', 'when', 'payload', 'key', 'changed'] as const) {
     try {
-      const { shape } = new Rule({ to: '', [key]: flow[key] }, null);
+      const { shape } = new Rule({ to: '', each: flow.each && '[]', [key]: flow[key] }, null);
       const fault = key === 'to' ? endFault(flow.to, shape, 'target', settings) : null;
       if (fault !== null) yield { path: [key], message: fault };
     } catch (error) {
@@ -89,6 +103,63 @@ function* flowFaults(flow: FlowSettings, settings: FlowsSettings): Generator<Flo
       yield { path: [key], message: error.reason, offset: error.offset };
     }
   }
+}
+
+/** @param target null for this broker, undefined if there is no such remote */
+function* optionFaults(
+  flow: FlowSettings,
+  target: RemoteSettings | null | undefined,
+): Generator<FlowFault> {
+  const kind = target && kindIfValid(target);
+  if (kind === undefined) return;
+  for (const [key, needs] of Object.entries(targetOfOption) as [keyof TargetOptions, string][]) {
+    if (flow[key] !== undefined && !kind?.targetOptions?.includes(key)) {
+      yield { path: [key], message: `only a flow to ${needs} has this key` };
+    }
+  }
+  if (flow.retain !== undefined && kind !== null && !kind.schemes.includes('mqtt')) {
+    yield { path: ['retain'], message: 'only a flow to an MQTT topic has this key' };
+  }
+  if (target) yield* headerFaults(flow.headers, target);
+}
+
+function* headerFaults(
+  headers: TargetOptions['headers'],
+  remote: RemoteSettings,
+): Generator<FlowFault> {
+  const hasPassword = remote.password ?? remote.passwordFile ?? remote.bearerFile;
+  for (const [name, value] of Object.entries(headers ?? {})) {
+    const path = ['headers', name];
+    if (!/^[\w!#$%&'*+.^`|~-]+$/.test(name))
+      yield { path, message: 'expected the name of an HTTP header' };
+    else if (/^(content-length|transfer-encoding|connection)$/i.test(name)) {
+      yield { path, message: 'the flow sets this header itself' };
+    } else if (/[^ -~]/.test(value)) yield { path, message: 'expected one line of ASCII' };
+    else if (value.includes('{password}') && hasPassword === undefined) {
+      yield { path, message: '{password} needs password or passwordFile in the remote' };
+    }
+  }
+}
+
+/** An MQTT broker allows one connection for each client identifier, and each end of a flow has its own. */
+function sharedIdFault(settings: FlowsSettings): FlowFault | null {
+  const users = new Map<string, string>();
+  for (const [index, flow] of (settings.flows ?? []).entries()) {
+    for (const end of ['from', 'to'] as const) {
+      const remote = remoteOf(settings, flow[end]);
+      const url = remote && parseRemoteUrl(remote.url).urls[0];
+      if (remote?.clientId === undefined || url?.searchParams.get('exactId') !== 'true') continue;
+      const id = `${url.host} ${remote.clientId}`;
+      if (users.has(id)) {
+        const message =
+          `with exactId, this would use the same client identifier as the flow ${users.get(id)}, and ` +
+          'the two connections would end each other; remove exactId, or add a remote with another clientId';
+        return { path: ['flows', `${index}`, end], message };
+      }
+      users.set(id, flow.name);
+    }
+  }
+  return null;
 }
 
 function endFault(end: string, place: string, role: Role, settings: FlowsSettings): string | null {

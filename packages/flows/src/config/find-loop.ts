@@ -25,12 +25,25 @@ interface Link {
 export function findLoop(settings: FlowsSettings): readonly string[] | null {
   const links = (settings.flows ?? []).map(flow => linkOf(flow, settings));
   for (const start of links.filter(link => link.losesMark)) {
-    const paths = new Map([[start, [start.name]]]);
-    for (const [link, path] of paths) {
-      for (const next of links.filter(other => feeds(link.to, other.from))) {
-        if (next === start) return path;
-        if (!paths.has(next)) paths.set(next, [...path, next.name]);
-      }
+    const circle = circleThrough(start, links);
+    if (circle !== null) return circle;
+  }
+  return null;
+}
+
+/** Whether the flow goes from remote to remote, and no chain of flows leads back to its source. */
+export function isOneWay(flow: FlowSettings, settings: FlowsSettings): boolean {
+  if (!remoteOf(settings, flow.from) || !remoteOf(settings, flow.to)) return false;
+  const links = (settings.flows ?? []).map(each => linkOf(each, settings));
+  return circleThrough(links.find(({ name }) => name === flow.name)!, links) === null;
+}
+
+function circleThrough(start: Link, links: readonly Link[]): string[] | null {
+  const paths = new Map([[start, [start.name]]]);
+  for (const [link, path] of paths) {
+    for (const next of links.filter(other => feeds(link.to, other.from))) {
+      if (next === start) return path;
+      if (!paths.has(next)) paths.set(next, [...path, next.name]);
     }
   }
   return null;
@@ -42,7 +55,7 @@ function linkOf(flow: FlowSettings, settings: FlowsSettings): Link {
     return remote ? parseRemoteUrl(remote.url) : null;
   });
   const { place } = parseEndpoint(flow.from);
-  const template = parseTemplate(parseEndpoint(flow.to).place, 0);
+  const template = parseTemplate(parseEndpoint(flow.to).place, 0, flow.each !== undefined);
   const isFilter = source === null || source.kind.schemes.includes('mqtt');
   const filter = place.replace(/^\$share\/[^/]+\//, '');
   const patterns = isFilter

@@ -4,7 +4,7 @@ import { decodeText, trimPem, whyUnreadable } from '@godwit/runtime/text-file';
 import type { RemoteConfig } from '../remotes/remote.ts';
 import { RemoteError } from '../remotes/remote-error.ts';
 import { parseRemoteUrl } from './remote-address.ts';
-import { secretsOfPath, withoutSecrets } from './secrets.ts';
+import { secretsOfHeaders, secretsOfPath, withoutSecrets } from './secrets.ts';
 import type { RemoteSettings } from './settings.ts';
 
 const fileKeys = ['passwordFile', 'bearerFile', 'ca', 'cert', 'key'] as const;
@@ -22,6 +22,7 @@ export async function readRemote(settings: RemoteSettings): Promise<RemoteConfig
       password?.replace(/[\r\n]+$/, '') ?? token?.trim() ?? settings.password ?? address.password,
     tls: (ca ?? cert ?? key) === undefined ? undefined : { ca, cert, key },
     clientId: settings.clientId,
+    headers: settings.headers,
   };
 }
 
@@ -31,10 +32,11 @@ export async function readRemote(settings: RemoteSettings): Promise<RemoteConfig
  */
 export function hideSecret(text: string, remote: RemoteConfig | null, place = ''): string {
   if (remote === null) return text;
-  const { urls, username, password = '' } = remote;
+  const { urls, username, password = '', headers = {} } = remote;
   const secrets = [password];
   if (/^(http|ws)/.test(urls[0].protocol)) {
     secrets.push(...secretsOfPath(urls[0].pathname + urls[0].search));
+    secrets.push(...secretsOfHeaders(headers));
     if (place.startsWith('/')) secrets.push(...secretsOfPath(place));
     if (username !== undefined) {
       secrets.push(Buffer.from(`${username}:${password}`).toString('base64'));

@@ -43,6 +43,16 @@ export function secretsOfPath(path: string): string[] {
   });
 }
 
+/** The credentials in headers, without a scheme such as `Token`. */
+export function secretsOfHeaders(headers: Readonly<Record<string, string>>): string[] {
+  return Object.entries(headers).flatMap(([name, value]) => {
+    const last = value.trim().split(' ').at(-1)!;
+    return secretName.test(name) || (mayBeKey(last) && !/^(content-|accept)/i.test(name))
+      ? [last]
+      : [];
+  });
+}
+
 /** Replaces each secret in `text`, also where it is percent-encoded or decoded. */
 export function withoutSecrets(text: string, secrets: readonly string[]): string {
   return secrets

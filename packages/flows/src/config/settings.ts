@@ -1,7 +1,8 @@
 /** Remotes and flows as the configuration states them. The configuration reference explains each key. */
 import type { ReaderBounds, ReaderOptions } from '@godwit/broker';
+import type { TargetOptions } from '../remotes/remote.ts';
 import { parseEndpoint } from '../rules/endpoint.ts';
-import type { RuleTexts } from '../rules/rule.ts';
+import type { RuleSettings } from '../rules/rule.ts';
 import { shownTo } from './secrets.ts';
 
 export interface RemoteSettings {
@@ -14,10 +15,11 @@ export interface RemoteSettings {
   readonly ca?: string | undefined;
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
+  readonly headers?: Readonly<Record<string, string>> | undefined;
   readonly stateTopic?: string | undefined;
 }
 
-export interface FlowSettings extends RuleTexts, Partial<ReaderBounds> {
+export interface FlowSettings extends RuleSettings, TargetOptions, Partial<ReaderBounds> {
   readonly name: string;
   readonly from: string;
   readonly everySeconds?: number | undefined;

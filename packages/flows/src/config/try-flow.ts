@@ -6,13 +6,24 @@ import type { FlowMessage } from '../rules/variables.ts';
 import { parseRemoteUrl } from './remote-address.ts';
 import { type FlowSettings, type FlowsSettings, remoteOf, shownToOf } from './settings.ts';
 
-/** `reason` is null for a message that is sent; the other texts are null for one that is not. */
+export interface TrialRecord {
+  readonly to: string;
+  readonly key: string;
+  readonly payload: string;
+}
+
+/**
+ * `reason` is null for a message that is sent. `to`, `key` and `payload` are those of its first
+ * record, and null for a message that is not sent.
+ */
 export interface Trial {
   readonly result: 'sent' | 'filtered' | 'dead';
   readonly to: string | null;
   readonly key: string | null;
   readonly payload: string | null;
   readonly reason: string | null;
+  /** All records, if the flow has `each` and the message is sent. */
+  readonly records?: readonly TrialRecord[];
 }
 
 const unsent = { to: null, key: null, payload: null };
@@ -34,11 +45,10 @@ export function tryFlow(settings: FlowsSettings, flow: FlowSettings, message: Fl
   const verdict = rule.apply(message);
   if (verdict.result !== 'sent')
     return { result: verdict.result, ...unsent, reason: verdict.reason };
-  return {
-    result: 'sent',
-    to: to.remote === null ? verdict.place : `${to.remote}:${verdict.place}`,
-    key: verdict.key,
-    payload: new TextDecoder().decode(verdict.payload),
-    reason: null,
-  };
+  const records = verdict.records.map(({ place, key, payload }) => ({
+    to: to.remote === null ? place : `${to.remote}:${place}`,
+    key,
+    payload: new TextDecoder().decode(payload),
+  }));
+  return { result: 'sent', ...records[0], reason: null, ...(flow.each && { records }) };
 }

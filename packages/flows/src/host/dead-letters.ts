@@ -1,20 +1,25 @@
 /**
  * The dead letters of one flow, in the stream `dead-NAME`. Each chunk is one event in JSON: new
- * letters, letters that were retried, or keys that got a newer value. Payloads stay on the disk.
+ * letters, letters that were retried, or keys that got a newer value. Letters stay on the disk; memory
+ * has a few numbers for each chunk.
  */
-
 import type { Reader } from '@godwit/broker';
 import { Serializer } from '@godwit/runtime';
 import type { Stream, StreamChunk, Streams } from '@godwit/storage';
+import { evictOldest } from '../rules/throttle.ts';
 import type { DeadLetter, KeyHistory } from '../run/flow-port.ts';
 import { decodeMessage, type QueuedMessage, toQueued } from '../run/queued-message.ts';
 
-const bytesMax = 8 * 1024 * 1024;
 const fileBytes = 1024 * 1024;
 const reasonLengthMax = 500;
 /** Upper bounds on the letters in one chunk; a larger letter has a chunk to itself. */
 const chunkLettersMax = 1000;
 const chunkPacketBytesMax = 512 * 1024;
+/** A letter counts as much as a waiting message, so that becoming one takes no room from others. */
+const letterOverheadBytes = 10;
+/** Each chunk takes memory, so beyond this many, a chunk counts as `chunkBytesMin` at least. */
+const freeChunksMax = 50_000;
+const chunkBytesMin = 4096;
 
 interface Event {
   /** Letters have the ids from the chunk's `first` on. Packets are in base64. */
@@ -24,9 +29,13 @@ interface Event {
 }
 
 /** The part of an event that stays in memory. */
-interface Summary extends Pick<Event, 'written'> {
+interface Summary {
   readonly chunk: StreamChunk;
-  readonly letters: readonly Pick<DeadLetter, 'number' | 'origin' | 'key'>[];
+  readonly letters: number;
+  /** What each of its letters counts against the flow's `bytesMax`, on average. */
+  readonly letterBytes: number;
+  /** The highest number that one of its letters had in the flow's queue. */
+  readonly lastNumber: number;
 }
 
 export interface StoredLetter {
@@ -36,49 +45,47 @@ export interface StoredLetter {
 }
 
 export class DeadLetters {
-  /** Letters that gave way to newer ones since the start, the last retry or the last clearing. */
+  count = 0;
+  /** Letters that gave way to new messages since the start, the last retry or the last clearing. */
   evicted = 0;
   readonly #stream: Stream;
+  readonly #reader: Reader;
   readonly #turns = new Serializer();
+  readonly #histories = new Map<string, KeyHistory>();
   #summaries: Summary[] = [];
   #bytes = 0;
   #nextId = 1;
   #retriedUpTo = 0;
+  /** Retried letters may be in the queue up to this number, and need their key's history until done. */
+  #retriesEnd: number;
 
-  static async open(streams: Streams, flow: string): Promise<DeadLetters> {
-    const letters = new DeadLetters(await streams.open(`dead-${flow}`, fileBytes));
+  /** @param reader the flow's queue, which shares its room with the letters */
+  static async open(streams: Streams, flow: string, reader: Reader): Promise<DeadLetters> {
+    const letters = new DeadLetters(await streams.open(`dead-${flow}`, fileBytes), reader);
     for (const chunk of letters.#stream.chunks) letters.#note(chunk, await letters.#read(chunk));
-    await letters.#evict();
-    letters.evicted = 0;
     return letters;
   }
 
-  private constructor(stream: Stream) {
+  private constructor(stream: Stream, reader: Reader) {
     this.#stream = stream;
+    this.#reader = reader;
+    this.#retriesEnd = reader.stats.lastNumber;
   }
 
-  get count(): number {
-    return this.#summaries.reduce((sum, summary) => sum + this.#openIn(summary), 0);
+  /** What the letters count against the flow's `bytesMax`. */
+  get bytes(): number {
+    return this.count === 0 ? 0 : Math.round(this.#bytes);
   }
 
   /** The numbers above `after` that have a letter, and the history of each letter's key. */
   index(after: number): Promise<{ buried: Set<number>; histories: Map<string, KeyHistory> }> {
     return this.#turns.run(async () => {
       const buried = new Set<number>();
-      const histories = new Map<string, KeyHistory>();
-      const raise = (key: string, field: keyof KeyHistory, origin: number): void => {
-        const history = histories.get(key) ?? { dead: 0, written: 0 };
-        history[field] = Math.max(history[field], origin);
-        histories.set(key, history);
-      };
-      for (const { letters, written = [] } of this.#summaries) {
-        for (const [key, origin] of written) raise(key, 'written', origin);
-        for (const { number, origin, key } of letters) {
-          if (number > after) buried.add(number);
-          raise(key, 'dead', origin);
-        }
+      for (const { chunk } of this.#summaries.filter(({ lastNumber }) => lastNumber > after)) {
+        const { letters = [] } = await this.#read(chunk);
+        for (const { number } of letters) if (number > after) buried.add(number);
       }
-      return { buried, histories };
+      return { buried, histories: structuredClone(this.#histories) };
     });
   }
 
@@ -90,8 +97,12 @@ export class DeadLetters {
           reason: letter.reason.slice(0, reasonLengthMax),
           packet: Buffer.from(letter.packet).toString('base64'),
         }));
-        await this.#append({ letters: stored });
-        await this.#evict();
+        // The chunks of a retried letter will be deleted, so its new chunk repeats their history.
+        const written = group
+          .flatMap(({ key, moreKeys = [] }) => [key, ...moreKeys])
+          .map((key): [string, number] => [key, this.#histories.get(key)?.written ?? 0])
+          .filter(([, origin]) => origin > 0);
+        await this.#append({ letters: stored, written });
       }
     });
   }
@@ -104,31 +115,29 @@ export class DeadLetters {
   newest(limit: number): Promise<StoredLetter[]> {
     return this.#turns.run(async () => {
       const found: StoredLetter[] = [];
-      for (const summary of this.#summaries.toReversed()) {
-        if (found.length >= limit) break;
-        found.push(...(await this.#openLetters(summary)).reverse());
+      for (let at = this.#summaries.length - 1; at >= 0 && found.length < limit; at -= 1) {
+        found.push(...(await this.#openLetters(this.#summaries[at])).reverse());
       }
       return found.slice(0, limit);
     });
   }
 
   /** Queues the letters again, oldest first, while the flow has room. Resolves with their count. */
-  retry(reader: Reader): Promise<number> {
+  retry(): Promise<number> {
     return this.#turns.run(async () => {
-      const letters: StoredLetter[] = [];
-      for (const summary of this.#summaries) letters.push(...(await this.#openLetters(summary)));
-      let count = 0;
-      while (count < letters.length) {
-        const part = letters.slice(count, count + chunkLettersMax);
-        const added = await reader.add(
-          part.map(({ message }) => toQueued(message, message.origin, message.timeMs)),
-        );
-        if (added === 0) break;
-        count += added;
-        await this.#append({ retriedUpTo: letters[count - 1].id });
+      const { count } = this;
+      const summaries = this.#summaries.filter(summary => this.#openIn(summary) > 0);
+      let [letters, bytes]: [StoredLetter[], number] = [[], 0];
+      for (const summary of summaries) {
+        letters.push(...(await this.#openLetters(summary)));
+        bytes += this.#openIn(summary) * summary.letterBytes;
+        const isFull = letters.length >= chunkLettersMax || bytes >= chunkPacketBytesMax;
+        if (!isFull && summary !== summaries.at(-1)) continue;
+        if (!(await this.#queue(letters, bytes))) break;
+        [letters, bytes] = [[], 0];
       }
       this.evicted = 0;
-      return count;
+      return count - this.count;
     });
   }
 
@@ -138,10 +147,56 @@ export class DeadLetters {
       const { count } = this;
       await this.#stream.trim(this.#nextId);
       this.#summaries = [];
-      this.#bytes = 0;
+      this.#histories.clear();
+      this.#recount();
       this.evicted = 0;
       return count;
     });
+  }
+
+  /**
+   * Deletes the chunks of retried letters, and the oldest letters beyond `bytesMax`.
+   * @returns how many letters were evicted
+   */
+  trim(bytesMax: number): Promise<number> {
+    return this.#turns.run(async () => {
+      const { doneUpTo } = this.#reader.stats;
+      const summaries = this.#summaries;
+      let excess = this.bytes - bytesMax;
+      // A letter whose message is still in the queue is counted there.
+      for (const summary of excess > 0 ? summaries : []) {
+        if (summary.lastNumber > doneUpTo) excess -= this.#openIn(summary) * summary.letterBytes;
+      }
+      let [end, evicted] = [0, 0];
+      for (; end < summaries.length && summaries[end].lastNumber <= doneUpTo; end += 1) {
+        const open = this.#openIn(summaries[end]);
+        if (excess <= 0 && (open > 0 || doneUpTo < this.#retriesEnd)) break;
+        excess -= open * summaries[end].letterBytes;
+        evicted += open;
+      }
+      if (end === 0) return 0;
+      await this.#stream.trim((summaries[end]?.chunk.first ?? this.#nextId) - 1);
+      this.#summaries = summaries.slice(end);
+      this.#recount();
+      this.evicted += evicted;
+      return evicted;
+    });
+  }
+
+  /** Moves letters, and the room that they take, to the queue. Returns whether all had room. */
+  async #queue(letters: readonly StoredLetter[], bytes: number): Promise<boolean> {
+    const reader = this.#reader;
+    reader.reserve(Math.max(0, this.bytes - Math.ceil(bytes)));
+    try {
+      const added = await reader.add(
+        letters.map(({ message }) => toQueued(message, message.origin, message.timeMs)),
+      );
+      this.#retriesEnd = reader.stats.lastNumber;
+      if (added > 0) await this.#append({ retriedUpTo: letters[added - 1].id });
+      return added === letters.length;
+    } finally {
+      reader.reserve(this.bytes);
+    }
   }
 
   async #append(event: Event): Promise<void> {
@@ -149,29 +204,46 @@ export class DeadLetters {
     this.#note(await this.#stream.append(this.#nextId, event.letters?.length ?? 1, bytes), event);
   }
 
-  #note(chunk: StreamChunk, { letters = [], written, retriedUpTo }: Event): void {
-    const kept = letters.map(({ number, origin, key }) => ({ number, origin, key }));
-    this.#summaries.push({ chunk, letters: kept, written });
-    this.#bytes += chunk.byteLength;
+  #note(chunk: StreamChunk, { letters = [], written = [], retriedUpTo }: Event): void {
+    let [bytes, lastNumber] = [0, 0];
+    for (const { number, origin, key, moreKeys = [], packet } of letters) {
+      bytes += Buffer.byteLength(packet, 'base64') + letterOverheadBytes;
+      lastNumber = Math.max(lastNumber, number);
+      for (const name of [key, ...moreKeys]) this.#raise(name, 'dead', origin);
+    }
+    for (const [key, origin] of written) this.#raise(key, 'written', origin);
+    if (bytes > 0 && this.#summaries.length >= freeChunksMax)
+      bytes = Math.max(bytes, chunkBytesMin);
+    const letterBytes = bytes / Math.max(1, letters.length);
+    this.#summaries.push({ chunk, letters: letters.length, letterBytes, lastNumber });
     this.#nextId = chunk.first + chunk.count;
-    this.#retriedUpTo = retriedUpTo ?? this.#retriedUpTo;
+    this.count += letters.length;
+    this.#bytes += bytes;
+    this.#reader.reserve(this.bytes);
+    if (retriedUpTo === undefined) return;
+    this.#retriedUpTo = retriedUpTo;
+    this.#recount();
   }
 
-  async #evict(): Promise<void> {
-    if (this.#bytes <= bytesMax) return;
-    const newest =
-      this.#summaries.findLast(({ letters }) => letters.length > 0) ?? this.#summaries.at(-1);
-    while (this.#bytes > bytesMax && this.#summaries[0] !== newest) {
-      const oldest = this.#summaries.shift()!;
-      this.#bytes -= oldest.chunk.byteLength;
-      this.evicted += this.#openIn(oldest);
+  #raise(key: string, field: keyof KeyHistory, origin: number): void {
+    const history = this.#histories.get(key) ?? { dead: 0, written: 0 };
+    history[field] = Math.max(history[field], origin);
+    this.#histories.set(key, history);
+    evictOldest(this.#histories);
+  }
+
+  #recount(): void {
+    [this.count, this.#bytes] = [0, 0];
+    for (const summary of this.#summaries) {
+      this.count += this.#openIn(summary);
+      this.#bytes += this.#openIn(summary) * summary.letterBytes;
     }
-    await this.#stream.trim(this.#summaries[0].chunk.first - 1);
+    this.#reader.reserve(this.bytes);
   }
 
   /** How many letters of an event have not been retried. */
   #openIn({ chunk, letters }: Summary): number {
-    return Math.max(0, letters.length - Math.max(0, this.#retriedUpTo + 1 - chunk.first));
+    return Math.max(0, letters - Math.max(0, this.#retriedUpTo + 1 - chunk.first));
   }
 
   async #openLetters(summary: Summary): Promise<StoredLetter[]> {

@@ -2,7 +2,7 @@
 import type { Reader } from '@godwit/broker';
 import type { Clock } from '@godwit/runtime';
 import type { Role } from '../remotes/remote.ts';
-import type { FlowCounts, Outage } from '../run/flow-port.ts';
+import type { DeadLetter, FlowCounts, Outage } from '../run/flow-port.ts';
 
 /** Takes a line for the log. It must limit the rate of lines: publishers can cause dead letters. */
 export type FlowLog = (
@@ -27,6 +27,7 @@ export class FlowMonitor {
   /** The ends that have reported in this run; null for an end that works. */
   readonly ends: Map<Role, (Outage & { readonly retryAtMs: number }) | null> = new Map();
   lastError: { readonly message: string; readonly atMs: number } | null = null;
+  #stuck: DeadLetter | null = null;
   readonly #counts: FlowCounts = { done: 0, filtered: 0, dead: 0, dropped: 0, loop: 0 };
   readonly #reader: Reader;
   readonly #clock: Clock;
@@ -57,6 +58,15 @@ export class FlowMonitor {
     return Math.max(0, Math.floor((this.#clock.wallMs() - this.#oldestMs) / 1000));
   }
 
+  /** The message that the latest write stopped at, while it waits. */
+  get stuck(): DeadLetter | null {
+    return (this.#stuck?.number ?? 0) > this.#reader.stats.doneUpTo ? this.#stuck : null;
+  }
+
+  set stuck(letter: DeadLetter | null) {
+    this.#stuck = letter;
+  }
+
   count(counts: Partial<FlowCounts>): void {
     for (const [result, count] of Object.entries(counts)) {
       this.#counts[result as keyof FlowCounts] += count;
@@ -67,17 +77,23 @@ export class FlowMonitor {
   report(role: Role, remote: string | null, outage: Outage | null): void {
     const previous = this.ends.get(role);
     if (outage === null) {
-      if (previous) this.#log('info', 'remote is back', { remote });
+      if (previous)
+        this.#log('info', previous.isPaused ? 'flow resumed itself' : 'remote is back', { remote });
+      if (role === 'target') this.#stuck = null;
       this.ends.set(role, null);
       return;
     }
-    if (previous?.isFailure !== outage.isFailure) {
+    this.#stuck = outage.stuck ?? this.#stuck;
+    if (outage.isPaused) {
+      if (!previous?.isPaused) this.#log('error', 'flow paused itself', { reason: outage.message });
+    } else if (previous?.isFailure !== outage.isFailure) {
       this.#log(outage.isFailure ? 'error' : 'warn', 'remote is down', {
         remote,
         error: outage.message,
       });
     }
-    const message = remote === null ? outage.message : `${remote}: ${outage.message}`;
+    const message =
+      remote === null || outage.isPaused ? outage.message : `${remote}: ${outage.message}`;
     const retryAtMs = this.#clock.monotonicMs() + outage.retryInMs;
     this.ends.set(role, { ...outage, message, retryAtMs });
     this.lastError = { message, atMs: this.#clock.wallMs() };

@@ -3,16 +3,28 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Reader } from '@godwit/broker';
 import { Serializer, sleep } from '@godwit/runtime';
-import { defaultBytesMax, type FlowSettings } from '../config/settings.ts';
-import type { FlowCounts, FlowJob, FlowRunner } from '../run/flow-port.ts';
+import { defaultBytesMax, type FlowSettings, readerOf } from '../config/settings.ts';
+import type { DeadLetter, FlowCounts, FlowJob, FlowRunner, Outage } from '../run/flow-port.ts';
+import { decodeMessage } from '../run/queued-message.ts';
 import type { DeadLetters } from './dead-letters.ts';
 import { type FlowLog, FlowMonitor } from './flow-monitor.ts';
 import { type FlowHost, type FlowParts, ReaderPort } from './reader-port.ts';
 import type { SavedFlow } from './saved-state.ts';
 
+/** The message that a flow is stuck at. `payload` has its first 1,024 bytes, as text. */
+export interface StuckMessage {
+  readonly atMs: number;
+  readonly topic: string;
+  readonly reason: string;
+  readonly payload: string;
+  readonly payloadBytes: number;
+}
+
 /** The HTTP API's reference explains each field. */
 export interface FlowStatus
-  extends Readonly<Record<'from' | 'to' | 'when' | 'payload' | 'key' | 'changed', string | null>> {
+  extends Readonly<
+    Record<'from' | 'to' | 'each' | 'when' | 'payload' | 'key' | 'changed', string | null>
+  > {
   readonly name: string;
   readonly state: 'starting' | 'flowing' | 'waiting' | 'failed' | 'paused' | 'gone';
   readonly waitingMessages: number;
@@ -22,6 +34,8 @@ export interface FlowStatus
   readonly behindSeconds: number;
   readonly perSecond: number;
   readonly deadLetters: number;
+  readonly deadBytes: number;
+  readonly stuck: StuckMessage | null;
   readonly counts: FlowCounts;
   readonly error: string | null;
   readonly lastError: FlowMonitor['lastError'];
@@ -30,6 +44,9 @@ export interface FlowStatus
 
 /** The pause before a run that broke down is started again. */
 const restartMs = 1000;
+const shownPayloadBytesMax = 1024;
+/** Dead letters may always take this much, however many messages wait. */
+const deadBytesMin = 8 * 1024 * 1024;
 
 export class Flow {
   readonly name: string;
@@ -57,11 +74,7 @@ export class Flow {
       monitor: new FlowMonitor(reader, host.clock, log),
       sentUpTo: reader.stats.lastNumber,
       latest: null,
-      onBlamed: reason => {
-        log('error', 'flow paused itself', { reason });
-        // If the pause cannot be stored, it still holds until the next start.
-        this.setPaused(true, reason).catch(() => {});
-      },
+      isResumed: false,
     };
   }
 
@@ -73,9 +86,10 @@ export class Flow {
     await this.#restart(() => {});
   }
 
-  async setPaused(isPaused: boolean, reason: string | null = null): Promise<void> {
+  async setPaused(isPaused: boolean): Promise<void> {
+    this.parts.isResumed = !isPaused && this.parts.monitor.ends.get('target')?.isPaused === true;
     this.#saved.isPaused = isPaused;
-    this.#saved.pauseReason = reason;
+    this.#saved.pauseReason = null;
     await Promise.all([this.parts.state.save(), this.#restart(() => {})]);
   }
 
@@ -92,11 +106,44 @@ export class Flow {
     });
   }
 
+  /** Makes a dead letter of the message that the flow is stuck at. Resolves with 1, or 0 if there is none. */
+  async setAside(): Promise<number> {
+    const { monitor, dead, log } = this.parts;
+    const letter = monitor.stuck;
+    if (letter === null) return 0;
+    return await this.#restart(async () => {
+      // The last write of the run may have stored the message, or given it up.
+      if (monitor.stuck?.number !== letter.number) return 0;
+      if ((await dead.index(letter.number - 1)).buried.has(letter.number)) return 0;
+      await dead.add([{ ...letter, reason: `set aside: ${letter.reason}` }]);
+      monitor.stuck = null;
+      monitor.count({ dead: 1 });
+      log('warn', 'a message was set aside', { reason: letter.reason });
+      return 1;
+    });
+  }
+
+  /** Takes a sample, and frees the room of dead letters. Call it once a second. */
+  tick(): void {
+    const { reader, monitor, dead } = this.parts;
+    monitor.sample();
+    if (this.settings === null) return;
+    const { bytesMax = defaultBytesMax, whenFull } = readerOf(this.settings);
+    // Dead letters are older than all waiting messages, so `drop-oldest` drops them first.
+    const room = whenFull === 'refuse' ? Infinity : bytesMax - reader.stats.waitingBytes;
+    dead.trim(Math.max(room, deadBytesMin)).then(
+      dropped => monitor.count({ dropped }),
+      // The engine itself reports a failure of the disk.
+      () => {},
+    );
+  }
+
   status(): FlowStatus {
     const { reader, monitor, dead, clock } = this.parts;
     const {
       from = null,
       to = null,
+      each = null,
       when = null,
       payload = null,
       key = null,
@@ -109,18 +156,21 @@ export class Flow {
       name: this.name,
       from,
       to,
+      each,
       when,
       payload,
       key,
       changed,
-      state: this.#state(outage?.isFailure),
+      state: this.#state(outage),
       waitingMessages,
       waitingBytes,
       bytesMax,
-      room: Math.max(0, 1 - waitingBytes / bytesMax),
+      room: Math.max(0, 1 - (waitingBytes + dead.bytes) / bytesMax),
       behindSeconds: monitor.behindSeconds,
       perSecond: monitor.samples.at(-1)?.perSecond ?? 0,
       deadLetters: dead.count,
+      deadBytes: dead.bytes,
+      stuck: monitor.stuck && shown(monitor.stuck),
       counts: monitor.counts,
       error: this.#saved.pauseReason ?? outage?.message ?? null,
       lastError: monitor.lastError,
@@ -130,28 +180,29 @@ export class Flow {
     };
   }
 
-  /** @param isFailure undefined while no end is down */
-  #state(isFailure: boolean | undefined): FlowStatus['state'] {
+  #state(outage: Outage | null | undefined): FlowStatus['state'] {
     if (this.settings === null) return 'gone';
-    if (this.#saved.isPaused) return 'paused';
-    if (isFailure !== undefined) return isFailure ? 'failed' : 'waiting';
+    if (this.#saved.isPaused || outage?.isPaused) return 'paused';
+    if (outage) return outage.isFailure ? 'failed' : 'waiting';
     return this.parts.monitor.ends.size === (this.#job?.source ? 2 : 1) ? 'flowing' : 'starting';
   }
 
   /** Stops the run, calls `between`, and starts a new run if one is due. */
-  #restart<T>(between: () => T): Promise<T> {
+  #restart<T>(between: () => T | Promise<T>): Promise<T> {
     return this.#turns.run(async () => {
       this.#run?.stop.abort();
       await this.#run?.ended;
       this.#run = null;
       this.parts.monitor.ends.clear();
       this.parts.onConnection();
-      const result = between();
-      if (this.#job !== null && !this.#saved.isPaused) {
-        const stop = new AbortController();
-        this.#run = { stop, ended: this.#keepRunning(this.#job, stop.signal) };
+      try {
+        return await between();
+      } finally {
+        if (this.#job !== null && !this.#saved.isPaused) {
+          const stop = new AbortController();
+          this.#run = { stop, ended: this.#keepRunning(this.#job, stop.signal) };
+        }
       }
-      return result;
     });
   }
 
@@ -174,4 +225,10 @@ export class Flow {
       await sleep(clock, restartMs, stop);
     }
   }
+}
+
+function shown({ packet, timeMs, reason }: DeadLetter): StuckMessage {
+  const { topic, payload: bytes } = decodeMessage(packet, 0, timeMs);
+  const payload = new TextDecoder().decode(bytes.subarray(0, shownPayloadBytesMax));
+  return { atMs: timeMs, topic, reason, payload, payloadBytes: bytes.length };
 }

@@ -147,27 +147,65 @@ describe('dead letters', () => {
     equal(world.status.state, 'flowing');
   });
 
-  it('pause the flow after 100 refusals in a row, even if it has one key', async () => {
-    const world = await FlowWorld.start({});
-    world.remote.refuses = () => true;
-    await world.publish(numbers(150), {}, 1000);
+  it('count against bytesMax, so `refuse` loses none', async () => {
+    const world = await FlowWorld.start({ when: 'payload.x', bytesMax: 2300, whenFull: 'refuse' });
+    await world.publish(numbers(50, 100));
+    await world.publish(numbers(49, 150));
     await world.restart();
-    match(world.alarms, /is paused: the target refused 100 messages in a row: bad row/);
-    world.remote.refuses = () => false;
-    await world.run(world.flows.setPaused('f', false));
-    await world.run(world.flows.retry('f'));
-    await world.drained();
-    deepEqual(world.remote.payloads, [...numbers(50, 100), ...numbers(100)]);
+    const message = { topic: 'a/b', payload: Buffer.from('199'), qos: 1, retain: false } as const;
+    equal((await world.run(world.broker.publishDurably([message, message]))).count, 1);
+    deepEqual([world.status.room, world.status.deadBytes >= 99 * 23], [0, true]);
+    await world.reload({ bytesMax: 2300, whenFull: 'refuse' });
+    // A retry also stores its first number and time, so not all letters fit at once.
+    while ((await world.run(world.flows.retry('f'))) > 0) await world.drained();
+    deepEqual(world.remote.payloads.sort(), numbers(100, 100));
+    equal(world.status.room, 1);
   });
 
-  it('take at most 8 MiB; then the oldest go, with an alarm', async () => {
-    const world = await FlowWorld.start({ when: 'payload.x' });
-    await world.publish(new Array(8).fill('x'.repeat(1_000_000)));
-    await world.drained();
+  it('stay until bytesMax is reached; then `drop-oldest` drops them first, with an alarm', async () => {
+    const world = await FlowWorld.start({ when: 'payload.x', bytesMax: 10_500_000 });
+    for (let n = 0; n < 10; n += 1) await world.publish(['x'.repeat(1_000_000)], {}, 1000);
+    equal(world.status.deadLetters, 10);
+    await world.publish(['x'.repeat(1_000_000), '{"x": true}'], {}, 3000);
     deepEqual(
-      [world.status.deadLetters, world.alarms],
-      [6, 'flow f has lost its 2 oldest dead letters'],
+      [world.status.deadLetters, world.status.counts.dropped, world.remote.payloads.length],
+      [10, 1, 1],
     );
+    match(world.alarms, /has lost its 1 oldest dead letters/);
+  });
+
+  it('leave the disk once they are retried', async () => {
+    const world = await FlowWorld.start({ when: 'payload.x' });
+    await world.publish(['1', '2']);
+    const hasFiles = async (): Promise<boolean> =>
+      (await world.run(world.disk.list())).join().includes('dead-f');
+    equal(await hasFiles(), true);
+    await world.reload({});
+    await world.run(world.flows.retry('f'));
+    await world.clock.advance(3000);
+    deepEqual([world.remote.payloads, await hasFiles()], [['1', '2'], false]);
+  });
+
+  it('with `each`, take all records of their message, exactly once through power cuts', async () => {
+    for (const to of ['r:rows', 'r:table']) {
+      const world = await FlowWorld.start({ to, each: 'payload' });
+      world.remote.refuses = text => to === 'r:rows' && text.endsWith('41');
+      world.remote.answer = text => (text.endsWith('41') ? 'record' : null);
+      for (let life = 0; life < 15; life += 1) {
+        const lists = numbers(10, life * 10).map(n =>
+          `[${n}0,${n}1,${n}2]`.replace(/\b0(?=\d)/g, ''),
+        );
+        await world.publish(lists, {}, world.random.uint32() % 12);
+        await world.restart();
+      }
+      await world.drained();
+      const good = numbers(150).filter(n => !n.endsWith('4'));
+      deepEqual(
+        world.remote.payloads,
+        good.flatMap(n => numbers(3, Number(n) * 10)),
+      );
+      equal((await world.dead()).length, 15);
+    }
   });
 });
 
@@ -288,6 +326,53 @@ describe('flows from remotes, and loops', () => {
       [
         [1, 1],
         [1, 1],
+      ],
+    );
+  });
+
+  it('a chain through a remote is no loop, but a circle of remotes is', async () => {
+    const chain = { name: 'next', from: 'r:in', to: 'r:out' };
+    for (const [more, expected] of [
+      [[], 2],
+      [[{ name: 'back', from: 'r:out', to: 'r:in' }], 1],
+    ] as const) {
+      const world = await FlowWorld.start({ to: 'r:hook' });
+      await world.publish(['1']);
+      world.remote.outbox.push(world.remote.records[0]);
+      await world.reload(chain, ...more);
+      await world.clock.advance(1000);
+      equal(world.remote.records.length, expected);
+      world.remote.outbox.push(world.remote.records.at(-1)!);
+      await world.clock.advance(1000);
+      equal(world.remote.records.length, expected);
+    }
+  });
+
+  it('a record has its time of arrival after the clock was set back', async () => {
+    const world = await FlowWorld.start({});
+    const nowMs = world.clock.wallMs();
+    world.clock.setWallMs(nowMs + 1e9);
+    await world.publish(['1']);
+    world.clock.setWallMs(nowMs);
+    await world.publish(['2']);
+    deepEqual(
+      world.remote.records.map(({ timeMs }) => Math.round((timeMs! - nowMs) / 1e9)),
+      [1, 0],
+    );
+  });
+
+  it('`retain` sets the flag, and `changed` tells the items of `each` apart', async () => {
+    const world = await FlowWorld.start(
+      { to: 'b/{index}', each: 'payload', changed: 'item', retain: true },
+      { name: 'watch', from: 'b/#' },
+    );
+    await world.publish(['[1,1]', '[1,2]'], {}, 500);
+    deepEqual(
+      world.remote.records.map(({ topic, retain }) => [topic, retain]),
+      [
+        ['b/0', true],
+        ['b/1', true],
+        ['b/1', true],
       ],
     );
   });

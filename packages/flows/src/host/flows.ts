@@ -9,6 +9,7 @@ import {
   type Timer,
 } from '@godwit/runtime';
 import type { Engine } from '@godwit/storage';
+import { isOneWay } from '../config/find-loop.ts';
 import { hideSecret, readRemote } from '../config/read-remote.ts';
 import { parseRemoteUrl } from '../config/remote-address.ts';
 import {
@@ -118,7 +119,7 @@ export class Flows {
               this.#host,
               runner,
               reader,
-              await DeadLetters.open(engine.streams!, name),
+              await DeadLetters.open(engine.streams!, name, reader),
             ),
         );
       }
@@ -172,6 +173,11 @@ export class Flows {
     return this.#get(name).skip();
   }
 
+  /** Makes a dead letter of the message that the flow is stuck at. Resolves with 1, or 0 if there is none. */
+  setAside(name: string): Promise<number> {
+    return this.#get(name).setAside();
+  }
+
   /** The newest dead letters first. */
   deadLetters(name: string, limit: number): Promise<readonly StoredLetter[]> {
     return this.#get(name).parts.dead.newest(limit);
@@ -179,8 +185,7 @@ export class Flows {
 
   /** Queues the dead letters again, for this flow alone. Resolves with their count. */
   retry(name: string): Promise<number> {
-    const { dead, reader } = this.#get(name).parts;
-    return dead.retry(reader);
+    return this.#get(name).parts.dead.retry();
   }
 
   clearDeadLetters(name: string): Promise<number> {
@@ -269,11 +274,12 @@ export class Flows {
     const target = remoteOf(settings, flow.to) ?? null;
     const hasWayBack =
       source !== null && settings.flows!.some(({ to }) => remoteOf(settings, to) === source);
-    return { flow, source, target, hasWayBack, brokerId: this.#host.state.brokerId };
+    const { brokerId } = this.#host.state;
+    return { flow, source, target, hasWayBack, isOneWay: isOneWay(flow, settings), brokerId };
   }
 
   #sample(): void {
-    for (const flow of this.#flows.values()) flow.parts.monitor.sample();
+    for (const flow of this.#flows.values()) flow.tick();
     this.#timer = this.#host.clock.after(1000, () => this.#sample());
   }
 }

@@ -31,7 +31,8 @@ export interface FlowParts extends FlowHost {
   sentUpTo: number;
   /** The last message that was read, unless it was large. */
   latest: { readonly packet: Uint8Array; readonly timeMs: number } | null;
-  onBlamed(reason: string): void;
+  /** An operator has resumed the flow after it paused itself, and no run has acted on that yet. */
+  isResumed: boolean;
 }
 
 const pollMs = 100;
@@ -67,9 +68,17 @@ export class ReaderPort implements FlowPort {
     reader.again();
     if (stored !== undefined) this.#compare(stored);
     await state.save();
-    const { waitingMessages, doneUpTo } = reader.stats;
+    const { waitingMessages, doneUpTo, lastNumber } = reader.stats;
     const { epoch } = state.of(this.#flow.name);
-    return { epoch, isIdle: waitingMessages === 0, ...(await dead.index(doneUpTo)) };
+    const { isResumed } = this.#parts;
+    this.#parts.isResumed = false;
+    return {
+      epoch,
+      isIdle: waitingMessages === 0,
+      lastNumber,
+      isResumed,
+      ...(await dead.index(doneUpTo)),
+    };
   }
 
   async read(messagesMax: number, bytesMax: number): Promise<ReadBatch | null> {
@@ -159,10 +168,6 @@ export class ReaderPort implements FlowPort {
 
   async countDropped(dropped: number): Promise<void> {
     this.#parts.monitor.count({ dropped });
-  }
-
-  async pause(reason: string): Promise<void> {
-    if (!this.#stop.aborted) this.#parts.onBlamed(reason);
   }
 
   /** Starts a new epoch if the target is ahead of the data, and warns if it is behind. */

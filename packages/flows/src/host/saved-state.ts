@@ -6,7 +6,7 @@ import type { Endpoint } from '../rules/endpoint.ts';
 export interface SavedFlow {
   epoch: string;
   isPaused: boolean;
-  /** Why the flow paused itself; null if it did not. */
+  /** Why a flow of an earlier release paused itself until an operator resumes it; otherwise null. */
   pauseReason: string | null;
   /** The place at a remote where the flow has a session or a consumer. */
   source: Endpoint | null;

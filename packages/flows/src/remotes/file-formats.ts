@@ -3,7 +3,7 @@
  * published: `time`, `topic`, `payload`, and `payload_base64` for a payload that is not UTF-8.
  */
 import { needing } from './connecting.ts';
-import { asBuffer, parseJson, textOf } from './record-encoding.ts';
+import { arrivalMs, asBuffer, parseJson, textOf } from './record-encoding.ts';
 import type { FlowRecord } from './remote.ts';
 
 export type Encoder = (records: readonly FlowRecord[]) => Uint8Array;
@@ -16,7 +16,7 @@ export async function loadEncoder(format: string): Promise<Encoder> {
     const binaries = records.map(({ payload }, at) =>
       texts[at] === null ? base64(payload) : null,
     );
-    const times = records.map(({ position }) => new Date(position.timeMs));
+    const times = records.map(record => new Date(arrivalMs(record)));
     const file = parquetWriteBuffer({
       columnData: [
         { name: 'time', type: 'TIMESTAMP', data: times },
@@ -29,8 +29,9 @@ export async function loadEncoder(format: string): Promise<Encoder> {
   };
 }
 
-function jsonLine({ position, topic, payload }: FlowRecord): string {
-  const time = new Date(position.timeMs).toISOString();
+function jsonLine(record: FlowRecord): string {
+  const { topic, payload } = record;
+  const time = new Date(arrivalMs(record)).toISOString();
   const text = textOf(payload);
   const value = text === null ? `null,"payload_base64":"${base64(payload)}"` : jsonValue(text);
   return `{"time":"${time}","topic":${JSON.stringify(topic)},"payload":${value}}\n`;

@@ -43,7 +43,7 @@ export class HttpClient {
   }
 
   async send({ body, ...options }: HttpRequest): Promise<HttpResponse> {
-    const headers = { ...options.headers, 'Content-Length': body.length, 'User-Agent': 'Godwit' };
+    const headers = { 'User-Agent': 'Godwit', ...options.headers, 'Content-Length': body.length };
     while (!this.#isClosed) {
       const request = this.#protocol.request(this.#origin, {
         ...options,

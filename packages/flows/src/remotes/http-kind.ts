@@ -3,6 +3,7 @@ import type { RemoteKind } from './remote.ts';
 
 export const httpKind: RemoteKind = {
   schemes: ['http', 'https'],
+  targetOptions: ['method', 'headers', 'batch'],
   fault(place, as) {
     if (as === 'source') return 'an HTTP service can only be a target';
     if (!place.startsWith('/')) return 'expected a path that starts with "/"';
@@ -11,6 +12,5 @@ export const httpKind: RemoteKind = {
       : null;
   },
   escape: value => encodeURIComponent(value.toWellFormed()),
-  openTarget: async (remote, _place, flow) =>
-    (await import('./http-target.ts')).openHttpTarget(remote, flow),
+  openTarget: async (...args) => (await import('./http-target.ts')).openHttpTarget(...args),
 };

@@ -1,8 +1,8 @@
-/** Posts each record to an HTTP service, and translates the response into an outcome. */
+/** Sends records to an HTTP service, and says what each response suggests. */
+import { createHash } from 'node:crypto';
 import { STATUS_CODES } from 'node:http';
-import { flowId } from './connecting.ts';
-import { DeliveryHistory, HttpBatch, type Outcome } from './http-batch.ts';
 import { HttpClient, type HttpResponse, isReset } from './http-client.ts';
+import { HttpRequests, type RequestFailure, type Send } from './http-requests.ts';
 import {
   encodeProperties,
   parseJson,
@@ -10,58 +10,92 @@ import {
   recordId,
   textOf,
 } from './record-encoding.ts';
-import type { FlowContext, FlowRecord, RemoteConfig, Target } from './remote.ts';
-import { RemoteError, toRemoteError } from './remote-error.ts';
+import type { FlowContext, FlowRecord, Refusal, RemoteConfig, Target } from './remote.ts';
+import { PartialWrite, RemoteError } from './remote-error.ts';
+import { Silence } from './waiting.ts';
 
 const retryAfterMsMax = 3_600_000;
+/** So much of a response's body is shown as the service's explanation. */
+const explanationLengthMax = 300;
 
-/** The history of each flow with an unfinished batch. It has to outlive the flow's target. */
-const histories = new Map<string, DeliveryHistory>();
+interface Content {
+  readonly headers: Record<string, string>;
+  readonly body: Uint8Array;
+}
 
-export function openHttpTarget(remote: RemoteConfig, flow: FlowContext): Target {
-  const history = histories.get(flowId(flow)) ?? new DeliveryHistory();
-  const url = remote.urls[history.outages % remote.urls.length];
-  const credentials = credentialsOf(remote);
+export function openHttpTarget(remote: RemoteConfig, place: string, flow: FlowContext): Target {
+  const { method = 'POST', batch = 'none' } = flow.options ?? {};
+  const url = remote.urls[(flow.outages ?? 0) % remote.urls.length];
+  const ownHeaders = headersOf(remote, flow);
   const client = new HttpClient(url, remote.tls, flow.clock);
-  const closing = new AbortController();
-  const post = async (record: FlowRecord): Promise<Outcome> => {
-    if (/^[^?]*\/\.\.?(\/|\?|$)/.test(record.place)) {
-      return { type: 'refused', reason: 'the path contains the segment "." or ".."' };
-    }
-    const path = pathOf(url, record.place);
-    const headers = { ...credentials, ...headersOf(flow, record) };
+  const send: Send = async records => {
+    const content = batch === 'none' ? single(flow, records[0]) : joined(flow, records, batch);
+    const request = { method, path: pathOf(url, records[0].place), body: content.body };
     try {
-      const response = await client.send({ method: 'POST', path, headers, body: record.payload });
-      return outcomeOf(response, flow.clock.wallMs());
+      const response = await client.send({
+        ...request,
+        headers: { ...content.headers, ...ownHeaders },
+      });
+      return failureOf(response, place.includes('{}'), flow.clock.wallMs());
     } catch (error) {
-      if (!isReset(error)) throw toRemoteError(error);
-      return { type: 'error', reason: 'the server closed the connection', mayBlameRecord: false };
+      if (error instanceof Silence)
+        return { reason: error.message, blames: 'either', isSilence: true };
+      if (!isReset(error)) throw error;
+      return { reason: 'the server closed the connection', blames: 'either' };
     }
   };
   return {
     async write(records) {
-      histories.set(flowId(flow), history);
-      const refusals = await new HttpBatch(records, history, post).deliver(
-        flow.clock,
-        closing.signal,
-      );
-      if (history.isEmpty) histories.delete(flowId(flow));
-      return refusals;
+      const unfit = records.flatMap((record): Refusal[] => {
+        const reason = whyUnfit(record, batch);
+        return reason === null ? [] : [{ record, reason }];
+      });
+      const refused = new Set(unfit.map(({ record }) => record));
+      const fit = records.filter(record => !refused.has(record));
+      const requests = new HttpRequests(send);
+      try {
+        return [
+          ...unfit,
+          ...(await (batch === 'none' ? requests.sendEach(fit) : requests.sendTogether(fit))),
+        ];
+      } catch (error) {
+        if (!(error instanceof PartialWrite)) throw error;
+        throw new PartialWrite(error, [...unfit, ...error.outcomes], error.canContinue);
+      }
     },
-    async close() {
-      closing.abort(new RemoteError('down', 'the connection was closed'));
-      client.close();
-    },
+    close: async () => client.close(),
   };
 }
 
-function credentialsOf({ username, password = '' }: RemoteConfig): Record<string, string> {
-  if (username !== undefined) {
-    return { Authorization: `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}` };
-  }
-  if (/[^ -~]/.test(password))
+/** Why a record cannot be sent at all; null if it can. */
+function whyUnfit({ place, payload }: FlowRecord, batch: string): string | null {
+  if (/^[^?]*\/\.\.?(\/|\?|$)/.test(place)) return 'the path contains the segment "." or ".."';
+  if (batch === 'none') return null;
+  const text = textOf(payload);
+  if (batch === 'lines') return text === null ? 'the payload is not text' : null;
+  return parseJson(text ?? '') === undefined ? 'the payload is not JSON' : null;
+}
+
+/** The credentials and the configured headers. Of two names that differ only in case, the later wins. */
+function headersOf(remote: RemoteConfig, flow: FlowContext): Record<string, string> {
+  const { username, password = '' } = remote;
+  const given = Object.entries({ ...remote.headers, ...flow.options?.headers });
+  const headers = Object.fromEntries(
+    given.map(([name, value]) => [name, value.split('{password}').join(password)]),
+  );
+  const isInHeader = given.some(([, value]) => value.includes('{password}'));
+  if (/[^ -~]/.test(password) && (isInHeader || username === undefined)) {
     throw new RemoteError('failed', 'the token must be one line of ASCII');
-  return password === '' ? {} : { Authorization: `Bearer ${password}` };
+  }
+  if (username !== undefined) {
+    return {
+      Authorization: `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`,
+      ...headers,
+    };
+  }
+  return password === '' || isInHeader
+    ? headers
+    : { Authorization: `Bearer ${password}`, ...headers };
 }
 
 /** The place "/" stands for the URL itself. The URL's query is kept. */
@@ -70,13 +104,36 @@ function pathOf({ pathname, search }: URL, place: string): string {
   return path + (path.includes('?') ? search.replace('?', '&') : search);
 }
 
-function headersOf(flow: FlowContext, record: FlowRecord): Record<string, string> {
-  return {
+function single(flow: FlowContext, record: FlowRecord): Content {
+  const headers = {
     'Content-Type': contentTypeOf(record.payload),
     'Idempotency-Key': `"${recordId(flow, record)}"`,
     'Godwit-Topic': encodeURI(record.topic),
     [propertiesHeader]: encodeProperties(record.properties),
   };
+  return { headers, body: record.payload };
+}
+
+function joined(
+  flow: FlowContext,
+  records: readonly FlowRecord[],
+  batch: 'lines' | 'array',
+): Content {
+  const texts = records.map(({ payload }) => textOf(payload)!);
+  const id = createHash('sha256').update(records.map(record => recordId(flow, record)).join());
+  const content = (type: string, text: string): Content => ({
+    headers: { 'Content-Type': type, 'Idempotency-Key': `"${id.digest('hex')}"` },
+    body: Buffer.from(text),
+  });
+  if (batch === 'array') return content('application/json', `[${texts.join()}]`);
+  const isJson = (text: string): boolean => /^\s*[{[]/.test(text) && parseJson(text) !== undefined;
+  const lines = texts.map(text =>
+    /[\r\n]/.test(text) && isJson(text) ? text.replace(/[\r\n]/g, ' ') : text.replace(/\r?\n$/, ''),
+  );
+  return content(
+    isJson(texts[0]) ? 'application/x-ndjson' : 'text/plain; charset=utf-8',
+    `${lines.join('\n')}\n`,
+  );
 }
 
 function contentTypeOf(payload: Uint8Array): string {
@@ -85,24 +142,38 @@ function contentTypeOf(payload: Uint8Array): string {
   return parseJson(text) === undefined ? 'text/plain; charset=utf-8' : 'application/json';
 }
 
-/** The reason leaves out the response's body, which may repeat the payload or the token. */
-function outcomeOf({ status, headers }: HttpResponse, nowMs: number): Outcome {
-  if (status >= 200 && status < 300) return { type: 'delivered' };
-  const reason = `HTTP ${status} ${STATUS_CODES[status] ?? ''}`.trim();
-  if (status === 401 || status === 403) throw new RemoteError('failed', reason);
+/**
+ * @param hasManyPaths the path depends on the record, so credentials may be good for some records only
+ * @throws RemoteError if the response holds for all records
+ */
+function failureOf(
+  { status, headers, body }: HttpResponse,
+  hasManyPaths: boolean,
+  nowMs: number,
+): RequestFailure | null {
+  if (status >= 200 && status < 300) return null;
+  const reason = [`HTTP ${status} ${STATUS_CODES[status] ?? ''}`.trim(), explanationOf(body)]
+    .filter(Boolean)
+    .join(': ');
+  if (status === 401 && !hasManyPaths) throw new RemoteError('failed', reason);
+  if (status === 401 || status === 403) return { reason, blames: 'either', needsOperator: true };
   const retryAfter = headers['retry-after'] ?? '';
   if (status === 429 || (status === 503 && retryAfter !== '')) {
     const askedMs = /^[\d.]+$/.test(retryAfter)
       ? Number(retryAfter) * 1000
       : Date.parse(retryAfter) - nowMs;
-    return {
-      type: 'busy',
-      reason,
-      waitMs: Math.min(askedMs > 0 ? askedMs : 1000, retryAfterMsMax),
-    };
+    throw new RemoteError('down', reason, Math.min(askedMs > 0 ? askedMs : 1000, retryAfterMsMax));
   }
-  if (status === 408 || status === 425 || status >= 500) {
-    return { type: 'error', reason, mayBlameRecord: status === 500 };
-  }
-  return { type: 'refused', reason };
+  if ([408, 425, 502, 503, 504].includes(status)) return { reason, blames: 'target' };
+  return { reason, blames: status >= 500 ? 'either' : 'record' };
+}
+
+/** The start of a body as one line. It ends at a space, so that no part of a secret escapes hiding. */
+function explanationOf(body: Buffer): string {
+  const text = (textOf(body) ?? '')
+    .slice(0, 4096)
+    .replace(/[\s\p{Cc}]+/gu, ' ')
+    .trim();
+  if (text.length <= explanationLengthMax) return text;
+  return `${text.slice(0, explanationLengthMax).replace(/[^ ",]*$/, '')}…`;
 }

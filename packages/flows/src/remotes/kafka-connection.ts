@@ -24,6 +24,9 @@ export function kafkaOptions(remote: RemoteConfig, flow: FlowContext): BaseOptio
     retries: 5,
     retryDelay: 300,
     requestTimeout: silenceMsMax,
+    // The library's 5 s are too short for TLS on a slow line, and for replicas under load.
+    connectTimeout: 15_000,
+    timeout: 20_000,
     ...(securedUrl(remote, urls[0]).protocol === 'kafkas:' && { tls: { ...remote.tls } }),
     ...(username !== undefined && { sasl: { mechanism, username, password } }),
   };

@@ -1,9 +1,10 @@
 /** Consumes a Kafka topic in a consumer group. Offsets are committed only by `done`. */
-import { Consumer, type Message } from '@platformatic/kafka';
+import { Consumer, type GroupPartitionsAssigner, type Message } from '@platformatic/kafka';
 import { flowId } from './connecting.ts';
 import { kafkaError, kafkaOptions } from './kafka-connection.ts';
 import { textOf, toProperties } from './record-encoding.ts';
 import type { FlowContext, RemoteConfig, Source } from './remote.ts';
+import { RemoteError } from './remote-error.ts';
 import { type Received, SourceBuffer } from './source-buffer.ts';
 import { closeBriefly, withTimeout } from './waiting.ts';
 
@@ -21,6 +22,7 @@ export async function openKafkaSource(
     groupInstanceId: flowId(flow),
     sessionTimeout: 20_000,
     rebalanceTimeout: 25_000,
+    partitionAssigner: assignBySubscription,
     autocommit: false,
     maxBytes: 1024 ** 2,
     maxWaitTime: 500,
@@ -32,15 +34,28 @@ export async function openKafkaSource(
     buffer.close();
     return closeBriefly(flow.clock, Promise.resolve(consumer.close(true)));
   };
+  const countPartitions = async (): Promise<number> => {
+    const { topics } = await consumer.metadata({ topics: [topic], forceUpdate: true });
+    return topics.get(topic)!.partitionsCount;
+  };
   consumer.on('error', fail);
   try {
-    const stream = await withTimeout(flow.clock, async () => {
-      await consumer.metadata({ topics: [topic] });
-      return consumer.consume({ topics: [topic], mode: 'committed', fallbackMode: 'earliest' });
-    });
+    const partitions = await withTimeout(flow.clock, countPartitions);
+    const stream = await withTimeout(flow.clock, () =>
+      consumer.consume({ topics: [topic], mode: 'committed', fallbackMode: 'earliest' }),
+    );
+    // The library does not notice new partitions. Leaving and joining makes the group assign them.
+    const checkPartitions = async (): Promise<void> => {
+      const count = await countPartitions();
+      if (count !== partitions)
+        throw new RemoteError(
+          'down',
+          `${topic} has ${count} partitions now; joining the group again`,
+        );
+    };
     stream.on('error', fail);
     buffer.fill(stream, toRecord).catch(fail);
-    buffer.keepPinging(() => consumer.metadata({ topics: [topic], forceUpdate: true })).catch(fail);
+    buffer.keepPinging(checkPartitions).catch(fail);
   } catch (error) {
     await close();
     throw kafkaError(error);
@@ -62,6 +77,23 @@ export async function openKafkaSource(
     close,
   };
 }
+
+/**
+ * Deals each topic's partitions to the members that read it. The library's round robin deals only the
+ * topics of the group's leader, and to all members.
+ */
+const assignBySubscription: GroupPartitionsAssigner = (_leader, members, _topics, metadata) => {
+  const result = [...members.keys()].sort().map(memberId => ({ memberId, assignments: new Map() }));
+  for (const [topic, { partitionsCount }] of metadata.topics) {
+    const readers = result.filter(({ memberId }) => members.get(memberId)!.topics?.includes(topic));
+    const all = Array.from({ length: partitionsCount }, (_, partition) => partition);
+    for (const [turn, { assignments }] of readers.entries()) {
+      const partitions = all.filter(partition => partition % readers.length === turn);
+      if (partitions.length > 0) assignments.set(topic, { topic, partitions });
+    }
+  }
+  return result;
+};
 
 /** The key becomes the topic, because a target makes the topic the key. */
 function toRecord(message: Message): Received<Message> {

@@ -10,8 +10,9 @@ import {
   ResponseError,
 } from '@platformatic/kafka';
 import { errorNames, kafkaError, kafkaOptions } from './kafka-connection.ts';
-import { asBuffer, isDeletion } from './record-encoding.ts';
-import type { FlowContext, FlowRecord, Refusal, RemoteConfig, Target } from './remote.ts';
+import { arrivalMs, asBuffer, isDeletion } from './record-encoding.ts';
+import type { FlowContext, FlowRecord, Outcome, RemoteConfig, Target } from './remote.ts';
+import { isDoubtful, refusalsOf } from './remote-error.ts';
 import { closeBriefly, withTimeout } from './waiting.ts';
 
 const recordFaults: readonly string[] = [
@@ -19,6 +20,13 @@ const recordFaults: readonly string[] = [
   'RECORD_LIST_TOO_LARGE',
   'INVALID_RECORD',
   'INVALID_TIMESTAMP',
+];
+
+/** Errors that a record may cause, or the state of a server. */
+const doubtfulFaults: readonly string[] = [
+  'UNKNOWN_SERVER_ERROR',
+  'CORRUPT_MESSAGE',
+  'POLICY_VIOLATION',
 ];
 
 interface KafkaMessage {
@@ -55,30 +63,48 @@ export async function openKafkaTarget(
     return topics.get(topic)!.partitionsCount;
   };
   /** Kafka refuses a partition's messages together. Halving only those repeats no other message. */
-  const send = async (messages: KafkaMessage[]): Promise<Refusal[]> => {
-    try {
-      if (messages.length > 0) await withTimeout(flow.clock, () => producer.send({ messages }));
-      return [];
-    } catch (error) {
-      if (!errorNames(error).every(name => recordFaults.includes(name))) throw error;
-      const partitions = failedPartitions(error);
-      const unsent = messages.filter(({ partition }) => partitions.includes(partition));
-      if (unsent.length === 0) throw error;
-      if (unsent.length === 1)
-        return [{ record: unsent[0].metadata, reason: kafkaError(error).message }];
-      const half = unsent.length >> 1;
-      return [...(await send(unsent.slice(0, half))), ...(await send(unsent.slice(half)))];
+  const send = async (messages: KafkaMessage[], outcomes: Outcome[]): Promise<void> => {
+    const error = await withTimeout(flow.clock, () => producer.send({ messages })).then(
+      () => null,
+      (cause: Error) => cause,
+    );
+    const names = error === null ? [] : errorNames(error);
+    const partitions = failedPartitions(error);
+    // After an error without a name, nothing is known about any partition.
+    if (error !== null && (names.includes('') || partitions.length === 0)) throw error;
+    const { sent = [], unsent = [] } = Object.groupBy(messages, ({ partition }) =>
+      partitions.includes(partition) ? 'unsent' : 'sent',
+    );
+    for (const { metadata: record } of sent) outcomes.push({ record });
+    if (error === null) return;
+    const reason = kafkaError(error).message;
+    const isRefusal = names.every(name => recordFaults.includes(name));
+    if (unsent.length === 0 || !(isRefusal || names.every(name => doubtfulFaults.includes(name))))
+      throw error;
+    if (unsent.length === 1) {
+      outcomes.push({
+        record: unsent[0].metadata,
+        reason,
+        blames: isRefusal ? 'record' : 'either',
+      });
+      return;
     }
+    await send(unsent.slice(0, unsent.length >> 1), outcomes);
+    if (!isDoubtful(outcomes.at(-1)!)) await send(unsent.slice(unsent.length >> 1), outcomes);
   };
   await countPartitions().catch(async error => {
     await close();
     throw kafkaError(error);
   });
   return {
-    write: records =>
-      countPartitions()
-        .then(count => send(records.map(record => toMessage(record, topic, count))))
-        .catch(error => Promise.reject(kafkaError(error))),
+    async write(records) {
+      const outcomes: Outcome[] = [];
+      const stop = await countPartitions()
+        .then(count => records.map(record => toMessage(record, topic, count)))
+        .then(messages => (messages.length > 0 ? send(messages, outcomes) : undefined))
+        .then(() => undefined, kafkaError);
+      return refusalsOf(outcomes, stop);
+    },
     close,
   };
 }
@@ -94,7 +120,7 @@ function toMessage(record: FlowRecord, topic: string, partitionCount: number): K
     headers: new Map(
       userProperties.map(([name, value]) => [Buffer.from(name), Buffer.from(value)]),
     ),
-    timestamp: BigInt(record.position.timeMs),
+    timestamp: BigInt(arrivalMs(record)),
     metadata: record,
   };
 }

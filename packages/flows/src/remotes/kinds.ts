@@ -4,16 +4,17 @@ import { httpKind } from './http-kind.ts';
 import { kafkaKind } from './kafka-kind.ts';
 import { mqttKind } from './mqtt-kind.ts';
 import { natsKind } from './nats-kind.ts';
-import { postgresKind } from './postgres-kind.ts';
 import { redisKind } from './redis-kind.ts';
 import type { RemoteKind } from './remote.ts';
 import { s3Kind } from './s3-kind.ts';
+import { mysqlKind, postgresKind } from './table-kinds.ts';
 
 const kinds: readonly RemoteKind[] = [
   fileKind,
   httpKind,
   kafkaKind,
   mqttKind,
+  mysqlKind,
   natsKind,
   postgresKind,
   redisKind,

@@ -57,8 +57,18 @@ function sourceOf(
   flow: FlowContext,
 ): Source {
   const buffer = new SourceBuffer<Received<Message>>(flow.clock);
+  const { client } = connection;
+  // MQTT 3 sets the retain flag only on the stored values that each SUBSCRIBE brings, so passing the
+  // flag on would keep those values for ever. A session that goes on has had them already.
+  const hasHadRetained = client.server?.sessionPresent === true && flow.previousPlace === undefined;
+  const convert = (message: Message): Received<Message> | null => {
+    if (client.protocolVersion === 5 || !message.retain) return toRecord(message);
+    if (!hasHadRetained) return { ...toRecord(message), retain: false };
+    message.ack();
+    return null;
+  };
   buffer
-    .fill(subscription, toRecord, isFull => connection.setPaused(isFull))
+    .fill(subscription, convert, isFull => connection.setPaused(isFull))
     .catch(error => buffer.fail(mqttError(error)));
   let dropped = 0;
   return {

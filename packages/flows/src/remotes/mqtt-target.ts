@@ -1,19 +1,17 @@
 /**
  * Publishes records to another MQTT broker. Many brokers refuse a message by closing the
- * connection, so after a lost connection the unacknowledged records are sent one at a time.
+ * connection, so after a lost connection the unacknowledged records are sent one at a time,
+ * until it is known which one the broker closes it on.
  */
 import { MqttError, type PublishInit } from '@godwit/client';
 import { isValidTopicName, type QoS, ReasonCode } from '@godwit/protocol';
 import { connectInTurn } from './connecting.ts';
 import { MqttConnection, mqttError } from './mqtt-connection.ts';
-import type { FlowContext, FlowRecord, Refusal, RemoteConfig, Target } from './remote.ts';
-import { RemoteError } from './remote-error.ts';
-import { withTimeout } from './waiting.ts';
+import type { FlowContext, FlowRecord, Outcome, Refusal, RemoteConfig, Target } from './remote.ts';
+import { RemoteError, refusalsOf } from './remote-error.ts';
+import { Silence, withTimeout } from './waiting.ts';
 
-/** A record that makes the remote close the connection this often is refused. */
-const disconnectsMax = 3;
-
-/** Reason codes of PUBACK and DISCONNECT that blame the message, not the server's state. */
+/** Reason codes of PUBACK that blame the message, not the server's state. */
 const messageFaults: readonly (number | undefined)[] = [
   ReasonCode.malformedPacket,
   ReasonCode.protocolError,
@@ -25,6 +23,14 @@ const messageFaults: readonly (number | undefined)[] = [
   ReasonCode.retainNotSupported,
 ];
 
+/** Reason codes of DISCONNECT that no message causes. */
+const serverStates: readonly (number | undefined)[] = [
+  ReasonCode.serverShuttingDown,
+  ReasonCode.sessionTakenOver,
+  ReasonCode.useAnotherServer,
+  ReasonCode.serverMoved,
+];
+
 export class MqttTarget implements Target {
   readonly #remote: RemoteConfig;
   readonly #flow: FlowContext;
@@ -33,6 +39,8 @@ export class MqttTarget implements Target {
   #connection!: MqttConnection;
   #isWriting = false;
   #isClosed = false;
+  /** The last write ended with a connection that is closed or silent. */
+  #isBroken = false;
 
   static async open(remote: RemoteConfig, place: string, flow: FlowContext): Promise<Target> {
     const target = new MqttTarget(remote, place, flow);
@@ -48,16 +56,11 @@ export class MqttTarget implements Target {
   }
 
   async write(records: readonly FlowRecord[]): Promise<Refusal[]> {
-    const refusals: Refusal[] = [];
+    const outcomes: Outcome[] = [];
     this.#isWriting = true;
-    try {
-      for (const record of await this.#publishAll(records, refusals)) {
-        await this.#publishAlone(record, refusals);
-      }
-      return refusals;
-    } finally {
-      this.#isWriting = false;
-    }
+    const stop = await this.#publishInOrder(records, outcomes).then(() => undefined, mqttError);
+    this.#isWriting = false;
+    return refusalsOf(outcomes, stop);
   }
 
   close(): Promise<void> {
@@ -75,35 +78,57 @@ export class MqttTarget implements Target {
     }
     this.#connection = connection;
     void connection.client.closed.then(error => {
-      if (error && !this.#isWriting && !this.#isClosed) this.#flow.onLost?.(mqttError(error));
+      const isIdle = !this.#isWriting && !this.#isBroken && connection === this.#connection;
+      if (error && isIdle && !this.#isClosed) this.#flow.onLost?.(mqttError(error));
     });
   }
 
-  async #publishAlone(record: FlowRecord, refusals: Refusal[]): Promise<void> {
-    for (let disconnects = 0; disconnects < disconnectsMax; disconnects += 1) {
-      if ((await this.#publishAll([record], refusals)).length === 0) return;
+  async #publishInOrder(records: readonly FlowRecord[], outcomes: Outcome[]): Promise<void> {
+    const all = await this.#publishAll(records, outcomes);
+    if (all === null) return;
+    if (!mayBeRefusal(all.error)) throw all.error;
+    const suspect = (record: FlowRecord, { message }: Error): void => {
+      outcomes.push({ record, reason: message, blames: 'either' });
+    };
+    if (records.length === 1 || all.error instanceof Silence)
+      return suspect(all.lost[0], all.error);
+    for (const record of all.lost) {
+      const alone = await this.#publishAll([record], outcomes);
+      if (alone !== null && !mayBeRefusal(alone.error)) throw alone.error;
+      if (alone !== null) return suspect(record, alone.error);
     }
-    const reason = `the remote closed the connection ${disconnectsMax} times on this message`;
-    refusals.push({ record, reason });
   }
 
-  /** If the remote closes the connection, reconnects and returns the unacknowledged records. */
-  async #publishAll(records: readonly FlowRecord[], refusals: Refusal[]): Promise<FlowRecord[]> {
-    const lost = new Set<FlowRecord>();
+  /** Returns the unacknowledged records if the remote closes the connection or falls silent. */
+  async #publishAll(
+    records: readonly FlowRecord[],
+    outcomes: Outcome[],
+  ): Promise<{ lost: FlowRecord[]; error: Error } | null> {
+    if (this.#isBroken) {
+      void this.#connection.close();
+      await this.#connect();
+      this.#isBroken = false;
+    }
+    const known = new Map<FlowRecord, Outcome>();
+    let cause: Error | undefined;
+    const publish = (record: FlowRecord): Promise<unknown> =>
+      this.#publish(record).then(
+        () => known.set(record, { record }),
+        (error: Error) => {
+          const outcome = outcomeOf(record, error);
+          if (outcome === null) cause ??= error;
+          else known.set(record, outcome);
+        },
+      );
     await withTimeout(this.#flow.clock, onProgress =>
-      Promise.all(
-        records.map(record =>
-          this.#publish(record).then(onProgress, (error: Error) => {
-            if (isRefusal(error)) refusals.push({ record, reason: error.message });
-            else if (mayBeRefusal(error)) lost.add(record);
-            else if (!(error instanceof MqttError && error.code === 'expired'))
-              throw mqttError(error);
-          }),
-        ),
-      ),
-    );
-    if (lost.size > 0) await this.#connect();
-    return records.filter(record => lost.has(record));
+      Promise.all(records.map(record => publish(record).then(onProgress))),
+    ).catch((silence: Error) => {
+      cause = silence;
+    });
+    for (const record of records) if (known.has(record)) outcomes.push(known.get(record)!);
+    if (cause === undefined) return null;
+    this.#isBroken = true;
+    return { lost: records.filter(record => !known.has(record)), error: cause };
   }
 
   async #publish({ place, payload, retain, properties }: FlowRecord): Promise<void> {
@@ -126,14 +151,19 @@ export class MqttTarget implements Target {
   }
 }
 
-function isRefusal(error: Error): boolean {
-  if (!(error instanceof MqttError)) return error instanceof RangeError;
-  if (error.code === 'publish-refused') return messageFaults.includes(error.reasonCode);
-  return error.code === 'packet-too-large';
+/** Null if the error is one of the connection. A record that has expired is done. */
+function outcomeOf(record: FlowRecord, error: Error): Outcome | null {
+  const reason = error.message;
+  if (!(error instanceof MqttError)) return error instanceof RangeError ? { record, reason } : null;
+  if (error.code === 'expired') return { record };
+  if (error.code === 'packet-too-large') return { record, reason };
+  if (error.code !== 'publish-refused') return null;
+  return { record, reason, blames: messageFaults.includes(error.reasonCode) ? 'record' : 'either' };
 }
 
+/** Whether a record may have caused the end of the connection. */
 function mayBeRefusal(error: Error): boolean {
-  if (!(error instanceof MqttError)) return false;
-  if (error.code === 'server-disconnected') return messageFaults.includes(error.reasonCode);
+  if (!(error instanceof MqttError)) return error instanceof Silence;
+  if (error.code === 'server-disconnected') return !serverStates.includes(error.reasonCode);
   return error.code === 'connection-lost';
 }

@@ -3,9 +3,9 @@ import { JetStreamApiError } from '@nats-io/jetstream';
 import { headers } from '@nats-io/transport-node';
 import { connectNats, natsError, noStream } from './nats-connection.ts';
 import { encodeProperties, propertiesHeader, recordId } from './record-encoding.ts';
-import type { FlowContext, FlowRecord, Refusal, RemoteConfig, Target } from './remote.ts';
-import { rootCauses } from './remote-error.ts';
-import { withTimeout } from './waiting.ts';
+import type { FlowContext, FlowRecord, Outcome, RemoteConfig, Target } from './remote.ts';
+import { type RemoteError, refusalsOf, rootCauses } from './remote-error.ts';
+import { Silence, withTimeout } from './waiting.ts';
 
 /** The server closes the connection when a protocol line is longer than 4,096 bytes. */
 const subjectBytesMax = 3900;
@@ -32,32 +32,52 @@ export async function openNatsTarget(
     return jetStream.publish(record.place, record.payload, options);
   };
 
-  /** Returns the reason why the record is refused; throws if the record is not to blame. */
-  const reasonOf = async (record: FlowRecord, error: Error): Promise<string> => {
-    if (error instanceof RangeError || error.message.includes('max_payload')) return error.message;
-    if (error instanceof JetStreamApiError && tooLarge.includes(error.code)) return error.message;
+  /** @throws the error, if it is one of the connection or the whole stream */
+  const refusalOf = async (record: FlowRecord, error: Error): Promise<Outcome> => {
+    const reason = error.message;
+    if (error instanceof RangeError || reason.includes('max_payload')) return { record, reason };
+    if (error instanceof JetStreamApiError) {
+      return { record, reason, blames: tooLarge.includes(error.code) ? 'record' : 'either' };
+    }
+    if (error instanceof Silence || error.name === 'TimeoutError') {
+      return { record, reason: new Silence().message, blames: 'either' };
+    }
     const [cause] = rootCauses(error);
     if (pattern !== place && /permissions violation for publish/i.test(cause.message))
-      return cause.message;
+      return { record, reason: cause.message };
     if (!cause.message.includes('no responders') || (await streamsOf(record.place)).length > 0)
       throw error;
     if ((await streamsOf(pattern)).length === 0) throw noStream(pattern);
-    return noStream(record.place).message;
+    return { record, reason: noStream(record.place).message };
   };
 
   return {
     async write(records) {
-      const results = await withTimeout(flow.clock, () => Promise.allSettled(records.map(publish)));
-      const refusals: Refusal[] = [];
-      for (const [index, result] of results.entries()) {
-        if (result.status === 'fulfilled') continue;
-        const record = records[index];
-        const reason = await reasonOf(record, result.reason).catch(error =>
-          Promise.reject(natsError(error)),
+      /** The answers so far; null for a stored record. */
+      const errors = new Map<FlowRecord, Error | null>();
+      const send = (record: FlowRecord): Promise<unknown> =>
+        publish(record).then(
+          () => errors.set(record, null),
+          error => errors.set(record, error),
         );
-        refusals.push({ record, reason });
+      const silence = await withTimeout(flow.clock, onProgress =>
+        Promise.all(records.map(record => send(record).then(onProgress))),
+      ).then(
+        () => null,
+        (error: Error) => error,
+      );
+      const outcomes: Outcome[] = [];
+      let stop: RemoteError | undefined;
+      for (const record of records) {
+        const error = errors.has(record) ? errors.get(record) : silence;
+        try {
+          if (!error) outcomes.push({ record });
+          else if (stop === undefined) outcomes.push(await refusalOf(record, error));
+        } catch (cause) {
+          stop = natsError(cause);
+        }
       }
-      return refusals;
+      return refusalsOf(outcomes, stop);
     },
     close,
   };

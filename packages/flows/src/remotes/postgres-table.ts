@@ -1,47 +1,24 @@
 /**
- * Turns records into SQL statements for one table, without I/O. Names in the SQL come from the
+ * Turns rows into SQL statements for one table, without I/O. Names in the SQL come from the
  * configuration and the database's catalog. Payloads travel unchanged in a JSON parameter, so they
  * never become SQL and numbers keep all their digits.
  */
-import { isDeletion, parseJson, textOf } from './record-encoding.ts';
-import type { FlowRecord } from './remote.ts';
-import { RemoteError } from './remote-error.ts';
-
-export interface TablePlace {
-  /** The quoted name of the table. */
-  readonly table: string;
-  /** If set, a record replaces the row that has the same value in this column. */
-  readonly keyColumn: string | undefined;
-}
+import type { TargetOptions } from './remote.ts';
+import { type Column, exactFields, type Row, type TablePlace } from './table-rows.ts';
 
 /** A row of the result of `columnsQuery`. */
-export interface Column {
-  readonly name: string;
-  readonly type: string;
-  readonly isInteger: boolean;
+export interface PostgresColumn extends Column {
   /** Leaving the column out of an INSERT may give something other than NULL. */
   readonly hasDefault: boolean;
-  readonly isSerial: boolean;
-  readonly isWritable: boolean;
-}
-
-export interface Statement {
-  /** Returns SQL that changes rows only if `condition` holds. Its parameter $1 is `json`. */
-  sql(condition: string): string;
-  readonly json: string;
-}
-
-interface Row {
-  readonly json: string;
-  /** The parsed payload; null if the row is to be deleted. */
-  readonly fields: Readonly<Record<string, unknown>> | null;
 }
 
 /** Consecutive rows that one statement can write. */
-interface Run {
-  readonly first: Row;
-  readonly names: Set<string>;
-  readonly rows: string[];
+export interface Statement {
+  readonly rows: readonly Row[];
+  /** The rows as a JSON array. */
+  readonly json: string;
+  /** Returns the SQL. @param source an expression for `json`, or for a part of it */
+  sql(source: string): string;
 }
 
 export const columnsQuery = `
@@ -54,128 +31,168 @@ select attname as name, format_type(atttypid, atttypmod) as type,
 from pg_attribute join pg_type on pg_type.oid = atttypid join pg_class on pg_class.oid = attrelid
 where attrelid = $1::text::regclass and attnum > 0 and not attisdropped order by attnum`;
 
-export function parseTablePlace(place: string): TablePlace | null {
-  const match = /^([^./]+(?:\.[^./]+)?)(?:\/([^/]+))?$/.exec(place);
-  return match && { table: match[1].split('.').map(quote).join('.'), keyColumn: match[2] };
+/** The name of the table in SQL. */
+export function tableName({ names }: TablePlace): string {
+  return names.map(quote).join('.');
 }
 
 export class PostgresTable {
-  readonly columns: readonly Column[];
-  readonly #place: TablePlace;
+  readonly #name: string;
+  readonly #keyColumns: readonly string[];
+  readonly #writable: readonly PostgresColumn[];
   readonly #namesWithDefault: readonly string[];
+  readonly #skipsExisting: boolean;
 
-  constructor(place: TablePlace, columns: readonly Column[]) {
-    const { table, keyColumn } = place;
-    if (!columns.some(column => column.isWritable)) {
-      throw new RemoteError('failed', `permission denied to insert into ${table}`);
-    }
-    if (keyColumn !== undefined && !columns.some(column => column.name === keyColumn)) {
-      throw new RemoteError('failed', `${table} has no column ${quote(keyColumn)}`);
-    }
-    this.columns = columns;
-    this.#place = place;
-    this.#namesWithDefault = columns.filter(column => column.hasDefault).map(({ name }) => name);
+  constructor(place: TablePlace, columns: readonly PostgresColumn[], options: TargetOptions) {
+    this.#name = tableName(place);
+    this.#keyColumns = place.keyColumns;
+    this.#writable = columns.filter(
+      ({ name, isWritable }) => isWritable || place.keyColumns.includes(name),
+    );
+    this.#namesWithDefault = this.#writable
+      .filter(column => column.hasDefault)
+      .map(({ name }) => name);
+    this.#skipsExisting = options.existingRows === 'skip';
   }
 
-  /** @throws RemoteError `refused` if a payload is no JSON object or has an unknown field */
-  statements(records: readonly FlowRecord[]): Statement[] {
-    const { keyColumn } = this.#place;
-    const rows = keyColumn === undefined ? records.map(parseRow) : latestRows(records, keyColumn);
-    const runs: Run[] = [];
-    let run: Run | undefined;
+  /** Keeps the last row for each key, because one statement cannot change a row twice. */
+  latest(rows: readonly Row[]): readonly Row[] {
+    if (this.#keyColumns.length === 0 || this.#skipsExisting) return rows;
+    const latest = new Map<string, Row>();
     for (const row of rows) {
-      if (run === undefined || !this.#canShareStatement(run.first, row)) {
-        run = { first: row, names: new Set(), rows: [] };
-        runs.push(run);
-      }
-      for (const name in row.fields) run.names.add(name);
-      run.rows.push(row.json);
+      const fields = exactFields(row);
+      const values = this.#keyColumns.map(name => fields[name]);
+      const key = JSON.stringify(
+        values.map(value => (typeof value === 'string' ? value : JSON.stringify(value))),
+      );
+      latest.delete(key);
+      latest.set(key, row);
     }
-    return runs.map(({ first, names, rows }) => ({
-      sql: first.fields === null ? this.#delete() : this.#insert(names),
-      json: `[${rows.join()}]`,
-    }));
+    return [...latest.values()];
+  }
+
+  statements(rows: readonly Row[]): Statement[] {
+    const runs: Row[][] = [];
+    for (const row of rows) {
+      const run = runs.at(-1);
+      if (run !== undefined && this.#canShareStatement(run[0], row)) run.push(row);
+      else runs.push([row]);
+    }
+    return runs.map(run => {
+      const columns = this.#writable.filter(({ name }) =>
+        run.some(row => Object.hasOwn(row.fields, name)),
+      );
+      return {
+        rows: run,
+        json: `[${run.map(row => this.#jsonOf(row)).join()}]`,
+        sql: source =>
+          run[0].isDeletion ? this.#delete(columns, source) : this.#insert(columns, source),
+      };
+    });
   }
 
   /** A default applies only if the statement leaves its column out. */
-  #canShareStatement({ fields: a }: Row, { fields: b }: Row): boolean {
-    if (a === null || b === null) return a === b;
-    return this.#namesWithDefault.every(name => Object.hasOwn(a, name) === Object.hasOwn(b, name));
-  }
-
-  #column(name: string): Column {
-    const column = this.columns.find(column => column.name === name);
-    if (column?.isWritable) return column;
-    const what = column === undefined ? 'column' : 'writable column';
-    throw new RemoteError(
-      'refused',
-      `${this.#place.table} has no ${what} ${JSON.stringify(name.slice(0, 64))}`,
+  #canShareStatement(a: Row, b: Row): boolean {
+    if (a.isDeletion || b.isDeletion) return a.isDeletion === b.isDeletion;
+    return this.#namesWithDefault.every(
+      name => Object.hasOwn(a.fields, name) === Object.hasOwn(b.fields, name),
     );
   }
 
-  #insert(names: ReadonlySet<string>): Statement['sql'] {
-    const columns = [...names].map(name => this.#column(name));
+  /** A `bytea` column gets the bytes of a rule, not the letters of their base64. */
+  #jsonOf(row: Row): string {
+    const { byteFields } = row.record;
+    if (byteFields === undefined) return row.json;
+    const fields = { ...exactFields(row) };
+    for (const { name, type } of this.#writable) {
+      if (type !== 'bytea' || !byteFields.includes(name)) continue;
+      fields[name] = `\\x${Buffer.from(String(fields[name]), 'base64').toString('hex')}`;
+    }
+    return JSON.stringify(fields);
+  }
+
+  #insert(columns: readonly Column[], source: string): string {
     const rows =
       columns.length === 0
-        ? 'select from json_array_elements($1)'
-        : `(${[...names].map(quote).join()}) ${selectFromJson(columns)}`;
-    return condition =>
-      `insert into ${this.#place.table} ${rows} where ${condition} ${this.#onConflict(names)}`;
+        ? `select from json_array_elements(${source})`
+        : `(${columns.map(({ name }) => quote(name)).join()}) ${selectFromJson(columns, source)}`;
+    return `insert into ${this.#name} ${rows} ${this.#onConflict(columns)}`;
   }
 
-  #onConflict(names: ReadonlySet<string>): string {
-    const { keyColumn } = this.#place;
-    if (keyColumn === undefined) return '';
-    const assignments = this.columns
-      .filter(({ name, isWritable, isSerial }) => names.has(name) || (isWritable && !isSerial))
+  #onConflict(given: readonly Column[]): string {
+    const key = this.#keyColumns.length === 0 ? '' : `(${this.#keyColumns.map(quote).join()})`;
+    if (this.#skipsExisting) return `on conflict ${key} do nothing`;
+    if (key === '') return '';
+    const assignments = this.#writable
+      .filter(column => given.includes(column) || !column.isSerial)
       .map(({ name }) => `${quote(name)} = excluded.${quote(name)}`);
-    return `on conflict (${quote(keyColumn)}) do update set ${assignments.join()}`;
+    return `on conflict ${key} do update set ${assignments.join()}`;
   }
 
-  #delete(): Statement['sql'] {
-    const key = this.#column(this.#place.keyColumn!);
-    const matches = `${quote(key.name)} in (${selectFromJson([key])})`;
-    return condition => `delete from ${this.#place.table} where ${matches} and ${condition}`;
+  #delete(key: readonly Column[], source: string): string {
+    const names = key.map(({ name }) => quote(name)).join();
+    return `delete from ${this.#name} where (${names}) in (${selectFromJson(key, source)})`;
   }
 }
 
-/** Integers are read as `numeric` and cast through text: 21.0 and 1e3 pass, and 21.5 is an error. */
-function selectFromJson(columns: readonly Column[]): string {
-  const values = columns.map(({ name, type, isInteger }) =>
-    isInteger ? `trim_scale(${quote(name)})::text::${type}` : quote(name),
-  );
-  const types = columns.map(
-    ({ name, type, isInteger }) => `${quote(name)} ${isInteger ? 'numeric' : type}`,
-  );
-  return `select ${values.join()} from json_to_recordset($1) as fields(${types.join()})`;
+/**
+ * Returns a block of PL/pgSQL that runs a statement for the rows in the setting `godwit.rows`, and
+ * leaves `[ROW, CODE, MESSAGE]` for each row that fails in `godwit.refused`. It tries many rows at
+ * once and halves only a part that has failed, without a round trip for any of that.
+ * @param outageCodes a pattern for the errors that no row causes; they end the block
+ */
+export function writeSomeBlock(statement: Statement, outageCodes: RegExp): string {
+  const part = 'array_to_json(godwit_rows[godwit_at:godwit_at + godwit_size - 1])';
+  return `#variable_conflict use_column
+declare
+  godwit_rows json[] := array(select json_array_elements(current_setting('godwit.rows')::json));
+  godwit_refused json[] := '{}';
+  godwit_at int := 1;
+  godwit_size int := 8;
+  godwit_searching bool := false;
+  godwit_last int := -1;
+begin
+  while godwit_at <= cardinality(godwit_rows) loop
+    begin
+      ${statement.sql(part)};
+      godwit_at := godwit_at + godwit_size;
+      godwit_searching := godwit_searching and godwit_size > 1;
+      godwit_size := case when godwit_searching then godwit_size / 2 else godwit_size * 2 end;
+    exception when others then
+      if sqlstate ~ '${outageCodes.source}' then raise; end if;
+      godwit_searching := godwit_size > 1;
+      if godwit_searching then godwit_size := godwit_size / 2; continue; end if;
+      godwit_refused := godwit_refused || json_build_array(godwit_at - 1, sqlstate, left(sqlerrm, 500));
+      godwit_size := case when godwit_last = godwit_at - 1 then 1 else 8 end;
+      godwit_last := godwit_at;
+      godwit_at := godwit_at + 1;
+    end;
+  end loop;
+  perform set_config('godwit.refused', array_to_json(godwit_refused)::text, true);
+end`;
 }
 
-function parseRow({ payload }: FlowRecord): Row {
-  const json = textOf(payload) ?? '';
-  const fields = parseJson(json);
-  if (typeof fields !== 'object' || fields === null || Array.isArray(fields)) {
-    throw new RemoteError('refused', 'the payload is not a JSON object');
-  }
-  return { json, fields: fields as Row['fields'] };
+function selectFromJson(columns: readonly Column[], source: string): string {
+  const readings = columns.map(readingOf);
+  const types = columns.map(({ name }, index) => `${quote(name)} ${readings[index].from}`);
+  return `select ${readings.map(({ value }) => value).join()} from json_to_recordset(${source}) as fields(${types.join()})`;
 }
 
-/** Keeps the last row for each key, because one statement cannot change a row twice. */
-function latestRows(records: readonly FlowRecord[], keyColumn: string): Iterable<Row> {
-  const rows = new Map<string | Row, Row>();
-  for (const record of records) {
-    const row = isDeletion(record)
-      ? { json: JSON.stringify({ [keyColumn]: record.key }), fields: null }
-      : parseRow(record);
-    const value = row.fields === null ? record.key : row.fields[keyColumn];
-    if (value === undefined || value === null) {
-      throw new RemoteError('refused', `the payload has no value for ${quote(keyColumn)}`);
-    }
-    // JSON.parse rounds large numbers, so only the database can tell whether two are equal.
-    const key = typeof value === 'string' || Number.isSafeInteger(value) ? String(value) : row;
-    rows.delete(key);
-    rows.set(key, row);
-  }
-  return rows.values();
+/** The type that a field is read as, and the expression that makes the column's value of it. */
+function readingOf({ name, type, isInteger }: Column): { from: string; value: string } {
+  const field = quote(name);
+  // Casting through text lets 21.0 and 1e3 pass, and makes 21.5 an error.
+  if (isInteger) return { from: 'numeric', value: `trim_scale(${field})::text::${type}` };
+  if (!/^timestamp.* time zone$/.test(type)) return { from: type, value: field };
+  // PostgreSQL would drop the offset for a column without zone, and assume its own zone for one with.
+  const [pattern, converted] = type.includes('without')
+    ? [':[0-9.]+ ?[+-][0-9:]+$', `${field}::timestamptz at time zone 'UTC'`]
+    : ['^[0-9-]+([T ][0-9:.]+)?$', `${field}::timestamp at time zone 'UTC'`];
+  const needsConversion = `${field} not like '%Z' and ${field} ~ '${pattern}'`;
+  return {
+    from: 'text',
+    value: `case when ${needsConversion} then ${converted} else ${field}::${type} end`,
+  };
 }
 
 function quote(name: string): string {

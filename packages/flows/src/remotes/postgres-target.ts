@@ -1,62 +1,54 @@
 /**
- * Writes rows to PostgreSQL, in one transaction with the flow's position in `godwit_flows`.
- * It keeps no state in the session, so it also works through a pooler such as PgBouncer.
+ * PostgreSQL as the database of a table target. It keeps no state in the session, so it also works
+ * through a pooler such as PgBouncer.
  */
-
 import { Socket } from 'node:net';
-import { isDeepStrictEqual } from 'node:util';
-import { Serializer } from '@godwit/runtime';
-import { Client, DatabaseError, type QueryResultRow } from 'pg';
-import { addressOf, connectInTurn, flowId, hasTlsFiles } from './connecting.ts';
+import { Client, type ClientConfig, DatabaseError, escapeLiteral, type QueryResultRow } from 'pg';
+import { addressOf, connectInTurn, flowId } from './connecting.ts';
 import {
-  type Column,
   columnsQuery,
+  type PostgresColumn,
   PostgresTable,
-  parseTablePlace,
-  type TablePlace,
+  tableName,
+  writeSomeBlock,
 } from './postgres-table.ts';
-import { formatPosition, parsePosition, positionMismatch } from './record-encoding.ts';
-import type { FlowContext, FlowRecord, Position, RemoteConfig, Target } from './remote.ts';
+import type { Blame, FlowContext, Refusal, RemoteConfig, Target } from './remote.ts';
 import { RemoteError, toRemoteError } from './remote-error.ts';
+import { parseTablePlace, type Row, type TablePlace } from './table-rows.ts';
+import { connectBySslMode, type Database, lockWaitSeconds, TableTarget } from './table-target.ts';
 import { closeBriefly, silenceMsMax, withTimeout } from './waiting.ts';
 
-/** The table's columns are read again after this time, and before a record is refused. */
-const columnsAgeMsMax = 5000;
 const queryCanceled = '57014';
+const uniqueViolation = '23505';
 /** The errors of the slower of two flows that create `godwit_flows` at the same moment. */
-const alreadyCreated: readonly unknown[] = ['23505', '42P07', '42710'];
+const alreadyCreated: readonly unknown[] = [uniqueViolation, '42P07', '42710'];
+/** Errors of the connection, the transaction, locks and the server's resources. */
+const outageCodes = /^(08|25|40|53|55P03|57|58)/;
+/** Errors that name a row as their cause. 42601, a syntax error, comes from types such as tsvector. */
+const rowCodes = /^(2[123]|42601|44|54|P0)/;
+/** These routines report a row policy and a trigger's RAISE, whatever the server's language. */
+const rowRoutines: readonly unknown[] = ['ExecWithCheckOptions', 'exec_stmt_raise'];
 
-export class PostgresTarget implements Target {
-  readonly #socket: Socket = new Socket();
-  readonly #calls: Serializer = new Serializer();
-  readonly #client: Client;
-  readonly #place: TablePlace;
-  readonly #flow: FlowContext;
-  #table: PostgresTable | undefined;
-  #columnsReadAtMs = 0;
-  #isOpen = false;
+/**
+ * The server does not notice a closed socket while a statement runs or waits, nor a cut line while a
+ * transaction is idle. These limits end both, unless the server has shorter ones.
+ */
+const begin = `begin; select set_config(name, ms::text, true) from (values
+  ('lock_timeout', ${lockWaitSeconds * 1000}),
+  ('statement_timeout', ${silenceMsMax - 2000}),
+  ('idle_in_transaction_session_timeout', ${silenceMsMax})
+) as limits(name, ms)
+where current_setting(name)::interval not between '1 ms' and ms * interval '1 ms'`;
 
-  static open(remote: RemoteConfig, place: string, flow: FlowContext): Promise<Target> {
-    return connectInTurn(remote.urls, async url => {
-      const target = new PostgresTarget(remote, url, place, flow);
-      try {
-        await target.#prepare();
-        return target;
-      } catch (error) {
-        await target.close();
-        throw postgresError(error, 0);
-      }
-    });
-  }
-
-  private constructor(remote: RemoteConfig, url: URL, place: string, flow: FlowContext) {
+export function openPostgresTarget(
+  remote: RemoteConfig,
+  text: string,
+  flow: FlowContext,
+): Promise<Target> {
+  const place = parseTablePlace(text)!;
+  return connectInTurn(remote.urls, url => {
     const address = addressOf(url, 5432);
-    const sslMode = hasTlsFiles(remote)
-      ? 'verify-full'
-      : (url.searchParams.get('sslmode') ?? 'disable');
-    this.#place = parseTablePlace(place)!;
-    this.#flow = flow;
-    this.#client = new Client({
+    const config: ClientConfig = {
       ...address,
       user: remote.username,
       password: async () => {
@@ -64,8 +56,42 @@ export class PostgresTarget implements Target {
         throw new RemoteError('failed', 'the server asks for a password; set passwordFile');
       },
       database: decodeURIComponent(url.pathname.slice(1)),
-      ssl: sslMode !== 'disable' && { ...remote.tls, host: address.host },
       application_name: `godwit ${flow.name}`,
+    };
+    return connectBySslMode(
+      remote,
+      url,
+      tls => {
+        const database = new Postgres(
+          { ...config, ssl: tls !== null && { ...tls, host: address.host } },
+          place,
+          flow,
+        );
+        return TableTarget.open(database, place, flow, () => database.prepare());
+      },
+      // 28000: the server's rules may allow this user only without TLS.
+      ({ message }) => /does not support SSL|\(28000\)/.test(message),
+    );
+  });
+}
+
+class Postgres implements Database {
+  readonly #socket = new Socket();
+  readonly #client: Client;
+  readonly #place: TablePlace;
+  readonly #flow: FlowContext;
+  /** The codes that a policy or trigger has refused rows with. PL/pgSQL does not see the routine. */
+  readonly #ownRowCodes = new Set<unknown>();
+  #table!: PostgresTable;
+  #isOpen = false;
+
+  constructor(config: ClientConfig, place: TablePlace, flow: FlowContext) {
+    this.#place = place;
+    this.#flow = flow;
+    this.#client = new Client({
+      ...config,
+      keepAlive: true,
+      keepAliveInitialDelayMillis: silenceMsMax,
       stream: () => this.#socket,
     });
     this.#client.on('error', error => {
@@ -74,31 +100,87 @@ export class PostgresTarget implements Target {
     });
   }
 
-  position(): Promise<Position | null> {
-    // The lock waits for a write of an earlier connection that is still running.
-    const sql = 'select position from godwit_flows where flow = $1 for update';
-    return this.#calls
-      .run(() => this.#query<{ position: string }>(sql, flowId(this.#flow)))
-      .then(rows => parsePosition(rows[0]?.position ?? ''))
-      .catch(error => Promise.reject(postgresError(error, 0)));
+  async prepare(): Promise<void> {
+    await withTimeout(this.#flow.clock, () => this.#client.connect());
+    // "create table if not exists" would need the right to create tables even if it exists.
+    const [{ found }] = await this.#query("select to_regclass('godwit_flows') as found");
+    if (found === null) await this.#createPositionTable();
+    // This write fails on a read-only server, so the next server is tried.
+    const sql = "insert into godwit_flows values ($1, '') on conflict do nothing";
+    await this.transaction(() => this.#query(sql, flowId(this.#flow)));
+    this.#isOpen = true;
   }
 
-  async write(records: readonly FlowRecord[], after: Position | null, upTo: Position): Promise<[]> {
-    const store = async (): Promise<void> => {
-      const ageMs = this.#flow.clock.monotonicMs() - this.#columnsReadAtMs;
-      if (ageMs > columnsAgeMsMax) await this.#readColumns();
-      try {
-        await this.#store(records, after, upTo);
-      } catch (error) {
-        const isDown = postgresError(error, records.length).kind === 'down';
-        if (isDown || !(await this.#readColumns())) throw error;
-        await this.#store(records, after, upTo);
+  async readColumns(): Promise<PostgresColumn[]> {
+    const columns = await this.#query<PostgresColumn>(columnsQuery, tableName(this.#place));
+    this.#table = new PostgresTable(this.#place, columns, this.#flow.options ?? {});
+    return columns;
+  }
+
+  async transaction<T>(work: () => Promise<T>): Promise<T> {
+    try {
+      await this.#query(begin);
+      const result = await work();
+      await this.#query('commit');
+      return result;
+    } catch (error) {
+      if (!this.#socket.destroyed) await this.#query('rollback').catch(() => {});
+      throw error;
+    }
+  }
+
+  async readPosition(): Promise<string> {
+    const sql = 'select position from godwit_flows where flow = $1 for update';
+    return (await this.#query(sql, flowId(this.#flow)))[0]?.position ?? '';
+  }
+
+  async movePosition(from: string, to: string): Promise<boolean> {
+    const sql =
+      'update godwit_flows set position = $3 where flow = $1 and position = $2 returning 1';
+    return (await this.#query(sql, flowId(this.#flow), from, to)).length > 0;
+  }
+
+  async writeAll(rows: readonly Row[]): Promise<void> {
+    for (const { sql, json } of this.#table.statements(this.#table.latest(rows)))
+      await this.#query(sql('$1'), json);
+  }
+
+  async writeSome(all: readonly Row[]): Promise<Refusal[]> {
+    const refusals: Refusal[] = [];
+    // Planning the statement anew for each part would take longer than running it.
+    await this.#query(
+      'set constraints all immediate; set local plan_cache_mode = force_generic_plan',
+    );
+    for (const statement of this.#table.statements(all)) {
+      await this.#query("select set_config('godwit.rows', $1, true) is null", statement.json);
+      await this.#query(`do ${escapeLiteral(writeSomeBlock(statement, outageCodes))}`);
+      const [{ refused }] = await this.#query<{ refused: [number, string, string][] }>(
+        "select current_setting('godwit.refused')::json as refused",
+      );
+      for (const [index, code, message] of refused) {
+        const { record } = statement.rows[index];
+        refusals.push({ record, reason: `${message} (${code})`, blames: this.#blameOf(code) });
       }
-    };
-    await this.#calls
-      .run(store)
-      .catch(error => Promise.reject(postgresError(error, records.length)));
-    return [];
+    }
+    return refusals;
+  }
+
+  mayBlameRow(error: unknown): boolean {
+    if (!(error instanceof DatabaseError)) return false;
+    if (rowRoutines.includes(error.routine)) this.#ownRowCodes.add(error.code);
+    return !outageCodes.test(error.code ?? '');
+  }
+
+  toRemoteError(error: unknown, messageCount: number): RemoteError {
+    if (!(error instanceof DatabaseError)) return toRemoteError(error);
+    const { code = '', routine } = error;
+    const message = `${error.message} (${code})`;
+    const blamesRow = rowCodes.test(code) || rowRoutines.includes(routine);
+    // A refusal makes the flow halve the batch, which also helps against a statement timeout.
+    if ((blamesRow && messageCount > 0) || (code === queryCanceled && messageCount > 1)) {
+      return new RemoteError('refused', message);
+    }
+    return new RemoteError(/^(0A|28|3D|3F|42)/.test(code) ? 'failed' : 'down', message);
   }
 
   async close(): Promise<void> {
@@ -108,92 +190,27 @@ export class PostgresTarget implements Target {
     this.#socket.destroy();
   }
 
-  async #prepare(): Promise<void> {
-    await withTimeout(this.#flow.clock, () => this.#client.connect());
-    await this.#readColumns();
-    // "create table if not exists" would need the right to create tables even if it exists.
-    const [{ found }] = await this.#query("select to_regclass('godwit_flows') as found");
-    if (found === null) await this.#createPositionTable();
-    // This write fails on a read-only server, so the next server is tried.
-    await this.#query(
-      "insert into godwit_flows values ($1, '') on conflict do nothing",
-      flowId(this.#flow),
-    );
-    this.#isOpen = true;
+  #blameOf(code: string): Blame {
+    if (code === uniqueViolation) return 'repeat';
+    return rowCodes.test(code) || this.#ownRowCodes.has(code) ? 'record' : 'either';
   }
 
   async #createPositionTable(): Promise<void> {
     const sql = 'create table godwit_flows (flow text primary key, position text not null)';
     await this.#query(sql).catch(error => {
       if (alreadyCreated.includes(error.code)) return;
-      throw new RemoteError(postgresError(error, 0).kind, `${error.message} (in: ${sql})`);
+      throw new RemoteError(this.toRemoteError(error, 0).kind, `${error.message} (in: ${sql})`);
     });
   }
 
-  /** Returns whether the columns have changed. */
-  async #readColumns(): Promise<boolean> {
-    const previous = this.#table?.columns;
-    const columns = await this.#query<Column>(columnsQuery, this.#place.table);
-    this.#table = new PostgresTable(this.#place, columns);
-    this.#columnsReadAtMs = this.#flow.clock.monotonicMs();
-    return !isDeepStrictEqual(columns, previous);
-  }
-
-  async #store(
-    records: readonly FlowRecord[],
-    after: Position | null,
-    upTo: Position,
-  ): Promise<void> {
-    const [first, ...others] = this.#table!.statements(records);
-    const storeFirst = async (): Promise<void> => {
-      const moved = await this.#query(
-        `with godwit_moved as (
-          update godwit_flows set position = $4 where flow = $2 and position = $3 returning 1
-        ), godwit_written as (${first?.sql('exists (table godwit_moved)') ?? 'select $1::json'})
-        table godwit_moved`,
-        first?.json ?? '[]',
-        flowId(this.#flow),
-        formatPosition(after),
-        formatPosition(upTo),
-      );
-      if (moved.length === 0) throw positionMismatch();
-    };
-    if (others.length === 0) return storeFirst();
-    // Without the timeout, a connection that the network has cut would keep the position locked.
-    await this.#query(`begin; set local idle_in_transaction_session_timeout = ${silenceMsMax}`);
+  async #query<Result extends QueryResultRow>(sql: string, ...values: string[]): Promise<Result[]> {
     try {
-      await storeFirst();
-      for (const { sql, json } of others) await this.#query(sql('true'), json);
-      await this.#query('commit');
-    } catch (error) {
-      await this.#query('rollback').catch(() => {});
-      throw error;
-    }
-  }
-
-  async #query<Row extends QueryResultRow>(sql: string, ...values: string[]): Promise<Row[]> {
-    try {
-      return (await withTimeout(this.#flow.clock, () => this.#client.query<Row>(sql, values))).rows;
+      return (await withTimeout(this.#flow.clock, () => this.#client.query<Result>(sql, values)))
+        .rows;
     } catch (error) {
       // After a timeout, later queries would only wait behind this one.
       if (!(error instanceof DatabaseError)) this.#socket.destroy();
       throw error;
     }
   }
-}
-
-function postgresError(error: unknown, recordCount: number): RemoteError {
-  if (!(error instanceof DatabaseError)) return toRemoteError(error);
-  const { code = '', routine = '' } = error;
-  const message = `${error.message} (${code})`;
-  // 42601, a syntax error, can only come from a value of a type such as tsvector.
-  // The routines report a row policy and a trigger's RAISE, whatever the server's language.
-  const blamesRow =
-    /^(2[123]|42601|44|54|P0)/.test(code) ||
-    ['ExecWithCheckOptions', 'exec_stmt_raise'].includes(routine);
-  // A refusal makes the flow halve the batch, which also helps against a statement timeout.
-  if ((blamesRow && recordCount > 0) || (code === queryCanceled && recordCount > 1)) {
-    return new RemoteError('refused', message);
-  }
-  return new RemoteError(/^(0A|28|3D|3F|42)/.test(code) ? 'failed' : 'down', message);
 }

@@ -29,7 +29,13 @@ export function positionMismatch(): RemoteError {
 
 /** Identifies a record among those of all flows and brokers. A repeat has the same id. */
 export function recordId(flow: FlowContext, record: FlowRecord): string {
-  return `${flowId(flow)}-${formatPosition(record.position)}`;
+  const id = `${flowId(flow)}-${formatPosition(record.position)}`;
+  return record.index ? `${id}_${record.index}` : id;
+}
+
+/** When the record's message arrived at the broker, in milliseconds since 1970. */
+export function arrivalMs(record: FlowRecord): number {
+  return record.timeMs ?? record.position.timeMs;
 }
 
 /** Whether the record deletes a retained message. */

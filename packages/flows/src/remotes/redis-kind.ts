@@ -1,7 +1,7 @@
 /** Redis as a remote. A place is `stream/NAME`, `hash/NAME` or `channel/NAME`. */
 import { needing } from './connecting.ts';
 import type { RemoteKind } from './remote.ts';
-import { checkUrl, plainName, wholeNumber } from './url-options.ts';
+import { checkUrl, dottedName, wholeNumber } from './url-options.ts';
 
 const library = '@redis/client';
 
@@ -9,7 +9,11 @@ export const redisKind: RemoteKind = {
   schemes: ['redis', 'rediss'],
   urlFault(url) {
     if (!/^\/?\d*$/.test(url.pathname)) return 'the path must be the number of a database';
-    return checkUrl(url, { maxLength: wholeNumber(1, 2 ** 32), group: plainName });
+    return checkUrl(url, {
+      maxLength: wholeNumber(1, 2 ** 32),
+      group: dottedName,
+      sentinel: dottedName,
+    });
   },
   fault(place, as) {
     if (as === 'source') {

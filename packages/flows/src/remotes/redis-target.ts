@@ -11,17 +11,19 @@ import {
   positionMismatch,
 } from './record-encoding.ts';
 import { connectRedis, splitPlace } from './redis-connection.ts';
-import type { FlowContext, FlowRecord, RemoteConfig, Target } from './remote.ts';
+import type { FlowContext, FlowRecord, Refusal, RemoteConfig, Target } from './remote.ts';
 import { RemoteError } from './remote-error.ts';
 
 /** Redis cannot roll a script back, so every check comes before the first write. */
 const script = `
 local kind, after, upTo, maxLength, batch = unpack(ARGV)
 if (redis.call('GET', KEYS[1]) or '') ~= after then return 'mismatch' end
+local wrong = {}
 for i = 2, #KEYS do
   local found = redis.call('TYPE', KEYS[i]).ok
-  if found ~= 'none' and found ~= kind then return found end
+  if found ~= 'none' and found ~= kind then wrong[#wrong + 1] = {KEYS[i], found} end
 end
+if #wrong > 0 then return wrong end
 local offset = 1
 while offset <= #batch do
   local index, deletes, name, properties, payload
@@ -55,20 +57,47 @@ export function openRedisTarget(
     // This write fails on a read-only replica, so the next server is tried.
     await command('SET', positionKey, '', 'NX');
     const hash = await command<Buffer>('SCRIPT', 'LOAD', script);
+    /** Stores nothing if it returns refusals. */
+    const store = async (
+      records: readonly FlowRecord[],
+      positions: string[],
+    ): Promise<Refusal[]> => {
+      const keys = [positionKey];
+      const batch = pack(type, records, keys);
+      const args = [type, ...positions, maxLength, batch];
+      const result = await command<Buffer | Buffer[][]>(
+        'EVALSHA',
+        hash,
+        String(keys.length),
+        ...keys,
+        ...args,
+      );
+      if (String(result) === 'mismatch') throw positionMismatch();
+      if (!Array.isArray(result)) return [];
+      const types = new Map(result.map(([key, found]) => [`${type}/${key}`, found]));
+      return records
+        .filter(({ place }) => types.has(place.toWellFormed()))
+        .map(record => ({
+          record,
+          reason: `WRONGTYPE: the key holds a ${types.get(record.place.toWellFormed())}, not a ${type}`,
+        }));
+    };
     return {
       position: async () => parsePosition(String((await command('GET', positionKey)) ?? '')),
-      async write(records, after, upTo) {
-        const keys = [positionKey];
-        const batch = pack(type, records, keys);
-        const args = [type, formatPosition(after), formatPosition(upTo), maxLength, batch];
-        const result = String(
-          await command('EVALSHA', hash, String(keys.length), ...keys, ...args),
-        );
-        if (result === 'stored') return [];
-        if (result === 'mismatch') throw positionMismatch();
+      async write(records, after, upTo, review) {
+        const positions = [after, upTo].map(formatPosition);
+        let refusals = await store(records, positions);
+        if (refusals.length > 0 && review !== undefined && name.includes('{}')) {
+          await review(refusals);
+          const refused = new Set(refusals.map(({ record }) => record));
+          refusals = await store(
+            records.filter(record => !refused.has(record)),
+            positions,
+          );
+        }
+        if (refusals.length === 0) return [];
         // If the key is fixed, no record is to blame and all of them wait.
-        const kind = name.includes('{}') ? 'refused' : 'failed';
-        throw new RemoteError(kind, `WRONGTYPE: the key holds a ${result}, not a ${type}`);
+        throw new RemoteError(name.includes('{}') ? 'refused' : 'failed', refusals[0].reason);
       },
       close,
     };

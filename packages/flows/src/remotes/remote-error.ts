@@ -1,4 +1,5 @@
 /** The error of a target or source. Its kind tells the flow what to do next. */
+import type { Outcome, Refusal } from './remote.ts';
 
 /**
  * - `down`: repeat the whole batch later. Errors of other classes count as `down`.
@@ -18,6 +19,44 @@ export class RemoteError extends Error {
     this.kind = kind;
     this.retryAfterMs = retryAfterMs;
   }
+}
+
+/** A write that stored only some records, or none. A record without an outcome was not sent. */
+export class PartialWrite extends RemoteError {
+  /** In the order of sending. */
+  readonly outcomes: readonly Outcome[];
+  /** Only single records have failed, so the target can take another write at once. */
+  readonly canContinue: boolean;
+
+  constructor(cause: RemoteError, outcomes: readonly Outcome[], canContinue: boolean) {
+    super(cause.kind, cause.message, cause.retryAfterMs);
+    this.outcomes = outcomes;
+    this.canContinue = canContinue;
+  }
+}
+
+/** Whether an outcome is a failure that the remote does not blame on the record. */
+export function isDoubtful(outcome: Outcome): boolean {
+  return (
+    outcome.reason !== undefined && (outcome.blames === 'either' || outcome.blames === 'target')
+  );
+}
+
+/**
+ * Ends the write of a target without positions: returns the refusals if each record was stored or
+ * refused for good, and otherwise throws PartialWrite.
+ * @param stop the error that ended the write, whatever its records were
+ * @param kind the kind of the error if only single records have failed
+ */
+export function refusalsOf(
+  outcomes: readonly Outcome[],
+  stop?: RemoteError,
+  kind: RemoteErrorKind = 'down',
+): Refusal[] {
+  if (stop !== undefined) throw new PartialWrite(stop, outcomes, false);
+  const reason = outcomes.findLast(isDoubtful)?.reason;
+  if (reason !== undefined) throw new PartialWrite(new RemoteError(kind, reason), outcomes, true);
+  return outcomes.filter(outcome => outcome.reason !== undefined);
 }
 
 /** Returns the innermost errors of `error`, following `errors` and `cause`. */

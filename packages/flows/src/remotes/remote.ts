@@ -16,6 +16,17 @@ export interface RemoteConfig {
   readonly tls?: { readonly ca?: string; readonly cert?: string; readonly key?: string };
   /** MQTT: the start of the client identifier. Kafka: the client id. */
   readonly clientId?: string;
+  /** HTTP: headers of every request. */
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+/** The keys of a flow that only some kinds of target have. The configuration reference explains them. */
+export interface TargetOptions {
+  readonly unknownFields?: 'refuse' | 'ignore' | undefined;
+  readonly existingRows?: 'refuse' | 'skip' | undefined;
+  readonly method?: 'POST' | 'PUT' | 'PATCH' | 'DELETE' | 'GET' | undefined;
+  readonly headers?: Readonly<Record<string, string>> | undefined;
+  readonly batch?: 'none' | 'lines' | 'array' | undefined;
 }
 
 /** The flow that opens a target or source. */
@@ -24,6 +35,9 @@ export interface FlowContext {
   /** Identifies the broker's data across restarts: letters and digits. */
   readonly brokerId: string;
   readonly clock: Clock;
+  readonly options?: TargetOptions;
+  /** How often this end of the flow has failed since it was started. */
+  readonly outages?: number;
   /** Sources: the place that this flow last opened at this remote, if it was another one. */
   readonly previousPlace?: string;
   /** Reports that the connection was lost, even if no call is in progress. */
@@ -38,6 +52,8 @@ export type Role = 'source' | 'target';
 export interface RemoteKind {
   /** URL schemes, without the colon. */
   readonly schemes: readonly string[];
+  /** The options that a target of this kind reads. */
+  readonly targetOptions?: readonly (keyof TargetOptions)[];
   /** Checks a URL without I/O: an error message, or null. */
   urlFault?(url: URL): string | null;
   /** Checks a place without I/O: an error message, or null. Each expression is written `{}`. */
@@ -79,14 +95,40 @@ export interface FlowRecord extends SourceRecord {
   /** The flow's place, with the values of its expressions. */
   readonly place: string;
   readonly key: string;
+  /** The records of one message share its position. */
   readonly position: Position;
+  /** Counts the records of one message, from 0. */
+  readonly index?: number;
+  /** The arrival of the message. Unlike `position.timeMs`, it goes back when the clock does. */
+  readonly timeMs?: number;
+  /** The fields of the payload that the rule has made of bytes, which JSON has as base64. */
+  readonly byteFields?: readonly string[] | undefined;
 }
 
-/** A record that the remote will never accept. */
+/**
+ * What the remote's answer suggests. The flow decides by how other records fare.
+ *
+ * - `record`: the remote says that the record is wrong.
+ * - `repeat`: the remote has the record already, which shows that it works.
+ * - `either`: the answer fits a bad record as well as a bad target.
+ * - `target`: the remote says that it is unavailable.
+ */
+export type Blame = 'record' | 'repeat' | 'either' | 'target';
+
+/** A record that the remote did not accept. */
 export interface Refusal {
   readonly record: FlowRecord;
+  /** The remote's own explanation. */
   readonly reason: string;
+  /** `record` by default. */
+  readonly blames?: Blame;
 }
+
+/** What became of a record that was sent: it was refused, or, without a reason, stored. */
+export type Outcome = Refusal | { readonly record: FlowRecord; readonly reason?: undefined };
+
+/** Judges the refused records of a write before it is committed. If it rejects, nothing is stored. */
+export type Review = (refusals: readonly Refusal[]) => Promise<void>;
 
 /** A batch is written when it reaches one of these bounds. */
 export interface BatchBounds {
@@ -103,8 +145,12 @@ export interface Target {
   /**
    * Resolves when the remote has stored all records, except those returned as refused.
    *
+   * A target without positions rejects with `PartialWrite` if it knows the outcome of some records
+   * and others may be worth another try.
+   *
    * A target with positions returns no refusals: it stores all or nothing, and rejects with
-   * `refused`. It stores nothing unless its position equals `after`, and it accepts a second call
+   * `refused`. Given `review`, it may instead pass it the refused records and store the others.
+   * It stores nothing unless its position equals `after`, and it accepts a second call
    * while the first is in progress.
    *
    * @param records may be empty
@@ -115,6 +161,7 @@ export interface Target {
     records: readonly FlowRecord[],
     after: Position | null,
     upTo: Position,
+    review?: Review,
   ): Promise<readonly Refusal[]>;
   /** Drops the connection without waiting for writes in progress. Never rejects. */
   close(): Promise<void>;

@@ -80,7 +80,11 @@ export class S3Folder implements Folder {
       region: this.#region,
       method,
       url: `${this.#bucketUrl}/${path}`,
-      headers: { 'X-Amz-Content-Sha256': createHash('sha256').update(body).digest('hex') },
+      headers: {
+        'X-Amz-Content-Sha256': createHash('sha256').update(body).digest('hex'),
+        // A bucket with Object Lock needs a checksum, and every S3 server knows this one.
+        ...(method === 'PUT' && { 'Content-MD5': createHash('md5').update(body).digest('base64') }),
+      },
     }).sign();
     return this.#client
       .send({ method, path: url.pathname + url.search, headers: Object.fromEntries(headers), body })

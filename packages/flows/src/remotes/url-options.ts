@@ -24,6 +24,11 @@ export const plainName: UrlOption = {
   accepts: value => /^[\w-]+$/.test(value),
 };
 
+export const dottedName: UrlOption = {
+  expected: 'a name of letters, digits, ".", "_" and "-"',
+  accepts: value => /^[\w.-]+$/.test(value),
+};
+
 /** Returns an error message, or null. It never repeats a value, which might be a secret. */
 export function checkUrl(url: URL, options: UrlOptions): string | null {
   if (url.hostname === '' && url.protocol !== 'file:') return 'the URL has no host';

@@ -5,6 +5,13 @@ import { RemoteError } from './remote-error.ts';
 /** A remote that is silent for this long counts as down. */
 export const silenceMsMax = 30_000;
 
+/** A remote has not answered for 30 s. */
+export class Silence extends RemoteError {
+  constructor() {
+    super('down', `no answer for ${silenceMsMax / 1000} s`);
+  }
+}
+
 /** Runs `call`, and rejects after 30 s without a result. Calling `onProgress` restarts the 30 s. */
 export function withTimeout<T>(
   clock: Clock,
@@ -18,7 +25,7 @@ export function withTimeout<T>(
     const check = (): void => {
       const leftMs = progressAtMs + silenceMsMax - clock.monotonicMs();
       if (leftMs > 0) timer = clock.after(Math.ceil(leftMs), check);
-      else reject(new RemoteError('down', `no answer for ${silenceMsMax / 1000} s`));
+      else reject(new Silence());
     };
     let timer: Timer = clock.after(silenceMsMax, check);
     result.finally(() => timer.cancel()).then(resolve, reject);

@@ -1,6 +1,21 @@
 /** The variables, functions and operators of expressions: CEL, with additions for JSON's numbers. */
 import { Environment } from '@marcbachmann/cel-js';
-import { resultLengthMax } from './exact-json.ts';
+import { registerByteFunctions } from './byte-functions.ts';
+import { parseExactJson, resultLengthMax } from './exact-json.ts';
+import { lineProtocol } from './line-protocol.ts';
+import { registerMapFunctions } from './map-functions.ts';
+import { formatTime, nanosOf, toTime } from './times.ts';
+
+/**
+ * Functions of the library that we replace, with the names of the replacements. Its `timestamp`
+ * uses the machine's time zone and refuses microseconds; its `json` rounds large numbers.
+ */
+export const replacedFunctions: ReadonlyMap<string, string> = new Map([
+  ['timestamp', 'timestamp_'],
+  ['json', 'json_'],
+]);
+
+const timestamp = 'google.protobuf.Timestamp';
 
 type Numeric = number | bigint;
 
@@ -27,6 +42,9 @@ export function newEnvironment(): Environment {
   })
     .registerVariable('topic', 'string')
     .registerVariable('payload', 'dyn')
+    .registerVariable('raw', 'bytes')
+    .registerVariable('item', 'dyn')
+    .registerVariable('index', 'dyn')
     .registerVariable('time', 'string')
     .registerVariable('qos', 'int')
     .registerVariable('retain', 'bool')
@@ -34,7 +52,19 @@ export function newEnvironment(): Environment {
     .registerOperator('double % double', onDoubles['%'])
     .registerFunction('string.replace(string, string): string', replace)
     .registerFunction('round(dyn): dyn', (value: unknown) => round(value, 0n))
-    .registerFunction('round(dyn, int): dyn', round);
+    .registerFunction('round(dyn, int): dyn', round)
+    .registerFunction('string.json_(): dyn', parseEmbeddedJson)
+    .registerFunction('bytes.json_(): dyn', (bytes: Uint8Array) =>
+      parseEmbeddedJson(new TextDecoder().decode(bytes)),
+    )
+    .registerFunction(`timestamp_(dyn): ${timestamp}`, (value: unknown) => toTime(value))
+    .registerFunction(`timestamp_(dyn, string): ${timestamp}`, toTime)
+    .registerFunction(`string(${timestamp}): string`, formatTime)
+    .registerFunction(`${timestamp}.epochMillis(): int`, (time: Date) => BigInt(time.getTime()))
+    .registerFunction(`${timestamp}.epochNanos(): int`, nanosOf)
+    .registerFunction('lineProtocol(string, map, map, dyn): string', lineProtocol);
+  registerByteFunctions(environment);
+  registerMapFunctions(environment);
   // JSON has one kind of number, so `payload.temp * 2` has to work without `2.0`.
   for (const sign of ['+', '-', '*', '/', '%'] as const) {
     const apply = (a: Numeric, b: Numeric): Numeric => calculate(sign, a, b);
@@ -51,6 +81,14 @@ function calculate(sign: keyof typeof onDoubles, a: Numeric, b: Numeric): Numeri
   const isWhole = (n: Numeric): boolean => typeof n === 'bigint' || Number.isSafeInteger(n);
   if (isExact(a) && isExact(b) && isExact(result)) return result;
   return isWhole(a) && isWhole(b) ? onIntegers[sign](BigInt(a), BigInt(b)) : result;
+}
+
+function parseEmbeddedJson(text: string): unknown {
+  try {
+    return parseExactJson(text);
+  } catch {
+    throw new RangeError('json() needs a text that is JSON');
+  }
 }
 
 function replace(text: string, from: string, to: string): string {

@@ -1,4 +1,6 @@
 /** Reads and writes JSON for expressions. Whole numbers keep all their digits. */
+import { Optional } from '@marcbachmann/cel-js';
+import { formatTime } from './times.ts';
 
 /** Upper bound on a text that an expression makes, in characters. */
 export const resultLengthMax: number = 16 * 1024 * 1024;
@@ -6,11 +8,16 @@ export const resultLengthMax: number = 16 * 1024 * 1024;
 const needsReviver = /\d{16}|constructor/;
 const startsLikeJson = /^\s*[-\d{["tfn]/;
 
-/** Returns `text` itself if it is not JSON. Whole numbers beyond 2^53 become BigInt. */
+/** Whole numbers beyond 2^53 become BigInt. @throws SyntaxError */
+export function parseExactJson(text: string): unknown {
+  return needsReviver.test(text) ? JSON.parse(text, revive) : JSON.parse(text);
+}
+
+/** Returns `text` itself if it is not JSON. */
 export function parseJsonOrText(text: string): unknown {
   if (!startsLikeJson.test(text)) return text;
   try {
-    return needsReviver.test(text) ? JSON.parse(text, revive) : JSON.parse(text);
+    return parseExactJson(text);
   } catch {
     return text;
   }
@@ -33,6 +40,25 @@ export function isJsonObject(value: unknown): value is object {
   return prototype === Object.prototype || prototype === null || value instanceof Map;
 }
 
+/** The fields of an object or a list. A field whose value is an absent optional is left out. */
+export function entriesOf(object: object): [string, unknown][] {
+  const entries: [string, unknown][] = [];
+  for (const [name, value] of object instanceof Map ? object : Object.entries(object)) {
+    if (!(value instanceof Optional)) entries.push([String(name), value]);
+    else if (value.hasValue()) entries.push([String(name), value.value()]);
+  }
+  return entries;
+}
+
+/** A value without the quotes of JSON. @throws RangeError for null, a list or an object */
+export function formatText(value: unknown): string {
+  if (typeof value === 'string') return value;
+  if (value === null || Array.isArray(value) || isJsonObject(value)) {
+    throw new RangeError('the result is not a text or a number');
+  }
+  return formatScalar(value).replaceAll('"', '');
+}
+
 /** @throws RangeError for a value that JSON cannot hold, or a result that is too long */
 export function formatJson(value: unknown): string {
   let text = '';
@@ -41,14 +67,15 @@ export function formatJson(value: unknown): string {
     return `[${text}]`;
   }
   if (!isJsonObject(value)) return formatScalar(value);
-  for (const [key, item] of value instanceof Map ? value : Object.entries(value)) {
-    text = bounded(`${text}${text && ','}${JSON.stringify(String(key))}:${formatJson(item)}`);
+  for (const [key, item] of entriesOf(value)) {
+    text = bounded(`${text}${text && ','}${JSON.stringify(key)}:${formatJson(item)}`);
   }
   return `{${text}}`;
 }
 
 function formatScalar(value: unknown): string {
-  if (typeof value === 'string' || value instanceof Date) return JSON.stringify(value);
+  if (typeof value === 'string') return JSON.stringify(value);
+  if (value instanceof Date) return `"${formatTime(value)}"`;
   if (value === null || typeof value === 'boolean' || Number.isFinite(value)) return String(value);
   if (value instanceof Uint8Array) return `"${Buffer.from(value).toString('base64')}"`;
   if (value?.constructor.name === 'UnsignedInt' || typeof value === 'bigint')

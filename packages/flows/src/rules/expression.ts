@@ -1,6 +1,12 @@
 /** One compiled expression of a flow. Compiling refuses expressions whose cost a payload could blow up. */
-import type { ASTNode, Environment, EvaluationError, ParseResult } from '@marcbachmann/cel-js';
-import { newEnvironment } from './cel-environment.ts';
+import type {
+  ASTNode,
+  Environment,
+  EvaluationError,
+  ParseError,
+  ParseResult,
+} from '@marcbachmann/cel-js';
+import { newEnvironment, replacedFunctions } from './cel-environment.ts';
 import type { Variables } from './variables.ts';
 
 /** The text of a rule is wrong. */
@@ -31,6 +37,8 @@ export class Expression {
   readonly text: string;
   /** The CEL type of the result; `dyn` if it depends on the payload. */
   readonly type: string;
+  /** The expression reads `item` or `index`, which `each` provides. */
+  readonly readsItem: boolean;
   readonly #key: string;
   readonly #run: ParseResult;
   /** The expression names fields of the payload and does not test `type(payload)` itself. */
@@ -38,22 +46,42 @@ export class Expression {
 
   /**
    * @param offset where `text` starts in the value of `key`
+   * @param hasItems the flow has `each`, and this expression may be evaluated for every item
    * @throws RuleSyntaxError
    */
-  constructor(key: string, text: string, offset = 0) {
+  constructor(key: string, text: string, offset: number, hasItems: boolean) {
     environment ??= newEnvironment();
     this.text = text;
     this.#key = key;
-    const { error, type = 'dyn' } = environment.check(text);
-    if (error !== undefined) {
-      const start = error.range?.start ?? 0;
-      throw new RuleSyntaxError(key, offset + start, error.summary ?? error.message);
+    const fail = (start: number, reason: string): never => {
+      throw new RuleSyntaxError(key, offset + start, reason);
+    };
+    const failAt = ({
+      range,
+      summary,
+      message,
+    }: Pick<ParseError, 'range' | 'summary' | 'message'>): never =>
+      fail(range?.start ?? 0, (summary ?? message).replaceAll('_(', '('));
+    try {
+      this.#run = environment.parse(text);
+    } catch (error) {
+      throw failAt(error as ParseError);
     }
-    this.type = type;
-    this.#run = environment.parse(text);
-    const costly = findCostly(this.#run.ast, null);
-    if (costly !== null) throw new RuleSyntaxError(key, offset + costly.start, costly.reason);
     const nodes = nodesOf(this.#run.ast);
+    for (const { op, args } of nodes) {
+      if (op === 'call' || op === 'rcall') args[0] = replacedFunctions.get(args[0]) ?? args[0];
+    }
+    const { error, type = 'dyn' } = this.#run.check();
+    if (error !== undefined) failAt(error);
+    this.type = type;
+    const item = findItem(this.#run.ast, []);
+    if (item !== undefined && !hasItems)
+      fail(item.start, `${item.args} needs the key each, and cannot be used in it`);
+    this.readsItem = item !== undefined;
+    // `each` is a loop around the expression. A condition without an item runs once, before it.
+    const isInLoop = hasItems && (key !== 'when' || this.readsItem);
+    const costly = findCostly(this.#run.ast, isInLoop ? 'item' : null);
+    if (costly !== null) fail(costly.start, costly.reason);
     this.#needsObject = nodes.some(namesPayloadField) && !nodes.some(testsPayloadType);
   }
 
@@ -80,6 +108,7 @@ export class Expression {
     if (code !== 'no_such_key') {
       const reason = summary
         ?.replace('no such overload', 'wrong types')
+        .replaceAll('_(', '(')
         .replace(/dyn<(\w+)>/g, '$1');
       return new Error(`${this.#key}: ${reason === undefined ? message : `${reason} in ${part}`}`);
     }
@@ -116,6 +145,17 @@ function testsPayloadType(node: ASTNode): boolean {
   return node.op === 'call' && node.args[0] === 'type' && isPayload(node.args[1][0]);
 }
 
+/** The first use of `item` or `index`. @param bound the variables of the macros around `node` */
+function findItem(node: ASTNode, bound: readonly unknown[]): ASTNode | undefined {
+  if (node.op === 'id') {
+    return ['item', 'index'].includes(node.args) && !bound.includes(node.args) ? node : undefined;
+  }
+  const children = childrenOf(node);
+  const binds = node.op === 'rcall' && [...loopMacros, 'bind'].includes(node.args[0]);
+  const inner = binds ? [...bound, children[1]?.args] : bound;
+  return children.map((child, index) => findItem(child, index > 0 ? inner : bound)).find(Boolean);
+}
+
 /** @param element the variable of the macro around `node`; null outside of macros */
 function findCostly(node: ASTNode, element: unknown): { start: number; reason: string } | null {
   const children = childrenOf(node);
@@ -130,7 +170,7 @@ function findCostly(node: ASTNode, element: unknown): { start: number; reason: s
   if (isLoop && element !== null && !isPartOf(children[0], element)) {
     return {
       start: startOf(node),
-      reason: `a macro inside a macro may only run over a part of ${element}`,
+      reason: `a macro inside ${element === 'item' ? 'each or ' : ''}a macro may only run over a part of ${element}`,
     };
   }
   for (const [index, child] of children.entries()) {

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { kindOf } from '../remotes/kinds.ts';
-import { Rule, type RuleTexts } from './rule.ts';
+import { Rule, type RuleSettings } from './rule.ts';
 import type { FlowMessage } from './variables.ts';
 
-/** Returns `PLACE PAYLOAD`, or `RESULT: REASON`. */
+/** Returns `PLACE PAYLOAD` for each record, or `RESULT: REASON`. */
 function apply(
-  texts: Partial<RuleTexts>,
-  payload: string,
+  texts: Partial<RuleSettings>,
+  payload: string | Uint8Array,
   rest: Partial<FlowMessage> = {},
   scheme = '',
 ): string {
@@ -15,7 +15,7 @@ function apply(
   const rule = new Rule({ to: 'out', ...texts }, kindOf(scheme) ?? null);
   const verdict = rule.apply({ ...message, payload: Buffer.from(payload), ...rest });
   if (verdict.result !== 'sent') return `${verdict.result}: ${verdict.reason}`;
-  return `${verdict.place} ${Buffer.from(verdict.payload)}`;
+  return verdict.records.map(sent => `${sent.place} ${Buffer.from(sent.payload)}`).join('; ');
 }
 
 describe('the condition of a rule', () => {
@@ -99,6 +99,135 @@ describe('the payload of a rule', () => {
   });
 });
 
+describe('the functions of a rule', () => {
+  const frame = Buffer.from('ff2941a8cccdffffffffffffffff', 'hex');
+  const at = (text: string): string => JSON.stringify({ at: text });
+  for (const [expression, payload, expected] of [
+    ['[raw.uint16(0), raw.at(1), raw.hex(), raw.base64()]', '12', '[12594,50,"3132","MTI="]'],
+    [
+      '[raw.int16(0) / 10, raw.uint16le(0), raw.int8(0), raw.float32(2)]',
+      frame,
+      '[-21.5,10751,-1,21.1]',
+    ],
+    [
+      '[raw.uint64(6), raw.int64le(6), raw.slice(1, 3).hex()]',
+      frame,
+      '[18446744073709551615,-1,"2941"]',
+    ],
+    [
+      '[fromBase64(payload.a).uint8(1), fromHex(payload.b).uint16(0)]',
+      '{"a":"AP8","b":"0x01 02"}',
+      '[255,258]',
+    ],
+    [
+      '[bitAnd(payload, 6), bitOr(payload, 2), bitXor(payload, 1), bit(payload, 2)]',
+      '5',
+      '[4,7,4,true]',
+    ],
+    ['[shiftLeft(payload, 60), shiftRight(payload, 2)]', '5', '[5764607523034234880,1]'],
+    ['payload.s.json().id', '{"s": "{\\"id\\": 9007199254740993}"}', '9007199254740993'],
+    ['raw.json().id', '{"id": 9007199254740993}', '9007199254740993'],
+    ['payload.with({"b": 3, "c": qos}).without("a")', '{"a":1,"b":2}', '{"b":3,"c":1}'],
+    [
+      'payload.rename("a", "b").rename("x", "c").without(["d"])',
+      '{"a":1,"b":2,"c":3,"d":4}',
+      '{"b":1,"c":3}',
+    ],
+    ['payload.flatten().withoutNulls()', '{"a":{"b":[1,null]},"c":2}', '{"a_b_0":1,"c":2}'],
+    [
+      '{"a": payload.?a, "b": payload.?b, "c": payload.?c.orValue(null)}',
+      '{"a":null}',
+      '{"a":null,"c":null}',
+    ],
+    [
+      '[coalesce(payload.?a, 1), coalesce(payload.?b, 2), coalesce(payload.c, 3)]',
+      '{"a":null,"c":0}',
+      '[1,2,0]',
+    ],
+    ['string(timestamp(payload))', '1772359200.1', '2026-03-01T10:00:00.100Z'],
+    ['string(timestamp(payload, "ms"))', '"1772359200123"', '2026-03-01T10:00:00.123Z'],
+    ['string(timestamp(payload, "us"))', '-1', '1969-12-31T23:59:59.999999Z'],
+    ['[timestamp(payload, "ns")]', '1772359200123456789', '["2026-03-01T10:00:00.123456789Z"]'],
+    [
+      'string(timestamp(payload.at))',
+      at('2026-03-01T10:00:00.123456+01:00'),
+      '2026-03-01T09:00:00.123456Z',
+    ],
+    ['string(timestamp(payload.at))', at('2026-03-01 10:00:00'), '2026-03-01T10:00:00.000Z'],
+    [
+      'string(timestamp(payload.at))',
+      at('Sun, 01 Mar 2026 10:00:00 GMT'),
+      '2026-03-01T10:00:00.000Z',
+    ],
+    [
+      'payload.map(t, timestamp(t, "Europe/Berlin").getHours())',
+      '["2026-03-29T01:30","2026-03-29T03:30","2026-10-25T02:30","2026-10-25T03:30","2026-07-01T10:00Z"]',
+      '[0,1,0,2,10]',
+    ],
+    ['timestamp(time).epochMillis()', '', '1000'],
+    ['payload.map(item, item + 1)', '[1]', '[2]'],
+    [
+      'lineProtocol("a b,", {"t": payload.t, "e": "", "a": 1}, payload.f.with({"n": qos}), time)',
+      JSON.stringify({ t: 'x=1, y\nz', f: { 's s': 'q"\\', o: { p: 2, q: null }, on: true } }),
+      String.raw`a\ b\,,a=1,t=x\=1\,\ y\nz s\ s="q\"\\",o_p=2,on=true,n=1i 1000000000`,
+    ],
+  ] as const) {
+    it(`${expression} gives ${expected}`, () => {
+      assert.equal(apply({ payload: expression }, payload), `out ${expected}`);
+    });
+  }
+
+  it('name the cause when they cannot read a value', () => {
+    for (const [expression, payload, expected] of [
+      ['raw.uint32(1)', 'abcd', /uint32\(\) needs the bytes 1 to 4, but there are 4/],
+      ['fromBase64(payload)', 'a*bc', /not base64/],
+      ['fromHex(payload)', 'abc', /not hexadecimal/],
+      ['bitAnd(payload, 1)', '1.5', /needs whole numbers/],
+      ['shiftLeft(1, payload)', '1000000000', /from 0 to 63/],
+      ['payload.json()', 'on', /needs a text that is JSON/],
+      ['timestamp(payload)', '1772359200123', /name its unit/],
+      ['timestamp(payload)', '2026-02-30T00:00:00Z', /ISO 8601/],
+      ['timestamp(payload, "Mars/Base")', '2026-02-03T00:00', /time zone/],
+      ['lineProtocol("m", {"t": payload}, {"f": 1}, time)', 'a\\', /cannot express/],
+      ['lineProtocol("m", {}, payload, time)', '{"a": null}', /needs a field/],
+    ] as const) {
+      assert.match(apply({ payload: expression }, payload), expected);
+    }
+  });
+});
+
+describe('each', () => {
+  it('makes a record of every item of a list, an object or a frame', () => {
+    assert.equal(
+      apply({ each: 'payload.l', to: '{payload.d}/{index}' }, '{"d":"x","l":[5,{"a":1}]}'),
+      'x/0 5; x/1 {"a":1}',
+    );
+    assert.equal(
+      apply({ each: 'payload', to: '{index}', when: 'item > 1' }, '{"a":1,"b":2}'),
+      'b 2',
+    );
+    assert.equal(
+      apply({ each: 'raw.chunks(2)', payload: 'item.uint16(0)' }, '\0\x01\x01\0'),
+      'out 1; out 256',
+    );
+  });
+
+  it('filters a message without items, and makes one dead letter if any item fails', () => {
+    const rule = { each: 'payload.l', payload: 'item.v' };
+    assert.equal(apply(rule, '{"l":[]}'), 'filtered: each: there is no item');
+    assert.match(apply(rule, '', { retain: true }), /^filtered/);
+    assert.match(apply({ ...rule, when: 'has(payload.l)' }, '{}'), /^filtered/);
+    assert.equal(apply(rule, '{}'), 'dead: each: payload.l is missing');
+    assert.equal(apply(rule, '{"l":[{"v":1},{}]}'), 'dead: payload: item.v is missing');
+    assert.match(apply(rule, '{"l":1}'), /not a list or an object/);
+    assert.match(apply({ each: 'raw.chunks(1)' }, 'x'.repeat(20_001)), /at most 20000/);
+    assert.match(
+      apply({ each: 'raw.chunks(1)', payload: 'raw' }, 'x'.repeat(5000)),
+      /larger than 16 MiB/,
+    );
+  });
+});
+
 describe('the place of a rule', () => {
   it('takes a "$" only from the configuration, and only valid topics', () => {
     assert.equal(apply({ to: '$aws/{topic + "}"}' }, 'x'), '$aws/site/a} x');
@@ -115,6 +244,10 @@ describe('the place of a rule', () => {
 it('a rule that is wrong or unbounded is refused with the character', () => {
   for (const [texts, expected] of [
     [{ when: 'true && paylod.a' }, /when, character 9: Unknown variable: paylod/],
+    [{ when: '1 +' }, /when, character 4: /],
+    [{ payload: '1 + item' }, /character 5: item needs the key each/],
+    [{ each: 'topic' }, /expected a list or an object/],
+    [{ each: 'payload', payload: 'payload.map(x, x)' }, /only run over a part of item/],
     [{ when: 'topic' }, /expected true or false, found string/],
     [{ to: 'r:a/{topic' }, /to, character 5: .* never closed/],
     [{ when: 'topic.matches("a")' }, /matches\(\) is not allowed/],

@@ -2,7 +2,7 @@
 import { isValidTopicName, type PublishProperties } from '@godwit/protocol';
 import type { RemoteKind } from '../remotes/remote.ts';
 import { parseEndpoint } from './endpoint.ts';
-import { formatJson, isJsonObject } from './exact-json.ts';
+import { entriesOf, formatJson, formatText, isJsonObject, resultLengthMax } from './exact-json.ts';
 import { Expression, MissingFieldError, RuleSyntaxError } from './expression.ts';
 import { parseTemplate, shapeOf, type Template } from './template.ts';
 import { type FlowMessage, Variables } from './variables.ts';
@@ -10,23 +10,39 @@ import { type FlowMessage, Variables } from './variables.ts';
 /** The keys of a flow that hold expressions. */
 export interface RuleTexts {
   readonly to: string;
+  readonly each?: string | undefined;
   readonly when?: string | undefined;
   readonly payload?: string | undefined;
   readonly key?: string | undefined;
   readonly changed?: string | undefined;
 }
 
+export interface RuleSettings extends RuleTexts {
+  /** Replaces the retain flag of each message. */
+  readonly retain?: boolean | undefined;
+}
+
+/** One record that a rule has made. */
 export interface Sent {
-  readonly result: 'sent';
   readonly place: string;
   readonly key: string;
+  /** The key for `changed` and `everySeconds`. Without `key`, each item of `each` has its own. */
+  readonly throttleKey: string;
   readonly payload: Uint8Array;
+  /** The fields of the payload that are bytes, which JSON has as base64. */
+  readonly byteFields: readonly string[] | undefined;
+  readonly retain: boolean;
   readonly properties: PublishProperties;
   /** The value of `changed` as JSON; null without that key, and for a deletion. */
   readonly changed: string | null;
 }
 
-export type Verdict = Sent | { readonly result: 'filtered' | 'dead'; readonly reason: string };
+/** A message is sent as one or more records, or as none. */
+export type Verdict =
+  | { readonly result: 'sent'; readonly records: readonly Sent[] }
+  | { readonly result: 'filtered' | 'dead'; readonly reason: string };
+
+const itemsMax = 20_000;
 
 export class Rule {
   readonly template: Template;
@@ -35,7 +51,9 @@ export class Rule {
   /** The place is an MQTT topic, here or at a remote. */
   readonly isTopic: boolean;
   readonly #replaces: boolean;
+  readonly #retain: boolean | undefined;
   readonly #escape: ((value: string) => string) | undefined;
+  readonly #each: Expression | null;
   readonly #when: Expression | null;
   readonly #payload: Expression | null;
   readonly #key: Expression | null;
@@ -45,45 +63,97 @@ export class Rule {
    * @param kind the kind of the target; null for this broker
    * @throws RuleSyntaxError
    */
-  constructor(texts: RuleTexts, kind: RemoteKind | null) {
-    const compile = (key: keyof RuleTexts): Expression | null =>
-      texts[key] ? new Expression(key, texts[key]) : null;
-    const { place } = parseEndpoint(texts.to);
-    this.template = parseTemplate(place, texts.to.length - place.length);
+  constructor(settings: RuleSettings, kind: RemoteKind | null) {
+    const hasItems = Boolean(settings.each);
+    const compile = (key: keyof RuleTexts, text = settings[key]): Expression | null =>
+      text ? new Expression(key, text, 0, hasItems && key !== 'each') : null;
+    const { place } = parseEndpoint(settings.to);
+    this.template = parseTemplate(place, settings.to.length - place.length, hasItems);
     this.shape = shapeOf(this.template);
     this.isTopic = kind === null || kind.schemes.includes('mqtt');
     this.#replaces = kind?.replaces?.(this.shape) ?? false;
+    this.#retain = settings.retain;
     this.#escape = kind?.escape;
+    this.#each = compile('each');
     this.#when = compile('when');
-    this.#payload = compile('payload');
+    this.#payload = compile('payload', settings.payload || (hasItems ? 'item' : ''));
     this.#key = compile('key');
     this.#changed = compile('changed');
     if (this.#when !== null && !['bool', 'dyn'].includes(this.#when.type)) {
       throw new RuleSyntaxError('when', 0, `expected true or false, found ${this.#when.type}`);
     }
+    if (this.#each !== null && !/^(list|map|dyn)/.test(this.#each.type)) {
+      throw new RuleSyntaxError(
+        'each',
+        0,
+        `expected a list or an object, found ${this.#each.type}`,
+      );
+    }
   }
 
   /** Whether the message takes the place of an earlier one at the target. */
   replaces({ retain }: Pick<FlowMessage, 'retain'>): boolean {
-    return this.#replaces || (this.isTopic && retain);
+    return this.#replaces || (this.isTopic && (this.#retain ?? retain));
+  }
+
+  /** Whether the message deletes a retained message. */
+  isDeletion({ retain, payload }: FlowMessage): boolean {
+    return payload.length === 0 && (retain || this.#retain === true);
   }
 
   apply(message: FlowMessage): Verdict {
     const variables = new Variables(message);
     try {
+      if (this.#each !== null) return this.#applyToItems(message, variables);
       const reason = this.#mismatch(message, variables);
-      return reason === null ? this.#send(message, variables) : { result: 'filtered', reason };
+      if (reason !== null) return { result: 'filtered', reason };
+      return { result: 'sent', records: [this.#send(message, variables)] };
     } catch (error) {
       return { result: 'dead', reason: (error as Error).message };
     }
   }
 
-  /** The key of a dead letter: the topic, if `key` fails too. */
-  keyOf(message: FlowMessage): string {
+  /** The keys of a dead letter: the topic, if `key` fails too. */
+  keysOf(message: FlowMessage): string[] {
+    const variables = new Variables(message);
+    const keyOf = (): string => this.#key?.evaluate(variables, formatText) ?? message.topic;
+    const keys = new Set<string>();
     try {
-      return this.#key?.evaluate(new Variables(message), toText) ?? message.topic;
+      if (!this.#key?.readsItem) keys.add(keyOf());
+      else for (const _ of this.#items(variables)) keys.add(keyOf());
     } catch {
-      return message.topic;
+      keys.add(message.topic);
+    }
+    return keys.size === 0 ? [message.topic] : [...keys];
+  }
+
+  /** If one item fails, the whole message does, so that a retry repeats no other item. */
+  #applyToItems(message: FlowMessage, variables: Variables): Verdict {
+    if (this.isDeletion(message))
+      return { result: 'filtered', reason: 'each: a deletion has no items' };
+    const testsItems = this.#when?.readsItem === true;
+    let reason = testsItems ? null : this.#mismatch(message, variables);
+    if (reason !== null) return { result: 'filtered', reason };
+    const records: Sent[] = [];
+    let bytes = 0;
+    for (const _ of this.#items(variables)) {
+      reason = testsItems ? this.#mismatch(message, variables) : null;
+      if (reason !== null) continue;
+      const sent = this.#send(message, variables);
+      records.push(sent);
+      bytes += sent.payload.length + sent.place.length + sent.key.length;
+      if (bytes > resultLengthMax) throw new RangeError('each: the records are larger than 16 MiB');
+    }
+    if (records.length > 0) return { result: 'sent', records };
+    return { result: 'filtered', reason: reason ?? 'each: there is no item' };
+  }
+
+  /** Sets `item` and `index` for each step of the caller's loop. */
+  *#items(variables: Variables): Generator<void> {
+    for (const [index, item] of this.#each!.evaluate(variables, toItems)) {
+      variables.index = index;
+      variables.item = item;
+      yield;
     }
   }
 
@@ -93,26 +163,30 @@ export class Rule {
       return this.#when?.evaluate(variables, toBoolean) === false ? 'when: is false' : null;
     } catch (error) {
       if (error instanceof MissingFieldError) return error.message;
-      if (!isDeletion(message)) throw error;
+      if (!this.isDeletion(message)) throw error;
       return this.replaces(message) ? null : 'when: a deletion has no payload';
     }
   }
 
   #send(message: FlowMessage, variables: Variables): Sent {
     const place = this.#place(variables);
-    const key = this.#key?.evaluate(variables, toText) ?? message.topic;
+    const key = this.#key?.evaluate(variables, formatText) ?? message.topic;
+    const throttleKey = this.#each && !this.#key ? `${key}\0${variables.index}` : key;
+    const retain = this.#retain ?? message.retain;
     let { payload, properties } = message;
     let changed: string | null = null;
-    if (!isDeletion(message)) {
+    let byteFields: Sent['byteFields'];
+    if (!this.isDeletion(message)) {
       changed = this.#changed?.evaluate(variables, formatJson) ?? null;
       const made = this.#payload?.evaluate(variables, toPayload);
       if (made !== undefined) {
         const { contentType: _type, payloadFormatIndicator: _format, ...rest } = properties;
         payload = made.bytes;
+        byteFields = made.byteFields;
         properties = made.isJson ? { ...rest, contentType: 'application/json' } : rest;
       }
     }
-    return { result: 'sent', place, key, payload, properties, changed };
+    return { place, key, throttleKey, payload, byteFields, retain, properties, changed };
   }
 
   #place(variables: Variables): string {
@@ -120,7 +194,7 @@ export class Rule {
     for (const part of this.template) {
       if (typeof part === 'string') place += part;
       else {
-        const value = part.evaluate(variables, toText);
+        const value = part.evaluate(variables, formatText);
         place += this.#escape?.(value) ?? value;
       }
     }
@@ -133,26 +207,28 @@ export class Rule {
   }
 }
 
-/** Whether the message deletes a retained message. */
-export function isDeletion({ retain, payload }: FlowMessage): boolean {
-  return retain && payload.length === 0;
-}
-
 function toBoolean(value: unknown): boolean {
   if (typeof value !== 'boolean') throw new Error('the result is not true or false');
   return value;
 }
 
-function toText(value: unknown): string {
-  if (typeof value === 'string') return value;
-  if (value === null || Array.isArray(value) || isJsonObject(value)) {
-    throw new Error('the result is not a text or a number');
-  }
-  return formatJson(value).replaceAll('"', '');
+function toItems(value: unknown): [index: bigint | string, item: unknown][] {
+  if (!Array.isArray(value) && !isJsonObject(value))
+    throw new Error('the result is not a list or an object');
+  const items: [bigint | string, unknown][] = Array.isArray(value)
+    ? value.map((item, index) => [BigInt(index), item])
+    : entriesOf(value);
+  if (items.length > itemsMax)
+    throw new Error(`there are ${items.length} items; at most ${itemsMax} are allowed`);
+  return items;
 }
 
-function toPayload(value: unknown): { bytes: Uint8Array; isJson: boolean } {
+function toPayload(value: unknown): { bytes: Uint8Array; isJson: boolean; byteFields?: string[] } {
   if (value instanceof Uint8Array) return { bytes: value, isJson: false };
-  const isJson = typeof value !== 'string';
-  return { bytes: Buffer.from(isJson ? formatJson(value) : value), isJson };
+  if (typeof value === 'string') return { bytes: Buffer.from(value), isJson: false };
+  let byteFields: string[] | undefined;
+  for (const [name, field] of isJsonObject(value) ? entriesOf(value) : []) {
+    if (field instanceof Uint8Array) byteFields = [...(byteFields ?? []), name];
+  }
+  return { bytes: Buffer.from(formatJson(value)), isJson: true, byteFields };
 }

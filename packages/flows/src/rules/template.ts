@@ -8,16 +8,17 @@ const token = /[{}]|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'/g;
 
 /**
  * @param offset where `text` starts in the value of `to`
+ * @param hasItems the flow has `each`
  * @throws RuleSyntaxError
  */
-export function parseTemplate(text: string, offset: number): Template {
+export function parseTemplate(text: string, offset: number, hasItems: boolean): Template {
   const parts: (string | Expression)[] = [];
   let at = 0;
   for (let open = text.indexOf('{'); open !== -1; open = text.indexOf('{', at)) {
     const close = closingBrace(text, open);
     if (close === -1) throw new RuleSyntaxError('to', offset + open, 'this "{" is never closed');
     parts.push(text.slice(at, open));
-    parts.push(new Expression('to', text.slice(open + 1, close), offset + open + 1));
+    parts.push(new Expression('to', text.slice(open + 1, close), offset + open + 1, hasItems));
     at = close + 1;
   }
   return [...parts, text.slice(at)].filter(part => part !== '');

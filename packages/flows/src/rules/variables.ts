@@ -1,5 +1,6 @@
 /** A message as expressions see it. The payload is parsed only if an expression reads it. */
 import type { PublishProperties, QoS } from '@godwit/protocol';
+import { plain } from './byte-functions.ts';
 import { isJsonObject, parseJsonOrText } from './exact-json.ts';
 
 /** A message on its way through a flow. */
@@ -19,6 +20,10 @@ const strictUtf8 = new TextDecoder('utf-8', { fatal: true });
 export class Variables {
   readonly topic: string;
   readonly retain: boolean;
+  /** The current value of `each`. */
+  item: unknown = null;
+  /** The place of `item` in its list, or its name in its object. */
+  index: bigint | string = 0n;
   readonly #message: FlowMessage;
   #payload: unknown;
 
@@ -40,9 +45,13 @@ export class Variables {
     return new Map(this.#message.properties.userProperties);
   }
 
+  get raw(): Uint8Array {
+    return plain(bounded(this.#message.payload));
+  }
+
   /** Parsed JSON, else text, else bytes. */
   get payload(): unknown {
-    if (this.#payload === undefined) this.#payload = decode(this.#message.payload);
+    if (this.#payload === undefined) this.#payload = decode(bounded(this.#message.payload));
     return this.#payload;
   }
 
@@ -52,10 +61,14 @@ export class Variables {
   }
 }
 
-function decode(payload: Uint8Array): unknown {
+function bounded(payload: Uint8Array): Uint8Array {
   if (payload.length > payloadBytesMax) {
     throw new RangeError(`the payload has ${payload.length} bytes; expressions read at most 1 MiB`);
   }
+  return payload;
+}
+
+function decode(payload: Uint8Array): unknown {
   try {
     return parseJsonOrText(strictUtf8.decode(payload));
   } catch {

@@ -1,24 +1,35 @@
-/** Turns queued messages into records for the target, dead letters and counts. */
+/** Turns queued messages into records for the target. */
 import type { ReadBatch } from '@godwit/broker';
 import type { Clock } from '@godwit/runtime';
 import type { FlowRecord, Position } from '../remotes/remote.ts';
-import { isDeletion, type Rule, type Sent } from '../rules/rule.ts';
-import { digest, type Throttle } from '../rules/throttle.ts';
-import type { DeadLetter, Start } from './flow-port.ts';
+import type { Rule, Sent } from '../rules/rule.ts';
+import type { Throttle } from '../rules/throttle.ts';
+import type { Start } from './flow-port.ts';
 import type { LoopMarks } from './loop-marks.ts';
-import { messageAt, type QueuedMessage } from './queued-message.ts';
+import { isRetry, messageAt, type QueuedMessage } from './queued-message.ts';
 
 export interface BuiltRecord extends FlowRecord {
+  readonly index: number;
+  readonly throttleKey: string;
   readonly message: QueuedMessage;
+}
+
+/** A message that the rule or the target has failed on. */
+export interface Failure {
+  readonly message: QueuedMessage;
+  readonly reason: string;
 }
 
 export interface Batch {
   readonly records: BuiltRecord[];
   /** Records that an earlier connection has written already. */
   readonly present: BuiltRecord[];
-  readonly dead: DeadLetter[];
-  filtered: number;
-  loop: number;
+  /** Messages that the rule has failed on. */
+  readonly failed: Failure[];
+  /** The numbers of the messages that are filtered out. */
+  readonly filtered: number[];
+  /** The numbers of the messages that would circle. */
+  readonly loop: number[];
   /** The position of the last message. */
   upTo: Position;
 }
@@ -29,11 +40,6 @@ export interface RuleParts {
   readonly throttle: Throttle;
   readonly marks: LoopMarks;
   readonly clock: Clock;
-}
-
-export function deadLetter(message: QueuedMessage, key: string, reason: string): DeadLetter {
-  const { number, origin, timeMs, packet } = message;
-  return { number, origin, timeMs, key: digest(key), reason, packet };
 }
 
 /** Builds the batches of one connection. */
@@ -63,9 +69,9 @@ export class BatchBuilder {
     const batch: Batch = {
       records: [],
       present: [],
-      dead: [],
-      filtered: 0,
-      loop: 0,
+      failed: [],
+      filtered: [],
+      loop: [],
       upTo: this.#position,
     };
     for (const part of parts) {
@@ -94,36 +100,54 @@ export class BatchBuilder {
   #add(batch: Batch, message: QueuedMessage): void {
     const { rule, marks } = this.#parts;
     const verdict = marks.hasReturned(message.properties) ? null : rule.apply(message);
-    if (verdict === null) batch.loop += 1;
-    else if (verdict.result === 'sent') this.#send(batch, message, verdict);
-    else if (verdict.result === 'filtered') batch.filtered += 1;
-    else batch.dead.push(deadLetter(message, rule.keyOf(message), verdict.reason));
+    if (verdict === null) batch.loop.push(message.number);
+    else if (verdict.result === 'sent') this.#send(batch, message, verdict.records);
+    else if (verdict.result === 'filtered') batch.filtered.push(message.number);
+    else batch.failed.push({ message, reason: verdict.reason });
   }
 
-  #send(batch: Batch, message: QueuedMessage, sent: Sent): void {
+  #send(batch: Batch, message: QueuedMessage, records: readonly Sent[]): void {
     const { rule, marks } = this.#parts;
-    const { topic, retain } = message;
-    const { place, key, payload } = sent;
+    const { topic, timeMs } = message;
+    const position = this.#position;
+    const list = this.isStored(position) ? batch.present : batch.records;
+    const { length } = list;
     const secondsLeft = this.#secondsLeft(message);
-    if (marks.isEcho(message.properties, place)) batch.loop += 1;
-    else if ((secondsLeft === 0 && rule.isTopic) || !this.#passes(message, sent))
-      batch.filtered += 1;
-    else {
-      const marked = marks.mark(sent.properties, topic);
-      const properties =
-        secondsLeft === null ? marked : { ...marked, messageExpiryInterval: secondsLeft };
-      const position = this.#position;
-      const list = this.isStored(position) ? batch.present : batch.records;
-      list.push({ topic, place, key, payload, retain, properties, position, message });
+    let isEcho = false;
+    for (let index = 0; index < records.length; index += 1) {
+      const sent = records[index];
+      const { place, key, throttleKey, payload, byteFields, retain } = sent;
+      if (marks.isEcho(message.properties, place)) isEcho = true;
+      else if (!(secondsLeft === 0 && rule.isTopic) && this.#passes(message, sent)) {
+        const marked = marks.mark(sent.properties, topic);
+        const properties =
+          secondsLeft === null ? marked : { ...marked, messageExpiryInterval: secondsLeft };
+        list.push({
+          topic,
+          place,
+          key,
+          throttleKey,
+          payload,
+          byteFields,
+          retain,
+          properties,
+          position,
+          index,
+          timeMs,
+          message,
+        });
+      }
     }
+    if (list.length === length) (isEcho ? batch.loop : batch.filtered).push(message.number);
   }
 
   /** Retries and deletions are never throttled. */
-  #passes(message: QueuedMessage, { key, changed }: Sent): boolean {
-    const { throttle } = this.#parts;
-    if (message.origin !== message.number) return true;
-    if (!isDeletion(message)) return throttle.passes(message.number, key, changed, message.timeMs);
-    throttle.forget(key);
+  #passes(message: QueuedMessage, { throttleKey, changed }: Sent): boolean {
+    const { rule, throttle } = this.#parts;
+    if (isRetry(message)) return true;
+    if (!rule.isDeletion(message))
+      return throttle.passes(message.number, throttleKey, changed, message.timeMs);
+    throttle.forget(throttleKey);
     return true;
   }
 

@@ -1,115 +1,156 @@
-/**
- * Writes the batches of one connection and finds the records that the target refuses. A dead letter
- * is stored before the target's position moves past it, so a crash cannot lose it.
- */
-import type { Position, Refusal, Target } from '../remotes/remote.ts';
-import { RemoteError } from '../remotes/remote-error.ts';
+/** Writes the batches of one connection, stores their dead letters, and releases their messages. */
+import type { Position, Target } from '../remotes/remote.ts';
+import { toRemoteError } from '../remotes/remote-error.ts';
 import { digest, evictOldest } from '../rules/throttle.ts';
-import { type Batch, type BuiltRecord, deadLetter, type RuleParts } from './batch-builder.ts';
+import type { Batch, BuiltRecord, Failure, RuleParts } from './batch-builder.ts';
+import { Delivery, Held } from './delivery.ts';
+import type { Evidence } from './evidence.ts';
 import type { DeadLetter, FlowPort, KeyHistory } from './flow-port.ts';
-import { RefusalStreak } from './refusal-streak.ts';
+import { type Attempt, Stuck } from './keep-connected.ts';
+import { isRetry } from './queued-message.ts';
 
 export interface BatchWriterParts extends RuleParts {
+  readonly evidence: Evidence;
   readonly target: Target;
   readonly port: FlowPort;
+  readonly attempt: Attempt;
   readonly histories: Map<string, KeyHistory>;
-  readonly hideSecret: (text: string) => string;
 }
 
 export class BatchWriter {
   readonly #parts: BatchWriterParts;
-  #after: Position | null;
-  /** The refused records of the current batch. */
-  readonly #refused = new Set<object>();
-  readonly #streak = new RefusalStreak();
-  #pauseReason: string | null = null;
+  readonly #delivery: Delivery;
+  /** The numbers of the current batch's dead letters. */
+  readonly #dead = new Set<number>();
+  #batch!: Batch;
+  #releasedUpTo = 0;
 
   constructor(parts: BatchWriterParts, stored: Position | null) {
     this.#parts = parts;
-    this.#after = stored;
-  }
-
-  /** @param isStored the target has the whole batch already */
-  async write(batch: Batch, isStored: boolean): Promise<void> {
-    const { port, throttle, target } = this.#parts;
-    const { filtered, loop, upTo } = batch;
-    const records = this.#withoutOutdated(batch);
-    this.#refused.clear();
-    await this.#bury(batch.dead);
-    const isNeeded = records.length > 0 || (target.position !== undefined && !isStored);
-    if (isNeeded) await this.#writeOrHalve(records, upTo);
-    const written = batch.present.concat(records).filter(record => !this.#refused.has(record));
-    await port.done(
-      upTo.number,
-      { done: written.length, filtered, loop },
-      this.#noteWritten(written),
+    this.#delivery = new Delivery(
+      {
+        ...parts,
+        signal: parts.attempt.signal,
+        bury: failures => this.#bury(failures),
+        isDead: ({ message }) => this.#dead.has(message.number),
+        onProgress: number => {
+          parts.attempt.progress();
+          return this.#release(number);
+        },
+      },
+      stored,
     );
-    throttle.commit(upTo.number);
-    await this.#pauseIfBlamed();
   }
 
-  async #writeOrHalve(records: readonly BuiltRecord[], upTo: Position): Promise<void> {
-    await this.#pauseIfBlamed();
+  /**
+   * @param isStored the target has the whole batch already
+   * @throws Stuck
+   */
+  async write(batch: Batch, isStored: boolean): Promise<void> {
+    const { target, evidence } = this.#parts;
+    const { records, upTo } = batch;
+    this.#batch = batch;
+    this.#dead.clear();
+    evidence.forget((records[0]?.message.number ?? 0) - 1);
     try {
-      const refusals = await this.#parts.target.write(records, this.#after, upTo);
-      this.#after = upTo;
-      await this.#refuse(refusals, records);
+      const hold = evidence.judgeRule(batch);
+      if (hold !== null) throw new Held(hold);
+      await this.#bury([...batch.failed, ...this.#outdated(batch)]);
+      const isNeeded = records.length > 0 || (target.position !== undefined && !isStored);
+      if (isNeeded) await this.#delivery.deliver(records, upTo);
     } catch (error) {
-      const isRefusal = error instanceof RemoteError && error.kind === 'refused';
-      if (!isRefusal || records.length === 0) throw error;
-      const half = Math.ceil(records.length / 2);
-      if (records.length === 1)
-        await this.#refuse([{ record: records[0], reason: error.message }], records);
-      else await this.#writeOrHalve(records.slice(0, half), records[half - 1].position);
-      await this.#writeOrHalve(records.slice(half), upTo);
+      throw this.#stuck(error);
     }
+    await this.#release(upTo.number);
   }
 
-  async #refuse(refusals: readonly Refusal[], tried: readonly BuiltRecord[]): Promise<void> {
-    const { throttle, hideSecret } = this.#parts;
-    const letters = refusals.map(({ record, reason }) => {
-      this.#refused.add(record);
-      throttle.forget(record.key);
-      const letter = deadLetter((record as BuiltRecord).message, record.key, hideSecret(reason));
-      this.#streak.refused(record.key, letter.packet.length);
-      return letter;
-    });
-    await this.#bury(letters.sort((a, b) => a.number - b.number));
-    for (const record of tried) if (!this.#refused.has(record)) this.#streak.accepted(record.key);
-    if (this.#streak.blamesTarget) {
-      this.#pauseReason = `the target refused ${this.#streak.length} messages in a row: ${letters.at(-1)?.reason}`;
+  /** Adds the message that the flow is stuck at to an error. */
+  #stuck(cause: unknown): Error {
+    const error = toRemoteError(cause);
+    if (error instanceof Held) {
+      return new Stuck(
+        error,
+        this.#letterOf(error.hold),
+        error.hold.streak === null ? 'suspect' : 'streak',
+      );
     }
+    const message = this.#delivery.current?.message;
+    if (message === undefined) return error;
+    return new Stuck(error, this.#letterOf({ message, reason: error.message }), 'outage');
   }
 
-  async #pauseIfBlamed(): Promise<void> {
-    if (this.#pauseReason === null) return;
-    await this.#parts.port.pause(this.#pauseReason);
-    throw new RemoteError('failed', this.#pauseReason);
+  async #release(upTo: number): Promise<void> {
+    const { port, throttle, evidence } = this.#parts;
+    const { records, present, filtered, loop } = this.#batch;
+    const after = this.#releasedUpTo;
+    const isDue = (number: number): boolean => number > after && number <= upTo;
+    const written = present
+      .concat(records)
+      .filter(({ message: { number } }) => isDue(number) && !this.#dead.has(number));
+    const counts = {
+      done: written.filter(({ message }, at) => message !== written[at - 1]?.message).length,
+      filtered: filtered.filter(isDue).length,
+      loop: loop.filter(isDue).length,
+    };
+    this.#releasedUpTo = Math.max(after, upTo);
+    await port.done(upTo, counts, this.#noteWritten(written));
+    throttle.commit(upTo);
+    evidence.forget(upTo);
   }
 
-  async #bury(letters: readonly DeadLetter[]): Promise<void> {
-    if (letters.length === 0) return;
-    const { port, histories } = this.#parts;
-    await port.bury(letters);
-    for (const { key, origin } of letters) {
-      const { dead = 0, written = 0 } = histories.get(key) ?? {};
-      histories.set(key, { dead: Math.max(dead, origin), written });
+  /** A message with several refused records makes one letter, with the first reason. */
+  async #bury(failures: readonly Failure[]): Promise<void> {
+    if (failures.length === 0) return;
+    const { port, histories, throttle } = this.#parts;
+    const letters: DeadLetter[] = [];
+    const numbers = new Set<number>();
+    for (const failure of failures) {
+      const { number } = failure.message;
+      if (!this.#dead.has(number) && !numbers.has(number)) letters.push(this.#letterOf(failure));
+      numbers.add(number);
+    }
+    await port.bury(letters.sort((a, b) => a.number - b.number));
+    for (const number of numbers) this.#dead.add(number);
+    for (const { message, throttleKey } of this.#batch.records) {
+      if (numbers.has(message.number)) throttle.forget(throttleKey);
+    }
+    for (const { key, moreKeys = [], origin } of letters) {
+      for (const name of [key, ...moreKeys]) {
+        const { dead = 0, written = 0 } = histories.get(name) ?? {};
+        histories.set(name, { dead: Math.max(dead, origin), written });
+      }
       evictOldest(histories);
     }
   }
 
+  #letterOf({ message, reason }: Failure): DeadLetter {
+    const { rule, attempt } = this.#parts;
+    const { number, origin, timeMs, packet } = message;
+    const [key, ...others] = rule.keysOf(message).map(digest);
+    const moreKeys = others.length > 0 && rule.replaces(message) ? others : undefined;
+    // Without the copy, the packet's whole batch would be cloned for the broker's thread.
+    return {
+      number,
+      origin,
+      timeMs,
+      key,
+      moreKeys,
+      reason: attempt.hideSecret(reason),
+      packet: packet.slice(),
+    };
+  }
+
   /** A retry that would replace a newer value becomes a dead letter again. */
-  #withoutOutdated({ records, present, dead }: Batch): BuiltRecord[] {
+  #outdated({ records, present }: Batch): Failure[] {
     const { rule, histories } = this.#parts;
-    if (records.every(({ message }) => message.origin === message.number)) return records;
+    if (!records.some(({ message }) => isRetry(message))) return [];
     const newest = new Map(present.map(({ key, message }) => [key, message.origin]));
-    return records.filter(({ key, message }) => {
-      if (!rule.replaces(message)) return true;
+    return records.flatMap(({ key, message }) => {
+      if (!rule.replaces(message)) return [];
       const written = Math.max(newest.get(key) ?? 0, histories.get(digest(key))?.written ?? 0);
       newest.set(key, Math.max(written, message.origin));
-      if (message.origin === message.number || written <= message.origin) return true;
-      dead.push(deadLetter(message, key, 'not retried: its key has a newer value'));
-      return false;
+      if (!isRetry(message) || written <= message.origin) return [];
+      return [{ message, reason: 'not retried: its key has a newer value' }];
     });
   }
 

@@ -16,6 +16,8 @@ export interface FlowJob {
   readonly brokerId: string;
   /** Another flow writes to the remote that this one reads from. */
   readonly hasWayBack: boolean;
+  /** The flow goes from remote to remote, and no chain of flows leads back to its source. */
+  readonly isOneWay?: boolean;
 }
 
 /** Messages by what became of them. */
@@ -30,6 +32,8 @@ export interface DeadLetter {
   readonly timeMs: number;
   /** The digest of the message's key. */
   readonly key: string;
+  /** The digests of further keys, if `each` has made records that replace values. */
+  readonly moreKeys?: readonly string[] | undefined;
   readonly reason: string;
   readonly packet: Uint8Array;
 }
@@ -44,6 +48,10 @@ export interface KeyHistory {
 export interface Start {
   readonly epoch: string;
   readonly isIdle: boolean;
+  /** The number of the newest message. */
+  readonly lastNumber: number;
+  /** An operator has resumed the flow after it paused itself, so its first batch must move on. */
+  readonly isResumed: boolean;
   /** The numbers of waiting messages that are dead letters already. */
   readonly buried: ReadonlySet<number>;
   readonly histories: Map<string, KeyHistory>;
@@ -54,6 +62,10 @@ export interface Outage {
   readonly isFailure: boolean;
   readonly message: string;
   readonly retryInMs: number;
+  /** A streak of refusals has paused the flow until a message succeeds. */
+  readonly isPaused?: boolean;
+  /** The message that the flow is stuck at, as the dead letter that it would make. */
+  readonly stuck?: DeadLetter | undefined;
 }
 
 export interface FlowPort {
@@ -75,7 +87,6 @@ export interface FlowPort {
   /** Tells how one end of the flow is; null: it works. */
   report(role: Role, outage: Outage | null): Promise<void>;
   countDropped(count: number): Promise<void>;
-  pause(reason: string): Promise<void>;
 }
 
 /**

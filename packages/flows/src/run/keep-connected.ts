@@ -2,9 +2,9 @@
 import { type Clock, sleep } from '@godwit/runtime';
 import { hideSecret, readRemote } from '../config/read-remote.ts';
 import type { FlowContext, RemoteConfig, Role } from '../remotes/remote.ts';
-import { toRemoteError } from '../remotes/remote-error.ts';
+import { RemoteError, toRemoteError } from '../remotes/remote-error.ts';
 import { parseEndpoint } from '../rules/endpoint.ts';
-import type { FlowJob, FlowPort } from './flow-port.ts';
+import type { DeadLetter, FlowJob, FlowPort } from './flow-port.ts';
 
 const retryMsMin = 1000;
 const retryMsMax = 30_000;
@@ -27,14 +27,28 @@ interface Closable {
 
 /** One connection, as the code that serves it sees it. */
 export interface Attempt {
-  /** Null for this broker. */
-  readonly remote: RemoteConfig | null;
   /** Aborts when no new work may start. */
   readonly signal: AbortSignal;
   /** Reports that the end works. @param isProven messages have passed, so retries start at 1 s again */
   up(isProven: boolean): void;
+  /** Some messages have passed although others fail, so retries start at 1 s again. */
+  progress(): void;
+  hideSecret(text: string): string;
   /** Marks work that gets time to finish when the flow stops. */
   finish(work: Promise<void>): Promise<void>;
+}
+
+/** A failed write, with the message that it stopped at. */
+export class Stuck extends RemoteError {
+  readonly letter: DeadLetter;
+  /** The target is down as a whole; the message keeps failing; or all messages are refused. */
+  readonly why: 'outage' | 'suspect' | 'streak';
+
+  constructor(error: RemoteError, letter: DeadLetter, why: Stuck['why']) {
+    super(error.kind, error.message, error.retryAfterMs);
+    this.letter = letter;
+    this.why = why;
+  }
 }
 
 export interface End<T extends Closable> {
@@ -55,6 +69,7 @@ class Connector<T extends Closable> {
   #connection: T | null = null;
   #work: Promise<void> = Promise.resolve();
   #retryMs = retryMsMin;
+  #outages = 0;
   #isUp = false;
   /** The last error came after the connection was open, so opening another proves nothing. */
   #failedWhileOpen = false;
@@ -65,24 +80,41 @@ class Connector<T extends Closable> {
   }
 
   async run(): Promise<void> {
-    const { job, port, clock, stop } = this.#run;
+    const { port, clock, stop } = this.#run;
     while (!stop.aborted) {
       const startedMs = clock.monotonicMs();
-      const { kind, message, retryAfterMs } = toRemoteError(await this.#attempt());
+      const error = toRemoteError(await this.#attempt());
+      const { letter, why = 'outage' }: Partial<Stuck> = error instanceof Stuck ? error : {};
       if (stop.aborted) return;
       if (this.#isUp && clock.monotonicMs() - startedMs > retryMsMax) this.#retryMs = retryMsMin;
-      const isFailure = kind === 'failed';
-      const askedMs = Math.min(retryAfterMs, retryAfterMsMax);
-      const retryInMs = Math.max(isFailure ? failedRetryMs : this.#retryMs, askedMs);
+      const isFailure = error.kind === 'failed' || why === 'streak';
+      const askedMs = Math.min(error.retryAfterMs, retryAfterMsMax);
+      // A later message may show that the target works, so a held flow looks for one soon.
+      const retryInMs = Math.max(
+        isFailure && why === 'outage' ? failedRetryMs : this.#retryMs,
+        askedMs,
+      );
       this.#isUp = false;
+      this.#outages += 1;
       this.#retryMs = Math.min(2 * this.#retryMs, retryMsMax);
       await port.report(this.#end.role, {
         isFailure,
-        message: hideSecret(message, this.#remote, parseEndpoint(job.flow.to).place),
+        message: this.#hideSecret(error.message),
+        isPaused: why === 'streak',
+        stuck: letter,
         retryInMs,
       });
       await sleep(clock, retryInMs, stop);
     }
+  }
+
+  #hideSecret(text: string): string {
+    const { to, headers } = this.#run.job.flow;
+    const remote = this.#remote && {
+      ...this.#remote,
+      headers: { ...this.#remote.headers, ...headers },
+    };
+    return hideSecret(text, remote, parseEndpoint(to).place);
   }
 
   /** Resolves with the error that ended the connection. */
@@ -112,7 +144,14 @@ class Connector<T extends Closable> {
     this.#remote = remote;
     signal.throwIfAborted();
     const onDropped = (count: number): void => void port.countDropped(count);
-    const context = { name: job.flow.name, brokerId: job.brokerId, clock, onLost, onDropped };
+    const context = {
+      name: job.flow.name,
+      brokerId: job.brokerId,
+      clock,
+      outages: this.#outages,
+      onLost,
+      onDropped,
+    };
     const connection = await this.#end.open(remote, context);
     if (signal.aborted) return connection.close();
     this.#connection = connection;
@@ -127,6 +166,15 @@ class Connector<T extends Closable> {
       return work;
     };
     if (!this.#failedWhileOpen) up(false);
-    await this.#end.serve(connection, { remote, signal, up, finish });
+    const progress = (): void => {
+      this.#retryMs = retryMsMin;
+    };
+    await this.#end.serve(connection, {
+      signal,
+      up,
+      progress,
+      finish,
+      hideSecret: text => this.#hideSecret(text),
+    });
   }
 }

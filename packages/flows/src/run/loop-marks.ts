@@ -2,7 +2,7 @@
  * The user property `godwit-via`, which keeps messages from circling. Its values:
  *
  *     BROKER               the message has left this broker for a remote
- *     BROKER/FLOW          it has passed this flow from topic to topic
+ *     BROKER/FLOW          it has passed this flow from topic to topic, or from remote to remote
  *     BROKER:REMOTE:HASH   it came from this topic of this remote, and must not go back there
  */
 import { crc32 } from 'node:zlib';
@@ -23,12 +23,14 @@ export class LoopMarks {
     this.#job = job;
     this.#source = parseEndpoint(flow.from).remote;
     this.#target = parseEndpoint(flow.to).remote;
-    this.#own = [via, this.#target === null ? `${brokerId}/${flow.name}` : brokerId];
+    const passed: UserProperty = [via, `${brokerId}/${flow.name}`];
+    this.#own = this.#target === null || job.isOneWay ? passed : [via, brokerId];
   }
 
   /** Whether the message has been through this broker's flows and has come back. */
   hasReturned(properties: PublishProperties): boolean {
-    return hasMark(properties, this.#job.brokerId) || hasMark(properties, this.#own[1]);
+    const { brokerId, isOneWay } = this.#job;
+    return (!isOneWay && hasMark(properties, brokerId)) || hasMark(properties, this.#own[1]);
   }
 
   /** Whether writing to `place` would put the message back where it came from. */
@@ -43,7 +45,10 @@ export class LoopMarks {
       if (!this.#job.hasWayBack) return properties;
       mark = [via, this.#originMark(this.#source, topic)];
     }
-    return { ...properties, userProperties: [...(properties.userProperties ?? []), mark] };
+    const { brokerId, isOneWay } = this.#job;
+    const userProperties = [...(properties.userProperties ?? []), mark];
+    if (isOneWay && !hasMark(properties, brokerId)) userProperties.push([via, brokerId]);
+    return { ...properties, userProperties };
   }
 
   #originMark(remote: string, topic: string): string {

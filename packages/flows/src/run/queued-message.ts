@@ -18,6 +18,11 @@ const wrapped = /^\$flow\/(\d+)\/(\d+)\/(.*)$/s;
 const topicLengthMax = 21_000;
 const noProperties = Object.freeze({});
 
+/** Whether the message is a dead letter that an operator has queued again. */
+export function isRetry({ number, origin }: QueuedMessage): boolean {
+  return origin !== number;
+}
+
 export function messageAt(
   { bytes, ends, numbers, timesMs }: ReadBatch,
   index: number,

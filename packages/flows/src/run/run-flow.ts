@@ -4,7 +4,6 @@
  */
 import type { ReadBatch } from '@godwit/broker';
 import { type Clock, sleep } from '@godwit/runtime';
-import { hideSecret } from '../config/read-remote.ts';
 import { parseRemoteUrl } from '../config/remote-address.ts';
 import type { RemoteSettings } from '../config/settings.ts';
 import type { RemoteKind, Source, SourceRecord, Target } from '../remotes/remote.ts';
@@ -13,14 +12,17 @@ import { Rule } from '../rules/rule.ts';
 import { Throttle } from '../rules/throttle.ts';
 import { type Batch, BatchBuilder, type RuleParts } from './batch-builder.ts';
 import { BatchWriter } from './batch-writer.ts';
+import { Evidence } from './evidence.ts';
 import type { FlowPort, FlowRunner } from './flow-port.ts';
-import { type Attempt, keepConnected, type Run } from './keep-connected.ts';
+import { type Attempt, keepConnected, type Run, Stuck } from './keep-connected.ts';
 import { localTarget, roomRetryMs } from './local-target.ts';
 import { LoopMarks } from './loop-marks.ts';
 import { toQueued } from './queued-message.ts';
 
 const batchMessagesMax = 1000;
 const batchBytesMax = 1024 * 1024;
+/** A flow that is held reads up to this many batches as one, to find a message that succeeds. */
+const lookAheadBatchesMax = 16;
 
 /** Returns a runner for the current thread. @param kindOf replaces the kinds of remote in tests */
 export function localRunner(
@@ -40,14 +42,22 @@ function runTarget(run: Run, kind: RemoteKind | null): Promise<void> {
   const { job, port, clock } = run;
   const rule = new Rule(job.flow, kind);
   const throttle = new Throttle(job.flow.everySeconds);
-  const parts = { rule, throttle, marks: new LoopMarks(job), clock };
+  const parts = { rule, throttle, marks: new LoopMarks(job), evidence: new Evidence(), clock };
+  // An MQTT broker would end the source's connection for a second one with its client identifier.
+  const sharesBroker = rule.isTopic && job.source !== null && job.source.url === job.target?.url;
+  const name = sharesBroker ? `${job.flow.name}__out` : job.flow.name;
+  let isHeld = false;
   return keepConnected<Target>(run, {
     role: 'target',
     open: async (remote, context) =>
       kind === null
         ? localTarget(port, clock)
-        : await kind.openTarget!(remote!, rule.shape, context),
-    serve: (target, attempt) => drain(target, attempt, port, parts),
+        : await kind.openTarget!(remote!, rule.shape, { ...context, name, options: job.flow }),
+    serve: (target, attempt) =>
+      drain(target, attempt, port, parts, isHeld).catch(error => {
+        isHeld = error instanceof Stuck && error.why !== 'outage';
+        throw error;
+      }),
   });
 }
 
@@ -55,9 +65,10 @@ async function drain(
   target: Target,
   attempt: Attempt,
   port: FlowPort,
-  parts: RuleParts,
+  parts: RuleParts & { readonly evidence: Evidence },
+  looksAhead: boolean,
 ): Promise<void> {
-  const { signal, remote } = attempt;
+  const { signal } = attempt;
   const stored = await target.position?.();
   signal.throwIfAborted();
   const start = await port.rewind(stored);
@@ -65,24 +76,18 @@ async function drain(
   if (start.isIdle) attempt.up(false);
   parts.throttle.rollBack();
   const builder = new BatchBuilder(parts, start, stored);
-  const writer = new BatchWriter(
-    {
-      ...parts,
-      target,
-      port,
-      histories: start.histories,
-      hideSecret: text => hideSecret(text, remote, parts.rule.shape),
-    },
-    stored ?? null,
-  );
+  const { histories } = start;
+  const writer = new BatchWriter({ ...parts, target, port, attempt, histories }, stored ?? null);
   let isBehind = false;
-  const next = async (): Promise<Batch | null> => {
-    const read = await readFor(target, port);
+  const next = async (readUpTo = 0): Promise<Batch | null> => {
+    const read = await readFor(target, port, readUpTo);
     if (read.length === 0 || signal.aborted) return null;
     isBehind = read[0].ends.length === batchMessagesMax || read[0].bytes.length > batchBytesMax / 2;
     return builder.build(read);
   };
-  for (let batch = await next(); batch !== null && !signal.aborted; ) {
+  let batch = await next(looksAhead ? start.lastNumber : 0);
+  if (start.isResumed) parts.evidence.excuse(Math.min(start.lastNumber, batch?.upTo.number ?? 0));
+  while (batch !== null && !signal.aborted) {
     const writing = writer.write(batch, builder.isStored(batch.upTo));
     const written = attempt.finish(writing).then(() => attempt.up(true));
     // A flow that is behind prepares its next batch during the write. Any other flow lets the next
@@ -94,10 +99,16 @@ async function drain(
   }
 }
 
-async function readFor({ batch }: Target, port: FlowPort): Promise<ReadBatch[]> {
+/** @param readUpTo further batches are read until this message is among them */
+async function readFor({ batch }: Target, port: FlowPort, readUpTo: number): Promise<ReadBatch[]> {
   if (batch !== undefined) return port.collect(batch);
-  const read = await port.read(batchMessagesMax, batchBytesMax);
-  return read === null ? [] : [read];
+  const batches: ReadBatch[] = [];
+  for (;;) {
+    const read = await port.read(batchMessagesMax, batchBytesMax);
+    if (read === null) return [];
+    batches.push(read);
+    if (read.numbers.at(-1)! >= readUpTo || batches.length === lookAheadBatchesMax) return batches;
+  }
 }
 
 function runSource(run: Run, kind: RemoteKind): Promise<void> {

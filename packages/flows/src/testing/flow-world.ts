@@ -6,12 +6,15 @@ import { DataDirectory, LocalEngine } from '@godwit/storage-local';
 import { SimulatedDisk } from '@godwit/storage-local/simulated-disk';
 import { SeededRandom, VirtualClock } from '@godwit/testkit';
 import {
+  type Blame,
   type FlowRecord,
   type FlowSettings,
   type FlowStatus,
   Flows,
   localRunner,
+  type Outcome,
   type Position,
+  type Refusal,
   RemoteError,
   type RemoteKind,
   readersOf,
@@ -19,8 +22,12 @@ import {
   type SourceRecord,
   type Target,
 } from '../index.ts';
+import { isDoubtful, refusalsOf } from '../remotes/remote-error.ts';
 
-/** Keeps positions, like a database. The place `latest` replaces values. */
+/**
+ * Keeps positions, like a database. The place `latest` replaces values, `table` names the records
+ * that it refuses, and `hook` keeps no positions and stores records one by one.
+ */
 class FakeRemote implements RemoteKind {
   readonly schemes: readonly string[] = ['fake'];
   readonly records: FlowRecord[] = [];
@@ -30,6 +37,8 @@ class FakeRemote implements RemoteKind {
   /** With `losesAnswers` a write is stored and then fails. */
   mode: 'up' | 'down' | 'hangs' | 'losesAnswers' = 'up';
   refuses: (payload: string) => boolean = () => false;
+  /** What `hook` and `table` answer to a payload; null: it is stored. */
+  answer: (payload: string) => Blame | null = () => null;
   connections = 0;
 
   get payloads(): string[] {
@@ -41,20 +50,26 @@ class FakeRemote implements RemoteKind {
 
   readonly openTarget: RemoteKind['openTarget'] = async (
     _remote,
-    _place,
+    place,
     { clock },
   ): Promise<Target> => {
     this.connections += 1;
+    if (place === 'hook') return this.#hook(clock);
     return {
       position: async () => this.position,
-      write: async (records, after, upTo) => {
+      write: async (records, after, upTo, review) => {
         await wait(clock, this.mode === 'hangs' ? 2 ** 30 : 1);
         if (this.mode === 'down') throw new Error('no route for s3cret');
         assert.deepEqual(after, this.position);
         if (records.some(({ payload }) => this.refuses(Buffer.from(payload).toString()))) {
           throw new RemoteError('refused', 'bad row');
         }
-        this.records.push(...records);
+        const refusals =
+          place === 'table' ? records.flatMap(record => this.#refusalOf(record) ?? []) : [];
+        if (refusals.length > 0) await review!(refusals);
+        this.records.push(
+          ...records.filter(record => !refusals.some(each => each.record === record)),
+        );
         this.position = upTo;
         await wait(clock, 1);
         if (this.mode === 'losesAnswers') throw new Error('connection reset');
@@ -63,6 +78,30 @@ class FakeRemote implements RemoteKind {
       close: async () => {},
     };
   };
+
+  #hook(clock: Clock): Target {
+    return {
+      write: async records => {
+        const outcomes: Outcome[] = [];
+        const blocked = new Set<string>();
+        for (const record of records) {
+          if (blocked.has(record.key)) continue;
+          await wait(clock, 1);
+          const refusal = this.#refusalOf(record);
+          outcomes.push(refusal ?? { record });
+          if (refusal === null) this.records.push(record);
+          else if (isDoubtful(refusal)) blocked.add(record.key);
+        }
+        return refusalsOf(outcomes);
+      },
+      close: async () => {},
+    };
+  }
+
+  #refusalOf(record: FlowRecord): Refusal | null {
+    const blames = this.answer(Buffer.from(record.payload).toString());
+    return blames && { record, reason: 'no, s3cret', blames };
+  }
 
   readonly openSource: RemoteKind['openSource'] = async (
     _remote,

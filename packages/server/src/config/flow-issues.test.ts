@@ -44,6 +44,7 @@ describe('the configuration of flows', () => {
 
   it('says what is wrong', async () => {
     const cloud = '[remotes.cloud]\nurl = "mqtt://a.example,b.example:1884"\n';
+    const web = '[remotes.web]\nurl = "https://a.example"\n';
     for (const [text, expected] of [
       [cloud + flow('f', 'a', 'clod:x'), /no \[remotes.clod\]; did you mean cloud\?/],
       [flow('f', 'constructor:x', 'b'), /as local:constructor:x/],
@@ -52,6 +53,15 @@ describe('the configuration of flows', () => {
         /from: expected a topic filter.*\n.*without wildcards/,
       ],
       [flow('f', 'a', 'b').repeat(2), /another flow named f/],
+      [`${flow('f', 'a', 'b')}batch = "lines"`, /flows.0.batch: only a flow to an HTTP service/],
+      [`${flow('f', 'a', 'b')}payload = "item"`, /flows.0.payload: item needs the key each/],
+      [`${web}headers = { X-Key = "{password}" }`, /headers.X-Key: \{password\} needs password/],
+      [`${web}${flow('f', 'a', 'web:/')}headers = { A = "b\\nc" }`, /expected one line of ASCII/],
+      [`${web}${flow('f', 'a', 'web:/')}retain = true`, /only a flow to an MQTT topic/],
+      [
+        `[remotes.c]\nurl = "mqtt://a.example?exactId=true"\nclientId = "x"\n${flow('up', 'a', 'c:a')}${flow('down', 'c:b', 'b')}`,
+        /flows.1.from: with exactId, .* as the flow up/,
+      ],
       [flow('a__b', 'a', 'b'), /flows.0.name: a name is/],
       ['[remotes.x]\nurl = "amqp://a.example"', /g.toml:2: .*one of the schemes .*mqtt/],
       [`${cloud}passwordFil = "x"`, /did you mean passwordFile/],
@@ -59,6 +69,15 @@ describe('the configuration of flows', () => {
       assert.match(await faultsOf(text), expected);
     }
     assert.match(await faultsOf(flow('f', 'a', 'b'), { storage: {} }), /need storage.dataDir/);
+  });
+
+  it('allows "-" in names, for which a variable has "_"', async () => {
+    const text = `[remotes.my-bus]\nurl = "kafka://a.example?group=a.b"\n${flow('my-flow', 'my-bus:a', 'b')}`;
+    const environment = { GODWIT__REMOTES__MY_BUS__PASSWORD: 'p' };
+    const { config } = await readSources({ ...sources, environment }, text);
+    assert.deepEqual(config.remotes, {
+      'my-bus': { url: 'kafka://a.example?group=a.b', password: 'p' },
+    });
   });
 
   it('refuses a circle only where messages cannot be marked', async () => {
@@ -86,6 +105,7 @@ describe('the configuration of flows', () => {
       GODWIT__REMOTES__AWS__URL: 'wss://a.example/mqtt',
       GODWIT__REMOTES__CHAT__URL: 'https://a.example/services/T01/s3cretOfAChat',
       GODWIT__REMOTES__HUB__URL: 'https://s3cret@a.example/v1',
+      GODWIT__REMOTES__HUB__HEADERS__KEY: 's3cret',
       GODWIT__FLOWS__0__NAME: 'f',
       GODWIT__FLOWS__0__FROM: 'a',
       GODWIT__FLOWS__0__TO: 'web:/bot12:s3cret/send/{topic}?chat={topic}&k=s3cret',

@@ -7,6 +7,8 @@ const flowsMax = 64;
 const text = z.string().min(1).max(8192);
 const file = z.string().min(1).max(pathLengthMax).optional();
 
+const headers = z.record(z.string(), text.meta({ secret: true })).optional();
+
 const remote = z.strictObject({
   url: text.describe(
     'The kind of remote and its servers, which are tried in turn: `kafka://a.example:9092,b.example:9092`.',
@@ -24,6 +26,9 @@ const remote = z.strictObject({
   ca: file.describe('A PEM file with the certificate authorities to trust.'),
   cert: file.describe('A PEM file with the client certificate.'),
   key: file.describe('A PEM file with the private key of `cert`.'),
+  headers: headers.describe(
+    'HTTP: headers of every request. `{password}` in a value stands for the password.',
+  ),
   stateTopic: text
     .optional()
     .describe(
@@ -32,9 +37,14 @@ const remote = z.strictObject({
 });
 
 const flow = z.strictObject({
-  name: text.describe('Identifies the flow and its waiting messages: `[a-z][a-z0-9_]{0,31}`.'),
+  name: text.describe('Identifies the flow and its waiting messages: `[a-z][a-z0-9_-]{0,31}`.'),
   from: text.describe('A topic filter of this broker, or `REMOTE:PLACE`.'),
   to: text.describe('A topic of this broker, or `REMOTE:PLACE`. Expressions stand in braces.'),
+  each: text
+    .optional()
+    .describe(
+      'An expression for a list or an object. Each `item` of it becomes a record of its own.',
+    ),
   when: text.optional().describe('A condition. Without it every message is sent.'),
   payload: text
     .optional()
@@ -53,12 +63,39 @@ const flow = z.strictObject({
     .max(31_536_000)
     .optional()
     .describe('Sends only the first message of each key in this interval.'),
+  retain: z
+    .boolean()
+    .optional()
+    .describe('To a topic: sets or clears the retain flag. By default it is passed on.'),
+  unknownFields: z
+    .enum(['refuse', 'ignore'])
+    .optional()
+    .describe(
+      'To a table: a field without a column makes a dead letter (`refuse`, the default), or is left out.',
+    ),
+  existingRows: z
+    .enum(['refuse', 'skip'])
+    .optional()
+    .describe(
+      'To a table: a row whose unique key exists makes a dead letter (`refuse`, the default), or is left out.',
+    ),
+  method: z
+    .enum(['POST', 'PUT', 'PATCH', 'DELETE', 'GET'])
+    .optional()
+    .describe('To HTTP: the method; `POST` by default.'),
+  headers: headers.describe("To HTTP: headers beside the remote's."),
+  batch: z
+    .enum(['none', 'lines', 'array'])
+    .optional()
+    .describe(
+      'To HTTP: sends many records in one request, as lines or as a JSON array; `none` by default.',
+    ),
   bytesMax: z
     .int()
     .min(1024)
     .max(2 ** 40)
     .default(1024 ** 3)
-    .describe('Upper bound on the messages that wait on the disk.'),
+    .describe('Upper bound on the waiting messages and dead letters on the disk.'),
   whenFull: z
     .enum(['drop-oldest', 'refuse'])
     .default('drop-oldest')

@@ -37,12 +37,19 @@ export async function readSources(
 function addVariable(layers: Layers, name: string, text: string): void {
   const path = environmentPath(name);
   if (path !== undefined) {
-    addText(layers, path, text, name);
+    addText(layers, withKnownRemote(path, layers), text, name);
     return;
   }
   const guess = nearestVariable(name);
   const hint = guess === undefined ? '' : `; did you mean ${guess}?`;
   layers.issues.push({ place: name, message: `matches no configuration key${hint}` });
+}
+
+/** A variable's name cannot have "-", so `MY_DB` also stands for a remote `my-db` of the file. */
+function withKnownRemote(path: Path, { value }: Layers): Path {
+  const names = path[0] === 'remotes' ? Object.keys(value.remotes ?? {}) : [];
+  const known = names.find(name => name.replaceAll('-', '_') === path[1]);
+  return known === undefined || names.includes(path[1]) ? path : path.with(1, known);
 }
 
 function addAssignment(layers: Layers, assignment: string): void {

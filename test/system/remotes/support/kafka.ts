@@ -69,7 +69,7 @@ log.cleaner.enable=false
     () => Promise.all([plain, sasl, tls].map(accepts)),
     { cwd: folder },
   ).start();
-  const { createTopic, messages, produce } = kafkaClient(plain);
+  const { createTopic, setPartitions, messages, produce } = kafkaClient(plain);
   return {
     url: `kafka://127.0.0.1:${sasl}`,
     tlsUrl: `kafkas://127.0.0.1:${tls}`,
@@ -80,6 +80,7 @@ log.cleaner.enable=false
     server,
     messages,
     produce,
+    setPartitions,
     async target(place: string) {
       await createTopic(place);
       return {
@@ -102,14 +103,18 @@ function kafkaClient(plain: number) {
     retries: 20,
     retryDelay: 100,
   };
-  const createTopic = async (topic: string): Promise<void> => {
+  const administer = async (use: (admin: Admin) => Promise<unknown>): Promise<void> => {
     const admin = new Admin(options);
     try {
-      await admin.createTopics({ topics: [topic], partitions: 3, replicas: 1 });
+      await use(admin);
     } finally {
       await admin.close();
     }
   };
+  const createTopic = (topic: string) =>
+    administer(admin => admin.createTopics({ topics: [topic], partitions: 3, replicas: 1 }));
+  const setPartitions = (name: string, count: number) =>
+    administer(admin => admin.createPartitions({ topics: [{ name, count, assignments: null }] }));
   let readers = 0;
   const readAll = async (topic: string): Promise<Message[]> => {
     const consumer = new Consumer({
@@ -145,5 +150,5 @@ function kafkaClient(plain: number) {
       await producer.close();
     }
   };
-  return { createTopic, messages, produce };
+  return { createTopic, setPartitions, messages, produce };
 }

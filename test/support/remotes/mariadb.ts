@@ -1,0 +1,91 @@
+/** A real MariaDB server from Debian, inspected with its own client. Its defaults are lax, and its zone is not UTC. */
+import { execFile } from 'node:child_process';
+import { userInfo } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { debianProgram } from '../install.ts';
+import { makeCertificate } from './certificate.ts';
+import { ServerProcess, scratchFolder, stablePort } from './server-process.ts';
+import { password, type RemoteUnderTest } from './test-remote.ts';
+
+export type Mariadb = Awaited<ReturnType<typeof startMariadb>>;
+
+export const mariadbUnderTest: RemoteUnderTest = {
+  name: 'mariadb',
+  keepsPositions: true,
+  hasServer: true,
+  hasSource: false,
+  refusedPayload: '{"n":"warm"}',
+  doubtful: { payload: '{"n":-1}', reason: /out of order \(9999\)/ },
+  start: startMariadb,
+};
+
+export async function startMariadb({ hasTls = true } = {}) {
+  // The core packages have no service.
+  debianProgram('mariadb-install-db', 'mariadb-server-core');
+  debianProgram('mariadb', 'mariadb-client-core');
+  const [folder, port] = [scratchFolder(), await stablePort()];
+  const certificate = makeCertificate(folder);
+  const socket = `--socket=${join(folder, 'socket')}`;
+  const common = [
+    '--no-defaults',
+    `--datadir=${join(folder, 'data')}`,
+    `--user=${userInfo().username}`,
+    '--innodb-log-file-size=16M',
+  ];
+  await promisify(execFile)('mariadb-install-db', [
+    ...common,
+    '--auth-root-authentication-method=normal',
+    '--skip-test-db',
+  ]);
+  /** Returns one line for each row, with "|" between the columns. */
+  const sql = async (text: string, database = 'plant'): Promise<string[]> => {
+    const args = [
+      '--no-defaults',
+      socket,
+      '-uroot',
+      '-NBr',
+      '--default-character-set=utf8mb4',
+      '--delimiter=;;',
+      '-e',
+      text,
+      database,
+    ];
+    const { stdout } = await promisify(execFile)('mariadb', args, { maxBuffer: 2 ** 28 });
+    return stdout.replaceAll('\t', '|').split('\n').slice(0, -1);
+  };
+  const settings = [
+    ...`--port=${port} --bind-address=127.0.0.1 --skip-name-resolve --character-set-server=utf8mb4`.split(
+      ' ',
+    ),
+    ...'--sql-mode=NO_BACKSLASH_ESCAPES --default-time-zone=+05:30 --innodb-flush-log-at-trx-commit=2 --max-allowed-packet=2M'.split(
+      ' ',
+    ),
+    ...(hasTls ? [`--ssl-cert=${certificate.certFile}`, `--ssl-key=${certificate.keyFile}`] : []),
+  ];
+  const server = await new ServerProcess(['mariadbd', ...common, socket, ...settings], () =>
+    sql('do 0', 'mysql'),
+  ).start();
+  await sql(
+    `create database plant; create user godwit identified by '${password}'; grant all on plant.* to godwit`,
+    'mysql',
+  );
+  return {
+    url: `mariadb://127.0.0.1:${port}/plant`,
+    username: 'godwit',
+    password,
+    certificate,
+    server,
+    sql,
+    async target(name: string) {
+      await sql(`create table ${name} (id serial, n int);
+        create trigger ${name}_guard before insert on ${name} for each row if new.n < 0 then
+          signal sqlstate 'HY000' set mysql_errno = 9999, message_text = 'out of order'; end if`);
+      return {
+        place: name,
+        stored: () => sql(`select json_object('n', n) from ${name} order by id`),
+      };
+    },
+    close: () => server.kill(),
+  };
+}

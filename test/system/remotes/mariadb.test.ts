@@ -1,0 +1,120 @@
+/** MariaDB as a target, against the real server. */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { assertVerifiesTls } from '../../support/remotes/certificate.ts';
+import { type Mariadb, mariadbUnderTest, startMariadb } from '../../support/remotes/mariadb.ts';
+import { remoteContract } from '../../support/remotes/remote-contract.ts';
+import { startFlow } from '../../support/remotes/running-flow.ts';
+import { tableContract } from '../../support/remotes/table-contract.ts';
+import { openTarget, recordOf } from '../../support/remotes/test-remote.ts';
+
+const rows = (...payloads: string[]) => payloads.map((payload, n) => recordOf('', n, payload));
+
+describe('MariaDB', () => {
+  let db: Mariadb;
+  before(async () => {
+    db = await startMariadb();
+  });
+  after(() => db.close());
+  remoteContract(mariadbUnderTest, () => db);
+  tableContract(() => db, {
+    bytes: 'blob',
+    hexOf: column => `lower(hex(${column}))`,
+    time: 'datetime(6)',
+  });
+
+  const table = async (place: string, columns: string) => {
+    await db.sql(`create table ${place.split('/')[0]} (${columns})`);
+    return openTarget(db, place);
+  };
+
+  test('TLS is verified, also the name; `prefer` takes a server with or without', async t => {
+    const { place } = await db.target('secure');
+    const url = `${db.url}?sslmode=require`;
+    await assertVerifiesTls({ ...db, url }, db.certificate.cert, place);
+    const misnamed = {
+      ...db,
+      url: url.replace('127.0.0.1', 'localhost'),
+      tls: { ca: db.certificate.cert },
+    };
+    await assert.rejects(openTarget(misnamed, place), { kind: 'failed' });
+    await db.sql(
+      `create user careful identified by '${db.password}' require ssl; grant all on plant.* to careful`,
+    );
+    await (
+      await openTarget({ ...db, username: 'careful', url: `${db.url}?sslmode=prefer` }, place)
+    ).close();
+    const plain = await startMariadb({ hasTls: false });
+    t.after(plain.close);
+    await plain.target(place);
+    await (await openTarget({ ...plain, url: `${plain.url}?sslmode=prefer` }, place)).close();
+    await assert.rejects(
+      openTarget({ ...plain, url: `${plain.url}?sslmode=require` }, place),
+      /secure/,
+    );
+  });
+
+  test('a payload never becomes SQL, and no value is cut or rounded to fit', async () => {
+    await using target = await table(
+      'texts',
+      "t varchar(40), j json, n tinyint, d decimal(30, 20), u text default 'C', g int as (n + 1)",
+    );
+    const text = "\\'); drop table texts; -- 🐦";
+    await target.append(
+      ...rows(
+        `{"t":${JSON.stringify(text)},"j":{"a":9007199254740993},"n":2.0,"d":1.12345678901234567891}`,
+        '{"j":"a","n":true,"u":null}',
+      ),
+    );
+    for (const bad of [
+      '{"n":1.5}',
+      '{"n":"1 or 1"}',
+      '{"n":300}',
+      `{"t":"${'x'.repeat(41)}"}`,
+      '{"t":"\\ud800"}',
+      '{"g":1}',
+      '{"t`) --":1}',
+      '[{}]',
+      `{"j":"${'x'.repeat(2 ** 21)}"}`,
+    ]) {
+      await assert.rejects(target.append(...rows(bad)), { kind: 'refused' }, bad.slice(0, 50));
+    }
+    assert.deepEqual(await db.sql('select * from texts'), [
+      `${text}|{"a":9007199254740993}|2|1.12345678901234567891|C|3`,
+      'NULL|"a"|1|NULL|NULL|2',
+    ]);
+  });
+
+  test('a value that an enum lacks is a dead letter; rounding a decimal makes none', async () => {
+    await db.sql("create table choices (e enum('on', 'off'), d decimal(3, 1) check (d > 0))");
+    await using flow = await startFlow(db, 'choices');
+    await flow
+      .publish(['{"e":"on","d":1.26}', '{"e":"maybe"}', '{"d":-1.26}', '{"e":"off"}'])
+      .then(flow.drained);
+    assert.deepEqual(await db.sql('select * from choices'), ['on|1.3', 'off|NULL']);
+    assert.match((await flow.reasons()).join(), /^Data truncated.*\(1265\),.*constraint/i);
+  });
+
+  test('a row is replaced only by one with its key', async () => {
+    await using target = await table(
+      'latest/k',
+      'id serial, k varchar(9) unique, v int unique, w int',
+    );
+    await target.append(...rows('{"k":"a","v":1,"w":1}', '{"k":"b","v":2}', '{"k":"a","v":3}'));
+    await assert.rejects(target.append(...rows('{"k":"c","v":2}')), { kind: 'refused' });
+    assert.deepEqual(await db.sql('select * from latest order by k'), ['1|a|3|NULL', '2|b|2|NULL']);
+  });
+
+  test('a table that cannot keep the promises is `failed`; a read-only server is `down`', async t => {
+    await db.sql('create table old (n int) engine = MyISAM; create table keyless (n int)');
+    await assert.rejects(openTarget(db, 'old'), { kind: 'failed', message: /no transactions/ });
+    await assert.rejects(openTarget(db, 'keyless/n'), {
+      kind: 'failed',
+      message: /no unique index/,
+    });
+    await assert.rejects(openTarget(db, 'absent'), { kind: 'failed', message: /doesn't exist/ });
+    await db.sql('set global read_only = 1');
+    t.after(() => db.sql('set global read_only = 0'));
+    await assert.rejects(openTarget(db, 'keyless'), { kind: 'down', message: /read-only/ });
+  });
+});
