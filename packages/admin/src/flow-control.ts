@@ -13,6 +13,8 @@ export interface FlowInfo {
   readonly perSecond: number;
   readonly deadLetters: number;
   readonly counts: Readonly<Record<string, number>>;
+  readonly deadBytes?: number;
+  readonly stuck?: { readonly topic: string; readonly reason: string } | null;
   readonly error: string | null;
   readonly retryInSeconds: number | null;
 }
@@ -34,6 +36,8 @@ export interface FlowControl {
   samples(name: string): readonly object[];
   setPaused(name: string, isPaused: boolean): Promise<void>;
   skip(name: string): Promise<number>;
+  /** Resolves with 1, or with 0 if the flow is not stuck at a message. */
+  setAside?(name: string): Promise<number>;
   retry(name: string): Promise<number>;
   deadLetters(
     name: string,

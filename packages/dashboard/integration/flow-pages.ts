@@ -59,6 +59,11 @@ when = "payload.value > 80"
     await page.getByRole('link', { name: 'hot', exact: true }).click();
     await see('1 message');
     equal(await visitor.overhang(), 0);
+    await see('Stuck at');
+    await click('Set aside');
+    await see('set aside: HTTP 401');
+    await publish();
+    await see('1 message');
     await click('Pause');
     await click('Skip backlog');
     await page.getByRole('dialog').getByRole('button', { name: 'Skip backlog' }).click();

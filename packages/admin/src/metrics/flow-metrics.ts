@@ -33,6 +33,14 @@ const gauges: readonly (readonly [MetricInfo, (flow: FlowInfo) => number])[] = [
     info('godwit_flow_dead_letters', 'gauge', 'Dead letters that a flow holds.'),
     flow => flow.deadLetters,
   ],
+  [
+    info(
+      'godwit_flow_dead_bytes',
+      'gauge',
+      "What a flow's dead letters count against its bytesMax.",
+    ),
+    flow => flow.deadBytes ?? 0,
+  ],
 ];
 
 export const flowMetrics: readonly MetricInfo[] = [messages, ...gauges.map(([metric]) => metric)];

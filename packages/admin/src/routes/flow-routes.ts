@@ -12,10 +12,19 @@ const expression = z.string().max(8192).optional();
 const message = z.strictObject({ topic: z.string(), payload: z.string() });
 const counted = z.object({ count: z.int().describe('The messages that were affected.') });
 
+const failedMessage = z.object({
+  atMs: z.int().describe('When the message arrived.'),
+  topic: z.string(),
+  reason: z.string(),
+  payload: z.string().describe('The first 1,024 bytes, as text.'),
+  payloadBytes: z.int(),
+});
+
 const flow = z.object({
   name: z.string(),
   from: text,
   to: text,
+  each: text,
   when: text,
   payload: text,
   key: text,
@@ -28,6 +37,8 @@ const flow = z.object({
   behindSeconds: z.int().describe('The age of the oldest waiting message.'),
   perSecond: z.int().describe('Messages that reached the target in the last second.'),
   deadLetters: z.int(),
+  deadBytes: z.int().describe('What the dead letters count against `bytesMax`.'),
+  stuck: failedMessage.nullable().describe('The message that the flow is stuck at.'),
   counts: z.record(z.string(), z.int()).describe('Messages since the start, by result.'),
   error: text.describe('Why the flow stands still now.'),
   lastError: z.object({ message: z.string(), atMs: z.int() }).nullable(),
@@ -137,6 +148,15 @@ export const flowRoutes: readonly Route[] = [
   action('skip', 'Discards all messages that wait for a flow.', (flows, { name }) =>
     flows.skip(name),
   ),
+  action(
+    'set-aside',
+    'Makes a dead letter of the message that a flow is stuck at.',
+    (flows, { name, stuck }) => {
+      if (!stuck || !flows.setAside)
+        throw new Problem(409, `the flow ${name} is not stuck at a message`);
+      return flows.setAside(name);
+    },
+  ),
   action('retry', 'Queues the dead letters of a flow again.', (flows, { name }) =>
     flows.retry(name),
   ),
@@ -149,6 +169,7 @@ export const flowRoutes: readonly Route[] = [
       rule: z
         .strictObject({
           to: expression,
+          each: expression,
           when: expression,
           payload: expression,
           key: expression,
@@ -165,6 +186,10 @@ export const flowRoutes: readonly Route[] = [
       key: text,
       payload: text,
       reason: text,
+      records: z
+        .array(z.object({ to: z.string(), key: z.string(), payload: z.string() }))
+        .optional()
+        .describe('All records, if the rule has `each`.'),
     }),
     async run({ params, body }, system) {
       const [flows, { name }] = find(system, params.name);
@@ -209,16 +234,7 @@ export const flowRoutes: readonly Route[] = [
       limit: z.coerce.number().int().min(1).max(1000).default(100),
     }),
     answer: z.object({
-      items: z.array(
-        z.object({
-          flow: z.string(),
-          atMs: z.int().describe('When the message arrived.'),
-          topic: z.string(),
-          reason: z.string(),
-          payload: z.string().describe('The first 1,024 bytes, as text.'),
-          payloadBytes: z.int(),
-        }),
-      ),
+      items: z.array(z.object({ flow: z.string(), ...failedMessage.shape })),
     }),
     async run({ query }, system) {
       const flows = flowsOf(system);

@@ -69,9 +69,11 @@ async function test(name: string, text: string, values: Values): Promise<number>
   });
   if (values.json) print(trial);
   else if (trial.result === 'sent') {
-    say(`to       ${trial.to}`);
-    if (flow.key !== undefined) say(`key      ${trial.key}`);
-    say(`payload  ${trial.payload}`);
+    for (const { to, key, payload } of trial.records ?? [trial]) {
+      say(`to       ${to}`);
+      if (flow.key !== undefined) say(`key      ${key}`);
+      say(`payload  ${payload}`);
+    }
   } else say(`${trial.result === 'dead' ? 'dead letter' : 'not sent'}: ${trial.reason}`);
   return trial.result === 'sent' ? ExitCode.success : ExitCode.failure;
 }

@@ -9,6 +9,7 @@ const actions: ReadonlyMap<string, readonly [string, string, string]> = new Map(
   ['pause', ['POST', '/pause', 'paused; messages waiting']],
   ['resume', ['POST', '/resume', 'resumed; messages waiting']],
   ['skip', ['POST', '/skip', 'messages discarded']],
+  ['set-aside', ['POST', '/set-aside', 'messages made dead letters']],
   ['retry', ['POST', '/retry', 'dead letters queued again']],
   ['clear-dead', ['DELETE', '/dead-letters', 'dead letters deleted']],
   ['remove', ['DELETE', '', 'removed']],
@@ -44,6 +45,10 @@ export const flowCommands: readonly CtlCommand[] = [
       const answer = (await api.call('GET', '/flows')) as { isCopy: boolean; items: FlowInfo[] };
       if (json !== undefined) print(answer);
       else process.stdout.write(table(answer.items.map(rowOf), columns));
+      for (const { name, stuck } of json === undefined ? answer.items : []) {
+        if (stuck)
+          process.stderr.write(`"godwit ctl flow ${name}" shows the message that it is stuck at\n`);
+      }
       if (!answer.isCopy) return;
       process.stderr.write(
         'The data was copied, restored or moved. Check where the remotes point, then run\n' +
@@ -55,7 +60,7 @@ export const flowCommands: readonly CtlCommand[] = [
   {
     usage: 'flow <name> [action]',
     summary:
-      'shows a flow, or acts on it: pause, resume, skip (discards all that waits), clear-dead, remove',
+      'shows a flow, or acts on it: pause, resume, set-aside (the message it is stuck at), skip (discards all that waits), clear-dead, remove',
     run: act,
   },
   {

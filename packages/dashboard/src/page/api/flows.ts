@@ -1,7 +1,7 @@
 /** The calls of the HTTP API that concern flows, and their responses. */
 import { request } from './request.ts';
 
-export const ruleKeys = ['to', 'when', 'payload', 'key', 'changed'] as const;
+export const ruleKeys = ['to', 'each', 'when', 'payload', 'key', 'changed'] as const;
 
 export interface Flow extends Readonly<Record<(typeof ruleKeys)[number], string | null>> {
   readonly name: string;
@@ -15,6 +15,8 @@ export interface Flow extends Readonly<Record<(typeof ruleKeys)[number], string 
   readonly behindSeconds: number;
   readonly perSecond: number;
   readonly deadLetters: number;
+  /** The message that the flow is stuck at. */
+  readonly stuck: DeadLetter | null;
   readonly counts: Readonly<Record<'done' | 'filtered' | 'dropped' | 'loop', number>>;
   /** The error that stops the flow now. */
   readonly error: string | null;
@@ -39,6 +41,8 @@ export interface RuleResult {
   readonly key: string | null;
   readonly payload: string | null;
   readonly reason: string | null;
+  /** All records, if the rule has `each`. */
+  readonly records?: readonly { readonly to: string; readonly payload: string }[];
 }
 
 const pathOf = (name: string): string => `/flows/${encodeURIComponent(name)}`;
@@ -48,7 +52,7 @@ export const flowsApi = {
     request<{ isCopy: boolean; items: Flow[] }>('GET', '/flows', { signal }),
   get: (name: string, signal: AbortSignal) =>
     request<Flow & { samples: FlowSample[] }>('GET', pathOf(name), { signal }),
-  act: (name: string, action: 'pause' | 'resume' | 'skip' | 'retry') =>
+  act: (name: string, action: 'pause' | 'resume' | 'skip' | 'retry' | 'set-aside') =>
     request<unknown>('POST', `${pathOf(name)}/${action}`),
   remove: (name: string) => request<{ warning: string | null }>('DELETE', pathOf(name)),
   decideCopy: (decision: 'continue' | 'new') =>

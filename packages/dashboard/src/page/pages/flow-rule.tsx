@@ -5,6 +5,8 @@ import { type Fact, Facts } from '../parts/facts.tsx';
 import { SideForm, textOf } from '../parts/side-form.tsx';
 import { TextField } from '../parts/text-field.tsx';
 
+const recordsShownMax = 20;
+
 export function FlowRule({ flow }: { readonly flow: Flow }) {
   const facts = useSignal<readonly Fact[]>([]);
   const submit = async (fields: FormData): Promise<void> => {
@@ -40,9 +42,15 @@ export function FlowRule({ flow }: { readonly flow: Flow }) {
   );
 }
 
-function factsOf({ message, result, to, key, payload, reason }: RuleResult): Fact[] {
+function factsOf({ message, result, to, key, payload, reason, records }: RuleResult): Fact[] {
   const input: Fact = ['Message', `${message.topic} ${message.payload}`];
   if (result !== 'sent')
     return [input, [result === 'dead' ? 'Dead letter' : 'Not sent', reason ?? '']];
+  if (records !== undefined) {
+    const shown = records
+      .slice(0, recordsShownMax)
+      .map((record, n): Fact => [`Record ${n + 1}`, `${record.to} ${record.payload}`]);
+    return [input, ['Records', `${records.length}`], ...shown];
+  }
   return [input, ['Goes to', to ?? ''], ['Key', key ?? ''], ['Payload', payload ?? '']];
 }

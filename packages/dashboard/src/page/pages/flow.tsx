@@ -44,6 +44,7 @@ export function FlowPage() {
           <div>
             <Facts facts={factsOf(flow)} />
             <LastError flow={flow} />
+            <Stuck flow={flow} reload={reload} />
             <Charts samples={flow.samples} />
             <DeadLetters flow={flow} />
           </div>
@@ -116,6 +117,25 @@ function LastError({ flow }: { readonly flow: Flow }) {
     <section>
       <h2>{error ? 'Error' : 'Last error'}</h2>
       <p class="flow-error">{text}</p>
+    </section>
+  );
+}
+
+function Stuck({ flow, reload }: { readonly flow: Flow; readonly reload: () => Promise<void> }) {
+  if (flow.stuck === null) return null;
+  return (
+    <section>
+      <div class="section-head">
+        <h2>Stuck at</h2>
+        <div class="actions">
+          <ActionButton
+            label="Set aside"
+            done="The message is a dead letter"
+            run={() => flowsApi.act(flow.name, 'set-aside').then(reload)}
+          />
+        </div>
+      </div>
+      <SimpleTable label="Stuck at" columns={deadColumns} rows={[flow.stuck]} keyOf={() => 0} />
     </section>
   );
 }
