@@ -43,6 +43,7 @@ const parts: readonly string[] = [
   'history',
   'peer-filters',
   'remotes',
+  'bad-rows',
   'storage-local',
   'threads',
 ];
@@ -50,7 +51,7 @@ const parts: readonly string[] = [
 const usage = `Usage: npm run bench -- [scenario or study…] [options]
        npm run bench -- client [rounds] | codec | filter-tree [filters] | storage-local [directory]
        npm run bench -- cluster [bin/godwit.js of an installed package]
-       npm run bench -- peer-filters | remotes | history [--add]
+       npm run bench -- peer-filters | remotes | bad-rows | history [--add]
        npm run bench -- threads [row…] [--baseline folder] [--spread] [--rounds n]
 
 Scenarios, all of them by default:
