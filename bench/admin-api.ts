@@ -2,10 +2,9 @@
  * Response times of the HTTP API with 100,000 sessions, of which 10,000 are connected.
  * Run: node --conditions=godwit-source bench/admin-api.ts 1 4    (the numbers of homes)
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
+
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
+import { Program } from '@godwit/testkit/program';
 import { RawClient } from './raw-client.ts';
 
 const sessions = 100_000;
@@ -81,20 +80,16 @@ for (const homes of process.argv.slice(2)) {
     '0',
     ...settings.flatMap(one => ['--set', one]),
   ];
-  const server = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'ignore'] });
-  const closed = once(server, 'close');
+  const server = new Program(process.execPath, args, { lifeMs: 0 });
   try {
-    const urls: string[] = [];
-    for await (const line of createInterface({ input: server.stdout }))
-      if (urls.push(line.replace(/.* /, '')) === 2) break;
-    const [mqtt, admin] = urls;
+    const mqtt = await server.says(/listening on (\S+)\n/);
+    const admin = await server.says(/administered at (\S+)\n/);
     await fill(Number(new URL(mqtt).port));
     console.log(`homes: ${homes}`);
     for (const path of requests)
       console.log(`${await medianMs(runs, () => get(admin + path))} ms\t${path}`);
     console.log(`${await medianMs(3, () => readAll(admin))} ms\tall sessions by cursor`);
   } finally {
-    server.kill();
-    await closed;
+    await server.stop('SIGTERM');
   }
 }

@@ -1,4 +1,5 @@
 /** A broker under test, and how its process is started on the server's processor. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -6,6 +7,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { eventually } from '@godwit/testkit';
 import { sharedCertificates } from '@godwit/transport/test-certificates';
 import { pinned, serverCore } from './pinning.ts';
 
@@ -44,7 +46,6 @@ export interface Broker {
 export const launcher: string = fileURLToPath(
   new URL('../packages/cli/bin/godwit.js', import.meta.url),
 );
-const startMs = 180_000;
 const stopMs = 5_000;
 
 export function productOf(name: string): string {
@@ -101,17 +102,11 @@ export async function running(
 }
 
 async function listening(child: ChildProcess, port: number): Promise<void> {
-  const endMs = performance.now() + startMs;
-  while (performance.now() < endMs && child.exitCode === null) {
+  await eventually(async () => {
+    if (child.exitCode !== null) return;
     const socket = connect({ host: '127.0.0.1', port });
-    const isUp = await once(socket, 'connect').then(
-      () => true,
-      () => false,
-    );
+    await once(socket, 'connect');
     socket.destroy();
-    if (isUp) return;
-    await new Promise(resolve => setTimeout(resolve, 50));
-  }
-  child.kill('SIGKILL');
-  throw new Error(`${child.spawnargs.join(' ')} did not begin to listen`);
+  });
+  if (child.exitCode !== null) throw new Error(`${child.spawnargs.join(' ')} has ended`);
 }

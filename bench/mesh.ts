@@ -4,6 +4,7 @@
  *
  *     node --conditions=godwit-source bench/mesh.ts [COUNT]
  */
+
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
@@ -21,6 +22,7 @@ import {
 } from '@godwit/broker';
 import { encodePacket, PacketType } from '@godwit/protocol';
 import { openEngine } from '@godwit/storage-local';
+import { until } from '@godwit/testkit';
 import type { ByteStream } from '@godwit/transport';
 import { connectTcp, listenTcp } from '@godwit/transport/node';
 
@@ -71,10 +73,6 @@ function subscribe(socket: Socket, filters: readonly string[], qos: 0 | 1): void
   const options = { qos, noLocal: false, retainAsPublished: false, retainHandling: 0 } as const;
   const subscriptions = filters.map(filter => ({ filter, ...options }));
   socket.write(encodePacket({ type: PacketType.subscribe, packetId: 1, subscriptions }, 4)!);
-}
-
-async function until(isDone: () => boolean): Promise<void> {
-  while (!isDone()) await sleep(10);
 }
 
 async function measure(name: string, work: () => Promise<unknown>): Promise<void> {

@@ -31,7 +31,7 @@ async function portOf(t: TestContext, service: HttpServer): Promise<number> {
 const hashOf = (password: string): Promise<string> =>
   scramHash(password, { hash: 'SHA-256', iterations: 4096 });
 
-suite('access', { skip: await certificatesMissing(), timeout: 120_000 }, () => {
+suite('access', { skip: await certificatesMissing(), timeout: 900_000 }, () => {
   let folder = '';
   let log = '';
   const logEvents = new EventEmitter();

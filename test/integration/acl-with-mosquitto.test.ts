@@ -10,7 +10,7 @@ import { type Config, defaultConfig, Server } from '@godwit/server';
 import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
 import { connectAsync, type MqttClient } from 'mqtt';
 import { suiteMs } from '../support/inbox.ts';
-import { skipWhereMissing } from '../support/program.ts';
+import { skipWhereMissing } from '../support/installed.ts';
 import type { Server as Listening } from '../support/server.ts';
 
 const rules = `

@@ -1,4 +1,5 @@
 /** Clients known by certificate, by token and by a service, over real sockets. */
+
 import { equal, match, ok, rejects } from 'node:assert/strict';
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { once } from 'node:events';
@@ -14,6 +15,7 @@ import { PacketType } from '@godwit/protocol';
 import { systemClock } from '@godwit/runtime';
 import { type Config, defaultConfig, Server } from '@godwit/server';
 import { RawClient } from '@godwit/testkit';
+import { run } from '@godwit/testkit/program';
 import { connectTcp } from '@godwit/transport/node';
 import {
   certificatesMissing,
@@ -22,8 +24,8 @@ import {
 } from '@godwit/transport/test-certificates';
 import { connectAsync, type MqttClient } from 'mqtt';
 import { suiteMs } from '../support/inbox.ts';
+import { skipWhereMissing } from '../support/installed.ts';
 import { mosquittoClients } from '../support/mosquitto-clients.ts';
-import { run, skipWhereMissing } from '../support/program.ts';
 
 const [listener] = defaultConfig.listeners;
 const { publicKey, privateKey } = generateKeyPairSync('ed25519');
@@ -177,7 +179,7 @@ suite('authenticators', { timeout: suiteMs }, () => {
       acl: { file: file('acl.toml') },
     });
     const { port } = new URL(server.urls[0]);
-    const publish = (topic: string): Promise<void> => {
+    const publish = (topic: string): Promise<string> => {
       const tls = ['--cafile', file('ca.crt'), '--cert', file('device.crt')];
       const args = ['-h', 'localhost', '-p', port, ...tls, '--key', file('device.key')];
       return run(

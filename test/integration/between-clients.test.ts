@@ -3,10 +3,10 @@ import { after, before, suite, test } from 'node:test';
 import { exchangeSuite, messagesInOrder } from '../support/exchange.ts';
 import { godwitClient } from '../support/godwit-client.ts';
 import { suiteMs } from '../support/inbox.ts';
+import { skipWhereMissing } from '../support/installed.ts';
 import { mosquittoClients } from '../support/mosquitto-clients.ts';
 import { mqttJs } from '../support/mqtt-js.ts';
 import { Paho } from '../support/paho.ts';
-import { skipWhereMissing } from '../support/program.ts';
 import { type Server, startGodwit } from '../support/server.ts';
 import { allQoS, allVersions, type Software, versionNames } from '../support/software.ts';
 

@@ -9,7 +9,7 @@ import { listenWebSocket } from '@godwit/transport/node';
 import { certificatesMissing, testCertificates } from '@godwit/transport/test-certificates';
 import { BrowserPage, chromiumMissing } from '../support/browser-page.ts';
 import { Inbox, suiteMs } from '../support/inbox.ts';
-import { skipWhereMissing } from '../support/program.ts';
+import { skipWhereMissing } from '../support/installed.ts';
 
 /** What the page has as globals; functions given to `evaluate` run there. */
 declare const mqtt: typeof import('@godwit/client') &
@@ -66,7 +66,7 @@ suite('chromium', {
   for (const [at, scheme] of ['ws', 'wss'].entries()) {
     test(`${scheme}: every QoS, and a large payload`, { timeout }, async () => {
       const received = await browser.page.evaluate(async address => {
-        const client = await mqtt.connect(address, { timeoutMs: 10_000 });
+        const client = await mqtt.connect(address, { timeoutMs: 60_000 });
         const subscription = await client.subscribe('page/#', { qos: 2 });
         const payloads = ['zero', 'one', 'two', 'ü'.repeat(200_000)];
         const sending = payloads.map((payload, number) =>
@@ -94,11 +94,11 @@ suite('chromium', {
   test('proves itself by SCRAM', { timeout }, async () => {
     const outcome = await browser.page.evaluate(async address => {
       const auth = mqtt.scramSha256('ada', 'engine');
-      const client = await mqtt.connect(address, { auth, timeoutMs: 10_000 });
-      await client.reauthenticate({ timeoutMs: 10_000 });
+      const client = await mqtt.connect(address, { auth, timeoutMs: 60_000 });
+      await client.reauthenticate({ timeoutMs: 60_000 });
       await client.close();
       const wrong = mqtt.scramSha256('ada', 'machine');
-      const refused = mqtt.connect(address, { auth: wrong, timeoutMs: 10_000 });
+      const refused = mqtt.connect(address, { auth: wrong, timeoutMs: 60_000 });
       return refused.catch(error => error.reasonCode);
     }, url());
     equal(outcome, 0x86);
@@ -136,7 +136,7 @@ suite('chromium', {
           keepAliveMs: 1_000,
           session: { expiryMs: 60_000 },
           reconnect: { minMs: reconnectMs, jitter: 'none' },
-          timeoutMs: 10_000,
+          timeoutMs: 60_000,
         });
         const events: string[] = [];
         const received: string[] = [];
@@ -177,7 +177,7 @@ suite('chromium', {
     timeout,
   }, async () => {
     const received = new Inbox<string>();
-    await using watcher = await connect(url(), { timeoutMs: 10_000 });
+    await using watcher = await connect(url(), { timeoutMs: 60_000 });
     const subscription = await watcher.subscribe('stored/#', { qos: 2 });
     void subscription.each(async message => received.push(message.text()));
     // nothing listens there

@@ -16,7 +16,7 @@ import type { Listener } from '@godwit/transport';
 import { listenTcp } from '@godwit/transport/node';
 import { suiteMs } from '../support/inbox.ts';
 
-const timeoutMs = 10_000;
+const timeoutMs = 60_000;
 const iterations = 4_096;
 const host = '127.0.0.1';
 

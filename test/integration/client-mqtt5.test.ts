@@ -6,7 +6,7 @@ import { connect, createClient } from '@godwit/client/node';
 import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
 import { freshTopic } from '../support/exchange.ts';
 import { deadlineMs, suiteMs } from '../support/inbox.ts';
-import { skipWhereMissing } from '../support/program.ts';
+import { skipWhereMissing } from '../support/installed.ts';
 import { type Server, startGodwit } from '../support/server.ts';
 import { freshClientId } from '../support/software.ts';
 

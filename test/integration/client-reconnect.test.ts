@@ -1,10 +1,12 @@
 /** Our client on our broker, over real sockets that break and a listener that goes away. */
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { Broker } from '@godwit/broker';
 import type { Client, ClientOptions, Message, Subscription } from '@godwit/client';
 import { connect, createClient } from '@godwit/client/node';
-import { systemClock } from '@godwit/runtime';
+import { sleep, systemClock } from '@godwit/runtime';
+import { until } from '@godwit/testkit';
 import type { ByteStream, Listener } from '@godwit/transport';
 import { listenTcp } from '@godwit/transport/node';
 import { deadlineMs, suiteMs } from '../support/inbox.ts';
@@ -70,7 +72,7 @@ suite('our client comes back to our broker', { timeout: suiteMs }, () => {
         }
         if (round === 2) await place.leave();
         else if (isKept) place.cut();
-        await pause(20);
+        await sleep(systemClock, 20);
         if (round === 2) await place.open();
         await Promise.all([reader.ready({ timeoutMs }), writer.ready({ timeoutMs })]);
       }
@@ -93,7 +95,7 @@ suite('our client comes back to our broker', { timeout: suiteMs }, () => {
     await place.leave();
     await using client = createClient(place.url, { reconnect });
     const publishing = client.publish('t', 'x', { qos: 1, timeoutMs });
-    await pause(30);
+    await sleep(systemClock, 30);
     await place.open();
     await publishing;
     equal(client.stats.reconnects, 0);
@@ -130,16 +132,4 @@ function collect(subscription: Subscription): string[] {
     texts.push(message.text());
   });
   return texts;
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise(resolve => systemClock.after(ms, resolve));
-}
-
-async function until(isTrue: () => boolean): Promise<void> {
-  const endsAt = systemClock.monotonicMs() + deadlineMs;
-  while (!isTrue()) {
-    ok(systemClock.monotonicMs() < endsAt, 'it took too long');
-    await pause(5);
-  }
 }

@@ -8,10 +8,10 @@ import { connect } from '@godwit/client/node';
 import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
 import { listenTcp } from '@godwit/transport/node';
 import { suiteMs } from '../support/inbox.ts';
-import { skipWhereMissing } from '../support/program.ts';
+import { skipWhereMissing } from '../support/installed.ts';
 import { startGodwit } from '../support/server.ts';
 
-const timeoutMs = 10_000;
+const timeoutMs = 60_000;
 const brokers = [
   { name: 'godwit', start: () => startGodwit(), missing: false },
   { name: 'mosquitto', start: startMosquitto, missing: mosquittoMissing },

@@ -16,7 +16,7 @@ import { systemClock } from '@godwit/runtime';
 import { SeededRandom } from '@godwit/testkit';
 import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
 import { suiteMs } from '../support/inbox.ts';
-import { skipWhereMissing } from '../support/program.ts';
+import { skipWhereMissing } from '../support/installed.ts';
 import { type Server, startGodwit } from '../support/server.ts';
 import { freshClientId } from '../support/software.ts';
 

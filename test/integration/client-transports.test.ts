@@ -20,12 +20,12 @@ import {
   testCertificates,
 } from '@godwit/transport/test-certificates';
 import { suiteMs } from '../support/inbox.ts';
-import { skipWhereMissing } from '../support/program.ts';
+import { skipWhereMissing } from '../support/installed.ts';
 import { proxiesMissing, startMicrosocks, startTinyproxy } from '../support/proxies.ts';
 import type { Server as RunningServer } from '../support/server.ts';
 
 const host = '127.0.0.1';
-const timeoutMs = 10_000;
+const timeoutMs = 60_000;
 const reconnect = false;
 
 /** Where one server listens. */

@@ -6,7 +6,7 @@ import { connectAsync } from '@godwit/client/mqttjs';
 import { WebSocket } from 'ws';
 import { BrowserPage, chromiumMissing } from '../support/browser-page.ts';
 import { suiteMs } from '../support/inbox.ts';
-import { skipWhereMissing } from '../support/program.ts';
+import { skipWhereMissing } from '../support/installed.ts';
 
 declare const mqtt: { mqttjs: typeof import('@godwit/client/mqttjs-page') };
 

@@ -4,9 +4,9 @@ import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
 import { exchangeSuite } from '../support/exchange.ts';
 import { godwitClient } from '../support/godwit-client.ts';
 import { suiteMs } from '../support/inbox.ts';
+import { skipWhereMissing } from '../support/installed.ts';
 import { mosquittoClients } from '../support/mosquitto-clients.ts';
 import { mqttJs } from '../support/mqtt-js.ts';
-import { skipWhereMissing } from '../support/program.ts';
 import type { Server } from '../support/server.ts';
 import { allVersions } from '../support/software.ts';
 

@@ -13,7 +13,7 @@ import { Faults } from '../support/crash/faults.ts';
 import { endless, Peer } from '../support/crash/peer.ts';
 import { waitFor } from '../support/crash/strand.ts';
 import { godwitVictim } from '../support/crash/victim.ts';
-import { isInstalled, skipWhereMissing } from '../support/program.ts';
+import { isInstalled, skipWhereMissing } from '../support/installed.ts';
 
 const cycles = 20;
 const timeout = 180_000;

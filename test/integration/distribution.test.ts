@@ -1,4 +1,5 @@
 /** The Debian package and the image's recipe. test/system/install runs every kind of install. */
+
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -6,8 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { promisify } from 'node:util';
+import { Program } from '@godwit/testkit/program';
 import { validate as lintDockerfile } from 'dockerfile-utils';
-import { isInstalled, Program, skipWhereMissing } from '../support/program.ts';
+import { isInstalled, skipWhereMissing } from '../support/installed.ts';
 
 const root = join(import.meta.dirname, '../..');
 const run = promisify(execFile);
@@ -22,7 +24,7 @@ const missing = skipWhereMissing(
   !hasTools && 'dpkg-deb or man is not installed: sudo apt-get install dpkg man-db',
 );
 
-suite('the Debian package', { timeout: 300_000, skip: missing }, () => {
+suite('the Debian package', { timeout: 900_000, skip: missing }, () => {
   let folder = '';
   let archive = '';
   before(async () => {

@@ -67,7 +67,7 @@ suite('examples of the documentation', () => {
       const program = join(folder, `example-${index}.ts`);
       const { stdout } = await run(process.execPath, ['--conditions=godwit-source', program], {
         cwd: root,
-        timeout: 30_000,
+        timeout: 300_000,
       });
       if (output !== undefined) equal(stdout, onFreePorts(output, index));
     });

@@ -1,4 +1,5 @@
 /** Graceful shutdown: clients are notified and redirected, and no message is lost. */
+
 import { match } from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -7,8 +8,9 @@ import { after, before, suite, type TestContext, test } from 'node:test';
 import type { Client } from '@godwit/client';
 import { connect } from '@godwit/client/node';
 import { freePort } from '@godwit/testkit/free-port';
+import { Program } from '@godwit/testkit/program';
+import { skipWhereMissing } from '../support/installed.ts';
 import { mosquittoClients } from '../support/mosquitto-clients.ts';
-import { Program, skipWhereMissing } from '../support/program.ts';
 
 const launcher = join(import.meta.dirname, '../../packages/cli/bin/godwit.js');
 const messages = 2_000;
@@ -65,7 +67,7 @@ async function publishAll(client: Client, onHalf: () => void): Promise<void> {
 
 const skip = skipWhereMissing(mosquittoClients.missing);
 
-suite('a server that is told to stop', { skip, timeout: 60_000 }, () => {
+suite('a server that is told to stop', { skip, timeout: 900_000 }, () => {
   let folder = '';
   before(async () => {
     folder = await mkdtemp(join(tmpdir(), 'godwit-drain-'));

@@ -8,7 +8,7 @@ import { listenWebSocket } from '@godwit/transport/node';
 import { createServer, defaultClientConditions } from 'vite';
 import { BrowserPage, chromiumMissing } from '../support/browser-page.ts';
 import { suiteMs } from '../support/inbox.ts';
-import { skipWhereMissing } from '../support/program.ts';
+import { skipWhereMissing } from '../support/installed.ts';
 
 test('a page shows what sensors say', {
   skip: skipWhereMissing(chromiumMissing),

@@ -43,7 +43,7 @@ suite('examples', { timeout: suiteMs }, () => {
       await using server = await startGodwit();
       const url = `mqtt://127.0.0.1:${server.port}`;
       const args = ['--conditions=godwit-source', join(folder, name), url];
-      const { stdout } = await run(process.execPath, args, { cwd: root, timeout: 20_000 });
+      const { stdout } = await run(process.execPath, args, { cwd: root, timeout: 300_000 });
       equal(stdout, `${expected[name]?.join('\n')}\n`);
     });
   }

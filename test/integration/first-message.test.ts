@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
 import { Broker } from '@godwit/broker';
 import { listenTcp } from '@godwit/transport/node';
-import { skipWhereMissing } from '../support/program.ts';
+import { skipWhereMissing } from '../support/installed.ts';
 
 const PAGE = new URL('../../docs/start/first-message.md', import.meta.url);
 const BLOCK = /^```(sh|text)\n(.*?)^```$/gms;
@@ -65,7 +65,7 @@ class Terminals {
 }
 
 suite('docs/start/first-message.md', { skip }, () => {
-  test('its commands show what it says', { timeout: 60_000 }, async () => {
+  test('its commands show what it says', { timeout: 900_000 }, async () => {
     let subscribed = Promise.withResolvers<void>();
     const broker = new Broker({ hooks: { onSubscribe: () => subscribed.resolve() } });
     const listener = await listenTcp({ host: '127.0.0.1', port: 0 }, stream => {

@@ -1,4 +1,5 @@
 /** Users of a directory: Debian's slapd, asked over TLS and without. */
+
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -12,13 +13,14 @@ import { LdapAuthenticator, type LdapOptions } from '@godwit/auth/ldap';
 import type { ConnectRequest } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
 import { freePort } from '@godwit/testkit/free-port';
+import { Program } from '@godwit/testkit/program';
 import {
   certificatesMissing,
   type TestCertificates,
   testCertificates,
 } from '@godwit/transport/test-certificates';
 import { suiteMs } from '../support/inbox.ts';
-import { isInstalled, Program, skipWhereMissing } from '../support/program.ts';
+import { isInstalled, skipWhereMissing } from '../support/installed.ts';
 
 const slapd = '/usr/sbin/slapd';
 const missing = isInstalled('sh', '-c', `command -v ${slapd}`) ? false : 'slapd is not installed';

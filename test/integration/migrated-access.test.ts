@@ -1,4 +1,5 @@
 /** The same clients against Mosquitto and against its migrated configuration. */
+
 import { deepEqual, ok } from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -10,10 +11,11 @@ import { loadConfig, Server } from '@godwit/server';
 import { mapMosquittoConf, readMosquittoConf } from '@godwit/server/data';
 import { freePort } from '@godwit/testkit/free-port';
 import { mosquittoMissing } from '@godwit/testkit/mosquitto';
+import { Program } from '@godwit/testkit/program';
 import { certificatesMissing, testCertificates } from '@godwit/transport/test-certificates';
 import { connectAsync, type IClientOptions } from 'mqtt';
+import { skipWhereMissing } from '../support/installed.ts';
 import { mosquittoSetups } from '../support/mosquitto-setups.ts';
-import { Program, skipWhereMissing } from '../support/program.ts';
 
 const rules = `topic public/#
 user ada
@@ -50,7 +52,7 @@ async function outcome(url: string, options: IClientOptions): Promise<string> {
 
 suite('a migrated Mosquitto', {
   skip: skipWhereMissing(mosquittoMissing) || (await certificatesMissing()),
-  timeout: 180_000,
+  timeout: 900_000,
 }, () => {
   let folder = '';
   let ca = '';

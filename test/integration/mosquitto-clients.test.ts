@@ -1,10 +1,12 @@
 /** Our broker with Debian's mosquitto_pub and mosquitto_sub. */
+
 import { equal } from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
+import { Program, run } from '@godwit/testkit/program';
 import { exchangeSuite } from '../support/exchange.ts';
 import { suiteMs } from '../support/inbox.ts';
+import { skipWhereMissing } from '../support/installed.ts';
 import { mosquittoClients } from '../support/mosquitto-clients.ts';
-import { Program, run, skipWhereMissing } from '../support/program.ts';
 import { type Server, startGodwit } from '../support/server.ts';
 import { allVersions } from '../support/software.ts';
 

@@ -4,8 +4,8 @@ import { after, before, suite, test } from 'node:test';
 import { connectAsync } from 'mqtt';
 import { exchangeSuite } from '../support/exchange.ts';
 import { Inbox, suiteMs } from '../support/inbox.ts';
+import { skipWhereMissing } from '../support/installed.ts';
 import { mqttJs } from '../support/mqtt-js.ts';
-import { skipWhereMissing } from '../support/program.ts';
 import { type Server, startGodwit } from '../support/server.ts';
 import { allVersions } from '../support/software.ts';
 

@@ -3,10 +3,10 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import { freshTopic } from '../support/exchange.ts';
 import { suiteMs } from '../support/inbox.ts';
+import { skipWhereMissing } from '../support/installed.ts';
 import type { Library, LibraryClient, LibraryOptions } from '../support/library.ts';
 import { mqttJs } from '../support/mqtt-js.ts';
 import { Paho } from '../support/paho.ts';
-import { skipWhereMissing } from '../support/program.ts';
 import { type GodwitServer, startGodwit } from '../support/server.ts';
 import { allQoS } from '../support/software.ts';
 

@@ -5,10 +5,10 @@ import { type Clock, systemClock } from '@godwit/runtime';
 import { VirtualClock } from '@godwit/testkit';
 import { freshTopic } from '../support/exchange.ts';
 import { suiteMs } from '../support/inbox.ts';
+import { skipWhereMissing } from '../support/installed.ts';
 import { type LibraryClient, type LibraryOptions, Refused } from '../support/library.ts';
 import { mqttJs } from '../support/mqtt-js.ts';
 import { Paho } from '../support/paho.ts';
-import { skipWhereMissing } from '../support/program.ts';
 import { type GodwitServer, startGodwit } from '../support/server.ts';
 import { allVersions, freshClientId } from '../support/software.ts';
 

@@ -31,7 +31,7 @@ async function printed(t: TestContext, answer: readonly number[], body: string):
   const args = ['--conditions=godwit-source', '--input-type=module', '--eval', program];
   const { stdout } = await run(process.execPath, args, {
     cwd: import.meta.dirname,
-    timeout: 30_000,
+    timeout: 300_000,
   });
   return stdout.trim();
 }

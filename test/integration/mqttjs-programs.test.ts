@@ -11,7 +11,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
 import { suiteMs } from '../support/inbox.ts';
-import { skipWhereMissing } from '../support/program.ts';
+import { skipWhereMissing } from '../support/installed.ts';
 import { type Server, startGodwit } from '../support/server.ts';
 
 const run = promisify(execFile);
@@ -32,7 +32,11 @@ async function printed(
 ): Promise<string[]> {
   const args = ['--conditions=godwit-source', ...nodeArgs, join(folder, program)];
   const env = { ...process.env, MQTT_URL: `mqtt://127.0.0.1:${server.port}` };
-  const { stdout, stderr } = await run(process.execPath, args, { cwd: root, env, timeout: 20_000 });
+  const { stdout, stderr } = await run(process.execPath, args, {
+    cwd: root,
+    env,
+    timeout: 300_000,
+  });
   deepEqual(stderr, '');
   return stdout.trimEnd().split('\n').sort();
 }

@@ -13,7 +13,7 @@ import { certificatesMissing, sharedCertificates } from '@godwit/transport/test-
 import theirs from 'mqtt';
 import { generate } from 'mqtt-packet';
 import { suiteMs } from '../support/inbox.ts';
-import { skipWhereMissing } from '../support/program.ts';
+import { skipWhereMissing } from '../support/installed.ts';
 
 const skip = skipWhereMissing(await certificatesMissing());
 

@@ -12,7 +12,7 @@ import {
   testCertificates,
 } from '@godwit/transport/test-certificates';
 import { Inbox, suiteMs } from '../support/inbox.ts';
-import { skipWhereMissing } from '../support/program.ts';
+import { skipWhereMissing } from '../support/installed.ts';
 
 const host = '127.0.0.1';
 const reconnectPeriod = 0;

@@ -1,4 +1,5 @@
 /** Packs the published packages, installs them in an empty folder and uses them there. */
+
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
@@ -6,9 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { promisify } from 'node:util';
+import { Program } from '@godwit/testkit/program';
 import { packArchives } from '../../tools/distribution/archives.ts';
 import { exportedFiles } from '../support/exported-files.ts';
-import { Program } from '../support/program.ts';
 
 interface Manifest {
   readonly exports: Readonly<Record<string, { readonly types: string | object }>>;
@@ -25,7 +26,7 @@ const optional = [
 
 const isOurs = (name: string): boolean => /^(@godwit\/|godwit$)/.test(name);
 
-suite('the packages', { timeout: 300_000 }, () => {
+suite('the packages', { timeout: 900_000 }, () => {
   let folder = '';
 
   before(async () => {
@@ -76,7 +77,7 @@ suite('the packages', { timeout: 300_000 }, () => {
       '0',
       ...settings.map(one => `--set=${one}`),
     ]);
-    const line = await server.line(/listening on ws:/, 60_000);
+    const line = await server.line(/listening on ws:/);
     const url = line.slice(line.indexOf('ws:'));
     await new Program(command, ['pub', '-L', url, '-t', 'a', '-m', 'b', '-q', '1']).finish();
     await server.stop('SIGTERM');

@@ -2,8 +2,8 @@
 import { after, before, suite } from 'node:test';
 import { exchangeSuite } from '../support/exchange.ts';
 import { suiteMs } from '../support/inbox.ts';
+import { skipWhereMissing } from '../support/installed.ts';
 import { Paho } from '../support/paho.ts';
-import { skipWhereMissing } from '../support/program.ts';
 import { type Server, startGodwit } from '../support/server.ts';
 import { allVersions } from '../support/software.ts';
 

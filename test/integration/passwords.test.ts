@@ -1,4 +1,5 @@
 /** Users of a password file, with clients and a file-maker that are not ours. */
+
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
@@ -8,10 +9,11 @@ import { after, before, suite, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { type Config, defaultConfig, Server } from '@godwit/server';
+import { run } from '@godwit/testkit/program';
 import { connectAsync, type MqttClient } from 'mqtt';
 import { suiteMs } from '../support/inbox.ts';
+import { isInstalled, skipWhereMissing } from '../support/installed.ts';
 import { mosquittoClients } from '../support/mosquitto-clients.ts';
-import { isInstalled, run, skipWhereMissing } from '../support/program.ts';
 
 const execute = promisify(execFile);
 const godwit = fileURLToPath(new URL('../../packages/cli/bin/godwit.js', import.meta.url));
@@ -97,7 +99,7 @@ suite('password file', { timeout: suiteMs }, () => {
     );
     const server = await served();
     const { port } = new URL(server.urls[0]);
-    const publish = (user: string, password: string, version: string): Promise<void> => {
+    const publish = (user: string, password: string, version: string): Promise<string> => {
       const args = ['-p', port, '-V', version, '-t', 'a', '-m', 'x', '-q', '1'];
       return run('mosquitto_pub', [...args, '-u', user, '-P', password], Buffer.alloc(0));
     };

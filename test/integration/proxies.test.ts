@@ -2,6 +2,7 @@
  * HAProxy and nginx of Debian in front of our broker, as the documentation configures them, with
  * Debian's mosquitto_pub and mosquitto_sub and npm's MQTT.js through them.
  */
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
@@ -10,6 +11,7 @@ import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { Broker, type ClientInfo } from '@godwit/broker';
 import { freePort } from '@godwit/testkit/free-port';
+import { Program, run } from '@godwit/testkit/program';
 import type { ByteStream } from '@godwit/transport';
 import { listenTcp, listenWebSocket } from '@godwit/transport/node';
 import {
@@ -19,8 +21,8 @@ import {
 } from '@godwit/transport/test-certificates';
 import { connectAsync } from 'mqtt';
 import { Inbox, suiteMs } from '../support/inbox.ts';
+import { isInstalled, skipWhereMissing } from '../support/installed.ts';
 import { mosquittoClients } from '../support/mosquitto-clients.ts';
-import { isInstalled, Program, run, skipWhereMissing } from '../support/program.ts';
 
 const host = '127.0.0.1';
 /** The clients' source address, which differs from the proxy's. */

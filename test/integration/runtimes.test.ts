@@ -13,7 +13,7 @@ import type { ByteStream, Listener } from '@godwit/transport';
 import { listenTcp, listenWebSocket } from '@godwit/transport/node';
 import { assembleClient } from '../../tools/distribution/client-package.ts';
 import { deadlineMs } from '../support/inbox.ts';
-import { skipWhereMissing } from '../support/program.ts';
+import { skipWhereMissing } from '../support/installed.ts';
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, '../..');

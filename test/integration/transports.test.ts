@@ -2,12 +2,14 @@
  * Our server over TLS, WebSocket, both, and a Unix socket, with the clients of others: Debian's
  * mosquitto_pub and mosquitto_sub, its python3-paho-mqtt, and npm's MQTT.js.
  */
+
 import { deepEqual, match, rejects } from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { type Config, defaultConfig, type ListenerConfig, Server } from '@godwit/server';
+import { Program, run } from '@godwit/testkit/program';
 import {
   certificatesMissing,
   type TestCertificates,
@@ -15,9 +17,9 @@ import {
 } from '@godwit/transport/test-certificates';
 import { connectAsync, type IClientOptions } from 'mqtt';
 import { suiteMs } from '../support/inbox.ts';
+import { skipWhereMissing } from '../support/installed.ts';
 import { mosquittoClients } from '../support/mosquitto-clients.ts';
 import { Paho } from '../support/paho.ts';
-import { Program, run, skipWhereMissing } from '../support/program.ts';
 
 const host = '127.0.0.1';
 const paho = new Paho();

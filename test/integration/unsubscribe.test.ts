@@ -3,9 +3,9 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import { freshTopic } from '../support/exchange.ts';
 import { suiteMs } from '../support/inbox.ts';
+import { skipWhereMissing } from '../support/installed.ts';
 import { mqttJs } from '../support/mqtt-js.ts';
 import { Paho } from '../support/paho.ts';
-import { skipWhereMissing } from '../support/program.ts';
 import { type Server, startGodwit } from '../support/server.ts';
 import { allVersions, versionNames } from '../support/software.ts';
 

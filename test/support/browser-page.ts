@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { build } from 'esbuild';
 import { type Browser, type BrowserContext, chromium, type Page } from 'playwright-core';
 import { assembleClient } from '../../tools/distribution/client-package.ts';
-import { isInstalled } from './program.ts';
+import { isInstalled } from './installed.ts';
 
 /** A browser global, for the functions that `evaluate` runs in the page. */
 declare const XMLHttpRequest: new () => {

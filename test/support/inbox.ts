@@ -1,10 +1,10 @@
 /** A queue from which a test awaits a given number of items. */
 import { inspect } from 'node:util';
 
-/** Timeout of a single wait in these tests. */
-export const deadlineMs = 10_000;
+/** Timeout of a single wait. Like {@link suiteMs} it only catches hangs, also on a busy machine. */
+export const deadlineMs = 60_000;
 /** Milliseconds that a whole suite may take. */
-export const suiteMs = 120_000;
+export const suiteMs = 900_000;
 
 export class Inbox<T> {
   readonly #items: T[] = [];

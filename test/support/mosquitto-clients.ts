@@ -2,8 +2,9 @@
  * mosquitto_pub and mosquitto_sub of Debian as one client: mosquitto_sub holds the connection that
  * has the filters, each message is published by a mosquitto_pub of its own.
  */
+import { Program, run } from '@godwit/testkit/program';
 import { Inbox } from './inbox.ts';
-import { isInstalled, Program, run } from './program.ts';
+import { isInstalled } from './installed.ts';
 import {
   freshClientId,
   type Incoming,

@@ -1,6 +1,9 @@
 /** Debian's python3-paho-mqtt: one Python process that runs any number of clients. */
+
 import { fileURLToPath } from 'node:url';
+import { Program } from '@godwit/testkit/program';
 import { Inbox } from './inbox.ts';
+import { isInstalled } from './installed.ts';
 import {
   type Library,
   type LibraryClient,
@@ -11,7 +14,6 @@ import {
   Refused,
   type SubscribeOptions,
 } from './library.ts';
-import { isInstalled, Program } from './program.ts';
 import { freshClientId, type Outgoing, sessionExpirySeconds } from './software.ts';
 
 const python = '/usr/bin/python3';
@@ -61,7 +63,7 @@ export class Paho implements Library {
   }
 
   #start(): Program {
-    const program = new Program(python, [driver], line => this.#onLine(line));
+    const program = new Program(python, [driver], { onLine: line => this.#onLine(line) });
     void program.ended.then(error => {
       for (const client of this.#clients.values()) client.end(error);
     });

@@ -1,12 +1,14 @@
 /** Proxies that we did not write: Debian's microsocks (SOCKS 5) and tinyproxy (HTTP CONNECT). */
+
 import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePort } from '@godwit/testkit/free-port';
+import { Program } from '@godwit/testkit/program';
 import { deadlineMs } from './inbox.ts';
-import { isInstalled, Program } from './program.ts';
+import { isInstalled } from './installed.ts';
 
 const host = '127.0.0.1';
 

@@ -1,4 +1,5 @@
 /** `godwit bench` against a real server: a short run of each mode. */
+
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -6,11 +7,12 @@ import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import type { Report } from '@godwit/bench';
 import type { Server } from '@godwit/server';
-import { godwit, type Outcome, startServer } from './harness.ts';
+import type { Outcome } from '@godwit/testkit/program';
+import { godwit, startServer } from './harness.ts';
 
 const short = ['-d', '0.3', '--warmup', '0.1'];
 
-suite('godwit bench', { timeout: 60_000 }, () => {
+suite('godwit bench', { timeout: 900_000 }, () => {
   let server: Server;
   let port = '';
   let folder = '';

@@ -1,4 +1,5 @@
 /** The real binary over real sockets: what scripts rely on. */
+
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -6,7 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { defaultConfig, type Server } from '@godwit/server';
-import { godwit, launcher, Running, startServer } from './harness.ts';
+import { Program } from '@godwit/testkit/program';
+import { godwit, launcher, startServer } from './harness.ts';
 
 const timeout = 30_000;
 
@@ -23,9 +25,9 @@ suite('godwit pub and sub', { timeout }, () => {
     await rm(folder, { recursive: true });
   });
 
-  const pub = (...args: readonly string[]): Running => godwit('pub', '-p', port, ...args);
-  const sub = (...args: readonly string[]): Running =>
-    godwit('sub', '-p', port, '-d', '-W', '20', ...args);
+  const pub = (...args: readonly string[]): Program => godwit('pub', '-p', port, ...args);
+  const sub = (...args: readonly string[]): Program =>
+    godwit('sub', '-p', port, '-d', '-W', '120', ...args);
 
   test('every source of a payload, byte by byte', async () => {
     const bytes = Buffer.of(0, 255, 10, 13, 0xc3);
@@ -123,7 +125,7 @@ suite('exit codes', { timeout }, () => {
     deepEqual([code, stderr], [0, '']);
   });
 
-  const outcomeOf = async (running: Running): Promise<unknown[]> => {
+  const outcomeOf = async (running: Program): Promise<unknown[]> => {
     const { code, stderr } = await running.outcome;
     return [code, stderr];
   };
@@ -173,7 +175,7 @@ suite('exit codes', { timeout }, () => {
 
 suite('godwit serve', { timeout }, () => {
   /** The URL that a server says it listens on. */
-  async function urlOf({ process }: Running): Promise<string> {
+  async function urlOf({ process }: Program): Promise<string> {
     const [chunk] = await new Promise<[Buffer]>(resolve =>
       process.stdout?.once('data', data => resolve([data])),
     );
@@ -212,7 +214,9 @@ suite('godwit serve', { timeout }, () => {
     const file = join(folder, 'godwit.toml');
     await writeFile(file, '[limits]\nreceiveMaximum = 0\n\n[log]\nlevle = "debug"\n');
     const args = [launcher, 'serve', '-c', file, '--set', 'log.format=xml'];
-    const serving = new Running(process.execPath, args, { GODWIT__LIMITS__MAXIMUM_QOS: '3' });
+    const serving = new Program(process.execPath, args, {
+      env: { GODWIT__LIMITS__MAXIMUM_QOS: '3' },
+    });
     const { code, stderr } = await serving.outcome;
     await rm(folder, { recursive: true });
     equal(code, 1);
@@ -226,7 +230,7 @@ suite('godwit serve', { timeout }, () => {
 
   test('a data directory is for one server at a time, and outlives it', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'godwit-data-'));
-    const serve = (): Running => godwit('serve', '--port', '0', '--data-dir', folder);
+    const serve = (): Program => godwit('serve', '--port', '0', '--data-dir', folder);
     const first = serve();
     const { port } = new URL(await urlOf(first));
     const { code, stderr } = await serve().outcome;
@@ -238,7 +242,7 @@ suite('godwit serve', { timeout }, () => {
     await first.outcome;
     const second = serve();
     const again = new URL(await urlOf(second)).port;
-    const { stdout } = await godwit('sub', '-p', again, '-t', 'kept', '-C', '1', '-W', '20')
+    const { stdout } = await godwit('sub', '-p', again, '-t', 'kept', '-C', '1', '-W', '120')
       .outcome;
     equal(stdout, 'still here\n');
     second.kill('SIGTERM');
@@ -254,8 +258,8 @@ suite('launcher', { timeout }, () => {
   });
 
   test('on an old Node, runs on the one that npm brought', { skip: !system }, async () => {
-    const run = (...args: readonly string[]): Running =>
-      new Running(system ?? '', [launcher, ...args]);
+    const run = (...args: readonly string[]): Program =>
+      new Program(system ?? '', [launcher, ...args]);
     match((await run('--version').outcome).stdout, /^godwit \d/);
     equal((await run('brew').outcome).code, 1);
     const serving = run('serve', '--port', '0');

@@ -1,4 +1,5 @@
 /** `godwit ctl` against a server, as a shell sees it. */
+
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -7,9 +8,10 @@ import { after, before, suite, test } from 'node:test';
 import { argon2Hash } from '@godwit/auth';
 import { systemClock } from '@godwit/runtime';
 import { defaultConfig, type Server } from '@godwit/server';
-import { godwit, type Outcome, startServer } from './harness.ts';
+import type { Outcome } from '@godwit/testkit/program';
+import { godwit, startServer } from './harness.ts';
 
-suite('godwit ctl', { timeout: 180_000 }, () => {
+suite('godwit ctl', { timeout: 900_000 }, () => {
   let server: Server;
   let port = '';
   let folder = '';

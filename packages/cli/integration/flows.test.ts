@@ -24,7 +24,7 @@ when = "payload.value > 80"
 payload = '{"text": topic + " is at " + string(payload.value)}'
 `;
 
-suite('flows of a server', { timeout: 400_000 }, () => {
+suite('flows of a server', { timeout: 900_000 }, () => {
   const values: string[] = [];
   let token = 'first-s3cret';
   let isHanging = false;

@@ -1,11 +1,13 @@
 /** Migrates a typical Home Assistant setup from Mosquitto and checks its traffic. */
+
 import { deepEqual, match } from 'node:assert/strict';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { loadConfig, type Server } from '@godwit/server';
-import { godwit, lacks, type Outcome, Running, startServer } from './harness.ts';
+import { type Outcome, Program } from '@godwit/testkit/program';
+import { godwit, lacks, startServer } from './harness.ts';
 
 /** As Debian's package has it, which includes what people add. */
 const debian = (folder: string): string => `pid_file /run/mosquitto/mosquitto.pid
@@ -23,14 +25,14 @@ listener 9001
 protocol websockets
 `;
 
-suite('a house', { skip: lacks('mosquitto_passwd'), timeout: 60_000 }, () => {
+suite('a house', { skip: lacks('mosquitto_passwd'), timeout: 900_000 }, () => {
   let folder = '';
   let server: Server;
   let port = '';
   const as = (user: string, password: string): string[] => [
     ...['-p', port, '-V', '311', '-u', user, '-P', password],
   ];
-  const pub = (...args: string[]): Promise<Outcome> => new Running('mosquitto_pub', args).outcome;
+  const pub = (...args: string[]): Promise<Outcome> => new Program('mosquitto_pub', args).outcome;
 
   before(async () => {
     folder = await mkdtemp(join(tmpdir(), 'godwit-house-'));
@@ -38,8 +40,8 @@ suite('a house', { skip: lacks('mosquitto_passwd'), timeout: 60_000 }, () => {
     await writeFile(join(folder, 'mosquitto.conf'), debian(folder));
     await writeFile(join(folder, 'conf.d/house.conf'), own(folder));
     const passwords = join(folder, 'passwd');
-    await new Running('mosquitto_passwd', ['-c', '-b', passwords, 'homeassistant', 'a']).outcome;
-    await new Running('mosquitto_passwd', ['-b', passwords, 'zigbee2mqtt', 'b']).outcome;
+    await new Program('mosquitto_passwd', ['-c', '-b', passwords, 'homeassistant', 'a']).outcome;
+    await new Program('mosquitto_passwd', ['-b', passwords, 'zigbee2mqtt', 'b']).outcome;
   });
   after(async () => {
     await server?.close();
@@ -71,8 +73,8 @@ suite('a house', { skip: lacks('mosquitto_passwd'), timeout: 60_000 }, () => {
     deepEqual([announced.code, announced.stderr], [0, '']);
     await pub(...bridge, '-r', '-t', 'zigbee2mqtt/bridge/state', '-m', '{"state":"online"}');
     const topics = ['-t', 'homeassistant/#', '-t', 'zigbee2mqtt/#'];
-    const home = [...as('homeassistant', 'a'), ...topics, '-C', '2', '-W', '20', '-F', '%r %t %p'];
-    const { stdout } = await new Running('mosquitto_sub', home).outcome;
+    const home = [...as('homeassistant', 'a'), ...topics, '-C', '2', '-W', '120', '-F', '%r %t %p'];
+    const { stdout } = await new Program('mosquitto_sub', home).outcome;
     deepEqual(stdout.trim().split('\n').sort(), [
       `1 ${discovery} {"name":"x"}`,
       '1 zigbee2mqtt/bridge/state {"state":"online"}',

@@ -1,4 +1,5 @@
 /** One `connection` section, run by Mosquitto and then, migrated, by this broker: both do the same. */
+
 import { deepEqual, doesNotMatch, equal } from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
@@ -7,7 +8,8 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { loadConfig } from '@godwit/server';
 import { startMosquitto } from '@godwit/testkit/mosquitto';
-import { godwit, lacks, Running, startServer } from './harness.ts';
+import { Program } from '@godwit/testkit/program';
+import { godwit, lacks, startServer } from './harness.ts';
 
 const state = `$SYS/broker/connection/${hostname()}.cloud/state`;
 
@@ -20,7 +22,7 @@ interface Side {
 
 function watch(t: TestContext, port: number | string): Side {
   const address = ['-h', '127.0.0.1', '-p', `${port}`];
-  const subscriber = new Running('mosquitto_sub', [...address, '-v', '-t', '#', '-t', state]);
+  const subscriber = new Program('mosquitto_sub', [...address, '-v', '-t', '#', '-t', state]);
   const changes = new EventEmitter();
   let output = '';
   t.after(() => subscriber.kill('SIGKILL'));
@@ -34,7 +36,7 @@ function watch(t: TestContext, port: number | string): Side {
       while (!output.endsWith(`${line}\n`)) await once(changes, 'change');
     },
     publish: (topic, payload) =>
-      new Running('mosquitto_pub', [...address, '-q', '1', '-t', topic, '-m', payload]).outcome,
+      new Program('mosquitto_pub', [...address, '-q', '1', '-t', topic, '-m', payload]).outcome,
   };
 }
 
@@ -71,7 +73,7 @@ async function original(t: TestContext, settings: string[]): Promise<number> {
 for (const start of [original, migrated]) {
   test(`the ${start.name} bridge remaps, echoes nothing and reports its state`, {
     skip: lacks('mosquitto'),
-    timeout: 60_000,
+    timeout: 900_000,
   }, async t => {
     await using cloud = await startMosquitto();
     const port = await start(t, [

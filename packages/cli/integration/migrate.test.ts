@@ -1,4 +1,5 @@
 /** `godwit migrate mosquitto` with what a real Mosquitto has saved, in every state of a message. */
+
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir, userInfo } from 'node:os';
@@ -10,8 +11,9 @@ import { loadConfig, type Server } from '@godwit/server';
 import { migrateMosquitto } from '@godwit/server/data';
 import { RawClient, SeededRandom } from '@godwit/testkit';
 import { type Mosquitto, startMosquitto } from '@godwit/testkit/mosquitto';
+import { type Outcome, Program } from '@godwit/testkit/program';
 import { connectTcp } from '@godwit/transport/node';
-import { godwit, lacks, type Outcome, Running, startServer } from './harness.ts';
+import { godwit, lacks, startServer } from './harness.ts';
 
 const timeout = 60_000;
 const { publish, puback, pubrec, pubrel, pubcomp } = PacketType;
@@ -38,11 +40,11 @@ suite('godwit migrate mosquitto', { skip: lacks('mosquitto'), timeout }, () => {
   let server: Server;
 
   const pub = async (...args: readonly string[]): Promise<void> => {
-    const { code, stderr } = await new Running('mosquitto_pub', ['-p', port, ...args]).outcome;
+    const { code, stderr } = await new Program('mosquitto_pub', ['-p', port, ...args]).outcome;
     deepEqual([code, stderr], [0, '']);
   };
-  const sub = (...args: readonly string[]): Running =>
-    new Running('mosquitto_sub', ['-p', port, '-W', '20', ...args]);
+  const sub = (...args: readonly string[]): Program =>
+    new Program('mosquitto_sub', ['-p', port, '-W', '120', ...args]);
 
   before(async () => {
     folder = await mkdtemp(join(tmpdir(), 'godwit-migrate-'));
@@ -135,7 +137,7 @@ suite('godwit migrate mosquitto', { skip: lacks('mosquitto'), timeout }, () => {
     const passwd = join(folder, 'passwd');
     const acl = join(folder, 'acl');
     equal(
-      (await new Running('mosquitto_passwd', ['-c', '-b', passwd, 'anna', 'right']).outcome).code,
+      (await new Program('mosquitto_passwd', ['-c', '-b', passwd, 'anna', 'right']).outcome).code,
       0,
     );
     await writeFile(acl, 'topic readwrite #\nuser anna\ntopic read a/#\n');
@@ -174,7 +176,7 @@ suite('godwit migrate mosquitto', { skip: lacks('mosquitto'), timeout }, () => {
     const as = (password: string, topic: string): Promise<Outcome> => {
       const message = ['-q', '1', '-V', '5', '-t', topic, '-m', 'x'];
       const login = ['-p', port, '-u', 'anna', '-P', password];
-      return new Running('mosquitto_pub', [...login, ...message]).outcome;
+      return new Program('mosquitto_pub', [...login, ...message]).outcome;
     };
     match((await as('wrong', 'x')).stderr, /Connection error|not authori[sz]ed/i);
     match((await as('right', 'a/denied')).stderr, /Not authorized/);

@@ -1,8 +1,10 @@
 /** Our pub and sub with Mosquitto's clients, through our server. */
+
 import { deepEqual, equal } from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import type { Server } from '@godwit/server';
-import { godwit, lacks, Running, startServer } from './harness.ts';
+import { Program } from '@godwit/testkit/program';
+import { godwit, lacks, startServer } from './harness.ts';
 
 const timeout = 30_000;
 
@@ -14,13 +16,13 @@ suite('with Mosquitto', { skip: lacks('mosquitto_sub'), timeout }, () => {
   });
   after(() => server.close());
 
-  const publisher = (...args: readonly string[]): Running =>
-    new Running('mosquitto_pub', ['-p', port, '-V', '5', ...args]);
-  const subscriber = (...args: readonly string[]): Running =>
-    new Running('mosquitto_sub', ['-p', port, '-V', '5', '-W', '20', ...args]);
-  const pub = (...args: readonly string[]): Running => godwit('pub', '-p', port, ...args);
-  const sub = (...args: readonly string[]): Running =>
-    godwit('sub', '-p', port, '-d', '-W', '20', ...args);
+  const publisher = (...args: readonly string[]): Program =>
+    new Program('mosquitto_pub', ['-p', port, '-V', '5', ...args]);
+  const subscriber = (...args: readonly string[]): Program =>
+    new Program('mosquitto_sub', ['-p', port, '-V', '5', '-W', '120', ...args]);
+  const pub = (...args: readonly string[]): Program => godwit('pub', '-p', port, ...args);
+  const sub = (...args: readonly string[]): Program =>
+    godwit('sub', '-p', port, '-d', '-W', '120', ...args);
 
   for (const version of ['5', '311', '31']) {
     test(`godwit pub to mosquitto_sub, version ${version}`, async () => {

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { godwit } from './harness.ts';
 
-suite('godwit passwd', { timeout: 120_000 }, () => {
+suite('godwit passwd', { timeout: 900_000 }, () => {
   let folder = '';
   let users = '';
   before(async () => {

@@ -1,4 +1,5 @@
 /** A server as a service: what systemd hears of it, its unit file and its image, and how it ends. */
+
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -11,7 +12,8 @@ import { after, before, suite, type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { systemClock } from '@godwit/runtime';
 import { defaultConfig } from '@godwit/server';
-import { godwit, lacks, launcher, Running, startServer } from './harness.ts';
+import { Program } from '@godwit/testkit/program';
+import { godwit, lacks, launcher, startServer } from './harness.ts';
 
 const timeout = 60_000;
 const unit = fileURLToPath(new URL('../../../distribution/godwit.service', import.meta.url));
@@ -30,7 +32,7 @@ while True: print(json.dumps(s.recv(65536).decode()), flush=True)
 `;
 
 /** Where a server that the test has started listens. */
-async function urlOf(serving: Running): Promise<string> {
+async function urlOf(serving: Program): Promise<string> {
   const [chunk] = await once(serving.process.stdout!, 'data');
   return / on (\S+)\n/.exec(String(chunk))?.[1] ?? '';
 }
@@ -71,7 +73,9 @@ suite('under systemd', { timeout }, () => {
       .replace('/etc/godwit', folder)
       .replace('$' + '{STATE_DIRECTORY}', join(folder, 'data'));
     const environment = { NOTIFY_SOCKET: path, WATCHDOG_USEC: '1000000' };
-    const serving = new Running(process.execPath, [launcher, ...args.split(' ')], environment);
+    const serving = new Program(process.execPath, [launcher, ...args.split(' ')], {
+      env: environment,
+    });
     t.after(() => serving.kill('SIGKILL'));
     await says('READY=1\nSTATUS=listening on mqtt://127.0.0.1:');
     await says('WATCHDOG=1');
@@ -86,7 +90,7 @@ suite('under systemd', { timeout }, () => {
   test('goes on where nobody can be told', async t => {
     const environment = { NOTIFY_SOCKET: join(folder, 'nobody'), PATH: '' };
     const args = [launcher, 'serve', '--port', '0'];
-    const serving = new Running(process.execPath, args, environment);
+    const serving = new Program(process.execPath, args, { env: environment });
     t.after(() => serving.kill('SIGKILL'));
     await serving.says(/WARN {2}cannot tell the service manager .*systemd-notify ENOENT/);
     serving.kill('SIGTERM');
@@ -102,7 +106,7 @@ suite('under systemd', { timeout }, () => {
     await new Promise(done => free.close(done));
     const url = `mqtt://127.0.0.1:${port}`;
     const args = [process.execPath, launcher, 'serve', '--config', file];
-    const serving = new Running('systemd-socket-activate', ['-l', `127.0.0.1:${port}`, ...args]);
+    const serving = new Program('systemd-socket-activate', ['-l', `127.0.0.1:${port}`, ...args]);
     t.after(() => serving.kill('SIGKILL'));
     await serving.says(/Listening on/);
     // This connection activates the server and waits in the socket's backlog.
@@ -119,7 +123,7 @@ suite('under systemd', { timeout }, () => {
   test('the unit leaves little open', { skip: lacks('systemd-analyze') }, async () => {
     // The score is out of 100. The remaining exposure is the network and the JIT's memory.
     const args = ['security', '--offline=true', '--threshold=20', unit];
-    equal((await new Running('systemd-analyze', args).outcome).code, 0);
+    equal((await new Program('systemd-analyze', args).outcome).code, 0);
   });
 
   test('the unit files are some', { skip: lacks('systemd-analyze') }, async () => {
@@ -128,7 +132,7 @@ suite('under systemd', { timeout }, () => {
     await writeFile(copy, text.replace('/usr/local/bin/godwit', launcher));
     await copyFile(unit.replace(/service$/, 'socket'), join(folder, 'godwit.socket'));
     const args = ['verify', '--man=no', copy, join(folder, 'godwit.socket')];
-    deepEqual(await new Running('systemd-analyze', args).outcome, {
+    deepEqual(await new Program('systemd-analyze', args).outcome, {
       code: 0,
       stdout: '',
       stderr: '',
@@ -148,10 +152,12 @@ test('what the image runs: a server, and whether it lives', {
   const args: string[] = JSON.parse(start.replace('/var/lib/godwit', folder));
   const environment = { GODWIT_START_CLOSED: 'true', GODWIT_HEARTBEAT_FILE: join(folder, 'beat') };
   const health = async (): Promise<number | null> =>
-    (await new Running('sh', ['-c', check], environment).outcome).code;
+    (await new Program('sh', ['-c', check], { env: environment }).outcome).code;
   equal(await health(), 1);
   const local = ['--host', '127.0.0.1', '--port', '0'];
-  const serving = new Running(process.execPath, [launcher, ...args, ...local], environment);
+  const serving = new Program(process.execPath, [launcher, ...args, ...local], {
+    env: environment,
+  });
   t.after(() => serving.kill('SIGKILL'));
   const probe = ['probe', await urlOf(serving), '--refused-ok', '--quiet', '--timeout', '30'];
   await serving.says(/To add the first user/);
@@ -167,7 +173,7 @@ const noProc = process.platform === 'linux' ? false : 'there is no /proc';
 test('a server gives Node options, unless its owner has', { timeout, skip: noProc }, async t => {
   const optionsOf = async (environment: Record<string, string>): Promise<string[]> => {
     const args = [launcher, 'serve', '--port', '0'];
-    const serving = new Running(process.execPath, args, environment);
+    const serving = new Program(process.execPath, args, { env: environment });
     t.after(() => serving.kill('SIGKILL'));
     await urlOf(serving);
     const line = await readFile(`/proc/${serving.process.pid}/cmdline`, 'latin1');

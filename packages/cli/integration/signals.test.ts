@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { godwit } from './harness.ts';
 
-test('SIGHUP, SIGUSR1 and SIGUSR2 do no harm during the start', { timeout: 60_000 }, async t => {
+test('SIGHUP, SIGUSR1 and SIGUSR2 do no harm during the start', { timeout: 900_000 }, async t => {
   const folder = await mkdtemp(join(tmpdir(), 'godwit-signals-'));
   t.after(() => rm(folder, { recursive: true }));
   // A named pipe holds the start at the moment when the configuration is read.

@@ -1,11 +1,13 @@
 /** `godwit store` on what a real server has left behind. */
+
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { mkdtemp, open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { defaultConfig } from '@godwit/server';
-import { godwit, type Outcome, startServer } from './harness.ts';
+import type { Outcome } from '@godwit/testkit/program';
+import { godwit, startServer } from './harness.ts';
 
 const timeout = 120_000;
 

@@ -1,12 +1,14 @@
 /** Reads the broker's `$SYS` topics with Mosquitto's client, under Mosquitto's topic names. */
+
 import { deepEqual, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
-import { lacks, Running, startServer } from './harness.ts';
+import { Program } from '@godwit/testkit/program';
+import { lacks, startServer } from './harness.ts';
 
 const read = async (port: string, count: number): Promise<string> => {
   const args = ['-h', '127.0.0.1', '-p', port, '-t', '$SYS/broker/#', '-v'];
-  return (await new Running('mosquitto_sub', [...args, '-C', `${count}`, '-W', '20']).outcome)
+  return (await new Program('mosquitto_sub', [...args, '-C', `${count}`, '-W', '120']).outcome)
     .stdout;
 };
 

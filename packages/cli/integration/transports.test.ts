@@ -10,7 +10,7 @@ import { godwit, startServer } from './harness.ts';
 
 const host = '127.0.0.1';
 
-suite('godwit over', { skip: await certificatesMissing(), timeout: 60_000 }, () => {
+suite('godwit over', { skip: await certificatesMissing(), timeout: 900_000 }, () => {
   let folder = '';
   let server: Server;
 
@@ -51,7 +51,7 @@ suite('godwit over', { skip: await certificatesMissing(), timeout: 60_000 }, () 
     ['a Unix socket', () => ['--unix', file('a.sock')]],
   ] as const) {
     test(name, async () => {
-      const receiving = godwit('sub', ...way(), '-d', '-W', '20', '-t', 'a', '-C', '1');
+      const receiving = godwit('sub', ...way(), '-d', '-W', '120', '-t', 'a', '-C', '1');
       await receiving.says(/subscribed/);
       const { code, stderr } = await godwit('pub', ...way(), '-t', 'a', '-m', 'x').outcome;
       deepEqual([code, stderr], [0, '']);

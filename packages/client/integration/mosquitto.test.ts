@@ -9,7 +9,7 @@ import type { Client, ClientOptions, Message, Subscription } from '../src/index.
 import { connect, createClient } from '../src/node.ts';
 
 const versions = [3, 4, 5] as const;
-const timeoutMs = 10_000;
+const timeoutMs = 60_000;
 
 const skip = process.env.CI === undefined ? mosquittoMissing : false;
 

@@ -2,9 +2,8 @@
  * The command against brokers on real sockets: ours, and Debian's mosquitto, which shows that the
  * cases ask for no more than the standard does. Skipped where it is not installed, but not in CI.
  */
+
 import { equal, match } from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,6 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { scramCredential, scramMethod } from '@godwit/auth';
 import { Broker, type BrokerOptions } from '@godwit/broker';
 import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
+import { Program } from '@godwit/testkit/program';
 import { listenTcp } from '@godwit/transport/node';
 
 const host = '127.0.0.1';
@@ -20,7 +20,7 @@ const skip = process.env.CI === undefined ? mosquittoMissing : false;
 const launcher = fileURLToPath(new URL('../bin/godwit-conformance.js', import.meta.url));
 
 interface Outcome {
-  readonly code: number;
+  readonly code: number | null;
   readonly output: string;
 }
 
@@ -29,18 +29,9 @@ const concurrency = ['--concurrency', '48'];
 
 /** Runs the command as a shell would. */
 async function command(...args: string[]): Promise<Outcome> {
-  const child = spawn(process.execPath, [launcher, ...args], {
-    timeout: 100_000,
-    stdio: ['ignore', 'pipe', 'pipe'],
-  });
-  let output = '';
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.setEncoding('utf8').on('data', text => {
-      output += text;
-    });
-  }
-  const [code] = await once(child, 'close');
-  return { code, output };
+  const program = new Program(process.execPath, [launcher, ...args]);
+  const { code } = await program.outcome;
+  return { code, output: program.output };
 }
 
 /** Runs the command against a broker of ours on a port of its own. */

@@ -1,4 +1,5 @@
 /** The dashboard as people use it, in Debian's chromium, on a server with the clients of a plant. */
+
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readdirSync, statSync } from 'node:fs';
@@ -7,6 +8,7 @@ import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { connect } from '@godwit/client/node';
 import { dashboardFolder } from '@godwit/dashboard';
+import { until } from '@godwit/testkit';
 import type { Browser } from 'playwright-core';
 import { chromiumMissing, type Look, Visitor } from './browser.ts';
 import { testFlowPages } from './flow-pages.ts';
@@ -378,7 +380,3 @@ suite('dashboard', { skip: chromiumMissing }, () => {
     deepEqual(visitor.complaints, []);
   });
 });
-
-async function until(isSo: () => Promise<boolean>): Promise<void> {
-  while (!(await isSo()));
-}

@@ -1,12 +1,11 @@
 /** `godwit serve` with a dashboard and somebody who may sign in, in a process of its own. */
+
 import { equal } from 'node:assert/strict';
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { Program } from '@godwit/testkit/program';
 
 export const root: string = fileURLToPath(new URL('../../..', import.meta.url));
 
@@ -65,7 +64,7 @@ export class Godwit implements AsyncDisposable {
   readonly adminUrl: string;
   /** The configuration file, which tests may append to. */
   readonly configFile: string;
-  readonly #process: ChildProcess;
+  readonly #program: Program;
   readonly #folder: string;
 
   /** @param moreConfig TOML that is appended to the configuration */
@@ -76,21 +75,18 @@ export class Godwit implements AsyncDisposable {
     await writeFile(join(folder, 'acl.toml'), rules);
     const launcher = join(root, 'packages', 'cli', 'bin', 'godwit.js');
     const options = ['serve', '--config', file, '--port', '0', '--admin', '0'];
-    const process_ = spawn(process.execPath, [launcher, ...options], {
-      stdio: ['ignore', 'pipe', 'ignore'],
-    });
-    const urls: string[] = [];
-    for await (const line of createInterface({ input: process_.stdout })) {
-      urls.push(line.replace(/.* /, ''));
-      if (urls.length === 2) break;
-    }
-    return new Godwit(urls, process_, folder);
+    const program = new Program(process.execPath, [launcher, ...options]);
+    const urls = [
+      await program.says(/(mqtt:\S+)\n/),
+      await program.says(/administered at (\S+)\n/),
+    ];
+    return new Godwit(urls, program, folder);
   }
 
-  private constructor([mqttUrl, adminUrl]: string[], process_: ChildProcess, folder: string) {
+  private constructor([mqttUrl, adminUrl]: string[], program: Program, folder: string) {
     this.mqttUrl = mqttUrl;
     this.adminUrl = adminUrl;
-    this.#process = process_;
+    this.#program = program;
     this.#folder = folder;
     this.configFile = join(folder, 'godwit.toml');
   }
@@ -115,9 +111,7 @@ export class Godwit implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    const closed = once(this.#process, 'close');
-    this.#process.kill('SIGTERM');
-    await closed;
+    await this.#program.stop('SIGTERM');
     await rm(this.#folder, { recursive: true, force: true });
   }
 }

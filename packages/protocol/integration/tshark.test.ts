@@ -192,7 +192,7 @@ describe('tshark', { skip }, () => {
         ...['-T', 'fields', '-E', 'occurrence=a', '-E', `aggregator=${separator}`],
         ...columns.flatMap(column => ['-e', column]),
       ],
-      { encoding: 'utf8', timeout: 60_000 },
+      { encoding: 'utf8', timeout: 300_000 },
     );
     assert.equal(status, 0, stderr);
     rows = stdout

@@ -1,3 +1,4 @@
+export { eventually, until } from './eventually.ts';
 export type { Direction, FaultLink, Faults } from './fault-link.ts';
 export { FaultNetwork, type FaultNetworkOptions } from './fault-network.ts';
 export { bytes, hex, hexDump } from './hex.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { argon2Hash } from '@godwit/auth';
-import { Site } from './site.ts';
+import { Site } from '../../support/site.ts';
 
 test('a reload adds, limits and removes administrators, and never opens the API', async () => {
   await using site = new Site();

@@ -3,7 +3,8 @@ import { readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { backupStore, repairStore, restoreStore } from '@godwit/server/data';
-import { eventually, godwit, Site } from './site.ts';
+import { until } from '@godwit/testkit';
+import { godwit, Site } from '../../support/site.ts';
 
 const persistent = { protocolVersion: 4, clean: false } as const;
 const dataIn = (name: string): string => `[storage]\ndataDir = "@/${name}"`;
@@ -22,7 +23,7 @@ async function queuedIn(site: Site, name: string): Promise<string[]> {
   await site.start(dataIn(name));
   site.server.broker.publish('t', 'end', { qos: 1 });
   await site.connect('away', persistent, received);
-  await eventually(() => received.includes('t end'));
+  await until(() => received.includes('t end'));
   return received.slice(0, -1).map(text => text.slice(2));
 }
 

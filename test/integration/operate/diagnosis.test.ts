@@ -6,8 +6,9 @@ import { type AddressInfo, connect } from 'node:net';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { test } from 'node:test';
+import { until } from '@godwit/testkit';
 import { certificatesMissing, sharedCertificates } from '@godwit/transport/test-certificates';
-import { eventually, godwit, type Json, Site } from './site.ts';
+import { godwit, type Json, Site } from '../../support/site.ts';
 
 const stored = '[storage]\ndataDir = "@/data"\n';
 const withUsers = `${stored}[[authenticators]]\ntype = "store"\n`;
@@ -144,11 +145,11 @@ test('a webhook hears of an expired certificate and of its renewal', {
     .on('error', () => {})
     .end('this is not TLS')
     .resume();
-  assert.equal((await eventually(() => site.server.broker.refusals.list()[0])).cause, 'handshake');
-  await eventually(() => posts.length === 1);
+  assert.equal((await until(() => site.server.broker.refusals.list()[0])).cause, 'handshake');
+  await until(() => posts.length === 1);
   site.write('cert', renewed.cert);
   site.write('key', renewed.key);
-  await eventually(() => posts.length === 2);
+  await until(() => posts.length === 2);
   assert.deepEqual(posts, ['raised critical', 'cleared critical']);
   assert.equal((await site.items('/certificates'))[0].state, 'valid');
 });

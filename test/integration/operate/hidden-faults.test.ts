@@ -3,7 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
-import { eventually, Site } from './site.ts';
+import { until } from '@godwit/testkit';
+import { Site } from '../../support/site.ts';
 
 test('dropped shared and retained messages are in the refusal list', async () => {
   await using site = new Site();
@@ -13,7 +14,7 @@ test('dropped shared and retained messages are in the refusal list', async () =>
   const client = await site.connect('small', { properties: { maximumPacketSize: 200 } });
   await client.subscribeAsync(['kept', '$share/workers/jobs']);
   broker.publish('jobs', 'x'.repeat(500));
-  await eventually(() => broker.refusals.list().length === 2);
+  await until(() => broker.refusals.list().length === 2);
   assert.deepEqual(
     broker.refusals
       .list()

@@ -1,12 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { until } from '@godwit/testkit';
 import { connectAsync } from 'mqtt';
-import { eventually, godwit, type Json, Site } from './site.ts';
-import { startHomes, threadsMissing } from './threaded-site.ts';
+import { godwit, type Json, Site } from '../../support/site.ts';
+import { threadTest } from '../../support/threads.ts';
 
-test('ctl and $SYS answer for the homes of all threads', { skip: threadsMissing }, async t => {
+test('ctl and $SYS answer for the homes of all threads', { skip: threadTest.skip }, async t => {
   await using site = new Site();
-  await using server = await startHomes(site, '[sys]\nintervalSeconds = 1\nalarms = true');
+  const server = await site.start(
+    '[threads]\nhomes = 2\n[sys]\nintervalSeconds = 1\nalarms = true',
+  );
   const ctl = (line: string): Promise<string> =>
     godwit(['ctl', ...line.split(' '), '--url', server.adminUrl!]);
   const seen = await Promise.all(
@@ -24,7 +27,7 @@ test('ctl and $SYS answer for the homes of all threads', { skip: threadsMissing 
       return payloads;
     }),
   );
-  await eventually(() => seen.every(payloads => payloads.includes('12')));
+  await until(() => seen.every(payloads => payloads.includes('12')));
 
   const [heading, ...rows] = (await ctl('clients --all --limit 5')).trim().split('\n');
   assert.match(heading, / HOME$/);
@@ -34,10 +37,10 @@ test('ctl and $SYS answer for the homes of all threads', { skip: threadsMissing 
     ((await (await fetch(`${server.adminUrl}/api/v1${path}`)).json()) as Json).items;
   assert.equal((await items('/retained?filter=$SYS/broker/version')).length, 1);
   assert.equal((await items('/traffic')).length, 12);
-  await eventually(async () => (await items('/stats')).at(-1)?.now.connectionsOpen === 12);
+  await until(async () => (await items('/stats')).at(-1)?.now.connectionsOpen === 12);
 
   await ctl('drain --percent 0 --detach');
-  await eventually(() => seen.every(payloads => payloads.join().includes('"name":"drain"')));
+  await until(() => seen.every(payloads => payloads.join().includes('"name":"drain"')));
   await ctl('ban address 127.0.0.1');
-  await eventually(async () => (await items('/clients')).length === 0);
+  await until(async () => (await items('/clients')).length === 0);
 });

@@ -1,11 +1,13 @@
 /** Runs the same clients against Mosquitto and against the migration of its configuration. */
+
 import assert from 'node:assert/strict';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { until } from '@godwit/testkit';
 import mqtt, { type IClientOptions } from 'mqtt';
 import { accepts, ServerProcess, stablePort } from '../../support/remotes/server-process.ts';
-import { eventually, godwit, Site } from './site.ts';
+import { godwit, Site } from '../../support/site.ts';
 
 const qos1 = { qos: 1 } as const;
 const persistent = { clean: false, properties: { sessionExpiryInterval: 600 } };
@@ -23,7 +25,7 @@ async function open(port: number, clientId: string, options: IClientOptions = {}
   await new Promise((resolve, reject) => client.on('connect', resolve).on('error', reject));
   return Object.assign(client, {
     async expect(...messages: string[]): Promise<void> {
-      await eventually(() => seen.length >= messages.length);
+      await until(() => seen.length >= messages.length);
       const strip = (line: string): string =>
         port === unstrippedPort ? line.replace(/^büro\//, '') : line;
       assert.deepEqual(seen.splice(0).map(strip), messages);
@@ -153,7 +155,7 @@ for (const storage of ['', '[storage]\ndataDir = "@/data"']) {
     const sender = await open(port, 'sender');
     sender.stream.setMaxListeners(0);
     for (let at = 0; at < 5010; at += 1) sender.publish('t', `${at}`);
-    await eventually(() => site.server.broker.metrics.messagesDroppedQueueFull === 10);
+    await until(() => site.server.broker.metrics.messagesDroppedQueueFull === 10);
     const back = await open(port, 'away', persistent);
     await back.expect(...Array.from({ length: 5000 }, (_, at) => `t ${at} 0`));
     await sender.publishAsync('t', 'live');

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '@godwit/runtime';
-import { eventually, godwit, Site } from './site.ts';
+import { until } from '@godwit/testkit';
+import { godwit, Site } from '../../support/site.ts';
 
 const qos1 = { qos: 1 } as const;
 const rules =
@@ -22,7 +23,7 @@ for (const protocolVersion of [4, 5] as const) {
     await client.unsubscribeAsync('old/a/#');
     await client.publishAsync('old/a', '3');
     await client.publishAsync('end', '4');
-    await eventually(() => received.includes('end 4'));
+    await until(() => received.includes('end 4'));
     assert.deepEqual(received, ['new/a/b/c 1', 'new/a 2', 'end 4']);
     assert.equal(site.server.broker.refusals.list()[0].topic, 'new/lock');
   });
@@ -35,7 +36,7 @@ test('automatic subscriptions obey the rules, and a name cannot widen them', asy
   site.server.broker.publish('new/lamp', 'on', { retain: true });
   const received: string[] = [];
   for (const name of ['#', 'lock', 'lamp']) await site.connect(name, {}, received);
-  await eventually(() => received.length);
+  await until(() => received.length);
   assert.deepEqual(received, ['new/lamp on']);
   assert.equal(site.server.broker.metrics.subscriptions, 1);
 });
@@ -71,7 +72,7 @@ test('delayed messages survive a restart, keep their order and are never early',
   await site.start(config);
   const received: string[] = [];
   await site.connect('away', persistent, received);
-  await eventually(() => received.length === 2);
+  await until(() => received.length === 2);
   assert.ok(systemClock.wallMs() - sentMs >= 2000);
   assert.deepEqual(received, ['t ', 't a\nb']);
   const { inspector } = site.server.broker;
@@ -90,7 +91,7 @@ test('waiting messages are private, and a delay above the limit is explained', a
     site.connect('w', { will: { topic, payload: Buffer.from('x'), retain: true } }),
   );
   client.publish('$delayed/61/t', '');
-  const { detail } = await eventually(() =>
+  const { detail } = await until(() =>
     site.server.broker.refusals.list().find(({ kind }) => kind === 'disconnect'),
   );
   assert.match(detail, /at most 60 seconds/);
@@ -106,7 +107,7 @@ test('without delaying the tree is ordinary, and a message planted there never r
   const client = await site.connect('c', { will }, received);
   await client.subscribeAsync('$godwit-delayed/#');
   await client.publishAsync(topic, planted, { qos: 1, retain: true });
-  await eventually(() => received.length);
+  await until(() => received.length);
 
   await site.start(`${storage}\n[topics]\ndelayMaxSeconds = 60`);
   await (await site.connect('c')).publishAsync('$delayed/2/real', 'x', { qos: 1, retain: true });
@@ -116,7 +117,7 @@ test('without delaying the tree is ordinary, and a message planted there never r
   await godwit(['store', 'import', `${site.folder}/copy`], archive);
   await site.start('[storage]\ndataDir = "@/copy"');
   const { inspector } = site.server.broker;
-  await eventually(() => inspector.retainedMessage('real'));
+  await until(() => inspector.retainedMessage('real'));
   assert.ok(inspector.retainedMessage(topic));
   assert.ok(!inspector.retainedMessage('lock'));
 });

@@ -1,12 +1,14 @@
 /** An HTTP service as a target. */
+
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { kindOf, type PartialWrite } from '@godwit/flows';
+import { eventually } from '@godwit/testkit';
 import { certificatesMissing } from '@godwit/transport/test-certificates';
 import { assertVerifiesTls, makeCertificate } from '../../support/remotes/certificate.ts';
 import { remoteContract } from '../../support/remotes/remote-contract.ts';
 import { startFlow } from '../../support/remotes/running-flow.ts';
-import { eventually, scratchFolder } from '../../support/remotes/server-process.ts';
+import { scratchFolder } from '../../support/remotes/server-process.ts';
 import { SkippingClock } from '../../support/remotes/skipping-clock.ts';
 import {
   assertOrderByKey,

@@ -6,7 +6,7 @@ import { after, before, describe, test } from 'node:test';
 import { mosquittoMissing } from '@godwit/testkit/mosquitto';
 import { certificatesMissing } from '@godwit/transport/test-certificates';
 import { generate, parser } from 'mqtt-packet';
-import { skipWhereMissing } from '../../support/program.ts';
+import { skipWhereMissing } from '../../support/installed.ts';
 import { assertVerifiesTls } from '../../support/remotes/certificate.ts';
 import {
   type Mosquitto,

@@ -1,8 +1,10 @@
 /** PostgreSQL as a target, against the real server. */
+
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { eventually } from '@godwit/testkit';
 import { certificatesMissing } from '@godwit/transport/test-certificates';
-import { skipWhereMissing } from '../../support/program.ts';
+import { skipWhereMissing } from '../../support/installed.ts';
 import { assertVerifiesTls } from '../../support/remotes/certificate.ts';
 import {
   type Postgres,
@@ -11,7 +13,6 @@ import {
   startPostgres,
 } from '../../support/remotes/postgres.ts';
 import { remoteContract } from '../../support/remotes/remote-contract.ts';
-import { eventually } from '../../support/remotes/server-process.ts';
 import { tableContract } from '../../support/remotes/table-contract.ts';
 import { openTarget, password, range, recordOf } from '../../support/remotes/test-remote.ts';
 

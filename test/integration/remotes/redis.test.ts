@@ -1,8 +1,10 @@
 /** Redis as a target and a source, against the real server. */
+
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { eventually } from '@godwit/testkit';
 import { certificatesMissing } from '@godwit/transport/test-certificates';
-import { isInstalled, skipWhereMissing } from '../../support/program.ts';
+import { isInstalled, skipWhereMissing } from '../../support/installed.ts';
 import { assertVerifiesTls } from '../../support/remotes/certificate.ts';
 import {
   type Redis,
@@ -12,7 +14,6 @@ import {
 } from '../../support/remotes/redis.ts';
 import { remoteContract } from '../../support/remotes/remote-contract.ts';
 import { startFlow } from '../../support/remotes/running-flow.ts';
-import { eventually } from '../../support/remotes/server-process.ts';
 import {
   openSource,
   openTarget,

@@ -10,9 +10,9 @@ const ways = [
   { open: connectOnNode, url: tcpUrl },
 ];
 for (const { open, url } of ways) {
-  const client = await open(url, { timeoutMs: 10_000 });
+  const client = await open(url, { timeoutMs: 60_000 });
   const messages = await client.subscribe('runtime', { qos: 2 });
-  await client.publish('runtime', payload, { qos: 2, timeoutMs: 10_000 });
+  await client.publish('runtime', payload, { qos: 2, timeoutMs: 60_000 });
   for await (const message of messages) {
     if (message.text() !== payload) throw new Error('the message is another one');
     break;

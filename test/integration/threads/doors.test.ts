@@ -1,10 +1,12 @@
 /** MQTT.js and Node's TLS client against a server with two door threads. */
+
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { connect, type TLSSocket } from 'node:tls';
 import { sharedCertificates } from '@godwit/transport/test-certificates';
-import { endOf, payloadsOf, Site, threadTest } from './site.ts';
+import { Site } from '../../support/site.ts';
+import { endOf, killThread, payloadsOf, threadTest } from '../../support/threads.ts';
 
 /** So many connections all go to the same one of two doors once in half a million runs. */
 const enough = 20;
@@ -27,7 +29,7 @@ test('door threads', threadTest, async t => {
       { port = 0, type = "wss", ${files} },
       ${more}
     ]`;
-  const server = await site.start(toml(''));
+  const server = await site.serve(toml(''));
   const [tcp, tls, ws, wss] = server.urls;
   const handshake = async (url: string, session?: Buffer): Promise<TLSSocket> => {
     const socket = connect({ host: '127.0.0.1', port: +new URL(url).port, ...device, session });
@@ -44,7 +46,7 @@ test('door threads', threadTest, async t => {
 
   await t.test('carry small and large messages, and the client certificate', async () => {
     const clients = await Promise.all(
-      server.urls.map(url => site.connect(url, url === tls ? device : { ca })),
+      server.urls.map(url => site.connectTo(url, url === tls ? device : { ca })),
     );
     const inboxes = await Promise.all(clients.map(client => payloadsOf(client, 'all')));
     for (const client of clients) {
@@ -56,7 +58,7 @@ test('door threads', threadTest, async t => {
   });
 
   await t.test('count and list a failed handshake', async () => {
-    await rejects(site.connect(tls, { ca }));
+    await rejects(site.connectTo(tls, { ca }));
     await site.logged(/handshake failed/);
     match(await site.api('/metrics'), /^godwit_handshakes_failed_total 1$/m);
     match(await site.api('/api/v1/refused'), /mqtts: .*certificate/);
@@ -82,7 +84,7 @@ test('door threads', threadTest, async t => {
     site.write('godwit.toml', toml('{ port = 0, type = "ws", connectionsMax = 3 }'));
     await server.reread();
     deepEqual(await shownNames(), ['renewed']);
-    const attempts = Array.from({ length: enough }, () => site.connect(server.urls[4]));
+    const attempts = Array.from({ length: enough }, () => site.connectTo(server.urls[4]));
     const results = await Promise.allSettled(attempts);
     equal(results.filter(({ status }) => status === 'fulfilled').length, 3);
   });
@@ -94,10 +96,10 @@ test('door threads', threadTest, async t => {
   });
 
   await t.test('are replaced when they die, with the last good certificate', async () => {
-    const wills = await payloadsOf(await site.connect(tcp), 'will');
-    const ended = endOf(await site.connect(ws, { will: { topic: 'will', payload: 'gone' } }));
+    const wills = await payloadsOf(await site.connectTo(tcp), 'will');
+    const ended = endOf(await site.connectTo(ws, { will: { topic: 'will', payload: 'gone' } }));
     site.write('cert', 'broken');
-    await Promise.all([site.killThread('door-0'), site.killThread('door-1'), ended]);
+    await Promise.all([killThread('door-0'), killThread('door-1'), ended]);
     deepEqual(await wills.take(1), ['gone']);
     await site.logged(/a door was replaced/);
     deepEqual(await shownNames(), ['renewed']);
@@ -105,7 +107,7 @@ test('door threads', threadTest, async t => {
   });
 
   await t.test('pass on the DISCONNECT of a shutdown', async () => {
-    const ended = endOf(await site.connect(wss, device));
+    const ended = endOf(await site.connectTo(wss, device));
     await server.close();
     equal(await ended, 0x8b);
   });

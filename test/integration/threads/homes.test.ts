@@ -1,14 +1,16 @@
 /** Other people's clients and the conformance suite against a server with two homes. */
+
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { loadConfig, Server } from '@godwit/server';
+import { skipWhereMissing } from '../../support/installed.ts';
 import { mosquittoClients } from '../../support/mosquitto-clients.ts';
 import { mqttJs } from '../../support/mqtt-js.ts';
-import { skipWhereMissing } from '../../support/program.ts';
-import { endOf, idAt, payloadsOf, Site, threadTest } from './site.ts';
+import { Site } from '../../support/site.ts';
+import { endOf, idAt, killThread, payloadsOf, threadTest } from '../../support/threads.ts';
 
 const conformance = '../../../packages/conformance/bin/godwit-conformance.js';
 const homes = [0, 1] as const;
@@ -20,11 +22,11 @@ const toml = `
 
 test('two homes', threadTest, async t => {
   await using site = new Site();
-  const server = await site.start(toml);
+  const server = await site.serve(toml);
   const [tcp] = server.urls;
   const port = Number(new URL(tcp).port);
   const oneAtEach = (prefix: string, url = tcp) =>
-    Promise.all(homes.map(home => site.connect(url, { clientId: idAt(home, prefix) })));
+    Promise.all(homes.map(home => site.connectTo(url, { clientId: idAt(home, prefix) })));
 
   await t.test('pass the conformance cases about CONNECT and sessions', async () => {
     const program = fileURLToPath(new URL(conformance, import.meta.url));
@@ -87,8 +89,8 @@ test('two homes', threadTest, async t => {
     site.write('godwit.toml', `${toml}\nlimits.connectionsPerUsernameMax = 2`);
     await server.reread();
     for (const home of homes) {
-      await site.connect(tcp, { username: 'ann', clientId: idAt(home, 'first') });
-      const second = site.connect(tcp, { username: 'ann', clientId: idAt(home, 'second') });
+      await site.connectTo(tcp, { username: 'ann', clientId: idAt(home, 'first') });
+      const second = site.connectTo(tcp, { username: 'ann', clientId: idAt(home, 'second') });
       await rejects(second, { code: 0x97 });
     }
     site.write('godwit.toml', 'limits.sessionsMax = 1');
@@ -112,8 +114,8 @@ test('two homes', threadTest, async t => {
 
 test('a server fails when the thread of a home dies', threadTest, async () => {
   await using site = new Site();
-  const server = await site.start('threads.homes = 2\nlisteners = [{ port = 0 }]');
-  await site.killThread('home-1');
+  const server = await site.serve('threads.homes = 2\nlisteners = [{ port = 0 }]');
+  await killThread('home-1');
   match((await server.failed).message, /home-1 has ended/);
 });
 

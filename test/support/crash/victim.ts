@@ -1,16 +1,15 @@
 /** The broker that is killed: its process, its data folder, and how it is started again. */
+
 import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePort } from '@godwit/testkit/free-port';
 import { startMosquitto } from '@godwit/testkit/mosquitto';
-import { Program } from '../program.ts';
+import { Program } from '@godwit/testkit/program';
 
 const launcher = fileURLToPath(new URL('../../../packages/cli/bin/godwit.js', import.meta.url));
 const lifeMs = 3_600_000;
-/** Upper bound on the broker's start time on an overloaded machine. */
-const startMsMax = 300_000;
 
 /** One run of the broker process. */
 export interface Life {
@@ -78,9 +77,9 @@ export async function godwitVictim(
     setCalendar,
     folder,
     start() {
-      const program = new Program(command, args, undefined, lifeMs);
+      const program = new Program(command, args, { lifeMs });
       const port = (line: string): number => Number(/:(\d+)$/.exec(line)![1]);
-      return lifeOf(program, program.line(/listening on/, startMsMax).then(port));
+      return lifeOf(program, program.line(/listening on/).then(port));
     },
     remove: () => rm(folder, { recursive: true, force: true }),
   };

@@ -1,9 +1,10 @@
 /** The tests that every kind of remote passes against its real server. */
+
 import assert from 'node:assert/strict';
 import dns from 'node:dns';
 import { test } from 'node:test';
+import { eventually } from '@godwit/testkit';
 import { startFlow } from './running-flow.ts';
-import { eventually } from './server-process.ts';
 import { SkippingClock } from './skipping-clock.ts';
 import {
   assertOrderByKey,

@@ -1,4 +1,5 @@
 /** A broker in this process with one flow, named `f`, from `site/#` to a real remote. */
+
 import assert from 'node:assert/strict';
 import { Broker } from '@godwit/broker';
 import {
@@ -11,7 +12,8 @@ import {
 } from '@godwit/flows';
 import { type Clock, systemClock } from '@godwit/runtime';
 import { openEngine } from '@godwit/storage-local';
-import { eventually, scratchFolder } from './server-process.ts';
+import { eventually } from '@godwit/testkit';
+import { scratchFolder } from './server-process.ts';
 import { type Address, keyCount } from './test-remote.ts';
 
 /** The pause between the tries of a suspect takes no time. */

@@ -1,19 +1,22 @@
 /** A server that a test starts, freezes, kills and starts again with the same data. */
-import { type ChildProcess, type SpawnOptions, spawn, spawnSync } from 'node:child_process';
+
+import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { systemClock } from '@godwit/runtime';
+import { eventually } from '@godwit/testkit';
 import { freePort } from '@godwit/testkit/free-port';
+import { Program, type ProgramOptions } from '@godwit/testkit/program';
 
 const folders: string[] = [];
-const running = new Set<ServerProcess>();
+const started = new Set<ServerProcess>();
 const givenPorts = new Set<number>();
 
 process.once('exit', () => {
-  for (const server of running) server.signal('SIGKILL');
+  for (const server of started) server.signal('SIGKILL');
   for (const folder of folders) rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
 });
 
@@ -42,19 +45,6 @@ export async function stablePort(): Promise<number> {
   }
 }
 
-/** Repeats `attempt` until it no longer throws. After `withinMs`, throws its last error. */
-export async function eventually<T>(attempt: () => T | Promise<T>, withinMs = 180_000): Promise<T> {
-  const deadline = systemClock.monotonicMs() + withinMs;
-  for (let pauseMs = 10; ; pauseMs = Math.min(2 * pauseMs, 250)) {
-    try {
-      return await attempt();
-    } catch (error) {
-      if (systemClock.monotonicMs() > deadline) throw error;
-    }
-    await new Promise<void>(resolve => systemClock.after(pauseMs, resolve));
-  }
-}
-
 /** Rejects unless the port accepts a connection. */
 export async function accepts(port: number): Promise<void> {
   const socket = connect(port, '127.0.0.1');
@@ -63,49 +53,43 @@ export async function accepts(port: number): Promise<void> {
 }
 
 export class ServerProcess {
-  /** The end of what the server has printed. */
-  output = '';
   readonly #command: readonly string[];
   readonly #probe: () => Promise<unknown>;
-  readonly #options: SpawnOptions;
-  #child: ChildProcess | undefined;
-  #ended: Promise<unknown> | undefined;
+  readonly #options: ProgramOptions;
+  #program: Program | undefined;
 
   /** @param probe rejects until the server is ready */
   constructor(
     command: readonly string[],
     probe: () => Promise<unknown>,
-    options: SpawnOptions = {},
+    options: ProgramOptions = {},
   ) {
     this.#command = command;
     this.#probe = probe;
     this.#options = options;
   }
 
+  /** The end of what the server has printed since its last start. */
+  get output(): string {
+    return this.#program?.output.slice(-20_000) ?? '';
+  }
+
   async start(): Promise<this> {
     const [file, ...args] = this.#command;
-    const env = { ...process.env, PATH: `${process.env.PATH}:/usr/sbin` };
-    const child = spawn(file, args, { env, ...this.#options, stdio: ['ignore', 'pipe', 'pipe'] });
-    const note = (text: unknown): void => {
-      this.output = `${this.output}${text}`.slice(-20_000);
-    };
-    child.on('error', note);
-    child.stdout.on('data', note);
-    child.stderr.on('data', note);
-    this.#child = child;
-    this.#ended = new Promise(resolve => child.once('close', () => resolve(running.delete(this))));
-    running.add(this);
-    await eventually(() => running.has(this) && this.#probe()).catch(error => {
-      note(error);
-      return this.kill();
-    });
-    if (!running.has(this)) throw new Error(`${file} did not start:\n${this.output}`);
+    const env = { PATH: `${process.env.PATH}:/usr/sbin`, ...this.#options.env };
+    const program = new Program(file, args, { lifeMs: 0, ...this.#options, env });
+    this.#program = program;
+    started.add(this);
+    const cause = await eventually(async () => {
+      if (program.isRunning) await this.#probe();
+    }).catch(error => this.kill().then(() => error));
+    if (!program.isRunning) throw new Error(`${file} did not start:\n${this.output}`, { cause });
     return this;
   }
 
   /** Sends a signal to the server and to its child processes. */
   signal(signal: NodeJS.Signals): void {
-    const { pid, exitCode, signalCode } = this.#child!;
+    const { pid, exitCode, signalCode } = this.#program!.process;
     if (pid === undefined || exitCode !== null || signalCode !== null) return;
     const { stdout } = spawnSync('pgrep', ['-P', `${pid}`], { encoding: 'utf8' });
     for (const id of [pid, ...(stdout?.match(/\d+/g) ?? [])]) {
@@ -126,8 +110,8 @@ export class ServerProcess {
     };
     let timer = systemClock.after(60_000, repeat);
     this.signal(signal);
-    await this.#ended;
+    const { code } = await this.#program!.outcome;
     timer.cancel();
-    return this.#child!.exitCode;
+    return code;
   }
 }

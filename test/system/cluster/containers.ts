@@ -1,4 +1,5 @@
 /** The cluster of the chart and of the Compose file: read by the real tools, then run as processes. */
+
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import {
   mkdtempSync,
@@ -11,9 +12,10 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
+import { eventually } from '@godwit/testkit';
 import { chartFolder } from '../../../tools/distribution/chart.ts';
 import { condaPrograms, debianProgram } from '../../support/install.ts';
-import { eventually, startControlPlane } from '../install/control-plane.ts';
+import { startControlPlane } from '../install/control-plane.ts';
 import { root, Shell } from '../install/shell.ts';
 import type { Container, Deployment } from './container-run.ts';
 import { runIsolated } from './isolated.ts';

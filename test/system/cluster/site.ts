@@ -2,34 +2,25 @@
  * Three machines on one switch, set up as the manual says: certificates, a configuration for each
  * node, and the log server's from `godwit cluster nats`. Only for use inside `runIsolated`.
  */
+
 import { equal, ok } from 'node:assert/strict';
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir, networkInterfaces } from 'node:os';
 import { join } from 'node:path';
-import { systemClock as clock, sleep } from '@godwit/runtime';
 import { loadConfig } from '@godwit/server';
 import { logServerConfig } from '@godwit/server/cluster';
+import { until as poll } from '@godwit/testkit';
 import { type TestCertificates, testCertificates } from '@godwit/transport/test-certificates';
 import { connectAsync, type IClientOptions, type MqttClient } from 'mqtt';
 import { ip, Machine, token } from './machine.ts';
 
 const patienceMs = Number(process.env.PATIENCE_SECONDS ?? 300) * 1000;
-const pollMs = 200;
 
 /** Polls until `find` returns something truthy; an error counts as "not yet". */
-export async function until<T>(what: string, find: () => T | Promise<T>): Promise<NonNullable<T>> {
-  const endMs = clock.monotonicMs() + patienceMs;
-  let cause: unknown;
-  while (clock.monotonicMs() < endMs) {
-    try {
-      const found = await find();
-      if (found) return found;
-    } catch (error) {
-      cause = error;
-    }
-    await sleep(clock, pollMs);
-  }
-  throw new Error(`waited in vain until ${what}`, { cause });
+export function until<T>(what: string, find: () => T | Promise<T>): Promise<NonNullable<T>> {
+  return poll(find, patienceMs).catch(cause => {
+    throw new Error(`waited in vain until ${what}`, { cause });
+  });
 }
 
 /** Connects MQTT.js to a node. With a `clientId` the session is durable. */

@@ -1,16 +1,16 @@
 /** `godwit cluster try`, followed step by step as it tells the user to. */
+
 import { equal, match, ok, rejects } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { Program } from '../../support/program.ts';
+import { Program } from '@godwit/testkit/program';
 import { natsProgram } from './nats-program.ts';
 
 const launcher = fileURLToPath(new URL('../../../packages/cli/bin/godwit.js', import.meta.url));
 const run = promisify(execFile);
-const patienceMs = 100_000;
 
 test('cluster try says how to get a nats-server', async () => {
   const env = { ...process.env, NATS_SERVER: 'no-such-program' };
@@ -22,17 +22,13 @@ test('cluster try says how to get a nats-server', async () => {
 
 test('cluster try keeps a message through the death of the home, and cleans up', async t => {
   const args = [`NATS_SERVER=${natsProgram()}`, process.execPath, launcher, 'cluster', 'try'];
-  const program = new Program('env', [...args, '-p', '0', '--admin', '0'], undefined, 600_000);
+  const program = new Program('env', [...args, '-p', '0', '--admin', '0']);
   t.after(() => program.stop('SIGTERM'));
   const step = async (): Promise<string[]> =>
-    (await program.line(/^ {2}(godwit|kill) /, patienceMs))
-      .split('#')[0]
-      .trim()
-      .split(' ')
-      .slice(1);
+    (await program.line(/^ {2}(godwit|kill) /)).split('#')[0].trim().split(' ').slice(1);
   const godwit = async (...more: string[]): Promise<string> =>
     (await run(process.execPath, [launcher, ...(await step()), ...more])).stdout;
-  const folder = (await program.line(/^Starting/, patienceMs)).split(' are in ')[1];
+  const folder = (await program.line(/^Starting/)).split(' are in ')[1];
   await godwit('-E');
   await godwit();
   process.kill(Number((await step())[1]), 'SIGKILL');

@@ -1,13 +1,14 @@
 /** The chart with real Helm against a real API server. */
+
 import { equal, match, rejects } from 'node:assert/strict';
 import { readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
+import { eventually } from '@godwit/testkit';
 import { sharedCertificates } from '@godwit/transport/test-certificates';
 import { chartFolder, manifestsFile, plainManifests } from '../../../tools/distribution/chart.ts';
-import { eventually, programs, startControlPlane } from './control-plane.ts';
-import { RunningBroker } from './running-broker.ts';
-import { root, Shell } from './shell.ts';
+import { programs, startControlPlane } from './control-plane.ts';
+import { listening, root, Shell } from './shell.ts';
 
 const godwit = join(root, 'packages/cli/bin/godwit.js');
 const container = '.spec.template.spec.containers[0]';
@@ -158,8 +159,8 @@ suite('values', options, () => {
     pod.write('key', `${server.key}`);
     pod.write('godwit.toml', '[[listeners]]\ntype = "mqtts"\nport = 0\ncert = "cert"\nkey = "key"');
     await rejects(pod.run(command, ...args));
-    await using broker = new RunningBroker(pod, [godwit, 'serve', '-c', 'godwit.toml']);
-    match(await broker.url(), /^mqtts:/);
+    await using broker = pod.start([godwit, 'serve', '-c', 'godwit.toml']);
+    match(await broker.says(listening), /^mqtts:/);
     await pod.run(command, ...args);
   });
 });
@@ -181,9 +182,9 @@ test('the example of the guide runs as printed', async () => {
     'guide.toml',
     config.replaceAll('/etc/godwit-secret', shell.folder).replaceAll('0.0.0.0', '127.0.0.1'),
   );
-  await using broker = new RunningBroker(shell, [
+  await using broker = shell.start([
     godwit,
     ...'serve -c guide.toml --port 0 --admin 0'.split(' '),
   ]);
-  await shell.run(godwit, 'probe', await broker.url(), '-u', 'ada', '-P', 'secret');
+  await shell.run(godwit, 'probe', await broker.says(listening), '-u', 'ada', '-P', 'secret');
 });

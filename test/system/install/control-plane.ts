@@ -2,14 +2,14 @@
  * A real Kubernetes API server, controller manager and scheduler on loopback, with one node. The
  * node has no kubelet, so pods are created and scheduled but never run.
  */
-import { spawn } from 'node:child_process';
+
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
-import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { systemClock } from '@godwit/runtime';
+import { eventually } from '@godwit/testkit';
 import { freePort } from '@godwit/testkit/free-port';
+import { Program } from '@godwit/testkit/program';
 import { condaPrograms } from '../../support/install.ts';
 import { Shell } from './shell.ts';
 
@@ -20,20 +20,6 @@ export const programs: string = condaPrograms(
   'kubernetes-helm=4.2.0',
 );
 
-/** Repeats `check` until it passes. Controllers act in their own time and announce nothing. */
-export async function eventually(check: () => Promise<unknown>): Promise<void> {
-  const deadline = systemClock.monotonicMs() + 180_000;
-  for (;;) {
-    try {
-      await check();
-      return;
-    } catch (error) {
-      if (systemClock.monotonicMs() > deadline) throw error;
-      await new Promise<void>(resolve => systemClock.after(250, resolve));
-    }
-  }
-}
-
 /** Resolves to a shell whose `kubectl` and `helm` use the new cluster. `cleanup` stops it. */
 export async function startControlPlane(cleanup: AsyncDisposableStack): Promise<Shell> {
   const folder = mkdtempSync(join(tmpdir(), 'godwit-kubernetes-'));
@@ -43,12 +29,7 @@ export async function startControlPlane(cleanup: AsyncDisposableStack): Promise<
   const shell = new Shell(folder, undefined, { PATH, HOME: folder, KUBECONFIG: kubeconfig });
   const start = (name: string, flags: Record<string, unknown>): void => {
     const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
-    const child = spawn(join(programs, name), args, { cwd: folder, env: {}, stdio: 'ignore' });
-    const ended = once(child, 'close');
-    cleanup.defer(async () => {
-      child.kill('SIGKILL');
-      await ended;
-    });
+    cleanup.use(new Program(join(programs, name), args, { cwd: folder }));
   };
   const etcd = `http://127.0.0.1:${await freePort()}`;
   const port = await freePort();

@@ -7,8 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { connect } from '@godwit/client/node';
 import { launchBrowser } from './browser.ts';
-import { RunningBroker } from './running-broker.ts';
-import type { Shell } from './shell.ts';
+import { listening, type Shell } from './shell.ts';
 
 declare const document: { readonly title: string };
 
@@ -31,14 +30,14 @@ export async function checkMainJob(
   collector.on('request', ({ url }) => paths.add(url));
   const endpoint = `http://127.0.0.1:${(collector.address() as AddressInfo).port}`;
   const data = mkdtempSync(join(shell.folder, 'data-'));
-  await using broker = new RunningBroker(shell, [
+  await using broker = shell.start([
     ...serve,
     ...['--host', '127.0.0.1', '--port', '0', '--admin', '0', '--data-dir', data],
     ...['--set', `telemetry.endpoint=${endpoint}`, '--set', `remotes.web.url=${endpoint}`],
     ...['name=hook', 'from=greeting', 'to=web:/hook'].flatMap(key => ['--set', `flows.0.${key}`]),
   ]);
-  const url = await broker.url();
-  const admin = await broker.printed(/administered at (\S+)\n/);
+  const url = await broker.says(listening);
+  const admin = await broker.says(/administered at (\S+)\n/);
 
   await using client = await connect(url, { clientId: 'visitor' });
   await client.subscribe('jobs', { share: 'workers' });

@@ -15,8 +15,7 @@ import { after, before, suite, test } from 'node:test';
 import { startGodwit } from '../../support/server.ts';
 import { checkMainJob } from './main-job.ts';
 import { oldNode } from './npm-packages.ts';
-import { RunningBroker } from './running-broker.ts';
-import { root, Shell } from './shell.ts';
+import { listening, root, Shell } from './shell.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'godwit-installs-'));
 const repository = new Shell(join(folder, 'repository'));
@@ -88,8 +87,8 @@ suite('installed by npm', { concurrency: 2, timeout: 1_200_000 }, () => {
 
   test('npm start brings no Node to a machine with Node 24', async t => {
     const shell = await clone('new-node');
-    await using broker = new RunningBroker(shell, ['npm', 'start', '--', '--port', '0']);
-    await broker.url();
+    await using broker = shell.start(['npm', 'start', '--', '--port', '0']);
+    await broker.says(listening);
     t.diagnostic(`${await installedMb(shell)} MB`);
     equal(globSync('node_modules/*/bin/node', { cwd: shell.folder }).length, 0);
     shell.write('hello.ts', readmeProgram);

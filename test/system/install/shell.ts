@@ -1,13 +1,18 @@
 /** Runs commands as a user's shell would: without the PATH and npm variables of this checkout. */
+
 import { execFile } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
+import { Program } from '@godwit/testkit/program';
 
 export const root: string = join(import.meta.dirname, '../../..');
 
 /** Variables that `npm run` and the test runner set. The user's registry settings stay. */
 const ownVariables = /^(npm_(?!config_)|npm_config_local_prefix$|INIT_CWD$|NODE$|NODE_TEST)/;
+
+/** Finds the URL in the output of `godwit serve`. */
+export const listening: RegExp = /listening on (\S+)\n/;
 
 export class Shell {
   readonly folder: string;
@@ -20,7 +25,10 @@ export class Shell {
     this.folder = folder;
     this.env = {
       ...Object.fromEntries(
-        Object.entries(process.env).filter(([name]) => !ownVariables.test(name)),
+        Object.entries(process.env).map(([name, value]) => [
+          name,
+          ownVariables.test(name) ? undefined : value,
+        ]),
       ),
       PATH: [dirname(node), ...path].join(delimiter),
       npm_config_prefer_offline: 'true',
@@ -37,6 +45,11 @@ export class Shell {
       throw new Error(`${error.message}${error.stdout}`);
     });
     return stdout.trim();
+  }
+
+  /** Starts a command in a process group, so that a signal reaches a broker below npm. */
+  start([command, ...args]: readonly string[]): Program {
+    return new Program(command, args, { cwd: this.folder, env: this.env, isGroup: true });
   }
 
   /** Writes a text, or an object as JSON, to a path below the folder. */

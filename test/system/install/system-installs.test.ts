@@ -2,18 +2,19 @@
  * The folder for systemd, the Debian package and the image's file tree. No container runs: the
  * Dockerfile's variables, command and health check are applied to the folder that it copies.
  */
+
 import { equal, ok, rejects } from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { connect } from '@godwit/client/node';
+import type { Program } from '@godwit/testkit/program';
 import { assemble } from '../../../tools/distribution/assemble.ts';
 import { readManifest } from '../../../tools/distribution/workspace.ts';
 import { checkMainJob } from './main-job.ts';
 import { oldNode } from './npm-packages.ts';
-import { RunningBroker } from './running-broker.ts';
-import { root, Shell } from './shell.ts';
+import { listening, root, Shell } from './shell.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'godwit-systems-'));
 const godwit = join(folder, 'godwit');
@@ -38,9 +39,9 @@ function container(variables: NodeJS.ProcessEnv = {}): Shell {
   });
 }
 
-function start(shell: Shell, ...args: string[]): RunningBroker {
+function start(shell: Shell, ...args: string[]): Program {
   const local = ['--host', '127.0.0.1', '--port', '0', '--data-dir', 'data'];
-  return new RunningBroker(shell, [...imageCommand, ...local, ...args]);
+  return shell.start([...imageCommand, ...local, ...args]);
 }
 
 suite('installed for a system', { concurrency: 2, timeout: 900_000 }, () => {
@@ -76,13 +77,13 @@ suite('installed for a system', { concurrency: 2, timeout: 900_000 }, () => {
   test('the image refuses local clients, and its log says how to add a user', async () => {
     const shell = container();
     await using closed = start(shell);
-    await rejects(connect(await closed.url()), { reasonCode: 0x87 });
-    const hint = await closed.printed(/(To add the first user.*)\n/);
+    await rejects(connect(await closed.says(listening)), { reasonCode: 0x87 });
+    const hint = await closed.says(/(To add the first user.*)\n/);
     const users = join(shell.folder, 'users');
     await shell.run(godwit, 'passwd', '-c', '-b', users, 'ada', 'secret');
     const variables = hint.replaceAll('/etc/godwit/users', users).matchAll(/(GODWIT__\w+)=(\S+)/g);
     await using broker = start(container(Object.fromEntries(variables.map(pair => pair.slice(1)))));
-    const url = await broker.url();
+    const url = await broker.says(listening);
     await rejects(connect(url), { reasonCode: 0x87 });
     await using _ada = await connect(url, { credentials: { username: 'ada', password: 'secret' } });
   });
@@ -91,21 +92,21 @@ suite('installed for a system', { concurrency: 2, timeout: 900_000 }, () => {
     const shell = container(open);
     await rejects(shell.run('sh', '-c', healthCheck));
     await using broker = start(shell, '--set', 'limits.connectionsMax=1');
-    await using _only = await connect(await broker.url());
-    await rejects(connect(await broker.url()));
+    await using _only = await connect(await broker.says(listening));
+    await rejects(connect(await broker.says(listening)));
     await shell.run('sh', '-c', healthCheck);
-    broker.signal('SIGSTOP');
+    broker.kill('SIGSTOP');
     // Ages the heartbeat instead of waiting for 30 seconds.
     await shell.run('touch', '-d', '-31 seconds', shell.env.GODWIT_HEARTBEAT_FILE!);
     await rejects(shell.run('sh', '-c', healthCheck));
-    broker.signal('SIGCONT');
+    broker.kill('SIGCONT');
     await shell.run('timeout', '60', 'sh', '-c', `until ${healthCheck}; do :; done`);
   });
 
   test('the health check passes behind the PROXY protocol', async () => {
     const shell = container(open);
     await using broker = start(shell, '--set', 'listeners.0.proxyProtocol.0=127.0.0.1');
-    await rejects(connect(await broker.url()));
+    await rejects(connect(await broker.says(listening)));
     equal(await shell.run('sh', '-c', healthCheck), '');
   });
 });

@@ -4,11 +4,11 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { until } from '@godwit/testkit';
 import { freePort } from '@godwit/testkit/free-port';
 import { sharedCertificates } from '@godwit/transport/test-certificates';
-import { eventually, type Json, Site } from '../../integration/operate/site.ts';
-import { startHomes } from '../../integration/operate/threaded-site.ts';
 import { debianProgram } from '../../support/install.ts';
+import { type Json, Site } from '../../support/site.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const rules = join(root, 'distribution/monitoring/alerts.yaml');
@@ -33,7 +33,8 @@ test('Prometheus has data for every panel and raises the alerts', async () => {
   await client.subscribeAsync('b');
   await client.publishAsync('a', '1', { qos: 1 });
   await assert.rejects(client.publishAsync('$SYS/a', '', { qos: 1 }));
-  await using homes = await startHomes(site, '');
+  await using threaded = new Site();
+  const homes = await threaded.start('[threads]\nhomes = 2');
   const targets = [site.server, homes].map(({ adminUrl }) => new URL(adminUrl!).host);
   const config = site.write(
     'prometheus.yaml',
@@ -58,13 +59,11 @@ scrape_configs: [{ job_name: godwit, static_configs: ${JSON.stringify([{ targets
     for (const { expr } of JSON.parse(dashboard).panels.flatMap((panel: Json) => panel.targets)) {
       const query = expr.replaceAll('$instance', '.+').replaceAll('$__rate_interval', '1m');
       await assert.doesNotReject(
-        eventually(() => hasData(query)),
+        until(() => hasData(query)),
         query,
       );
     }
-    await eventually(() =>
-      hasData('ALERTS{alertname="GodwitCertificateExpiring",alertstate="firing"}'),
-    );
+    await until(() => hasData('ALERTS{alertname="GodwitCertificateExpiring",alertstate="firing"}'));
     assert.equal(await hasData('ALERTS{alertname!~"GodwitCertificateExpiring|GodwitDown"}'), false);
     for (const query of [
       'sum(godwit_home_shares) == 1024',
@@ -74,7 +73,7 @@ scrape_configs: [{ job_name: godwit, static_configs: ${JSON.stringify([{ targets
     ])
       assert.ok(await hasData(query), query);
     await site.stop();
-    await eventually(() => hasData('ALERTS{alertname="GodwitDown"}'));
+    await until(() => hasData('ALERTS{alertname="GodwitDown"}'));
   } finally {
     prometheus.kill();
     await closed;

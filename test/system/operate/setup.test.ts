@@ -5,10 +5,11 @@ import { existsSync, readdirSync, readFileSync, readlinkSync, statSync } from 'n
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { until } from '@godwit/testkit';
 import { freePort } from '@godwit/testkit/free-port';
 import { sharedCertificates } from '@godwit/transport/test-certificates';
-import { eventually, godwit, Site } from '../../integration/operate/site.ts';
 import { debianProgram } from '../../support/install.ts';
+import { godwit, Site } from '../../support/site.ts';
 
 const run = promisify(execFile);
 const login = { username: 'ada', password: 'low tide' };
@@ -94,7 +95,7 @@ test('an ACME certificate from pebble is renewed without a restart', async () =>
     output += chunk;
   });
   try {
-    await eventually(() => output.includes('ACME directory available'));
+    await until(() => output.includes('ACME directory available'));
     const local = [
       `--server=https://${listenAddress}/dir`,
       '--http-01-address=127.0.0.1',
@@ -120,7 +121,7 @@ test('an ACME certificate from pebble is renewed without a restart', async () =>
       ['renew', '--force-renewal', '--no-random-sleep-on-renew', ...local, ...folders],
       { env },
     );
-    await eventually(() => site.server.certificates[0].expiresAtMs > before.expiresAtMs);
+    await until(() => site.server.certificates[0].expiresAtMs > before.expiresAtMs);
   } finally {
     pebble.kill();
     await closed;

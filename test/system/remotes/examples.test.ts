@@ -1,20 +1,17 @@
 /** Runs the examples of the guides. Only addresses, paths and the interval of files are replaced. */
+
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { eventually } from '@godwit/testkit';
 import { mavenClassPath } from '../../support/install.ts';
 import { makeCertificate } from '../../support/remotes/certificate.ts';
 import { startMosquitto } from '../../support/remotes/mosquitto.ts';
 import { startNats } from '../../support/remotes/nats.ts';
 import { startPostgres } from '../../support/remotes/postgres.ts';
 import { startRedis } from '../../support/remotes/redis.ts';
-import {
-  eventually,
-  ServerProcess,
-  scratchFolder,
-  stablePort,
-} from '../../support/remotes/server-process.ts';
+import { ServerProcess, scratchFolder, stablePort } from '../../support/remotes/server-process.ts';
 import { startWebhook } from '../../support/remotes/webhook.ts';
 import { becomes, example, startFlowBroker } from './support/flow-broker.ts';
 import { javaOptions, startKafka } from './support/kafka.ts';

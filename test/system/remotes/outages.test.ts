@@ -1,10 +1,11 @@
 /** A running broker whose remote hangs, or whose filter at a remote changes. */
+
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { eventually } from '@godwit/testkit';
 import { startMosquitto } from '../../support/remotes/mosquitto.ts';
 import { startPostgres } from '../../support/remotes/postgres.ts';
-import { eventually } from '../../support/remotes/server-process.ts';
 import { becomes, startFlowBroker } from './support/flow-broker.ts';
 
 test('SIGTERM while a write hangs ends with code 0; every row arrives once, with all digits', async t => {

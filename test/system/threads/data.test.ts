@@ -1,4 +1,5 @@
 /** One data directory under a changing number of homes, and the `store` commands on it. */
+
 import { deepEqual, doesNotMatch, equal, match, rejects } from 'node:assert/strict';
 import { readdirSync, renameSync, watch } from 'node:fs';
 import { join } from 'node:path';
@@ -13,9 +14,10 @@ import {
   repairStore,
   restoreStore,
 } from '@godwit/server/data';
-import { payloadsOf, Site, threadTest } from '../../integration/threads/site.ts';
+import { Program } from '@godwit/testkit/program';
 import { mqttJs } from '../../support/mqtt-js.ts';
-import { Program } from '../../support/program.ts';
+import { Site } from '../../support/site.ts';
+import { payloadsOf, threadTest } from '../../support/threads.ts';
 
 const ids = Array.from({ length: 12 }, (_, n) => `device-${n}`).sort();
 /** The queue of the flow is stored as a session too. */
@@ -34,7 +36,7 @@ async function killWhileMoving(site: Site, homes: number, writes: number): Promi
   });
   const broker = new Program(process.execPath, [launcher, ...args]);
   try {
-    await Promise.race([written.promise, broker.line(/listening on/, 120_000)]);
+    await Promise.race([written.promise, broker.line(/listening on/)]);
   } finally {
     watcher.close();
     await broker.stop('SIGKILL');
@@ -47,7 +49,7 @@ test('data under a changing number of homes', { ...threadTest, timeout: 600_000 
   const backup = join(site.folder, 'backup');
   let url = '';
   const start = async (homes: number): Promise<void> => {
-    const server = await site.start(`
+    const server = await site.serve(`
       threads.homes = ${homes}
       storage.dataDir = "${dataDir}"
       admin.port = 0
@@ -58,7 +60,7 @@ test('data under a changing number of homes', { ...threadTest, timeout: 600_000 
   const open = (clientId: string, filters: string[] = []) =>
     mqttJs.open(+new URL(url).port, { version: 5, clientId, clean: false, filters, qos: 2 });
   const publish = async (payload: string): Promise<unknown> =>
-    (await site.connect(url, { clientId: 'editor' })).publishAsync('news', payload, { qos: 2 });
+    (await site.connectTo(url, { clientId: 'editor' })).publishAsync('news', payload, { qos: 2 });
   const expectAll = async (queued: readonly string[]): Promise<void> => {
     await publish('end');
     for (const id of ids) {
@@ -66,7 +68,7 @@ test('data under a changing number of homes', { ...threadTest, timeout: 600_000 
       const payloads = (await client.take(queued.length + 1)).map(({ payload }) => `${payload}`);
       deepEqual(payloads, [...queued, 'end'], id);
     }
-    const retained = await payloadsOf(await site.connect(url), 'state/#');
+    const retained = await payloadsOf(await site.connectTo(url), 'state/#');
     deepEqual((await retained.take(ids.length)).sort(), ids);
   };
   await start(1);
@@ -81,10 +83,10 @@ test('data under a changing number of homes', { ...threadTest, timeout: 600_000 
     await start(2);
     await publish('two');
     await backupStore(dataDir, backup);
-    const copied = await payloadsOf(await site.connect(url), 'out');
+    const copied = await payloadsOf(await site.connectTo(url), 'out');
     for (const clientId of ids.map(id => `other-${id}`)) {
-      await rejects(site.connect(url, { clientId, username: 'eve' }), { code: 0x8a });
-      await (await site.connect(url, { clientId })).publishAsync('in', clientId, { qos: 1 });
+      await rejects(site.connectTo(url, { clientId, username: 'eve' }), { code: 0x8a });
+      await (await site.connectTo(url, { clientId })).publishAsync('in', clientId, { qos: 1 });
       deepEqual(await copied.take(1), [clientId]);
     }
   });

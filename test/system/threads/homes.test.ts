@@ -1,14 +1,16 @@
 /** The whole conformance suite and the crash test against homes on threads. */
+
 import { ok } from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { systemClock, systemRandom } from '@godwit/runtime';
-import { Site, threadTest } from '../../integration/threads/site.ts';
+import { Program } from '@godwit/testkit/program';
 import { crashRun } from '../../support/crash/crash-run.ts';
 import { godwitVictim } from '../../support/crash/victim.ts';
-import { Program } from '../../support/program.ts';
+import { Site } from '../../support/site.ts';
+import { threadTest } from '../../support/threads.ts';
 
 const conformance = fileURLToPath(new URL('../../../packages/conformance', import.meta.url));
 const cycles = Number(process.env.CRASH_CYCLES ?? 4);
@@ -16,7 +18,7 @@ const cycles = Number(process.env.CRASH_CYCLES ?? 4);
 for (const type of ['mqtt', 'ws']) {
   test(`two homes pass the conformance suite over ${type}`, threadTest, async t => {
     await using site = new Site();
-    const { urls } = await site.start(`
+    const { urls } = await site.serve(`
       threads = { homes = 2, doors = 1 }
       ${type === 'mqtt' ? `storage.dataDir = "${site.dataDir}"` : ''}
       listeners = [{ port = 0, type = "${type}" }]`);
@@ -25,7 +27,7 @@ for (const type of ['mqtt', 'ws']) {
       t.diagnostic(line);
       return true;
     };
-    await new Program(process.execPath, args, show).finish();
+    await new Program(process.execPath, args, { onLine: show }).finish();
   });
 }
 

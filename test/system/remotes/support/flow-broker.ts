@@ -1,11 +1,12 @@
 /** `godwit serve` with flows in a process of its own, and the examples of the guides to run in it. */
+
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { eventually } from '@godwit/testkit';
 import mqtt from 'mqtt';
 import {
   accepts,
-  eventually,
   ServerProcess,
   scratchFolder,
   stablePort,

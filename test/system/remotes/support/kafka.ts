@@ -1,14 +1,15 @@
 /** A real Kafka: one node in KRaft mode, with a plain, a SASL and a TLS listener. */
+
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { eventually } from '@godwit/testkit';
 import { Admin, Consumer, type Message, Producer } from '@platformatic/kafka';
 import { mavenClassPath } from '../../../support/install.ts';
 import { makeCertificate } from '../../../support/remotes/certificate.ts';
 import {
   accepts,
-  eventually,
   ServerProcess,
   scratchFolder,
   stablePort,

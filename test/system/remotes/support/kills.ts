@@ -5,8 +5,7 @@
 import assert from 'node:assert/strict';
 import { connect } from '@godwit/client/node';
 import { systemClock } from '@godwit/runtime';
-import { SeededRandom } from '@godwit/testkit';
-import { eventually } from '../../../support/remotes/server-process.ts';
+import { eventually, SeededRandom } from '@godwit/testkit';
 import {
   assertOrderByKey,
   keyCount,

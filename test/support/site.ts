@@ -1,0 +1,119 @@
+/** A server in a temporary folder, with MQTT.js clients and the `godwit` command, for one test. */
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { readConfig, Server } from '@godwit/server';
+import { type RunningServer, startServer } from '@godwit/server/threads';
+import { Program } from '@godwit/testkit/program';
+import mqtt, { type IClientOptions, type MqttClient } from 'mqtt';
+import { Inbox } from './inbox.ts';
+
+export type Json = ReturnType<typeof JSON.parse>;
+
+/** The file of the `godwit` command. */
+export const launcher: string = join(import.meta.dirname, '../../packages/cli/bin/godwit.js');
+
+/** Runs the command and returns its output. Rejects unless it succeeds. */
+export function godwit(args: readonly string[], input = '', env = {}): Promise<string> {
+  return new Program(process.execPath, [launcher, ...args], { env }).input(input).finish();
+}
+
+export class Site implements AsyncDisposable {
+  readonly folder: string = mkdtempSync(join(tmpdir(), 'godwit-site-'));
+  readonly dataDir: string = join(this.folder, 'data');
+  log = '';
+  readonly #lines = new Inbox<string>();
+  #running: RunningServer | undefined;
+  readonly #clients: MqttClient[] = [];
+
+  /** The running server, which must have no threads. */
+  get server(): Server {
+    assert.ok(this.#running instanceof Server, 'no server without threads is running');
+    return this.#running;
+  }
+
+  /** Writes a file, with `@/` standing for the folder. @returns its path */
+  write(name: string, text: string): string {
+    const file = join(this.folder, name);
+    writeFileSync(file, text.replaceAll('@/', `${this.folder}/`));
+    return file;
+  }
+
+  /** Starts a server with a listener and an admin port. `toml` continues the listener's table. */
+  start(toml = ''): Promise<RunningServer> {
+    return this.startWith(this.write('godwit.toml', `[[listeners]]\nport = 0\n${toml}`));
+  }
+
+  /** Starts a server with exactly this configuration. */
+  serve(toml: string): Promise<RunningServer> {
+    return this.startWith(this.write('godwit.toml', toml), []);
+  }
+
+  /** Stops the previous server, and starts one from `file` and the settings in `set`. */
+  async startWith(
+    file: string,
+    set = ['admin.port=0', 'limits.loopDelayMaxMs=0'],
+  ): Promise<RunningServer> {
+    await this.stop();
+    const write = (line: string): void => {
+      this.log += line;
+      this.#lines.push(line);
+    };
+    this.#running = await startServer(await readConfig({ file, set }), { write });
+    await this.#running.log.open();
+    return this.#running;
+  }
+
+  /** Connects to the first listener. @param received grows by `TOPIC PAYLOAD` lines */
+  connect(
+    clientId: string,
+    options: IClientOptions = {},
+    received: string[] = [],
+  ): Promise<MqttClient> {
+    return this.connectTo(this.#running!.urls[0], { clientId, ...options }, received);
+  }
+
+  connectTo(url: string, options: IClientOptions = {}, received?: string[]): Promise<MqttClient> {
+    const client = mqtt.connect(url, { protocolVersion: 5, reconnectPeriod: 0, ...options });
+    this.#clients.push(client);
+    client.on('message', (topic, payload) => received?.push(`${topic} ${payload.toString()}`));
+    return new Promise((resolve, reject) => {
+      client.on('connect', () => resolve(client)).on('error', reject);
+      client.on('close', () => reject(new Error(`${url} closed the connection`)));
+    });
+  }
+
+  /** Calls the admin port. Rejects with the answer unless it reports success. */
+  async api(path: string, method = 'GET', body?: object): Promise<string> {
+    const headers = { 'content-type': 'application/json' };
+    const request = { method, headers, body: JSON.stringify(body) };
+    const response = await fetch(`${this.#running!.adminUrl}${path}`, request);
+    if (response.ok) return response.text();
+    throw new Error(await response.text());
+  }
+
+  async items(path: string): Promise<Json[]> {
+    return JSON.parse(await this.api(`/api/v1${path}`)).items;
+  }
+
+  ctl(...args: string[]): Promise<string> {
+    return godwit(['ctl', ...args, '--url', this.#running!.adminUrl!]);
+  }
+
+  /** Waits for a line in the log, and forgets the lines before it. */
+  async logged(pattern: RegExp): Promise<void> {
+    while (!pattern.test((await this.#lines.take(1))[0]));
+  }
+
+  async stop(): Promise<void> {
+    for (const client of this.#clients.splice(0)) client.end(true);
+    await this.#running?.close();
+    this.#running = undefined;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop();
+    rmSync(this.folder, { recursive: true });
+  }
+}
