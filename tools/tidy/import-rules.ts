@@ -23,7 +23,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   flows: ['runtime', 'protocol', 'transport', 'storage', 'broker', 'client'],
   testing: ['runtime', 'protocol', 'transport', 'broker', 'client', 'testkit'],
   conformance: ['runtime', 'protocol', 'transport', 'broker', 'auth', 'testkit'],
-  dashboard: ['runtime', 'client'],
+  // The page takes only types from `admin` and `broker`.
+  dashboard: ['runtime', 'client', 'broker', 'admin'],
   admin: ['runtime', 'protocol', 'transport', 'broker'],
   server: [
     'runtime',
