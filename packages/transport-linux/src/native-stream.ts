@@ -4,9 +4,9 @@
  */
 import { constants } from 'node:os';
 import type { ByteStream, StreamHandlers } from '@godwit/transport';
-import { Backlog } from './backlog.ts';
 import { type SocketHost, type SocketOwner, Watch } from './sockets.ts';
 import { systemError } from './system-error.ts';
+import { UnsentBlocks } from './unsent-blocks.ts';
 
 /** Flags of a stream. The lowest two bits are the watched events of {@link Watch}. */
 const watched = Watch.read | Watch.write;
@@ -34,7 +34,7 @@ export class NativeStream implements ByteStream, SocketOwner {
   #flags: number;
   #handlers: StreamHandlers | null;
   /** Null while the system takes everything at once. */
-  #backlog: Backlog | null;
+  #backlog: UnsentBlocks | null;
   /** A chunk that was already read when the owner paused. */
   #held: Uint8Array | null;
   #error: Error | null;
@@ -91,7 +91,7 @@ export class NativeStream implements ByteStream, SocketOwner {
       done?.();
       return;
     }
-    this.#backlog = new Backlog();
+    this.#backlog = new UnsentBlocks();
     this.#backlog.add(bytes, Math.max(0, taken), done);
     if (taken < 0 && taken !== tryAgain) this.failed(taken);
     else this.#watch();
@@ -103,7 +103,7 @@ export class NativeStream implements ByteStream, SocketOwner {
 
   cork(): void {
     if (this.#is(ended | closed)) return;
-    this.#backlog ??= new Backlog();
+    this.#backlog ??= new UnsentBlocks();
     this.#backlog.corks += 1;
   }
 
@@ -249,7 +249,7 @@ export class NativeStream implements ByteStream, SocketOwner {
   }
 
   /** Sends as much of the backlog as the kernel takes. @returns whether it is empty now */
-  #flush(backlog: Backlog): boolean {
+  #flush(backlog: UnsentBlocks): boolean {
     if (this.#is(flushing)) return false;
     this.#flags |= flushing;
     const isFlushed = this.#writeAll(backlog);
@@ -263,7 +263,7 @@ export class NativeStream implements ByteStream, SocketOwner {
   }
 
   /** @returns false when something is left, or the stream is closed */
-  #writeAll(backlog: Backlog): boolean {
+  #writeAll(backlog: UnsentBlocks): boolean {
     while (backlog.bytes > 0 && backlog.corks === 0) {
       const result = backlog.write(this.#sockets.native, this.#fd);
       const taken = this.#survives(result) ? backlog.bytes : result;

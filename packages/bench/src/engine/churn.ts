@@ -1,23 +1,23 @@
 /** Clients that subscribe and unsubscribe at a given rate, each filter used once. */
 import type { Clock, Timer } from '@godwit/runtime';
-import type { Link } from './link.ts';
+import type { ClientLink } from './client-link.ts';
 
 const stepMs = 10;
 
 export class Churn {
-  readonly #links: readonly Link[];
+  readonly #links: readonly ClientLink[];
   readonly #rate: number;
   readonly #prefix: string;
   readonly #clock: Clock;
   readonly #startMs: number;
-  readonly #idle: Link[];
+  readonly #idle: ClientLink[];
   readonly #busy: Set<Promise<void>>;
   #begun: number;
   #done: number;
   #timer: Timer;
 
   /** @param rate subscriptions made, and as many given up, per second */
-  constructor(links: readonly Link[], rate: number, prefix: string, clock: Clock) {
+  constructor(links: readonly ClientLink[], rate: number, prefix: string, clock: Clock) {
     this.#links = links;
     this.#rate = rate;
     this.#prefix = prefix;
@@ -43,11 +43,12 @@ export class Churn {
     if (!this.#links.some(({ isOpen }) => isOpen)) return;
     const due = (this.#rate * (this.#clock.monotonicMs() - this.#startMs)) / 1000;
     const each = Math.ceil((due - this.#begun) / this.#links.length);
-    while (this.#begun < due && this.#idle.length > 0) this.#use(this.#idle.pop() as Link, each);
+    while (this.#begun < due && this.#idle.length > 0)
+      this.#use(this.#idle.pop() as ClientLink, each);
     this.#timer = this.#clock.after(stepMs, () => this.#step());
   }
 
-  #use(link: Link, count: number): void {
+  #use(link: ClientLink, count: number): void {
     const first = this.#begun;
     this.#begun += count;
     const filters = Array.from({ length: count }, (_, i) => `${this.#prefix}/${first + i}/+`);

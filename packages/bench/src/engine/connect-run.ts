@@ -2,7 +2,7 @@
 import { sleep } from '@godwit/runtime';
 import { LatencyHistogram, type LatencySummary } from '../measure/latency-histogram.ts';
 import type { Sample } from '../measure/sample.ts';
-import { ProcessWatch, type Usage, UsageMeter } from '../measure/usage-meter.ts';
+import { ServerUsage, type Usage, UsageMeter } from '../measure/usage-meter.ts';
 import { dial } from './dial.ts';
 import { type RunContext, runName } from './run-context.ts';
 import { sampleDelayMs } from './sample-delay.ts';
@@ -54,7 +54,7 @@ class ConnectRun {
   readonly #latency: LatencyHistogram;
   readonly #interval: LatencyHistogram;
   readonly #samples: Sample[];
-  readonly #server: ProcessWatch;
+  readonly #server: ServerUsage;
   #connected: number;
   #serial: number;
   #failed: number;
@@ -69,7 +69,7 @@ class ConnectRun {
     this.#latency = new LatencyHistogram();
     this.#interval = new LatencyHistogram();
     this.#samples = [];
-    this.#server = new ProcessWatch(settings.pid);
+    this.#server = new ServerUsage(settings.pid);
     this.#connected = 0;
     this.#serial = 0;
     this.#failed = 0;

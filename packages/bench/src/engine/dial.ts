@@ -1,13 +1,13 @@
 /** Connects one client. */
 import type { ConnackPacket } from '@godwit/protocol';
 import { connectUrl } from '@godwit/transport/node';
-import { Link } from './link.ts';
+import { ClientLink } from './client-link.ts';
 import type { ServerSettings } from './server-settings.ts';
 import type { Tick } from './tick.ts';
 
 /** An accepted connection. */
 export interface Dialled {
-  readonly link: Link;
+  readonly link: ClientLink;
   readonly connack: ConnackPacket;
 }
 
@@ -30,7 +30,7 @@ export async function dial(
     clock,
     ...(address !== undefined && { localAddress: address }),
   });
-  const link = new Link(stream, settings, tick);
+  const link = new ClientLink(stream, settings, tick);
   const timer = clock.after(connectTimeoutMs, () => link.destroy());
   try {
     return { link, connack: await link.connect(clientId) };

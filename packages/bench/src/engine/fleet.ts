@@ -1,7 +1,7 @@
 /** All connections of a run that last: opened some at a time, and closed together. */
 import { sleep } from '@godwit/runtime';
+import type { ClientLink } from './client-link.ts';
 import { type Dialled, dial } from './dial.ts';
-import type { Link } from './link.ts';
 import { type ServerSettings, sourceAddress } from './server-settings.ts';
 import type { Tick } from './tick.ts';
 
@@ -24,7 +24,7 @@ const closePollMs = 10;
 export class Fleet {
   readonly #settings: ServerSettings;
   readonly #tick: Tick;
-  readonly #links: Link[];
+  readonly #links: ClientLink[];
   /** Connections begun; spreads them over source addresses. */
   #begun: number;
 
@@ -35,7 +35,7 @@ export class Fleet {
     this.#begun = 0;
   }
 
-  get links(): readonly Link[] {
+  get links(): readonly ClientLink[] {
     return this.#links;
   }
 

@@ -2,7 +2,7 @@
 import { sleep } from '@godwit/runtime';
 import { processUsage } from '../measure/process-usage.ts';
 import type { Sample } from '../measure/sample.ts';
-import { ProcessWatch, type Usage, UsageMeter } from '../measure/usage-meter.ts';
+import { ServerUsage, type Usage, UsageMeter } from '../measure/usage-meter.ts';
 import { Fleet } from './fleet.ts';
 import { type RunContext, runName } from './run-context.ts';
 import type { ServerSettings } from './server-settings.ts';
@@ -94,7 +94,7 @@ class IdleWatch {
   isHeld: boolean;
   readonly #fleet: Fleet;
   readonly #context: RunContext;
-  readonly #server: ProcessWatch;
+  readonly #server: ServerUsage;
   readonly #startMs: number;
   #seen: number;
   #seenMs: number;
@@ -105,7 +105,7 @@ class IdleWatch {
     this.isHeld = false;
     this.#fleet = fleet;
     this.#context = context;
-    this.#server = new ProcessWatch(pid);
+    this.#server = new ServerUsage(pid);
     this.#startMs = context.clock.monotonicMs();
     this.#seen = 0;
     this.#seenMs = this.#startMs;

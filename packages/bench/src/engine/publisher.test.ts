@@ -12,9 +12,9 @@ import { VirtualClock } from '@godwit/testkit';
 import { type ByteStream, memoryPair } from '@godwit/transport';
 import { headerBytes, markOf, readSequence, readTimeUs } from '../wire/payload-header.ts';
 import { PublishBlock } from '../wire/publish-block.ts';
-import { Ledger } from './ledger.ts';
-import { Link } from './link.ts';
+import { ClientLink } from './client-link.ts';
 import { Publisher, type PublisherPace } from './publisher.ts';
+import { RunCounters } from './run-counters.ts';
 import { Tick } from './tick.ts';
 
 const version = 5;
@@ -24,7 +24,7 @@ const mark = markOf(1);
 class Stage {
   readonly clock = new VirtualClock();
   readonly tick = new Tick(this.clock);
-  readonly ledger = new Ledger();
+  readonly ledger = new RunCounters();
   readonly got: Packet[] = [];
   readonly publisher: Publisher;
   readonly #server: ByteStream;
@@ -64,7 +64,7 @@ class Stage {
       ...{ payloadBytes: headerBytes, text: '', isPlain: false, retain: false },
       ...{ burst: 10, bytesMax: 1_000 },
     });
-    const link = new Link(client, settings, this.tick);
+    const link = new ClientLink(client, settings, this.tick);
     this.publisher = new Publisher(link, block, pace, this.tick, this.ledger);
   }
 

@@ -6,8 +6,8 @@
 import type { QoS } from '@godwit/protocol';
 import { timeHighOf } from '../wire/payload-header.ts';
 import type { PublishBlock } from '../wire/publish-block.ts';
-import type { Ledger } from './ledger.ts';
-import type { Link, LinkOwner } from './link.ts';
+import type { ClientLink, LinkOwner } from './client-link.ts';
+import type { RunCounters } from './run-counters.ts';
 import type { Tick } from './tick.ts';
 
 /** How fast a publisher may go. */
@@ -33,11 +33,11 @@ export class Publisher implements LinkOwner {
   sent: number;
   /** Deliveries of its messages, counting those that were given up. */
   delivered: number;
-  readonly #link: Link;
+  readonly #link: ClientLink;
   readonly #block: PublishBlock;
   readonly #pace: PublisherPace;
   readonly #tick: Tick;
-  readonly #ledger: Ledger;
+  readonly #ledger: RunCounters;
   #inflight: number;
   #packetId: number;
   /** When each unacknowledged message left, by packet id; only where nobody receives. */
@@ -57,7 +57,13 @@ export class Publisher implements LinkOwner {
   #seenProgress: number;
   readonly #onWritten: () => void;
 
-  constructor(link: Link, block: PublishBlock, pace: PublisherPace, tick: Tick, ledger: Ledger) {
+  constructor(
+    link: ClientLink,
+    block: PublishBlock,
+    pace: PublisherPace,
+    tick: Tick,
+    ledger: RunCounters,
+  ) {
     this.sent = 0;
     this.delivered = 0;
     this.#link = link;

@@ -1,6 +1,6 @@
 /** A subscriber that takes only so many bytes a second, and then lets its connection fill up. */
 import type { Clock, Timer } from '@godwit/runtime';
-import type { Link, LinkOwner } from './link.ts';
+import type { ClientLink, LinkOwner } from './client-link.ts';
 
 const stepMs = 100;
 
@@ -10,14 +10,14 @@ export class SlowReader implements LinkOwner {
   received: number;
   /** Whether the server has ended the connection. */
   isCut: boolean;
-  readonly #link: Link;
+  readonly #link: ClientLink;
   readonly #stepBytes: number;
   readonly #clock: Clock;
   /** Bytes that may be read before the next pause; below zero after a large chunk. */
   #allowance: number;
   #timer: Timer;
 
-  constructor(link: Link, bytesPerSecond: number, clock: Clock) {
+  constructor(link: ClientLink, bytesPerSecond: number, clock: Clock) {
     this.received = 0;
     this.isCut = false;
     this.#link = link;

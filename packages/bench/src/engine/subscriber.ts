@@ -8,9 +8,9 @@ import {
   readSequence,
   readTimeUs,
 } from '../wire/payload-header.ts';
-import type { Ledger } from './ledger.ts';
-import type { Link, LinkOwner } from './link.ts';
+import type { ClientLink, LinkOwner } from './client-link.ts';
 import type { Publisher } from './publisher.ts';
+import type { RunCounters } from './run-counters.ts';
 
 /** Publishers that one receiver follows; messages of others are only counted. */
 const checksMax = 100_000;
@@ -32,14 +32,14 @@ export interface Expected {
 export class Subscriber implements LinkOwner {
   readonly isSender = false;
   readonly checks: SequenceChecks;
-  readonly #link: Link;
-  readonly #ledger: Ledger;
+  readonly #link: ClientLink;
+  readonly #ledger: RunCounters;
   readonly #expected: Expected;
   /** The check of the publisher whose message came last. */
   #check: SequenceCheck | null;
   #key: number;
 
-  constructor(link: Link, ledger: Ledger, expected: Expected, checks: SequenceChecks) {
+  constructor(link: ClientLink, ledger: RunCounters, expected: Expected, checks: SequenceChecks) {
     this.checks = checks;
     this.#link = link;
     this.#ledger = ledger;

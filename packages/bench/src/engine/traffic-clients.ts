@@ -7,9 +7,9 @@ import { Audience } from './audience.ts';
 import { Company } from './company.ts';
 import type { Dialled } from './dial.ts';
 import type { Fleet } from './fleet.ts';
-import type { Ledger } from './ledger.ts';
 import { Publisher } from './publisher.ts';
 import { type RunContext, runName } from './run-context.ts';
+import type { RunCounters } from './run-counters.ts';
 import { type SequenceChecks, Subscriber } from './subscriber.ts';
 import type { Tick } from './tick.ts';
 import type { TrafficSettings } from './traffic-settings.ts';
@@ -32,7 +32,7 @@ export interface TrafficClients {
 export async function openTrafficClients(
   settings: TrafficSettings,
   fleet: Fleet,
-  ledger: Ledger,
+  ledger: RunCounters,
   tick: Tick,
   context: RunContext,
 ): Promise<TrafficClients> {
@@ -92,7 +92,7 @@ function publisherOf(
   audience: Audience,
   mark: number,
   tick: Tick,
-  ledger: Ledger,
+  ledger: RunCounters,
 ): Publisher {
   const { qos, retain, window, inflight, rate, topicsEach, payloadBytes, isPlain } = settings;
   const topics = Array.from({ length: topicsEach }, (_, t) =>

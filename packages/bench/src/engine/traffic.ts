@@ -2,11 +2,11 @@
 import { sleep } from '@godwit/runtime';
 import { LatencyHistogram } from '../measure/latency-histogram.ts';
 import type { Sample } from '../measure/sample.ts';
-import { ProcessWatch, UsageMeter } from '../measure/usage-meter.ts';
+import { ServerUsage, UsageMeter } from '../measure/usage-meter.ts';
 import { Fleet } from './fleet.ts';
-import { Ledger } from './ledger.ts';
 import { Pacer } from './pacer.ts';
 import type { RunContext } from './run-context.ts';
+import { RunCounters } from './run-counters.ts';
 import { sampleDelayMs } from './sample-delay.ts';
 import { Tick } from './tick.ts';
 import { openTrafficClients, type TrafficClients } from './traffic-clients.ts';
@@ -32,7 +32,7 @@ export async function runTraffic(
   settings: TrafficSettings,
   context: RunContext,
 ): Promise<TrafficResult> {
-  const ledger = new Ledger();
+  const ledger = new RunCounters();
   const tick = new Tick(context.clock);
   const fleet = new Fleet(settings.server, tick);
   try {
@@ -56,12 +56,12 @@ class TrafficRun {
   readonly #settings: TrafficSettings;
   readonly #context: RunContext;
   readonly #fleet: Fleet;
-  readonly #ledger: Ledger;
+  readonly #ledger: RunCounters;
   readonly #tick: Tick;
   readonly #clients: TrafficClients;
   readonly #latency: LatencyHistogram;
   readonly #samples: Sample[];
-  readonly #server: ProcessWatch;
+  readonly #server: ServerUsage;
   #pacer: Pacer | null;
   #startMs: number;
   #previous: Mark;
@@ -72,7 +72,7 @@ class TrafficRun {
     settings: TrafficSettings,
     context: RunContext,
     fleet: Fleet,
-    ledger: Ledger,
+    ledger: RunCounters,
     tick: Tick,
     clients: TrafficClients,
   ) {
@@ -84,7 +84,7 @@ class TrafficRun {
     this.#clients = clients;
     this.#latency = new LatencyHistogram();
     this.#samples = [];
-    this.#server = new ProcessWatch(settings.pid);
+    this.#server = new ServerUsage(settings.pid);
     this.#pacer = null;
     this.#startMs = context.clock.monotonicMs();
     this.#previous = this.#mark();

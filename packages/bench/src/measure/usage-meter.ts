@@ -14,7 +14,7 @@ export interface Usage {
 }
 
 /** Measures the server's resource usage between two samples. */
-export class ProcessWatch {
+export class ServerUsage {
   readonly #pid: number | undefined;
   #cpuUs: number;
 

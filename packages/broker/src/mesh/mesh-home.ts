@@ -8,7 +8,7 @@ import { checkShareMap, type ShareMap, sharesOf, withMove } from '../shares/shar
 import { HomeRouting } from './home-routing.ts';
 import { KeptJobs } from './jobs/kept-jobs.ts';
 import { OpenJobs } from './jobs/open-jobs.ts';
-import { Mover } from './moves/mover.ts';
+import { ShareMover } from './moves/share-mover.ts';
 import { ShareTransit, type TransitHandlers } from './moves/share-transit.ts';
 import { WillTransfer } from './moves/will-transfer.ts';
 import { type MeshContext, meshSettings } from './peers/mesh-context.ts';
@@ -38,7 +38,7 @@ export class MeshHome implements Mesh {
   readonly #barriers: Barriers;
   readonly #links: PeerLinks;
   readonly #transit: ShareTransit;
-  readonly #mover: Mover;
+  readonly #mover: ShareMover;
   readonly #routing: HomeRouting;
   readonly #listeners = new Set<() => void>();
   #discardLeftovers: () => void = () => {};
@@ -81,7 +81,7 @@ export class MeshHome implements Mesh {
       onUnlinked: ({ name }) => pages.onUnlinked(name),
     });
     this.#transit = new ShareTransit(table, requests, barriers.filtersKnown, handlers);
-    this.#mover = new Mover(
+    this.#mover = new ShareMover(
       table,
       requests,
       this.#transit,

@@ -51,7 +51,7 @@ export function writeFrame(queue: ByteQueue, kind: number, id: number, body: Uin
 }
 
 /** Cuts a byte stream into frames. */
-export class FrameReader {
+export class LinkFrameReader {
   readonly #unread = new ByteQueue();
 
   /** Calls `onFrame` for each frame that `chunk` completes. A body is only valid during the call. */

@@ -11,8 +11,8 @@ import {
   encodeFields,
   type Fields,
   FrameKind,
-  FrameReader,
   LinkFormatError,
+  LinkFrameReader,
   writeFrame,
 } from './frames.ts';
 import { LinkStream, type Origin, type Trunk } from './link-stream.ts';
@@ -56,7 +56,7 @@ export class Link {
   readonly #clock: Clock;
   readonly #handlers: LinkHandlers;
   readonly #options: LinkOptions;
-  readonly #reader = new FrameReader();
+  readonly #reader = new LinkFrameReader();
   readonly #unsent = new ByteQueue(bodyBytesMax);
   readonly #streams = new Map<number, LinkStream>();
   /** Streams that wait for the congestion to end, in the order of their turns. */

@@ -41,7 +41,7 @@ const failure = 0x80;
 /** One view serves all links: it is used up during one call. */
 const view = new PublishView();
 
-export class Link implements Flushable, StreamHandlers {
+export class ClientLink implements Flushable, StreamHandlers {
   isDue: boolean;
   isOpen: boolean;
   owner: LinkOwner | null;

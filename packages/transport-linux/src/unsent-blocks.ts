@@ -1,7 +1,7 @@
 /** A stream's queue of blocks that are corked, or that the kernel has not taken yet. */
 import type { SocketCalls } from './sockets.ts';
 
-export class Backlog {
+export class UnsentBlocks {
   /** Not taken yet. */
   bytes: number;
   /** Above 0, nothing is to be sent. */

@@ -1,7 +1,7 @@
 /** The counters that all clients of a run share. */
 import { LatencyHistogram } from '../measure/latency-histogram.ts';
 
-export class Ledger {
+export class RunCounters {
   /** Messages written. */
   sent: number;
   /** Messages that arrived, of this run. */

@@ -29,7 +29,7 @@ const restMs = 20;
 /** The delay after a failed step doubles up to this bound, because each attempt cuts clients. */
 const retryMaxMs = 30_000;
 
-export class Mover {
+export class ShareMover {
   completed = 0;
   aborted = 0;
   readonly #table: PeerTable;
