@@ -13,6 +13,7 @@ import { promisify } from 'node:util';
 import { runInNewContext } from 'node:vm';
 import { brotliCompressSync, gzipSync } from 'node:zlib';
 import { Broker } from '@godwit/broker';
+import { Program } from '@godwit/testkit/program';
 import type { ByteStream } from '@godwit/transport';
 import { listenTcp, listenWebSocket } from '@godwit/transport/node';
 import { type BuildOptions, build as buildByEsbuild } from 'esbuild';
@@ -80,6 +81,14 @@ suite('the client’s package', { timeout: suiteMs }, () => {
       'package.json',
       'types',
     ]);
+  });
+
+  test('publint and attw find no fault', async () => {
+    const archive = join(folder, 'godwit-client-0.1.0.tgz');
+    const check = (tool: string, ...args: string[]): Promise<string> =>
+      new Program(join(root, 'node_modules/.bin', tool), args).finish();
+    await check('publint', '--strict', archive);
+    await check('attw', archive, '--profile', 'node16');
   });
 
   test('Node imports its entries', async () => {

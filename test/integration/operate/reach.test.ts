@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { get } from 'node:http';
 import { test } from 'node:test';
 import { WebSocket } from 'ws';
-import { Site } from './site.ts';
+import { Site } from '../../support/site.ts';
 
 test('clients named with dots can be shown and kicked', async () => {
   await using site = new Site();

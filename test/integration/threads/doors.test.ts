@@ -92,7 +92,7 @@ test('door threads', threadTest, async t => {
   await t.test('do not share their port with a second broker', async () => {
     await using other = new Site();
     const listener = `{ type = "ws", port = ${new URL(ws).port} }`;
-    await rejects(other.start(`threads.doors = 1\nlisteners = [${listener}]`), /another program/);
+    await rejects(other.serve(`threads.doors = 1\nlisteners = [${listener}]`), /another program/);
   });
 
   await t.test('are replaced when they die, with the last good certificate', async () => {
