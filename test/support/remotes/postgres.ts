@@ -29,6 +29,7 @@ export async function startPostgres(ssl: 'on' | 'off' = 'on') {
   // PostgreSQL does not run as root.
   const uid = process.getuid!() || Number(execFileSync('id', ['-u', 'postgres']));
   const options = { uid, cwd: folder };
+  const asUser = process.getuid!() === 0 ? ['setpriv', `--reuid=${uid}`] : [];
   writeFileSync(join(folder, 'password'), password);
   for (const name of ['.', 'password', 'cert.pem', 'key.pem'])
     chownSync(join(folder, name), uid, -1);
@@ -54,7 +55,7 @@ export async function startPostgres(ssl: 'on' | 'off' = 'on') {
   };
   const args = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
   const server = await new ServerProcess(
-    [program('postgres'), '-D', 'data', ...args],
+    [...asUser, program('postgres'), '-D', 'data', ...args],
     () => sql('select', 'postgres'),
     options,
   ).start();
