@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { debianProgram } from '../install.ts';
+import { condaPrograms, debianProgram } from '../install.ts';
 import { makeCertificate } from './certificate.ts';
 import { ServerProcess, scratchFolder, stablePort } from './server-process.ts';
 import { password, type RemoteUnderTest } from './test-remote.ts';
@@ -20,7 +20,8 @@ export const mariadbUnderTest: RemoteUnderTest = {
   start: startMariadb,
 };
 
-export async function startMariadb({ hasTls = true } = {}) {
+/** @param options `isMysql` starts MySQL 8.4 from conda-forge instead */
+export async function startMariadb({ hasTls = true, isMysql = false } = {}) {
   // The core packages have no service.
   debianProgram('mariadb-install-db', 'mariadb-server-core');
   debianProgram('mariadb', 'mariadb-client-core');
@@ -31,13 +32,13 @@ export async function startMariadb({ hasTls = true } = {}) {
     '--no-defaults',
     `--datadir=${join(folder, 'data')}`,
     `--user=${userInfo().username}`,
-    '--innodb-log-file-size=16M',
+    isMysql ? '--innodb-redo-log-capacity=16M' : '--innodb-log-file-size=16M',
   ];
-  await promisify(execFile)('mariadb-install-db', [
-    ...common,
-    '--auth-root-authentication-method=normal',
-    '--skip-test-db',
-  ]);
+  const program = isMysql ? join(condaPrograms('mysql-server=8.4'), 'mysqld') : 'mariadbd';
+  const [setUp, ...setUpArgs] = isMysql
+    ? [program, '--initialize-insecure']
+    : ['mariadb-install-db', '--auth-root-authentication-method=normal', '--skip-test-db'];
+  await promisify(execFile)(setUp, [...common, ...setUpArgs]);
   /** Returns one line for each row, with "|" between the columns. */
   const sql = async (text: string, database = 'plant'): Promise<string[]> => {
     const args = [
@@ -61,9 +62,10 @@ export async function startMariadb({ hasTls = true } = {}) {
     ...'--sql-mode=NO_BACKSLASH_ESCAPES --default-time-zone=+05:30 --innodb-flush-log-at-trx-commit=2 --max-allowed-packet=2M'.split(
       ' ',
     ),
+    ...(isMysql ? ['--mysqlx=off', '--skip-log-bin'] : []),
     ...(hasTls ? [`--ssl-cert=${certificate.certFile}`, `--ssl-key=${certificate.keyFile}`] : []),
   ];
-  const server = await new ServerProcess(['mariadbd', ...common, socket, ...settings], () =>
+  const server = await new ServerProcess([program, ...common, socket, ...settings], () =>
     sql('do 0', 'mysql'),
   ).start();
   await sql(
@@ -71,7 +73,7 @@ export async function startMariadb({ hasTls = true } = {}) {
     'mysql',
   );
   return {
-    url: `mariadb://127.0.0.1:${port}/plant`,
+    url: `${isMysql ? 'mysql' : 'mariadb'}://127.0.0.1:${port}/plant`,
     username: 'godwit',
     password,
     certificate,

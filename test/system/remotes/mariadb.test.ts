@@ -1,4 +1,4 @@
-/** MariaDB as a target, against the real server. */
+/** MariaDB and MySQL as targets, against the real servers. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { assertVerifiesTls } from '../../support/remotes/certificate.ts';
@@ -10,6 +10,12 @@ import { openTarget, recordOf } from '../../support/remotes/test-remote.ts';
 
 const rows = (...payloads: string[]) => payloads.map((payload, n) => recordOf('', n, payload));
 
+const dialect = {
+  bytes: 'blob',
+  hexOf: (column: string) => `lower(hex(${column}))`,
+  time: 'datetime(6)',
+};
+
 describe('MariaDB', () => {
   let db: Mariadb;
   before(async () => {
@@ -17,11 +23,7 @@ describe('MariaDB', () => {
   });
   after(() => db.close());
   remoteContract(mariadbUnderTest, () => db);
-  tableContract(() => db, {
-    bytes: 'blob',
-    hexOf: column => `lower(hex(${column}))`,
-    time: 'datetime(6)',
-  });
+  tableContract(() => db, dialect);
 
   const table = async (place: string, columns: string) => {
     await db.sql(`create table ${place.split('/')[0]} (${columns})`);
@@ -116,5 +118,28 @@ describe('MariaDB', () => {
     await db.sql('set global read_only = 1');
     t.after(() => db.sql('set global read_only = 0'));
     await assert.rejects(openTarget(db, 'keyless'), { kind: 'down', message: /read-only/ });
+  });
+});
+
+describe('MySQL', () => {
+  let db: Mariadb;
+  before(async () => {
+    db = await startMariadb({ isMysql: true });
+  });
+  after(() => db.close());
+  tableContract(() => db, dialect);
+
+  test('JSON keeps its digits, and a row is replaced only by one with its key', async () => {
+    await db.sql('create table latest (k varchar(9) unique, v int unique, j json)');
+    await using target = await openTarget(db, 'latest/k');
+    await target.append(...rows('{"k":"a","v":1}', '{"k":"a","v":2,"j":[9007199254740993]}'));
+    await assert.rejects(target.append(...rows('{"k":"c","v":2}')), { kind: 'refused' });
+    assert.deepEqual(await db.sql('select * from latest'), ['a|2|[9007199254740993]']);
+    await db.sql('flush privileges');
+    await assert.rejects(openTarget({ ...db, url: `${db.url}?sslmode=disable` }, 'latest'), {
+      kind: 'failed',
+      message: /needs TLS/,
+    });
+    await assert.rejects(openTarget({ ...db, password: 'guessed' }, 'latest'), { kind: 'failed' });
   });
 });

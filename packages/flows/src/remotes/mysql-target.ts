@@ -54,6 +54,8 @@ export function openMysqlTarget(
     connectBySslMode(
       remote,
       url,
+      // MySQL's default authentication needs TLS, and its own client prefers it too.
+      'prefer',
       tls => {
         const options = {
           ...addressOf(url, 3306),
@@ -227,6 +229,9 @@ class Mysql implements Database {
   toRemoteError(error: unknown, messageCount: number): RemoteError {
     if (!isAnswer(error)) {
       const { message } = error as Error;
+      if (message.includes('RSA public key')) {
+        return new RemoteError('failed', "the user's authentication method needs TLS; see sslmode");
+      }
       const isTls =
         (error as QueryError).code === 'HANDSHAKE_SSL_ERROR' && /certificate/i.test(message);
       return isTls ? new RemoteError('failed', message) : toRemoteError(error);

@@ -61,6 +61,7 @@ export function openPostgresTarget(
     return connectBySslMode(
       remote,
       url,
+      'disable',
       tls => {
         const database = new Postgres(
           { ...config, ssl: tls !== null && { ...tls, host: address.host } },

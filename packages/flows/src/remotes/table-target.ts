@@ -48,10 +48,13 @@ export interface Database {
 export async function connectBySslMode<T>(
   remote: RemoteConfig,
   url: URL,
+  defaultMode: 'disable' | 'prefer',
   connect: (tls: (RemoteConfig['tls'] & { rejectUnauthorized: boolean }) | null) => Promise<T>,
   lacksTls: (error: Error) => boolean,
 ): Promise<T> {
-  const mode = hasTlsFiles(remote) ? 'verify-full' : (url.searchParams.get('sslmode') ?? 'disable');
+  const mode = hasTlsFiles(remote)
+    ? 'verify-full'
+    : (url.searchParams.get('sslmode') ?? defaultMode);
   try {
     return await connect(
       mode === 'disable' ? null : { ...remote.tls, rejectUnauthorized: mode !== 'prefer' },
