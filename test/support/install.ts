@@ -41,6 +41,15 @@ export function debianProgram(command: string, name: string = command): void {
   run('apt-get', [...options, 'install', '--no-install-recommends', name]);
 }
 
+/** Unpacks a Debian package without installing it, which would start its service. Returns the folder. */
+export function debianFiles(name: string): string {
+  return cachedFolder([`deb:${name}`], folder => {
+    const download = 'cd "$0" && apt-get -q download "$1"';
+    run('sh', ['-c', `${download} || { apt-get -q update && ${download}; }`, folder, name]);
+    run('sh', ['-c', 'dpkg-deb -x "$0"/*.deb "$0"', folder]);
+  });
+}
+
 /** Installs packages from conda-forge with micromamba. Returns the folder of their programs. */
 export function condaPrograms(...packages: string[]): string {
   const folder = cachedFolder(packages, target =>

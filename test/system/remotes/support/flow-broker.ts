@@ -1,8 +1,10 @@
 /** `godwit serve` with flows in a process of its own, and the examples of the guides to run in it. */
 
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { eventually } from '@godwit/testkit';
 import mqtt from 'mqtt';
 import {
@@ -24,14 +26,14 @@ interface FlowStatus {
 }
 
 /**
- * Returns a function that finds the code block of a language in one section of a guide.
+ * Returns a function that finds a code block of a language in one section of a guide.
  * @param replacements the test's own addresses, for those in the guide
  */
 export function example(
   page: string,
   heading: string,
   replacements: Record<string, string>,
-): (language: string) => string {
+): (language: string, index?: number) => string {
   const sections = readFileSync(join(root, 'docs/guides', page), 'utf8').split('\n## ');
   let text = sections.find(section => section.startsWith(`${heading}\n`))!;
   for (const [printed, actual] of Object.entries(replacements)) {
@@ -39,7 +41,7 @@ export function example(
     text = text.replaceAll(printed, actual);
   }
   assert.doesNotMatch(text, /\.example\b/);
-  return language => text.split(`\`\`\`${language}\n`)[1].split('\n```')[0];
+  return (language, index = 0) => text.split(`\`\`\`${language}\n`)[index + 1].split('\n```')[0];
 }
 
 /**
@@ -87,6 +89,19 @@ export async function startFlowBroker(toml: string, caFile?: string) {
     untilFlowing: () => until(flow => flow.state === 'flowing'),
     publish: (topic: string, payload: string, retain = false) =>
       client.publishAsync(topic, payload, { qos: 1, retain }),
+    /** Runs commands in which `godwit pub` reaches this broker. */
+    shell: (commands: string) =>
+      promisify(execFile)(
+        'sh',
+        ['-ec', `godwit() { "$NODE" "$GODWIT" "$@" -h 127.0.0.1 -p ${port}; }\n${commands}`],
+        {
+          env: {
+            ...process.env,
+            NODE: process.execPath,
+            GODWIT: join(root, 'packages/cli/bin/godwit.js'),
+          },
+        },
+      ),
     /** Subscribes in a persistent session. Returns a list that grows by `TOPIC PAYLOAD` lines. */
     async subscribe(filter: string): Promise<string[]> {
       const lines: string[] = [];
