@@ -25,7 +25,7 @@ export interface LogServerStatus {
   readonly url: string;
   readonly name: string;
   readonly version: string;
-  readonly state: 'up' | 'slow' | 'behind' | 'down';
+  readonly state: 'up' | 'slow' | 'behind' | 'damaged' | 'down';
   readonly isLeader: boolean;
   readonly roomBytes: number | null;
   readonly ifItDies: string | null;
@@ -40,6 +40,8 @@ export interface ClusterStatus {
   readonly nodes: readonly ClusterNodeStatus[];
   readonly servers: readonly LogServerStatus[];
   readonly problems: readonly string[];
+  /** Limits of the setup that are no fault, such as ports on loopback only. */
+  readonly notes?: readonly string[] | undefined;
   /** Absent while the cluster has one home. */
   readonly homes?: readonly ClusterHomeStatus[] | undefined;
   readonly sharesToMove?: number | undefined;

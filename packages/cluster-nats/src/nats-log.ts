@@ -1,20 +1,27 @@
 /**
  * One replicated log as a JetStream stream. Appends name the expected last sequence; reads are
  * direct gets, which need no consumer and no leader. The stream's limits are never changed, since
- * a late change by a replaced home could make the servers discard records.
+ * a late change by a replaced home could make the servers discard records; only its number of
+ * replicas is.
  */
 import { randomUUID } from 'node:crypto';
 import { type Clock, sleep } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import {
+  type ClusterLog,
   isLocked,
   type LogRecord,
-  type ReplicatedLog,
+  type Replica,
+  type ReplicaSet,
   replacedError,
+  type ScannedRecords,
 } from '@godwit/storage-local/replicated';
 import { headers, type Msg, type NatsConnection } from '@nats-io/transport-node';
 import { freeBuffers } from './free-buffers.ts';
+import { isAbsent, type PeerInfo } from './peer-info.ts';
+import { scanStream } from './scan-stream.ts';
 import type { ServerPool } from './server-pool.ts';
+import { transferMsMax } from './while-progressing.ts';
 
 export const recordBytesMax: number = 512 * 1024;
 const requestMs = 1_000;
@@ -24,7 +31,11 @@ const retryMs = 100;
 const patienceMs = 12_000;
 /** A process that was frozen for longer than its patience still asks again. */
 const attemptsMin = 4;
-const batch = { batch: 1_000, max_bytes: 1024 * 1024 };
+/** An append may wait for the servers to pass it to each other at this rate, in bytes per ms. */
+const replicationRateMin = 128;
+const batchBytes = { min: 32 * 1024, max: 1024 * 1024 };
+/** Batches are sized to take this long, since a server drops a reader that lags too far. */
+const batchTargetMs = 500;
 const unfreedBytesMax = 512 * 1024;
 const idHeader = 'Nats-Msg-Id';
 const ErrorCode = { nameInUse: 10_058, wrongLastSequence: 10_071, appendInFlight: 10_164 } as const;
@@ -32,16 +43,21 @@ const ErrorCode = { nameInUse: 10_058, wrongLastSequence: 10_071, appendInFlight
 /** Which servers hold a stream. */
 export interface Placement {
   readonly leader?: string;
-  readonly replicas?: readonly { readonly name: string; readonly current: boolean }[];
+  readonly replicas?: readonly PeerInfo[];
+  /** Present while the members change. */
+  readonly desired?: object;
 }
 
 interface Answer {
   readonly error?: { readonly err_code: number; readonly description: string };
   readonly seq?: number;
   readonly cluster?: Placement;
+  readonly config?: { readonly num_replicas: number };
 }
 
-export class NatsLog implements ReplicatedLog {
+type Request<T> = (connection: NatsConnection, timeoutMs: number) => Promise<T>;
+
+export class NatsLog implements ClusterLog {
   readonly recordBytesMax: number = recordBytesMax;
   readonly #pool: ServerPool;
   readonly #clock: Clock;
@@ -50,6 +66,7 @@ export class NatsLog implements ReplicatedLog {
   readonly #recordsMax: number;
   /** Bytes read since the last `freeBuffers`. */
   #unfreedBytes = 0;
+  #batchBytes = batchBytes.max / 8;
 
   /** @param recordsMax how many of the newest records are kept; -1: all */
   constructor(pool: ServerPool, clock: Clock, subject: string, recordsMax: number) {
@@ -58,6 +75,10 @@ export class NatsLog implements ReplicatedLog {
     this.#subject = subject;
     this.#stream = streamOf(subject);
     this.#recordsMax = recordsMax;
+  }
+
+  get name(): string {
+    return this.#stream;
   }
 
   create(): Promise<void> {
@@ -73,7 +94,10 @@ export class NatsLog implements ReplicatedLog {
     };
     return this.#retry(async connection => {
       // A log that can be read exists, even while the servers cannot manage streams.
-      const exists = await this.#get(connection, { seq: 1 }).then(
+      const exists = await this.#once(
+        (to, timeout) => this.#get(to, timeout, { seq: 1 }),
+        requestMs,
+      ).then(
         () => true,
         () => false,
       );
@@ -83,17 +107,23 @@ export class NatsLog implements ReplicatedLog {
 
   append(bytes: Uint8Array, after: number): Promise<void> {
     const id = randomUUID();
-    return this.#retry(async connection => {
-      const { error, seq } = await this.#publish(connection, bytes, after, id);
-      if (error === undefined && seq === after + 1) return;
-      if (error?.err_code !== ErrorCode.wrongLastSequence) {
-        throw new Error(error?.description ?? `record ${after + 1} was stored as ${seq}`);
-      }
-      // The record in the way may be this one, from an attempt whose answer was lost.
-      const next = await this.#get(connection, { seq: after + 1, next_by_subj: this.#subject });
-      if (next === null) throw new Error(error.description);
-      if (next.headers?.get(idHeader) !== id) throw replacedError();
-    });
+    return this.#retry(
+      async (connection, timeout) => {
+        const { error, seq } = await this.#publish(connection, timeout, bytes, after, id);
+        if (error === undefined && seq === after + 1) return;
+        if (error?.err_code !== ErrorCode.wrongLastSequence) {
+          throw new Error(error?.description ?? `record ${after + 1} was stored as ${seq}`);
+        }
+        // The record in the way may be this one, from an attempt whose answer was lost.
+        const next = await this.#get(connection, timeout, {
+          seq: after + 1,
+          next_by_subj: this.#subject,
+        });
+        if (next === null) throw new Error(error.description);
+        if (next.headers?.get(idHeader) !== id) throw replacedError();
+      },
+      requestMs + bytes.length / replicationRateMin,
+    );
   }
 
   read(from: number): Promise<readonly LogRecord[]> {
@@ -102,25 +132,32 @@ export class NatsLog implements ReplicatedLog {
       this.#unfreedBytes = 0;
       freeBuffers();
     }
-    return this.#once(async connection => {
-      const request = JSON.stringify({ ...batch, seq: from, next_by_subj: this.#subject });
-      const options = { strategy: 'sentinel', maxWait: batchMs } as const;
+    return this.#once(async (connection, timeout) => {
+      const limits = { batch: 1_000, max_bytes: this.#batchBytes };
+      const request = JSON.stringify({ ...limits, seq: from, next_by_subj: this.#subject });
+      const options = { strategy: 'sentinel', maxWait: Math.max(batchMs, timeout) } as const;
+      const startMs = this.#clock.monotonicMs();
       const records: LogRecord[] = [];
+      let bytes = 0;
+      let hasEnded = false;
       for await (const message of await connection.requestMany(this.#direct, request, options)) {
-        if (!hasRecord(message)) return records;
+        hasEnded = !hasRecord(message);
+        if (hasEnded) break;
         records.push(recordOf(message));
-        this.#unfreedBytes += message.data.length;
+        bytes += message.data.length;
       }
-      if (records.length === 0) throw new Error('timeout');
+      if (records.length === 0 && !hasEnded) throw new Error('timeout');
+      this.#unfreedBytes += bytes;
+      if (bytes >= limits.max_bytes) this.#pace(bytes, this.#clock.monotonicMs() - startMs);
       return records;
-    });
+    }, batchMs);
   }
 
   last(): Promise<LogRecord | null> {
-    return this.#once(async connection => {
-      const message = await this.#get(connection, { last_by_subj: this.#subject });
+    return this.#once(async (connection, timeout) => {
+      const message = await this.#get(connection, timeout, { last_by_subj: this.#subject });
       return message && recordOf(message);
-    });
+    }, requestMs);
   }
 
   async trim(number: number): Promise<void> {
@@ -131,7 +168,9 @@ export class NatsLog implements ReplicatedLog {
   /** Whether a leader takes appends now. Asks with an append that can never succeed. */
   isWritable(): Promise<boolean> {
     const refusals: readonly number[] = [ErrorCode.wrongLastSequence, ErrorCode.appendInFlight];
-    return this.#once(to => this.#publish(to, new Uint8Array(0), Number.MAX_SAFE_INTEGER)).then(
+    return this.#once(to =>
+      this.#publish(to, requestMs, new Uint8Array(0), Number.MAX_SAFE_INTEGER),
+    ).then(
       ({ error }) => refusals.includes(error?.err_code ?? 0),
       () => false,
     );
@@ -145,12 +184,71 @@ export class NatsLog implements ReplicatedLog {
     await this.#once(to => this.#manage(to, 'LEADER.STEPDOWN', { placement: { preferred } }));
   }
 
+  reportHole(number: number): void {
+    const subject = holesSubject(this.#subject.split('.', 2).join('.'));
+    this.#pool.aside(async to => to.publish(subject, `${this.#stream} ${number}`)).catch(() => {});
+  }
+
+  async replicas(): Promise<ReplicaSet> {
+    const { cluster: { leader, replicas = [], desired } = {}, config } = await this.#info();
+    if (leader === undefined || config === undefined)
+      throw new Error(`${this.#stream} has no leader`);
+    const followers = replicas.map((peer): Replica => {
+      // A new leader has never heard of a member that died before the election.
+      const isDown = isAbsent(peer) || (!peer.current && !peer.active);
+      return { server: peer.name, state: isDown ? 'down' : peer.current ? 'current' : 'behind' };
+    });
+    return {
+      leader,
+      replicas: [{ server: leader, state: 'current' }, ...followers],
+      wanted: config.num_replicas,
+      isChanging: desired !== undefined || replicas.some(({ pending }) => pending),
+    };
+  }
+
+  scan(server: string, from: number): AsyncIterable<ScannedRecords> {
+    return scanStream(this.#pool, this.#clock, this.#stream, server, from);
+  }
+
+  async resize(count: number): Promise<void> {
+    const { config } = await this.#info();
+    await this.#pool.aside(to => this.#manage(to, 'UPDATE', { ...config, num_replicas: count }));
+  }
+
+  async drop(server: string, wanted: number): Promise<void> {
+    const { config } = await this.#info();
+    // JetStream removes no member that it cannot replace, and picks any member when a stream
+    // shrinks. So the removal follows the shrinking at once, before the servers have picked one.
+    await this.#pool.aside(to =>
+      Promise.all([
+        this.#manage(to, 'UPDATE', { ...config, num_replicas: wanted - 1 }),
+        this.#manage(to, 'PEER.REMOVE', { peer: server }),
+      ]),
+    );
+  }
+
+  async replace(server: string): Promise<void> {
+    const { cluster } = await this.#info();
+    const peer = cluster?.replicas?.find(({ name }) => name === server)?.peer ?? server;
+    await this.#pool.aside(to => this.#manage(to, 'PEER.REMOVE', { peer }));
+  }
+
+  #info(): Promise<Answer> {
+    return this.#pool.aside(to => this.#manage(to, 'INFO', {}));
+  }
+
+  #pace(bytes: number, tookMs: number): void {
+    const fitting = Math.max(batchBytes.min, Math.floor((bytes * batchTargetMs) / tookMs));
+    this.#batchBytes = Math.min(fitting, 2 * this.#batchBytes, batchBytes.max);
+  }
+
   get #direct(): string {
     return `$JS.API.DIRECT.GET.${this.#stream}`;
   }
 
   async #publish(
     to: NatsConnection,
+    timeout: number,
     bytes: Uint8Array,
     after: number,
     id?: string,
@@ -158,13 +256,11 @@ export class NatsLog implements ReplicatedLog {
     const fields = headers();
     fields.set('Nats-Expected-Last-Sequence', String(after));
     if (id !== undefined) fields.set(idHeader, id);
-    return (await to.request(this.#subject, bytes, { timeout: requestMs, headers: fields })).json();
+    return (await to.request(this.#subject, bytes, { timeout, headers: fields })).json();
   }
 
-  async #get(from: NatsConnection, request: object): Promise<Msg | null> {
-    const message = await from.request(this.#direct, JSON.stringify(request), {
-      timeout: requestMs,
-    });
+  async #get(from: NatsConnection, timeout: number, request: object): Promise<Msg | null> {
+    const message = await from.request(this.#direct, JSON.stringify(request), { timeout });
     return hasRecord(message) ? message : null;
   }
 
@@ -176,9 +272,13 @@ export class NatsLog implements ReplicatedLog {
     throw new Error(answer.error.description);
   }
 
-  async #once<T>(request: (connection: NatsConnection) => Promise<T>): Promise<T> {
+  /** @param idleMs for a request that carries records: how long it may make no progress */
+  async #once<T>(request: Request<T>, idleMs?: number): Promise<T> {
+    // Only the logs of files, which keep all records, have large ones.
+    const isBulk = idleMs !== undefined && this.#recordsMax < 0;
     try {
-      return await this.#pool.use(request);
+      if (isBulk) return await this.#pool.transfer(to => request(to, transferMsMax), idleMs);
+      return await this.#pool.use(to => request(to, requestMs));
     } catch (cause) {
       if (isLocked(cause)) throw cause;
       const servers = this.#pool.states.map(({ url }) => url).join(', ');
@@ -187,11 +287,11 @@ export class NatsLog implements ReplicatedLog {
     }
   }
 
-  async #retry<T>(request: (connection: NatsConnection) => Promise<T>): Promise<T> {
+  async #retry<T>(request: Request<T>, idleMs?: number): Promise<T> {
     const untilMs = this.#clock.monotonicMs() + patienceMs;
     for (let attempt = 1; ; attempt += 1) {
       try {
-        return await this.#once(request);
+        return await this.#once(request, idleMs);
       } catch (error) {
         const isLate = attempt >= attemptsMin && this.#clock.monotonicMs() > untilMs;
         if (isLate || isLocked(error) || this.#pool.isClosed) throw error;
@@ -199,6 +299,11 @@ export class NatsLog implements ReplicatedLog {
       await sleep(this.#clock, retryMs);
     }
   }
+}
+
+/** Where readers report holes. @param cluster the first two tokens of the cluster's subjects */
+export function holesSubject(cluster: string): string {
+  return `${cluster}.holes`;
 }
 
 export function streamOf(subject: string): string {

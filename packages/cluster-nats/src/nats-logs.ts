@@ -8,7 +8,7 @@ import {
 } from '@godwit/storage-local/replicated';
 import type { NatsConnection } from '@nats-io/transport-node';
 import { HomeLogs } from './home-logs.ts';
-import { NatsLog, streamOf } from './nats-log.ts';
+import { holesSubject, NatsLog, streamOf } from './nats-log.ts';
 import { connectionFaults } from './server-checks.ts';
 import { type PoolOptions, ServerPool } from './server-pool.ts';
 
@@ -90,7 +90,13 @@ export class NatsLogs extends HomeLogs implements ClusterLogs {
 }
 
 function listen(connection: NatsConnection, subject: string, options: NatsOptions): void {
-  const { onAnnouncement, responder } = options;
+  const { onAnnouncement, onHole, responder } = options;
+  connection.subscribe(holesSubject(subject), {
+    callback: (error, message) => {
+      const [log, number] = error === null ? message.string().split(' ') : [];
+      if (Number(number) > 0) onHole?.(log, Number(number));
+    },
+  });
   connection.subscribe(`${subject}.nodes`, {
     callback: (error, message) => {
       if (error === null) onAnnouncement?.(message.string());

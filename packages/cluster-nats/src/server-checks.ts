@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { json } from 'node:stream/consumers';
 import type { ServerState } from '@godwit/storage-local/replicated';
 import { recordBytesMax } from './nats-log.ts';
+import { isAbsent, type PeerInfo } from './peer-info.ts';
 
 /** Earlier versions do not sync every block that they rewrite. */
 export const versionMin = '2.15';
@@ -20,6 +21,8 @@ export interface ServerStorage {
   readonly roomBytes: number;
   /** Each continues the sentence "The log server …". */
   readonly faults: readonly string[];
+  /** The number of servers that vote on changes of streams, and the names of the absent ones. */
+  readonly members?: { readonly count: number; readonly absent: readonly string[] } | undefined;
 }
 
 interface Jsz {
@@ -27,6 +30,10 @@ interface Jsz {
   readonly disabled?: boolean;
   readonly storage?: number;
   readonly api?: { readonly level?: number };
+  readonly meta_cluster?: {
+    readonly cluster_size: number;
+    readonly replicas?: readonly PeerInfo[];
+  };
   readonly config?: {
     readonly max_storage?: number;
     readonly store_dir?: string;
@@ -79,7 +86,13 @@ export async function inspectServer(monitor: string, isLocal: boolean): Promise<
     bytesMax < gib && 'may store less than 1 GiB; raise max_file_store',
   ].filter(fault => fault !== false);
   const freeBytes = isLocal ? await usableBytes(folder) : Number.POSITIVE_INFINITY;
-  return { id, faults, roomBytes: Math.max(0, Math.min(bytesMax - storage, freeBytes)) };
+  const { cluster_size: count = 0, replicas = [] } = jsz.meta_cluster ?? {};
+  const members = { count, absent: replicas.filter(isAbsent).map(nameOf) };
+  return { id, faults, members, roomBytes: Math.max(0, Math.min(bytesMax - storage, freeBytes)) };
+}
+
+function nameOf({ name, peer }: PeerInfo): string {
+  return name.startsWith('Server name unknown') ? `the server with peer_id ${peer}` : name;
 }
 
 function isTemporary(folder: string): boolean {

@@ -1,10 +1,12 @@
 /**
- * One connection to each log server. Requests use one of them and move to the next when it fails,
- * so a dead or frozen server costs one timeout rather than a reconnect.
+ * Two connections to each log server: one for the records of files, and one for all else, so that
+ * a lease never waits behind data. Requests use one server and move to the next when it fails, so a
+ * dead or frozen server costs one timeout rather than a reconnect.
  */
 import { type Clock, sleep } from '@godwit/runtime';
 import type { ServerState } from '@godwit/storage-local/replicated';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
+import { transferMsMax, whileProgressing } from './while-progressing.ts';
 
 const reconnectMs = 500;
 const pingMs = 1_000;
@@ -23,6 +25,8 @@ export interface PoolOptions {
 interface Member {
   readonly url: string;
   connection: NatsConnection | null;
+  /** The connection for data. It is open whenever `connection` is. */
+  bulk: NatsConnection | null;
   info: NatsConnection['info'];
   error: string;
   pingsMs: number[];
@@ -37,7 +41,7 @@ export class ServerPool {
   /** Connects in the background and never gives up. */
   constructor(options: PoolOptions, onConnect: (connection: NatsConnection) => void) {
     this.#options = options;
-    const fresh = { connection: null, info: undefined, error: 'not connected yet' };
+    const fresh = { connection: null, bulk: null, info: undefined, error: 'not connected yet' };
     this.#members = options.servers.map(url => ({ ...fresh, url, pingsMs: [] }));
     for (const member of this.#members) void this.#keepConnected(member, onConnect);
   }
@@ -70,15 +74,40 @@ export class ServerPool {
   }
 
   /** Runs `request` on a connected server. If it rejects, later requests use the next server. */
-  async use<T>(request: (connection: NatsConnection) => Promise<T>): Promise<T> {
+  use<T>(request: (connection: NatsConnection) => Promise<T>): Promise<T> {
+    return this.#onServer(request);
+  }
+
+  /**
+   * Like {@link use}, on the connection for data.
+   * @param idleMs the request fails when it has made no progress for this long
+   */
+  transfer<T>(request: (connection: NatsConnection) => Promise<T>, idleMs: number): Promise<T> {
+    return this.#onServer((connection, bulk) => {
+      const line = { flush: () => bulk.flush(), ping: () => connection.flush() };
+      return whileProgressing(request(bulk), line, this.#options.clock, idleMs);
+    });
+  }
+
+  /** Runs background work on a connected server. Its failure does not move other requests. */
+  async aside<T>(request: (connection: NatsConnection) => Promise<T>): Promise<T> {
+    const members = [this.#members[this.#preferred], ...this.#members];
+    const connection = members.find(member => member.connection !== null)?.connection;
+    if (!connection) throw new Error('no server is reachable');
+    return request(connection);
+  }
+
+  async #onServer<T>(
+    request: (connection: NatsConnection, bulk: NatsConnection) => Promise<T>,
+  ): Promise<T> {
     const { length } = this.#members;
     for (let step = 0; step < length; step += 1) {
       const at = (this.#preferred + step) % length;
-      const { connection } = this.#members[at];
-      if (connection === null) continue;
+      const { connection, bulk } = this.#members[at];
+      if (connection === null || bulk === null) continue;
       this.#preferred = at;
       try {
-        return await request(connection);
+        return await request(connection, bulk);
       } catch (error) {
         if (this.#preferred === at) this.#preferred = (at + 1) % length;
         throw error;
@@ -89,31 +118,37 @@ export class ServerPool {
 
   async close(): Promise<void> {
     this.#closing.abort();
-    await Promise.allSettled(this.#members.map(async ({ connection }) => connection?.close()));
+    await Promise.allSettled(this.#members.map(disconnect));
   }
 
   async #keepConnected(member: Member, onConnect: (to: NatsConnection) => void): Promise<void> {
     while (!this.isClosed) {
       try {
-        const connection = await this.#connect(new URL(member.url));
+        // The pings of the other connection tell whether the server lives; these wait behind data.
+        const bulk = await this.#connect(new URL(member.url), transferMsMax / 4);
+        member.bulk = bulk;
+        const connection = await this.#connect(new URL(member.url), 2_000);
         member.connection = connection;
         member.info = connection.info;
         onConnect(connection);
-        if (this.isClosed) await connection.close();
+        if (this.isClosed) await disconnect(member);
         // A failed ping means that the connection has closed.
         this.#ping(member, connection).catch(() => {});
         member.error =
-          ((await connection.closed()) as Error | undefined)?.message ?? 'connection closed';
+          ((await Promise.race([connection.closed(), bulk.closed()])) as Error | undefined)
+            ?.message ?? 'connection closed';
       } catch (error) {
         member.error = (error as Error).message;
       }
+      void disconnect(member);
       member.connection = null;
+      member.bulk = null;
       member.pingsMs = [];
       await sleep(this.#options.clock, reconnectMs, this.#closing.signal);
     }
   }
 
-  #connect({ host, hostname }: URL): Promise<NatsConnection> {
+  #connect({ host, hostname }: URL, pingInterval: number): Promise<NatsConnection> {
     const { tls } = this.#options;
     // Without `host`, Node would check the certificate of an IP address against "localhost".
     const secure = tls && {
@@ -129,7 +164,7 @@ export class ServerPool {
       ignoreClusterUpdates: true,
       noAsyncTraces: true,
       timeout: 3_000,
-      pingInterval: 2_000,
+      pingInterval,
       maxPingOut: 2,
     });
   }
@@ -141,4 +176,8 @@ export class ServerPool {
       await sleep(this.#options.clock, pingMs, this.#closing.signal);
     }
   }
+}
+
+async function disconnect({ connection, bulk }: Member): Promise<void> {
+  await Promise.allSettled([connection?.close(), bulk?.close()]);
 }

@@ -9,9 +9,17 @@ test('takeovers lose, repeat and reorder nothing', async () => {
   }
 });
 
-for (const rule of ['admission', 'lease', 'outlast'] as const) {
+const unsafe = /^(lost|twice): /m;
+const rules = [
+  ['admission', unsafe],
+  ['lease', unsafe],
+  ['outlast', unsafe],
+  ['replicas', /stalled: no node can take over/],
+  ['pacing', /stalled: the lease/],
+] as const;
+
+for (const [rule, broken] of rules) {
   test(`without the rule "${rule}", one of the same seeds breaks a promise`, async () => {
-    const broken = /^(lost|twice): /m;
     let faults = '';
     for (let seed = 1; seed <= 40 && !broken.test(faults); seed += 1) {
       faults = (await simulateTakeovers(seed, rule)).join('\n');

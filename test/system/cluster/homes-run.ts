@@ -41,7 +41,7 @@ function blockLinks(action: 'add' | 'del', one: Machine, others: readonly Machin
 }
 
 export type HomesBlow =
-  | `kill ${'node' | 'two nodes' | 'each node' | 'machine'}`
+  | `kill ${'node' | 'two nodes' | 'each node' | 'machine' | 'log server'}`
   | `cut ${'one link' | 'all links'}`
   | `resize${'' | ' and kill'}`
   | 'freeze'
@@ -80,6 +80,10 @@ const blows: Record<HomesBlow, (scene: Scene, victim: Machine) => Promise<void>>
   async 'kill machine'(scene, victim) {
     await Promise.all([victim.node.stop(), victim.server.stop()]);
     await servedWithout(scene, victim);
+  },
+  async 'kill log server'({ load }, victim) {
+    await victim.server.stop();
+    await load.flows();
   },
   async freeze(scene, victim) {
     victim.node.signal('SIGSTOP');

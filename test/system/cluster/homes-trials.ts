@@ -97,6 +97,20 @@ export const homesTrials: Trials = {
     await homesRun(site, [...plan, 'kill machine'], seed);
   },
 
+  /** Ten rounds of ten killed processes. */
+  async 'homes-100-kills'(site) {
+    configure(site, { rebalanceSeconds: 1, homes: 3 });
+    const ten: readonly HomesBlow[] = [
+      'kill node',
+      'kill machine',
+      'kill each node',
+      'kill log server',
+      'kill two nodes',
+      'kill node',
+    ];
+    await homesRun(site, Array(10).fill(ten).flat(), seed);
+  },
+
   async 'homes-clients-and-flows'(site) {
     const [a, b, c] = site.machines;
     configure(site, { ...patient, homes: 3 });

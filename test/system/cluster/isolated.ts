@@ -16,6 +16,7 @@ export async function runIsolated(
   write: (text: string) => void,
 ): Promise<number | null> {
   debianProgram('ip', 'iproute2');
+  debianProgram('mosquitto_sub', 'mosquitto-clients');
   const asRoot = process.getuid?.() === 0 ? [] : ['--map-root-user'];
   const namespaces = [...asRoot, '--net', '--pid', '--kill-child', '--mount-proc'];
   const node = [process.execPath, '--conditions=godwit-source', script, ...args];

@@ -1,5 +1,5 @@
 /**
- * Runs trials of a cluster, by default all but the two long series of kills. `--timed` enforces
+ * Runs trials of a cluster, by default all but the long series of kills. `--timed` enforces
  * their time bounds. A trial fails when one step takes longer than `PATIENCE_SECONDS` (300).
  *
  *     npm run trials:cluster -- [--timed] [name…]

@@ -22,6 +22,9 @@ const names = [
   'lost-logs',
   'reinstalled-server',
   'hanging-disk',
+  'damaged-servers',
+  'renamed-server',
+  'handover-of-mosquitto-sub',
 ];
 const skip = process.platform !== 'linux' && 'network namespaces need Linux';
 

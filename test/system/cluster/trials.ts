@@ -2,6 +2,7 @@
 
 import { systemClock } from '@godwit/runtime';
 import { balancerTrials } from './balancer-trials.ts';
+import { damageTrials } from './damage-trials.ts';
 import { doorTrials } from './door-trials.ts';
 import { flowTrials } from './flow-trials.ts';
 import { homeTrials } from './home-trials.ts';
@@ -16,6 +17,7 @@ import { viewTrials } from './view-trials.ts';
 export const trials: Trials = {
   ...setupTrials,
   ...logServerTrials,
+  ...damageTrials,
   ...homeTrials,
   ...homesTrials,
   ...viewTrials,

@@ -18,6 +18,14 @@ export const clusterMetrics: Readonly<Record<string, MetricInfo>> = {
   clusterTakeovers: counter('takeovers', 'Times that this node became the home.'),
   clusterHomeFailures: counter('home_failures', 'Times that this node lost the role of the home.'),
   clusterCopiesBuilt: counter('copies_built', 'Copies of the data built from the logs.'),
+  clusterReplicasDamaged: counter(
+    'replicas_damaged',
+    "Replicas of this node's homes' logs that were found to lack records.",
+  ),
+  clusterReplicasRebuilt: counter(
+    'replicas_rebuilt',
+    'Damaged replicas that were found whole again.',
+  ),
   clusterWaitsEnded: counter(
     'waits_ended',
     'Connections closed while they were silent or waited for a home.',

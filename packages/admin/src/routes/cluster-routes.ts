@@ -33,7 +33,7 @@ const server = z.object({
   url: z.string(),
   name: z.string(),
   version: z.string(),
-  state: z.enum(['up', 'slow', 'behind', 'down']),
+  state: z.enum(['up', 'slow', 'behind', 'damaged', 'down']),
   isLeader: z.boolean().describe('Whether it leads one of the logs.'),
   roomBytes: z.number().nullable().describe('Free space; null if no node checks this server.'),
   ifItDies,
@@ -47,6 +47,10 @@ const status: z.ZodType<ClusterStatus> = z.object({
   nodes: z.array(node),
   servers: z.array(server).describe('The log servers.'),
   problems: z.array(z.string()).describe('Empty when the cluster would survive any one death.'),
+  notes: z
+    .array(z.string())
+    .optional()
+    .describe('Limits of the setup that are no fault, such as ports on loopback only.'),
   homes: z.array(home).optional().describe('Absent while the cluster has one home.'),
   sharesToMove: z.int().optional().describe('Above 0 while the number of homes changes.'),
 });

@@ -1,24 +1,17 @@
 /** The actions of `godwit cluster` that change a running cluster through its HTTP API. */
 import type { Command } from 'commander';
 import { integer } from '../arguments/numbers.ts';
+import { addAccessOptions } from '../ctl/admin-access.ts';
 import { AdminClient } from '../ctl/admin-client.ts';
 import { say } from '../ctl/ctl-command.ts';
 import { followDrain } from '../ctl/drain-commands.ts';
 import { ExitCode } from '../exit-code.ts';
 import { setHomes } from './set-homes.ts';
 
-/** Adds the options that say how to reach the API. */
-export function withAccess(command: Command): Command {
-  return command
-    .option('--url <url>', 'admin listener of any node', 'http://127.0.0.1:9090')
-    .option('--token-file <file>', 'file with a token for it')
-    .option('--user <name>', 'sign in instead; asks for the password');
-}
-
 /** @param choose receives the action that the command line names */
 export function addChanges(parser: Command, choose: (run: () => Promise<number>) => void): void {
   const add = (usage: string, summary: string, change: typeof forget): Command => {
-    const command = withAccess(parser.command(usage).description(summary));
+    const command = addAccessOptions(parser.command(usage).description(summary));
     return command.action(() =>
       choose(async () => {
         const api = await AdminClient.open(command.opts());

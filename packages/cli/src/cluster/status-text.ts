@@ -10,7 +10,7 @@ const roles: Readonly<Record<ClusterNodeStatus['role'], string>> = {
 };
 
 export function statusText(status: ClusterStatus): string {
-  const { name, node, nodes, servers, problems, homes } = status;
+  const { name, node, nodes, servers, problems, homes, notes = [] } = status;
   const nodeRows = nodes.map(one => ({
     ...one,
     node: one.name,
@@ -40,6 +40,7 @@ export function statusText(status: ClusterStatus): string {
           problems.map(problem => ({ problems: problem })),
           ['problems'],
         ),
+    ...notes.map(note => `Note: ${note}.\n`),
   ].join('\n');
 }
 

@@ -5,10 +5,12 @@ import type { ClusterConfig } from '@godwit/server/cluster';
 import { Command } from 'commander';
 import { integer } from '../arguments/numbers.ts';
 import type { CliCommand } from '../cli-command.ts';
-import { addChanges, withAccess } from '../cluster/running-cluster.ts';
+import { addChanges } from '../cluster/running-cluster.ts';
 import { statusText } from '../cluster/status-text.ts';
-import { type AdminAccess, AdminClient } from '../ctl/admin-client.ts';
+import { type AdminAccess, addAccessOptions } from '../ctl/admin-access.ts';
+import { AdminClient } from '../ctl/admin-client.ts';
 import { ExitCode } from '../exit-code.ts';
+import { withProgress } from '../progress.ts';
 import { whenStopped } from '../store/when-stopped.ts';
 import { UsageError } from '../usage-error.ts';
 
@@ -41,7 +43,9 @@ export function clusterCommand(): CliCommand {
     .action(values => {
       run = async () => (await import('../cluster/try-cluster.ts')).tryCluster(values);
     });
-  withAccess(action('status', 'Shows nodes and log servers; exits with 1 if there is a problem.'))
+  addAccessOptions(
+    action('status', 'Shows nodes and log servers; exits with 1 if there is a problem.'),
+  )
     .option('--json', 'print JSON')
     .action(values => {
       run = () => status(values);
@@ -77,7 +81,7 @@ async function status(values: Values): Promise<number> {
   const api = await AdminClient.open(values);
   try {
     const answer = (await api.call('GET', '/cluster')) as ClusterStatus | null;
-    if (answer === null) throw new Error(`the server at ${values.url} is not part of a cluster`);
+    if (answer === null) throw new Error(`the server at ${api.origin} is not part of a cluster`);
     process.stdout.write(values.json ? `${JSON.stringify(answer)}\n` : statusText(answer));
     return answer.problems.length === 0 ? ExitCode.success : ExitCode.failure;
   } finally {
@@ -94,7 +98,9 @@ async function nats({ config, storeDir, server }: Values): Promise<number> {
 async function adopt(folder: string, { config, replace = false }: Values): Promise<number> {
   const { adoptData } = await import('@godwit/server/cluster');
   const cluster = await clusterOf(config);
-  const bytes = (await adoptData(cluster, folder, replace)).toLocaleString('en');
+  const bytes = (
+    await withProgress('uploading', adoptData(cluster, folder, replace))
+  ).toLocaleString('en');
   process.stdout.write(
     `the cluster "${cluster.name}" has the data of ${folder} (${bytes} bytes)\n`,
   );
@@ -104,7 +110,7 @@ async function adopt(folder: string, { config, replace = false }: Values): Promi
 async function backup(folder: string, { config }: Values): Promise<number> {
   const { backUpData } = await import('@godwit/server/cluster');
   const cluster = await clusterOf(config);
-  await backUpData(cluster, folder);
+  await withProgress('backing up', backUpData(cluster, folder));
   process.stdout.write(`${folder} has a verified backup of the cluster "${cluster.name}"\n`);
   return ExitCode.success;
 }

@@ -29,7 +29,7 @@ export async function openAdminPort(config: AdminConfig, parts: NodeParts): Prom
     clock,
     homes: () => settings.servers.flatMap(({ homeAdmin }) => homeAdmin ?? []),
     isDraining: () => door.isDraining,
-    isReady: () => door.routes.isReady,
+    isReady: () => door.routes.isReady && door.isListening,
     cluster: { ...view, stats: () => ({ ...door.front.metrics, ...view.stats() }) },
   });
   const waiting = new WaitingRoom(clock, waitingMax, () => {});

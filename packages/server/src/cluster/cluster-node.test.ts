@@ -1,4 +1,4 @@
-import { deepEqual, equal, notEqual, ok } from 'node:assert/strict';
+import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { TestCluster } from '../testing/test-cluster.ts';
 
@@ -61,4 +61,45 @@ test('a cluster grows to two homes and shrinks again with its queues', async () 
   await cluster.api('PUT', '/cluster/homes', { count: 1 });
   await cluster.until(() => cluster.logs.homeKeys.length === 1);
   await expectQueues(cluster, 'b');
+});
+
+test('within the grace period, no stop, drain or lost node reports a device that returns', async () => {
+  await using cluster = await TestCluster.start('willGraceSeconds = 20');
+  const arrive = (node: string, id: string) =>
+    cluster.connect(node, id, { willTopic: `will/${id}` });
+  const [first, second] = cluster.doors;
+  (await cluster.connect(first, 'monitor', { isStored: true, filter: 'will/#' })).destroy();
+  for (const id of ['back', 'gone']) await arrive(first, id);
+  await cluster.kill(first);
+  const drained = await arrive(second, 'back');
+  await cluster.api('PUT', '/drain', { node: second });
+  await cluster.until(() => drained.isClosed);
+  await cluster.api('DELETE', `/drain?node=${second}`);
+  const handedOver = await arrive(second, 'back');
+  await cluster.stop(cluster.home);
+  await cluster.until(() => handedOver.isClosed);
+  equal(handedOver.reasonCode, null, 'some clients give up after a DISCONNECT');
+  await arrive(second, 'back');
+  const monitor = await cluster.connect(second, 'monitor', { isStored: true });
+  deepEqual(monitor.received, []);
+  await cluster.pass(22_000);
+  deepEqual(monitor.received, ['will/gone gone']);
+});
+
+test('a node that starts beside a damaged log server gets all, and the server is named and mended', async () => {
+  await using cluster = await TestCluster.start();
+  await fillQueues(cluster, 'a');
+  await cluster.pass(3_000);
+  cluster.logs.damage('one', number => number % 2 === 0);
+  await cluster.add('d');
+  await cluster.until(() => cluster.status.servers[0].state === 'damaged');
+  match(cluster.status.problems.join(), /the log server one has lost records of the logs? \w+/);
+  await cluster.until(() => cluster.logs.lostRecords === 0);
+  await cluster.healthy();
+  for (const name of ['a', 'b', 'c']) await cluster.kill(name);
+  await expectQueues(cluster, 'd');
+  deepEqual(
+    cluster.status.notes?.map(note => note.split(',')[0]),
+    ['the cluster listens only on loopback', 'the nodes link over loopback'],
+  );
 });

@@ -21,6 +21,7 @@ import { LinkPort } from './door/link-port.ts';
 import { NodeHomes } from './failover/node-homes.ts';
 import type { NodeParts } from './failover/node-parts.ts';
 import { NodeAlarms, type NodeContext, NodeCounters } from './membership/node-context.ts';
+import { type MemoryReading, NodeMemory, readProcessMemory } from './membership/node-memory.ts';
 import { NodeSettings } from './membership/node-settings.ts';
 import { Peers } from './membership/peers.ts';
 import { ShareLog } from './membership/share-log.ts';
@@ -30,6 +31,8 @@ import { Reporter } from './status/reporter.ts';
 export interface NodeOptions {
   /** Connects to the log servers. Default: the NATS servers of `cluster.servers`. */
   readonly connect?: (inbox: NodeInbox) => ClusterLogs;
+  /** Measures the node's memory. Default: that of this process. */
+  readonly readMemory?: () => MemoryReading;
 }
 
 export class ClusterNode {
@@ -85,7 +88,10 @@ export class ClusterNode {
     const peers = new Peers(clock);
     const onAnnouncement = (text: string): void => peers.receive(text);
     const responder = { node: cluster.node, answer: (text: string) => this.#homes.answer(text) };
-    const inbox = { onAnnouncement, responder };
+    const onHole = (name: string, record: number): void => {
+      for (const { replicas } of this.#homes.terms) replicas.suspect(name, record);
+    };
+    const inbox = { onAnnouncement, onHole, responder };
     const context: NodeContext = {
       cluster,
       instance: peers.instance,
@@ -114,6 +120,7 @@ export class ClusterNode {
       door,
       linkPort,
       peers,
+      memory: new NodeMemory(options.readMemory ?? readProcessMemory),
       dataDir: storage.dataDir,
       shares: new ShareLog(context.logs.shares, clock),
       view: { status: () => this.status(), stats: () => this.#reporter.stats() },

@@ -55,7 +55,10 @@ export const cluster: z.ZodOptional<z.ZodType<ClusterConfig>> = z
       .min(0)
       .max(3600)
       .default(0)
-      .describe('After a takeover, how long wills wait for their clients to reconnect.'),
+      .describe(
+        'How long wills wait for clients that the cluster has disconnected: by a takeover, a stop, a ' +
+          'drain, a move of shares or the loss of a node.',
+      ),
     homes: z
       .int()
       .min(1)

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterStatus } from '@godwit/admin';
-import { systemClock } from '@godwit/runtime';
+import { sleep, systemClock } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import { MemoryLogs } from '@godwit/storage-local/memory-logs';
 import { VirtualClock } from '@godwit/testkit';
@@ -16,7 +16,7 @@ import { readConfig } from '../config/load-config.ts';
 import { callApi, type Json } from './call-api.ts';
 import { TestClient, type TestClientOptions } from './test-client.ts';
 
-const stepMs = 50;
+const stepMs = 100;
 const patienceMs = 120_000;
 const ioRequest = /^(FSReq|FileHandleCloseReq|CloseReq|ConnectWrap|GetAddrInfo|ShutdownWrap)/;
 
@@ -169,10 +169,12 @@ export class TestCluster implements AsyncDisposable {
 
   /** Waits until no call of the system has been under way for several turns of the event loop. */
   async #settle(): Promise<void> {
-    for (let quietTurns = 0; quietTurns < 8; quietTurns += 1) {
+    for (let turns = 0, quietTurns = 0; quietTurns < 8; turns += 1) {
       const isBusy = process.getActiveResourcesInfo().some(kind => ioRequest.test(kind));
-      if (isBusy) quietTurns = 0;
-      await new Promise<void>(resolve => systemClock.defer(resolve));
+      quietTurns = isBusy ? 0 : quietTurns + 1;
+      // A slow call, such as a sync, must not keep a core spinning.
+      if (isBusy && turns % 32 === 31) await sleep(systemClock, 1);
+      else await new Promise<void>(resolve => systemClock.defer(resolve));
     }
   }
 }

@@ -1,6 +1,7 @@
 /**
  * One life of a cluster, from a seed. Homes are replaced at any moment, two nodes race to succeed
- * them, and clients keep visiting the old home, which has not noticed.
+ * them, and clients keep visiting the old home, which has not noticed. A log server loses records,
+ * and a large message meets a slow link.
  */
 import { sleep } from '@godwit/runtime';
 import { MemoryLogs } from '@godwit/storage-local/memory-logs';
@@ -11,7 +12,8 @@ import { Visitor } from './visitor.ts';
 const rounds = 4;
 
 /**
- * Returns the broken promises: acknowledged messages that were lost, repeated or reordered.
+ * Returns the broken promises: acknowledged messages that were lost, repeated or reordered, and
+ * service that stopped without need.
  * @param without a rule to switch off, to show that it is needed
  */
 export async function simulateTakeovers(seed: number, without?: TakeoverRule): Promise<string[]> {
@@ -23,7 +25,7 @@ export async function simulateTakeovers(seed: number, without?: TakeoverRule): P
     .then(found => {
       faults = found;
     });
-  await clock.advanceUntil(() => faults !== undefined, 120_000);
+  await clock.advanceUntil(() => faults !== undefined, 180_000);
   return faults ?? ['the cluster hangs'];
 }
 
@@ -31,7 +33,9 @@ class Life {
   readonly #clock: VirtualClock;
   readonly #random: SeededRandom;
   readonly #without: TakeoverRule | undefined;
-  readonly #servers = new MemoryLogs();
+  readonly #servers = new MemoryLogs(512 * 1024);
+  readonly #hasSlowLink: boolean;
+  readonly #faults: string[] = [];
   readonly #reader: Visitor;
   readonly #writers: Visitor[] = [];
 
@@ -39,6 +43,7 @@ class Life {
     this.#clock = clock;
     this.#random = new SeededRandom(seed);
     this.#without = without;
+    this.#hasSlowLink = seed % 16 === 1;
     this.#reader = new Visitor(clock, 'reader');
   }
 
@@ -47,6 +52,7 @@ class Life {
     await this.#subscribe(homes[0], 'load');
     for (let round = 0; round < rounds; round += 1)
       homes.push(await this.#replace(homes[round], round));
+    if (this.#hasSlowLink) await this.#slowDown(homes[rounds]);
     this.#reader.connect(homes[rounds].broker!);
     await sleep(this.#clock, 2_000);
     const { received } = this.#reader;
@@ -62,7 +68,22 @@ class Life {
     }
     if (received.length === 0) faults.push('nothing was delivered');
     if (homes.slice(0, -1).some(home => !home.hasEnded)) faults.push('a replaced home still runs');
-    return faults;
+    return [...faults, ...this.#faults];
+  }
+
+  /** A home has to keep its lease, and so read from its clients, while a large message is stored. */
+  async #slowDown(home: SimulatedNode): Promise<void> {
+    const writer = new Visitor(this.#clock).connect(home.broker!);
+    this.#writers.push(writer);
+    home.bytesPerMs = this.#random.int(40, 100);
+    writer.publish('load', 'firmware', 400_000);
+    let hasLapsed = false;
+    while (writer.acknowledged.length === 0) {
+      await sleep(this.#clock, 100);
+      hasLapsed ||= !home.lease!.isCurrent();
+    }
+    if (hasLapsed) this.#faults.push('stalled: the lease waited behind data');
+    home.bytesPerMs = Number.POSITIVE_INFINITY;
   }
 
   async #replace(old: SimulatedNode, round: number): Promise<SimulatedNode> {
@@ -75,6 +96,7 @@ class Life {
     void this.#load(busy, round);
     await heirs[0].follow();
     await sleep(this.#clock, random.int(0, 400));
+    if (random.chance(0.3)) this.#servers.damage('one', () => random.chance(0.2));
     const fault = random.pick(['none', 'cut', 'cut', 'suspended']);
     if (fault !== 'none') old.cut(fault === 'suspended');
     if (random.chance(0.3)) this.#clock.after(random.int(0, 60), () => old.reconnect());
@@ -102,15 +124,14 @@ class Life {
   }
 
   async #race(nodes: readonly SimulatedNode[]): Promise<SimulatedNode> {
-    for (;;) {
+    for (let attempt = 0; attempt < 20; attempt += 1) {
       await Promise.all(
-        nodes.map(node =>
-          sleep(this.#clock, this.#random.int(0, 20)).then(() => node.takeOver(this.#without)),
-        ),
+        nodes.map(node => sleep(this.#clock, this.#random.int(0, 20)).then(() => node.takeOver())),
       );
       const winner = nodes.find(({ broker, hasEnded }) => broker !== null && !hasEnded);
       if (winner !== undefined) return winner;
     }
+    throw new Error('stalled: no node can take over');
   }
 
   async #subscribe(home: SimulatedNode, filter: string): Promise<void> {
@@ -122,6 +143,6 @@ class Life {
   }
 
   #newNode(): SimulatedNode {
-    return new SimulatedNode(this.#servers, this.#clock, this.#random);
+    return new SimulatedNode(this.#servers, this.#clock, this.#random, this.#without);
   }
 }

@@ -18,9 +18,10 @@ import type { SeededRandom } from '@godwit/testkit';
 /**
  * The rules that make a replaced home harmless. `admission`: a client is let in only after a new
  * home record. `lease`: a home reads nothing while its last record is old. `outlast`: the next home
- * waits until then.
+ * waits until then. Two more keep the cluster running. `replicas`: a reader that meets a hole asks
+ * the other replicas. `pacing`: records are sized by the speed of the link.
  */
-export type TakeoverRule = 'admission' | 'lease' | 'outlast';
+export type TakeoverRule = 'admission' | 'lease' | 'outlast' | 'replicas' | 'pacing';
 
 export class SimulatedNode {
   /** Null until the node has taken over. */
@@ -29,16 +30,31 @@ export class SimulatedNode {
   hasEnded = false;
   readonly #clock: Clock;
   readonly #random: SeededRandom;
+  /** The speed of the node's link to the log servers, which all its requests share. */
+  bytesPerMs: number = Number.POSITIVE_INFINITY;
+  /** Null until the node has taken over. */
+  lease: HomeLease | null = null;
   readonly #logs: Logs;
+  readonly #without: TakeoverRule | undefined;
+  /** The time at which the link has sent all that it was given. */
+  #idleAtMs = 0;
   #copy: DiskCopy;
   #cut: PromiseWithResolvers<void> | null = null;
   #suspendedAtMs: number | null = null;
 
-  constructor(servers: MemoryLogs, clock: Clock, random: SeededRandom) {
+  constructor(
+    servers: MemoryLogs,
+    clock: Clock,
+    random: SeededRandom,
+    without: TakeoverRule | undefined,
+  ) {
+    this.#without = without;
     this.#clock = clock;
     this.#random = random;
     this.#logs = servers.connect({
-      travel: () => sleep(clock, random.int(0, 2)).then(() => this.#cut?.promise),
+      pick: count => (without === 'replicas' ? 0 : random.int(0, count - 1)),
+      travel: (bytes = 0) =>
+        sleep(clock, this.#transitMs(bytes) + random.int(0, 2)).then(() => this.#cut?.promise),
       lag: () => (random.chance(0.2) ? random.int(1, 3) : 0),
     });
     this.#copy = this.#newCopy();
@@ -63,7 +79,8 @@ export class SimulatedNode {
   }
 
   /** Takes over, whether or not the home is well. It gives up when another node gets in the way. */
-  async takeOver(without: TakeoverRule | undefined): Promise<void> {
+  async takeOver(): Promise<void> {
+    const without = this.#without;
     const clock = this.#clock;
     const random = this.#random;
     const leaseClock = { ...clock, monotonicMs: () => this.#suspendedAtMs ?? clock.monotonicMs() };
@@ -85,9 +102,17 @@ export class SimulatedNode {
       await broker.start();
       this.hasEnded = false;
       this.broker = broker;
+      this.lease = lease;
     } catch (error) {
       this.#recover(error);
     }
+  }
+
+  /** A request waits behind all bytes that the node has sent before it. */
+  #transitMs(bytes: number): number {
+    const nowMs = this.#clock.monotonicMs();
+    this.#idleAtMs = Math.max(nowMs, this.#idleAtMs) + bytes / this.bytesPerMs;
+    return Math.floor(this.#idleAtMs - nowMs);
   }
 
   #recover(error: unknown): void {
@@ -97,6 +122,9 @@ export class SimulatedNode {
 
   #newCopy(): DiskCopy {
     const files = new SimulatedDisk({ clock: this.#clock, random: this.#random });
-    return new DiskCopy(files, this.#logs, this.#clock);
+    // On a clock that stands still, every append seems to take no time.
+    const clock =
+      this.#without === 'pacing' ? { ...this.#clock, monotonicMs: () => 0 } : this.#clock;
+    return new DiskCopy(files, this.#logs, clock);
   }
 }

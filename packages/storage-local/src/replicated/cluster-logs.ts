@@ -18,9 +18,47 @@ export interface ServerState {
   readonly payloadBytesMax: number;
 }
 
+/** One server's part in a log. */
+export interface Replica {
+  /** The name of the server. */
+  readonly server: string;
+  /** `behind`: it runs, but lacks recent records. `down`: the leader does not hear from it. */
+  readonly state: 'current' | 'behind' | 'down';
+}
+
+/** The servers that really hold a log. */
+export interface ReplicaSet {
+  readonly leader: string;
+  /** All members, the leader included. A majority of them has to confirm each append. */
+  readonly replicas: readonly Replica[];
+  /** The number of members that the log is set to have. */
+  readonly wanted: number;
+  /** The servers are still carrying out a change of the members. */
+  readonly isChanging: boolean;
+}
+
+/** Consecutive records of one replica, without their contents. */
+export interface ScannedRecords {
+  readonly numbers: readonly number[];
+  readonly bytes: number;
+}
+
 export interface ClusterLog extends ReplicatedLog {
+  /** Unique among the logs on these servers. */
+  readonly name: string;
   /** Whether a leader takes appends now. */
   isWritable(): Promise<boolean>;
+  /** Rejects while the log has no leader. */
+  replicas(): Promise<ReplicaSet>;
+  /** Has one server read and verify its own records, from `from` up to its last one. */
+  scan(server: string, from: number): AsyncIterable<ScannedRecords>;
+  moveLeader(server: string): Promise<void>;
+  /** Sets the number of members. A new member copies the log from the leader. */
+  resize(count: number): Promise<void>;
+  /** Deletes a server's replica, and with it one of the log's `wanted` members. */
+  drop(server: string, wanted: number): Promise<void>;
+  /** Moves a server's replica to a server that has none. */
+  replace(server: string): Promise<void>;
 }
 
 /** The logs of one home. */
@@ -43,6 +81,8 @@ export interface HomeLogs extends Logs {
 export interface NodeInbox {
   /** Receives what any node passes to `announce`, possibly several times. */
   readonly onAnnouncement?: (text: string) => void;
+  /** Receives what any reader passes to `reportHole`. */
+  readonly onHole?: (log: string, number: number) => void;
   /** Answers `ask` for one node. If `answer` rejects, the request times out. */
   readonly responder?: { readonly node: string; answer(text: string): Promise<string> };
 }

@@ -34,10 +34,12 @@ export class DiskCopy {
   /**
    * Applies what the logs of `home` have now. After `EngineError`, `io`, it may be called again;
    * after any other error the copy is unusable.
+   * @param isThorough asks all replicas where each log ends, which costs many requests
    */
-  async catchUp(home: HomeRecord, signal?: AbortSignal): Promise<void> {
+  async catchUp(home: HomeRecord, signal?: AbortSignal, isThorough = false): Promise<void> {
     await this.#follow(home);
-    for (const prefix of home.logs) await this.#readerOf(prefix).catchUp(this.files, signal);
+    for (const prefix of home.logs)
+      await this.#readerOf(prefix).catchUp(this.files, signal, isThorough);
   }
 
   /** Reads exactly up to `home.cut`. Resolves with false if there is no cut, or the copy is past it. */

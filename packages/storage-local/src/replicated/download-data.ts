@@ -20,7 +20,7 @@ const POLLS_MAX = 25;
  */
 export async function downloadData(target: Disk, logs: Logs, clock: Clock): Promise<HomeRecord> {
   const copy = new DiskCopy(target, logs, clock);
-  await copy.catchUp(await homeWithData(logs, clock));
+  await copy.catchUp(await homeWithData(logs, clock), undefined, true);
   for (let poll = 0; poll < POLLS_MAX; poll += 1) {
     await sleep(clock, POLL_MS);
     const home = await homeWithData(logs, clock);
@@ -29,7 +29,7 @@ export async function downloadData(target: Disk, logs: Logs, clock: Clock): Prom
   // Without a home that names a cut, the copy is consistent only if the logs stood still.
   const { position } = copy;
   const home = await homeWithData(logs, clock);
-  await copy.catchUp(home);
+  await copy.catchUp(home, undefined, true);
   if (copy.position === position) return home;
   throw new EngineError('io', 'the home names no point to back up; does it run an older version?');
 }

@@ -3,7 +3,7 @@ import { EngineError } from '@godwit/storage';
 import type { Disk } from '../disk/disk.ts';
 import type { LogEnd } from './file-log-writer.ts';
 import { decodeFileRecord, type Operation, OperationKind } from './file-record.ts';
-import type { LogRecord, ReplicatedLog } from './replicated-log.ts';
+import { ASKS_MAX, type LogRecord, lastRecord, type ReplicatedLog } from './replicated-log.ts';
 import { withFile } from './whole-files.ts';
 
 /** The copy cannot be continued; a new one has to be built in an empty folder. */
@@ -36,12 +36,10 @@ export class FileLogReader implements LogEnd {
   /**
    * Applies the records that the log has now. After `EngineError`, `io`, it may be called again;
    * after any other error the copy is unusable.
+   * @param isThorough asks all replicas where the log ends, in case one has lost its last records
    */
-  async catchUp(files: Disk, signal?: AbortSignal): Promise<void> {
-    const last = await this.#log.last();
-    if (last === null) {
-      throw new EngineError('io', `the log servers have no records of the log "${this.#prefix}"`);
-    }
+  async catchUp(files: Disk, signal?: AbortSignal, isThorough = false): Promise<void> {
+    const last = await this.#last(isThorough ? Number.POSITIVE_INFINITY : 1);
     if (this.term === 0) this.number = decodeFileRecord(last.bytes).keepFrom - 1;
     await this.#read(files, last.number, Number.POSITIVE_INFINITY, signal);
   }
@@ -51,21 +49,42 @@ export class FileLogReader implements LogEnd {
     return this.#read(files, end, end);
   }
 
+  async #last(numberMin: number): Promise<LogRecord> {
+    const last = await lastRecord(this.#log, numberMin);
+    if (last !== null) return last;
+    throw new EngineError('io', `the log servers have no records of the log "${this.#prefix}"`);
+  }
+
   async #read(files: Disk, endMin: number, endMax: number, signal?: AbortSignal): Promise<void> {
     while (this.number < endMin) {
-      signal?.throwIfAborted();
-      const records = await this.#log.read(this.number + 1);
-      if (records.length === 0) throw new EngineError('io', 'a log server is behind the others');
-      for (const record of records.slice(0, endMax - this.number))
+      for (const record of await this.#nextRecords(signal)) {
+        if (record.number !== this.number + 1 || record.number > endMax) break;
         await this.#applyRecord(files, record);
+      }
       await this.#writeRun(files);
     }
   }
 
-  async #applyRecord(files: Disk, { number, bytes }: LogRecord): Promise<void> {
-    if (number !== this.number + 1) {
-      throw new StaleCopyError(`record ${this.number + 1} of the log "${this.#prefix}" is gone`);
+  /** Asks the replicas until one returns a batch that begins with the next record. */
+  async #nextRecords(signal?: AbortSignal): Promise<readonly LogRecord[]> {
+    const wanted = this.number + 1;
+    const name = `record ${wanted} of the log "${this.#prefix}"`;
+    let isHole = false;
+    for (let ask = 0; ask < ASKS_MAX; ask += 1) {
+      signal?.throwIfAborted();
+      const records = await this.#log.read(wanted);
+      if (records[0]?.number === wanted) return records;
+      if (records.length === 0 || isHole) continue;
+      // Only records before the newest `keepFrom` are ever trimmed.
+      const { keepFrom } = decodeFileRecord((await this.#last(records.at(-1)!.number)).bytes);
+      if (wanted < keepFrom) throw new StaleCopyError(`${name} is gone`);
+      isHole = true;
+      this.#log.reportHole?.(wanted);
     }
+    throw new EngineError('io', `none of the log servers that answer has ${name}`);
+  }
+
+  async #applyRecord(files: Disk, { number, bytes }: LogRecord): Promise<void> {
     const { term, keepFrom, operations } = decodeFileRecord(bytes);
     if (operations.length === 0 && keepFrom === number && this.createdAt.size > 0) {
       throw new StaleCopyError('the data of the cluster was replaced');

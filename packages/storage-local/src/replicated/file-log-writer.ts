@@ -18,6 +18,10 @@ import { isLocked, type ReplicatedLog, replacedError } from './replicated-log.ts
 const NO_BYTES = new Uint8Array(0);
 const FENCE_ATTEMPTS_MAX = 200;
 const FENCE_RETRY_MS = 50;
+/** Records are sized to take this long, so that the lease's records wait little behind them. */
+const APPEND_MS = 400;
+const RECORD_BYTES_MIN = 8 * 1024;
+const RECORD_BYTES_FIRST = 32 * 1024;
 
 /** The end of a log, as far as a reader knows. */
 export interface LogEnd {
@@ -30,10 +34,13 @@ export interface LogEnd {
 export class FileLogWriter {
   readonly #log: ReplicatedLog;
   readonly #lease: HomeLease;
+  readonly #clock: Clock;
   readonly #createdAt: Map<string, number>;
   readonly #pending: Operation[] = [];
   #pendingBytes = 0;
   #number: number;
+  /** Upper bound on the next record. It follows the speed of the way to the log servers. */
+  #recordBytes: number;
   #flushing: Promise<void> = Promise.resolve();
   #keepFrom = 1;
   /** `#keepFrom` at the previous call of `trim`. */
@@ -53,7 +60,7 @@ export class FileLogWriter {
     for (let attempt = 0; attempt < FENCE_ATTEMPTS_MAX; attempt += 1) {
       const end = await findEnd();
       if (end.term > lease.term) throw replacedError();
-      const writer = new FileLogWriter(log, lease, end);
+      const writer = new FileLogWriter(log, lease, clock, end);
       try {
         await writer.#append([]);
         return writer;
@@ -75,7 +82,9 @@ export class FileLogWriter {
     });
   }
 
-  private constructor(log: ReplicatedLog, lease: HomeLease, end: LogEnd) {
+  private constructor(log: ReplicatedLog, lease: HomeLease, clock: Clock, end: LogEnd) {
+    this.#clock = clock;
+    this.#recordBytes = Math.min(RECORD_BYTES_FIRST, log.recordBytesMax);
     this.#log = log;
     this.#lease = lease;
     this.#number = end.number;
@@ -92,13 +101,9 @@ export class FileLogWriter {
     return this.#pendingBytes;
   }
 
-  /** Queues an operation with a copy of `bytes`. A long write is split to fit into records. */
+  /** Queues an operation with a copy of `bytes`. */
   add(kind: number, name: string, at = 0, bytes: Uint8Array = NO_BYTES): void {
-    const step = this.#log.recordBytesMax - HEADER_BYTES - operationBytes(name, 0);
-    for (let start = 0; start === 0 || start < bytes.length; start += step) {
-      const part = Buffer.from(bytes.subarray(start, start + step));
-      this.#pending.push({ kind, name, at: at + start, bytes: part });
-    }
+    this.#pending.push({ kind, name, at, bytes: Buffer.from(bytes) });
     this.#pendingBytes += bytes.length;
   }
 
@@ -124,16 +129,31 @@ export class FileLogWriter {
     this.#trimmed = number;
   }
 
+  /** Takes the operations for one record. A write that does not fit is split. */
   #takeRecord(): readonly Operation[] {
-    let room = this.#log.recordBytesMax - HEADER_BYTES;
+    const pending = this.#pending;
+    let room = this.#recordBytes - HEADER_BYTES;
     let count = 0;
-    for (const { name, bytes } of this.#pending) {
-      room -= operationBytes(name, bytes.length);
-      if (room < 0) break;
-      this.#pendingBytes -= bytes.length;
+    for (const operation of pending) {
+      const { name, at, bytes } = operation;
+      room -= operationBytes(name, 0);
+      if (room <= 0) break;
+      if (bytes.length > room) {
+        const rest = { ...operation, at: at + room, bytes: bytes.subarray(room) };
+        pending.splice(count, 1, { ...operation, bytes: bytes.subarray(0, room) }, rest);
+      }
+      this.#pendingBytes -= Math.min(room, bytes.length);
+      room -= bytes.length;
       count += 1;
     }
-    return this.#pending.splice(0, count);
+    return pending.splice(0, count);
+  }
+
+  #pace(bytes: number, tookMs: number): void {
+    // The time of a small record shows a stall or a round trip, not the speed of the link.
+    if (2 * bytes < this.#recordBytes && (tookMs < APPEND_MS || bytes < RECORD_BYTES_MIN)) return;
+    const fitting = Math.max(RECORD_BYTES_MIN, Math.floor((bytes * APPEND_MS) / tookMs));
+    this.#recordBytes = Math.min(fitting, 2 * this.#recordBytes, this.#log.recordBytesMax);
   }
 
   async #append(operations: readonly Operation[]): Promise<void> {
@@ -146,7 +166,10 @@ export class FileLogWriter {
     }
     // A map keeps the order of insertion, so the oldest file comes first.
     const [keepFrom = number] = this.#createdAt.values();
-    await this.#log.append(encodeFileRecord({ term, keepFrom, operations }), this.#number);
+    const record = encodeFileRecord({ term, keepFrom, operations });
+    const sentMs = this.#clock.monotonicMs();
+    await this.#log.append(record, this.#number);
+    this.#pace(record.length, this.#clock.monotonicMs() - sentMs);
     this.#number = number;
     this.#keepFrom = keepFrom;
   }

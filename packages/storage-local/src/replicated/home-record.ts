@@ -4,7 +4,7 @@ import type { Clock } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import { NEWEST_FORMAT } from '../data-directory.ts';
 import { checkLogFormat, LOG_FORMAT } from './file-record.ts';
-import type { ReplicatedLog } from './replicated-log.ts';
+import { lastRecord, type ReplicatedLog } from './replicated-log.ts';
 
 /** The newest data format that every version with a cluster knows. */
 export const FIRST_CLUSTER_FORMAT = 3;
@@ -25,6 +25,12 @@ export interface NodeDrain {
   readonly notify?: boolean | undefined;
   /** Share of the remaining clients to disconnect after a takeover. */
   readonly percent?: number;
+}
+
+/** An amount of memory. */
+export interface Memory {
+  readonly heapBytes: number;
+  readonly residentBytes: number;
 }
 
 /** A home passes on the fields that it does not know, so optional ones need no new format. */
@@ -52,6 +58,8 @@ export interface HomeRecord {
   readonly cut?: Readonly<Record<string, number>> | undefined;
   /** The newest data format that a home may move to. Default: `FIRST_CLUSTER_FORMAT`. */
   readonly dataFormatMax?: number;
+  /** The memory that the home uses, and so needs on the next node. */
+  readonly memory?: Memory | undefined;
   readonly drains?: readonly NodeDrain[];
   /** In the first home's record: the log of shares names the cluster's homes. */
   readonly hasShares?: boolean | undefined;
@@ -87,7 +95,7 @@ export function encodeHomeRecord(record: HomeRecord): Uint8Array {
 
 /** Reads the last home record. Rejects with `EngineError`: `io`, `version` or `corrupt`. */
 export async function readHome(log: ReplicatedLog, clock: Clock): Promise<SeenHome | null> {
-  const last = await log.last();
+  const last = await lastRecord(log);
   if (last === null) return null;
   let record: HomeRecord & { readonly format: number };
   try {

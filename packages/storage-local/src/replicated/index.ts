@@ -5,6 +5,9 @@ export {
   firstHomeKey,
   type HomeLogs,
   type NodeInbox,
+  type Replica,
+  type ReplicaSet,
+  type ScannedRecords,
   type ServerState,
 } from './cluster-logs.ts';
 export { DiskCopy } from './disk-copy.ts';
@@ -16,10 +19,13 @@ export {
   emptyHome,
   FIRST_CLUSTER_FORMAT,
   type HomeRecord,
+  type Memory,
   type NodeDrain,
   readHome,
   type SeenHome,
 } from './home-record.ts';
+export type { LogHealth, ReplicaHealth } from './kept-log.ts';
+export { ReplicaKeeper } from './replica-keeper.ts';
 export type { ReplicatedDisk } from './replicated-disk.ts';
 export {
   isLocked,

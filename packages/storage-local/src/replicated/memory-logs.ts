@@ -1,4 +1,7 @@
-/** Log servers in memory, for tests and simulations. Each node reaches them over its own path. */
+/**
+ * Three log servers in memory, for tests and simulations. Each node reaches them over its own path.
+ * A server can stop, lose records, and be replaced.
+ */
 import { EngineError } from '@godwit/storage';
 import {
   type ClusterLog,
@@ -6,53 +9,85 @@ import {
   firstHomeKey,
   type HomeLogs,
   type NodeInbox,
+  type ServerState,
 } from './cluster-logs.ts';
-import { type LogRecord, replacedError } from './replicated-log.ts';
+import { MemoryLog } from './memory-log.ts';
+import type { LogRecord } from './replicated-log.ts';
 
 const BATCH_RECORDS = 16;
 
 /** The faults between one node and the log servers. */
 export interface LogPath {
-  /** Awaited before and after each call takes effect. It may delay, reject or never settle. */
-  travel?(): Promise<void>;
+  /**
+   * Awaited before and after each call takes effect. It may delay, reject or never settle.
+   * @param bytes the size of a record that is on its way to the servers
+   */
+  travel?(bytes?: number): Promise<void>;
   /** How many of the newest records a read misses. */
   lag?(): number;
+  /** Which of `count` replicas answers a read. Default: each in turn. */
+  pick?(count: number): number;
 }
 
 export class MemoryLogs {
   readonly #recordBytesMax: number;
-  readonly #records = new Map<string, LogRecord[]>();
+  readonly #logs = new Map<string, MemoryLog>();
   /** The connected nodes. */
   readonly #nodes = new Set<{ readonly path: LogPath; readonly inbox: NodeInbox }>();
+  #servers: readonly ServerState[];
+  #starts = 0;
 
   constructor(recordBytesMax = 2048) {
     this.#recordBytesMax = recordBytesMax;
+    this.#servers = ['one', 'two', 'three'].map(name => this.#started(`memory://${name}`, name));
+  }
+
+  get servers(): readonly ServerState[] {
+    return this.#servers;
+  }
+
+  stop(server: string): void {
+    this.#edit(server, state => ({ ...state, error: 'stopped' }));
+  }
+
+  /** Starts a stopped server again. With a new name it is another server, at the same address. */
+  start(server: string, name: string = server): void {
+    this.#edit(server, ({ url }) => this.#started(url, name));
+  }
+
+  /** Makes a server lose the records for which `isLost` is true, in all logs. */
+  damage(server: string, isLost: (number: number) => boolean): void {
+    for (const { records, members } of this.#logs.values()) {
+      for (const { number } of records) if (isLost(number)) members.get(server)?.add(number);
+    }
+  }
+
+  /** The number of records that replicas lack, trimmed ones not counted. */
+  get lostRecords(): number {
+    const counts = [...this.#logs.values()].flatMap(log =>
+      Array.from(log.members.keys(), server => log.records.length - log.at(server).length),
+    );
+    return counts.reduce((sum, count) => sum + count, 0);
   }
 
   connect(path: LogPath = {}, inbox: NodeInbox = {}): ClusterLogs {
     const self = { path, inbox };
     const nodes = this.#nodes.add(self);
+    const servers = (): readonly ServerState[] => this.#servers;
     return {
       ...this.#homeLogs(firstHomeKey, path),
       shares: this.#log('shares', path),
-      servers: ['one', 'two', 'three'].map(name => ({
-        url: `memory://${name}`,
-        name,
-        id: name,
-        version: '',
-        error: null,
-        isSlow: false,
-        hasJetStream: true,
-        payloadBytesMax: this.#recordBytesMax,
-      })),
+      get servers() {
+        return servers();
+      },
       faults: [],
       ofHome: key => this.#homeLogs(key, path),
       removeUnusedHomes: async keysInUse => {
         const keys = this.homeKeys;
         const kept = [firstHomeKey, ...(await keysInUse())];
-        for (const name of this.#records.keys()) {
+        for (const name of this.#logs.keys()) {
           const key = name.split('/')[0];
-          if (keys.includes(key) && !kept.includes(key)) this.#records.delete(name);
+          if (keys.includes(key) && !kept.includes(key)) this.#logs.delete(name);
         }
       },
       announce: text => {
@@ -74,7 +109,7 @@ export class MemoryLogs {
 
   /** The keys of the homes that have logs. */
   get homeKeys(): string[] {
-    return [...this.#records.keys()].flatMap(name => /^(.*)\/home$/.exec(name)?.[1] ?? []);
+    return [...this.#logs.keys()].flatMap(name => /^(.*)\/home$/.exec(name)?.[1] ?? []);
   }
 
   #homeLogs(key: string, path: LogPath): HomeLogs {
@@ -85,13 +120,17 @@ export class MemoryLogs {
     };
   }
 
-  #log(name: string, { travel, lag }: LogPath): ClusterLog {
-    const records = this.#records.get(name) ?? [];
-    this.#records.set(name, records);
-    const visible = (): LogRecord[] =>
-      records.slice(0, Math.max(1, records.length - (lag?.() ?? 0)));
-    const call = async <T>(run: () => T): Promise<T> => {
-      await travel?.();
+  #log(name: string, { travel, lag, pick }: LogPath): ClusterLog {
+    const log = this.#logs.get(name) ?? this.#newLog(name);
+    let turn = 0;
+    const visible = (): LogRecord[] => {
+      const { up } = log;
+      turn += 1;
+      const records = log.at(up[pick?.(up.length) ?? turn % up.length]);
+      return records.slice(0, Math.max(1, records.length - (lag?.() ?? 0)));
+    };
+    const call = async <T>(run: () => T, bytes = 0): Promise<T> => {
+      await travel?.(bytes);
       const result = run();
       await travel?.();
       return result;
@@ -99,24 +138,58 @@ export class MemoryLogs {
     const append = (bytes: Uint8Array, after: number): void => {
       if (bytes.length > this.#recordBytesMax)
         throw new EngineError('io', 'the record is too long');
-      if (after !== (records.at(-1)?.number ?? 0)) throw replacedError();
-      if (name.endsWith('/home')) records.length = 0;
-      records.push({ number: after + 1, bytes: new Uint8Array(bytes) });
+      log.append(bytes, after);
     };
+    const from = (records: LogRecord[], first: number): LogRecord[] =>
+      records.filter(({ number }) => number >= first);
     return {
+      name,
       recordBytesMax: this.#recordBytesMax,
       create: () => call(() => {}),
-      append: (bytes, after) => call(() => append(bytes, after)),
-      read: from =>
-        call(() =>
-          visible()
-            .filter(({ number }) => number >= from)
-            .slice(0, BATCH_RECORDS),
-        ),
+      append: (bytes, after) => call(() => append(bytes, after), bytes.length),
+      read: first => call(() => from(visible(), first).slice(0, BATCH_RECORDS)),
       last: () => call(() => visible().at(-1) ?? null),
-      isWritable: () => call(() => true).catch(() => false),
-      trim: number => call(() => void records.splice(0, number - records[0].number)),
+      trim: number => call(() => void log.records.splice(0, number - log.records[0].number)),
+      reportHole: number => {
+        for (const { inbox } of this.#nodes) inbox.onHole?.(name, number);
+      },
+      isWritable: () => call(() => Boolean(log.elect())).catch(() => false),
+      replicas: () => call(() => log.replicaSet),
+      async *scan(server, first) {
+        const records = await call(() => from(log.at(server), first));
+        const bytes = records.reduce((sum, record) => sum + record.bytes.length, 0);
+        yield { numbers: records.map(({ number }) => number), bytes };
+      },
+      moveLeader: server => call(() => void log.elect(server)),
+      resize: count =>
+        call(() => {
+          while (log.members.size < count) log.add(log.spare);
+        }),
+      drop: server => call(() => void log.members.delete(server)),
+      replace: server =>
+        call(() => {
+          log.add(log.spare);
+          log.members.delete(server);
+        }),
     };
+  }
+
+  #newLog(name: string): MemoryLog {
+    const names = (servers: readonly ServerState[]): string[] => servers.map(one => one.name);
+    const running = (): string[] => names(this.#servers.filter(({ error }) => error === null));
+    const log = new MemoryLog(names(this.#servers), running, name.endsWith('/home'));
+    this.#logs.set(name, log);
+    return log;
+  }
+
+  #started(url: string, name: string): ServerState {
+    this.#starts += 1;
+    const abilities = { isSlow: false, hasJetStream: true, payloadBytesMax: this.#recordBytesMax };
+    return { ...abilities, url, name, id: `${this.#starts}`, version: '', error: null };
+  }
+
+  #edit(server: string, change: (state: ServerState) => ServerState): void {
+    this.#servers = this.#servers.map(state => (state.name === server ? change(state) : state));
   }
 }
 

@@ -83,7 +83,10 @@ test('removed files are trimmed away, and missing records are never skipped', as
   await rejects(behind.catchUp(lease.record), StaleCopyError);
   deepEqual(await (await takeOver()).disk.list(), ['accept-00000003.log']);
   await logs.of('accept').trim(first.number + 1);
-  await rejects(newCopy().catchUp(lease.record), StaleCopyError);
+  await rejects(newCopy().catchUp(lease.record), {
+    code: 'io',
+    message: /none of the log servers/,
+  });
 });
 
 test('without room on the log servers, only the first file of a term is granted', async () => {

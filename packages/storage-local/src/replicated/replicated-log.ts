@@ -8,7 +8,8 @@ export interface LogRecord {
 }
 
 /**
- * Reads may come from a server that is behind; only a successful append proves where a log ends.
+ * Each read is answered by any one replica, which may be behind or may have lost records. Only a
+ * successful append proves where a log ends.
  * Calls reject with `EngineError`, `io`, when the servers do not answer.
  */
 export interface ReplicatedLog {
@@ -26,6 +27,8 @@ export interface ReplicatedLog {
   last(): Promise<LogRecord | null>;
   /** Removes all records before `number`. */
   trim(number: number): Promise<void>;
+  /** Tells the log's home that a replica lacks a record. The report may be lost. */
+  reportHole?(number: number): void;
 }
 
 /** The logs of one cluster. */
@@ -34,6 +37,22 @@ export interface Logs {
   readonly home: ReplicatedLog;
   /** Returns the log of the files `PREFIX-*.log`. */
   of(prefix: string): ReplicatedLog;
+}
+
+/** How often a reader asks for a record before it concludes that no replica has it. */
+export const ASKS_MAX = 24;
+
+/**
+ * Returns the last record, from a replica that has not lost the end of the log.
+ * @param numberMin the log is known to reach this far; Infinity asks all replicas for the newest
+ */
+export async function lastRecord(log: ReplicatedLog, numberMin = 1): Promise<LogRecord | null> {
+  let newest: LogRecord | null = null;
+  for (let ask = 0; ask < ASKS_MAX && (newest?.number ?? 0) < numberMin; ask += 1) {
+    const last = await log.last();
+    if ((last?.number ?? 0) > (newest?.number ?? 0)) newest = last;
+  }
+  return newest;
 }
 
 /** Whether an append was refused because another writer was first. */

@@ -97,7 +97,7 @@ export function Cluster() {
   );
 }
 
-function Members({ nodes, servers, problems, homes, sharesToMove = 0 }: ClusterStatus) {
+function Members({ nodes, servers, problems, notes = [], homes, sharesToMove = 0 }: ClusterStatus) {
   return (
     <>
       {problems.length === 0 ? (
@@ -112,6 +112,9 @@ function Members({ nodes, servers, problems, homes, sharesToMove = 0 }: ClusterS
           ))}
         </ul>
       )}
+      {notes.map(note => (
+        <p key={note}>Note: {note}.</p>
+      ))}
       {sharesToMove > 0 && <p>Shares still to move: {count(sharesToMove)}</p>}
       <Homes />
       <section>

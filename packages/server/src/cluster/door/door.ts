@@ -29,6 +29,8 @@ export class Door {
   #wanted: readonly ListenerConfig[] = [];
   #closingPorts: Timer | null = null;
   #arePortsOpen = true;
+  /** The listeners follow `#arePortsOpen` after a moment. */
+  #isListening = false;
   #drain: NodeDrain | undefined;
   readonly #changes = new Serializer();
 
@@ -56,6 +58,7 @@ export class Door {
   async open(listeners: readonly ListenerConfig[]): Promise<void> {
     this.#wanted = listeners;
     for (const listener of listeners) await this.front.listeners.open(listener);
+    this.#isListening = true;
     this.#onRouteChange();
   }
 
@@ -77,6 +80,11 @@ export class Door {
 
   onFailedHandshake(remoteAddress: string, detail: string): void {
     this.failedHandshakes.add(remoteAddress, detail);
+  }
+
+  /** Whether a new client would find an open port. */
+  get isListening(): boolean {
+    return this.#isListening && this.#arePortsOpen && !this.#context.stopping.aborted;
   }
 
   get isDraining(): boolean {
@@ -143,6 +151,8 @@ export class Door {
     );
     return this.#changes.run(async () => {
       if (!stopping.aborted) await this.front.listeners.change(wanted);
+      this.#isListening =
+        isListening && (wanted.length === 0 || this.front.listeners.urls.length > 0);
     });
   }
 }

@@ -16,6 +16,8 @@ import type { HomeParts } from './node-parts.ts';
 const stepMs = 100;
 /** A node that is draining, has a wrong clock or failed its last term lets the others go first. */
 const holdBackMs = 3_000;
+/** A node that may run out of memory as the home tries last. */
+const tooSmallMs = 8_000;
 /** The head start of the preferred node. With one home, that is the node that started last. */
 const headStartMs = 1_500;
 /** A handover waits this long, so that the last report of a dead node cannot cause one. */
@@ -65,7 +67,8 @@ export class Failover {
   get report(): HomeReport | null {
     const { key, folder } = this.#parts;
     const { position } = this.term ?? folder;
-    if (this.term !== null) return { key, position, state: 'running' };
+    if (this.term !== null)
+      return { key, position, state: 'running', logs: this.term.replicas.report };
     if (!this.#isCopying) return null;
     if (this.canTakeOver) return { key, position, state: 'ready' };
     const hasFailed = this.#hasCopyFailed || folder.isComplete;
@@ -95,11 +98,15 @@ export class Failover {
   }
 
   get candidateSinceMs(): number | undefined {
-    return this.canTakeOver && !this.holdsBack ? this.#startedAtMs : undefined;
+    return this.canTakeOver && !this.holdsBack && !this.#isTooSmall ? this.#startedAtMs : undefined;
   }
 
   get holdsBack(): boolean {
     return this.#hasFailed || this.#parts.peers.isOutvoted || this.#parts.door.isDraining;
+  }
+
+  get #isTooSmall(): boolean {
+    return this.#parts.isTooSmallFor(this.#parts.key);
   }
 
   get #isCopying(): boolean {
@@ -157,7 +164,7 @@ export class Failover {
     const hasYounger = peers.reports.some(peer => (peer.candidateSinceMs ?? 0) > this.#startedAtMs);
     const yields = this.#duty === null ? reason === 'no home' && hasYounger : !this.#duty.isTarget;
     const yieldMs = yields ? headStartMs : 0;
-    const waitMs = this.holdsBack ? holdBackMs : yieldMs;
+    const waitMs = this.#isTooSmall ? tooSmallMs : this.holdsBack ? holdBackMs : yieldMs;
     if (clock.monotonicMs() - this.#dueSinceMs < waitMs) return;
     const { node, link } = cluster;
     // If this fails, another node was first or the quorum is gone; the watch will show which.

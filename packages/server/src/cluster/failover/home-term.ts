@@ -18,6 +18,7 @@ import { adminEntrance, peerEntrance } from '../door/link-port.ts';
 import type { ClientDetails, HomeRoute } from '../door/routes.ts';
 import { nodesMax } from '../membership/peers.ts';
 import { firstHome } from '../membership/share-log.ts';
+import { HomeReplicas } from './home-replicas.ts';
 import { Maintenance } from './maintenance.ts';
 import { MeshMember } from './mesh-member.ts';
 import type { HomeParts } from './node-parts.ts';
@@ -25,16 +26,13 @@ import { Resizer } from './resizer.ts';
 import { isolatedMs } from './takeover-reason.ts';
 
 const tendMs = 1_000;
-const placeLeadersMs = 3_000;
 const entrancesMax = 4_096;
 
 export class HomeTerm implements HomeRoute {
   readonly isLocal = true;
   /** Null until the data is recovered. */
   server: HomeServer | null = null;
-  /** Names of the log servers that lead a log, and of those that stay behind. */
-  leaders: readonly string[] = [];
-  behind: readonly string[] = [];
+  readonly replicas: HomeReplicas;
   readonly #parts: HomeParts;
   readonly #lease: HomeLease;
   readonly #often: FrequentLog;
@@ -51,6 +49,7 @@ export class HomeTerm implements HomeRoute {
   constructor(parts: HomeParts, lease: HomeLease) {
     this.#parts = parts;
     this.#lease = lease;
+    this.replicas = new HomeReplicas(parts, lease);
     this.#often = new FrequentLog(parts.log);
   }
 
@@ -91,7 +90,7 @@ export class HomeTerm implements HomeRoute {
       this.#setServing(true);
       await lease.update({ phase: 'serving' });
       log.info(`${label}this node is the home (the active node)`, { term: lease.term });
-      void this.#placeLeaders();
+      void this.replicas.run(this.#ending.signal);
       void resizer?.run(this.#ending.signal);
       const error = await Promise.race([lease.ended, server.failed, this.#stopped.promise]);
       if (error !== null) throw error;
@@ -140,6 +139,16 @@ export class HomeTerm implements HomeRoute {
     else this.serve(stream, entrance, details, node);
   }
 
+  /**
+   * Whether a handover or a move of shares sends DISCONNECT. The cluster goes on, and some clients
+   * never reconnect after a DISCONNECT, so only an explicit `[shutdown]` setting sends one.
+   */
+  get #notifies(): boolean {
+    if (this.server === null) return false;
+    const { notify = true, serverReference } = this.server.config.shutdown;
+    return notify && (serverReference !== undefined || this.server.places.has('shutdown.notify'));
+  }
+
   #setServing(isServing: boolean): void {
     this.#isServing = isServing;
     this.#parts.door.routes.setLocal(this.#parts.home, isServing ? this : null);
@@ -175,7 +184,7 @@ export class HomeTerm implements HomeRoute {
     const { door, clock, peers, cluster, settings, home } = this.#parts;
     const { dataId, hasShares } = this.#lease.record;
     if (home !== firstHome || hasShares || cluster.homes !== undefined) {
-      this.#member = new MeshMember(this.#parts, this.#lease);
+      this.#member = new MeshMember(this.#parts, this.#lease, () => this.#notifies);
     }
     const agreed: Clock = {
       wallMs: () => peers.wallMs(),
@@ -189,6 +198,7 @@ export class HomeTerm implements HomeRoute {
       dataId,
       home: this.#member?.role,
       willGraceMs: cluster.willGraceSeconds * 1000,
+      notifies: () => this.#notifies,
       changeListeners: wanted => door.changeListeners(wanted),
     });
     this.server = server;
@@ -197,7 +207,7 @@ export class HomeTerm implements HomeRoute {
   }
 
   async #startAdmin(server: HomeServer, resizer: Resizer): Promise<void> {
-    const { view } = this.#parts;
+    const { view, door } = this.#parts;
     const control = new Maintenance(this.#parts, this.#lease, server.broker.drains, resizer);
     this.#maintenance = control;
     if (server.config.admin.port !== undefined) {
@@ -206,14 +216,15 @@ export class HomeTerm implements HomeRoute {
         server.config.admin,
         server,
         { ...view, control },
-        this.#parts.door.front,
+        door.front,
+        () => door.isListening,
       );
     }
   }
 
-  /** Keeps the nodes, drains, authorities, cut and isolation flag of the record up to date. */
+  /** Keeps the nodes, drains, authorities, cut, memory and isolation flag of the record up to date. */
   async #tendRecord(isRescue: boolean): Promise<void> {
-    const { clock, peers, linkPort, cluster, key, home } = this.#parts;
+    const { clock, peers, linkPort, cluster, key, home, memory } = this.#parts;
     const { signal } = this.#ending;
     // Where no node can link to any other, the home would otherwise move on for ever.
     let unlinkedMs = isRescue ? Number.NEGATIVE_INFINITY : 0;
@@ -232,6 +243,8 @@ export class HomeTerm implements HomeRoute {
         ...(home === firstHome ? { nodes } : { dataFormatMax }),
         ca: linkPort.certificates?.authorities ?? [],
         cut: this.#disk?.cut,
+        // While the home recovers, the figure of its last term is the better one.
+        memory: this.#isServing ? memory.perHome(this.#parts.runningHomes()) : record.memory,
         isIsolated: unlinkedMs >= isolatedMs,
       };
       if (JSON.stringify({ ...record, ...changes }) !== JSON.stringify(record)) {
@@ -239,26 +252,6 @@ export class HomeTerm implements HomeRoute {
         this.#lease.update(changes).catch(() => {});
       }
       await sleep(clock, tendMs, signal);
-    }
-  }
-
-  async #placeLeaders(): Promise<void> {
-    const { clock, homeLogs, cluster, log } = this.#parts;
-    const { signal } = this.#ending;
-    let wereBehind: readonly string[] = [];
-    while (!signal.aborted) {
-      try {
-        const { leaders, behind } = await homeLogs.placeLeaders(
-          this.#lease.record.logs,
-          cluster.node,
-        );
-        this.leaders = leaders;
-        this.behind = behind.filter(name => wereBehind.includes(name));
-        wereBehind = behind;
-      } catch (error) {
-        log.debug('cannot place the leaders of the logs', { error: (error as Error).message });
-      }
-      await sleep(clock, placeLeadersMs, signal);
     }
   }
 }

@@ -22,11 +22,13 @@ export class MeshMember implements ShareStore {
   #needsNewest = true;
   #refreshing: Promise<void> | null = null;
 
-  constructor(parts: HomeParts, lease: HomeLease) {
+  /** @param notifies tells whether clients get a DISCONNECT when their share moves */
+  constructor(parts: HomeParts, lease: HomeLease, notifies: () => boolean) {
     const often = new FrequentLog(parts.log);
     const mesh: MeshOptions = {
       self: parts.home,
       store: this,
+      notifies,
       dial: async home => this.#dial(home),
       onWarning: reason => often.write('warn', `${parts.label}a link or move failed`, { reason }),
     };

@@ -5,6 +5,7 @@ import { Serializer, sleep } from '@godwit/runtime';
 import { firstHomeKey } from '@godwit/storage-local/replicated';
 import { defaultRebalanceSeconds, defaultStandbys } from '../../config/cluster-config.ts';
 import type { CutRequest } from '../membership/append-gate.ts';
+import { memoryLack } from '../membership/node-memory.ts';
 import type { Holdings, NodeReport } from '../membership/peers.ts';
 import { type CopyState, type NodeFacts, placeHomes } from '../membership/placement.ts';
 import { firstHome, type Layout, singleLayout } from '../membership/share-log.ts';
@@ -34,6 +35,8 @@ export class NodeHomes {
     this.#parts = {
       ...parts,
       firstRecord: () => this.first.parts.watch.seen?.record,
+      runningHomes: () => this.terms.length,
+      isTooSmallFor: key => this.#lacksMemory(parts.memory.room(this.terms.length), key),
       reach: key => {
         const slot = this.#slots.get(key);
         return slot?.failover.term ?? slot?.parts.watch.link ?? null;
@@ -70,6 +73,7 @@ export class NodeHomes {
       isWilling: !this.all.some(({ failover }) => failover.holdsBack),
       isSettled: rebalanceSeconds > 0 && healthyMs >= rebalanceSeconds * 1000,
       homes: this.all.flatMap(({ failover }) => failover.report ?? []),
+      room: this.#parts.memory.room(this.terms.length),
       configuredHomes: cluster.homes,
     };
   }
@@ -202,6 +206,11 @@ export class NodeHomes {
     }
   }
 
+  #lacksMemory(room: Holdings['room'], key: string): boolean {
+    const recordOf = (slot: HomeSlot | undefined) => slot?.parts.watch.seen?.record;
+    return memoryLack(room, recordOf(this.#slots.get(key)), this.all.map(recordOf)) !== null;
+  }
+
   /** The nodes that have joined and are up, by name. */
   #nodeFacts(): ReadonlyMap<string, NodeFacts> {
     const { peers, cluster } = this.#parts;
@@ -212,7 +221,9 @@ export class NodeHomes {
       if (holdings === undefined || role === 'starting') continue;
       const copies = new Map<number, CopyState>();
       for (const { key, state } of holdings.homes) {
-        if (state !== 'running') copies.set(keys.indexOf(key), state);
+        if (state === 'running') continue;
+        // A copy is of no use on a node that could not run the home.
+        copies.set(keys.indexOf(key), this.#lacksMemory(holdings.room, key) ? 'failed' : state);
       }
       nodes.set(node, { ...holdings, name: node, copies });
     }

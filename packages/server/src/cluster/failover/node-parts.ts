@@ -5,6 +5,7 @@ import type { Door } from '../door/door.ts';
 import type { LinkPort } from '../door/link-port.ts';
 import type { HomeRoute } from '../door/routes.ts';
 import type { HomeContext, NodeContext } from '../membership/node-context.ts';
+import type { NodeMemory } from '../membership/node-memory.ts';
 import type { NodeSettings } from '../membership/node-settings.ts';
 import type { Peers } from '../membership/peers.ts';
 import type { ShareLog } from '../membership/share-log.ts';
@@ -15,6 +16,7 @@ export interface NodeParts extends NodeContext {
   readonly dataDir: string;
   readonly door: Door;
   readonly linkPort: LinkPort;
+  readonly memory: NodeMemory;
   readonly peers: Peers;
   readonly settings: NodeSettings;
   readonly shares: ShareLog;
@@ -27,6 +29,10 @@ export interface NodeParts extends NodeContext {
 export interface OtherHomes {
   /** The first home's record, which also describes the cluster as a whole. */
   firstRecord(): HomeRecord | undefined;
+  /** The number of homes that this node runs. */
+  runningHomes(): number;
+  /** Whether this node lacks the memory to take over the home with this key. */
+  isTooSmallFor(key: string): boolean;
   /** The way to a home, also while it recovers; null without one. */
   reach(key: string): HomeRoute | null;
 }

@@ -36,6 +36,7 @@ export class AppendGate implements Logs {
       read: from => log.read(from),
       last: () => log.last(),
       trim: number => log.trim(number),
+      reportHole: number => log.reportHole?.(number),
     };
   }
 

@@ -1,12 +1,14 @@
 /** Checks the log servers that a node is responsible for. */
-import { inspectServer } from '@godwit/cluster-nats';
-import type { ClusterLogs } from '@godwit/storage-local/replicated';
+import { inspectServer, type ServerStorage } from '@godwit/cluster-nats';
+import type { ClusterLogs, ServerState } from '@godwit/storage-local/replicated';
 import { type ClusterConfig, parseUrl } from '../../config/cluster-config.ts';
 import { isLoopback } from '../../loopback.ts';
 
 export interface ServersCheck {
   /** Why the servers are unfit; empty when all is well. */
   readonly faults: readonly string[];
+  /** Set if the servers count so many members that are gone that one more loss ends their quorum. */
+  readonly goneMembers: string | null;
   /** Free bytes by the server's id. */
   readonly rooms: Readonly<Record<string, number>>;
 }
@@ -17,6 +19,7 @@ export async function checkServers(
 ): Promise<ServersCheck> {
   const faults = [...logs.faults];
   const rooms: Record<string, number> = {};
+  let goneMembers: string | null = null;
   const connected = (): string => logs.servers.map(({ id, error }) => error ?? id).join();
   const before = connected();
   for (const monitor of cluster.trustServers ? [] : cluster.monitors) {
@@ -24,6 +27,7 @@ export async function checkServers(
       const storage = await inspectServer(monitor, isLoopback(parseUrl('http', monitor)!.host));
       const server = logs.servers.find(({ id }) => id === storage.id);
       if (server === undefined) throw new Error('it belongs to none of cluster.servers');
+      goneMembers ??= goneMembersOf(storage, logs.servers);
       rooms[server.id] = storage.roomBytes;
       faults.push(...storage.faults.map(fault => `the log server ${server.url} ${fault}`));
     } catch (error) {
@@ -35,5 +39,15 @@ export async function checkServers(
       );
     }
   }
-  return { faults, rooms };
+  return { faults, goneMembers, rooms };
+}
+
+function goneMembersOf({ members }: ServerStorage, servers: readonly ServerState[]): string | null {
+  if (members === undefined || members.count <= servers.length) return null;
+  const gone = members.absent.filter(name => servers.every(server => server.name !== name));
+  if (2 * (members.count - gone.length - 1) > members.count) return null;
+  return (
+    `the log servers still count ${gone.join(', ')} as a member, so after one more loss they ` +
+    'could not create or repair logs; remove it with $JS.API.SERVER.REMOVE'
+  );
 }

@@ -16,6 +16,8 @@ export class NodeCounters {
   clusterHomeFailures = 0;
   clusterHandovers = 0;
   clusterCopiesBuilt = 0;
+  clusterReplicasDamaged = 0;
+  clusterReplicasRebuilt = 0;
   clusterWaitsEnded = 0;
   clusterStreamsEvicted = 0;
 }

@@ -1,6 +1,7 @@
 /** The reports that all nodes send each second, and what they say about the clocks. */
 import { randomUUID } from 'node:crypto';
 import type { Clock } from '@godwit/runtime';
+import type { Memory, ReplicaHealth } from '@godwit/storage-local/replicated';
 import { z } from 'zod';
 import type { CopyState } from './placement.ts';
 
@@ -10,12 +11,22 @@ export const nodesMax = 64;
 export const clocksApartMs = 5_000;
 const samplesKept = 5;
 
+/** The logs of one home that have the same replicas. */
+export interface LogsReport {
+  /** The names of the first few logs. */
+  readonly logs: readonly string[];
+  /** Null while they are not known. */
+  readonly replicas: readonly ReplicaHealth[] | null;
+}
+
 /** A home that a node runs or keeps a copy of. */
 export interface HomeReport {
   readonly key: string;
   readonly state: CopyState | 'running';
   /** Records in the node's copy, over all logs of the home. */
   readonly position: number;
+  /** From the node that runs the home. Older versions do not report it. */
+  readonly logs?: readonly LogsReport[] | undefined;
 }
 
 /** A node's part in placing the homes; `NodeFacts` describes the flags. */
@@ -23,6 +34,8 @@ export interface Holdings {
   readonly isWilling: boolean;
   readonly isSettled: boolean;
   readonly homes: readonly HomeReport[];
+  /** The memory that the node has for further homes. Older versions do not report it. */
+  readonly room?: Memory | undefined;
   /** The node's value of `cluster.homes`. */
   readonly configuredHomes?: number | undefined;
 }
@@ -46,6 +59,8 @@ export interface NodeReport {
   /** Absent from versions that know only one home. */
   readonly holdings?: Holdings | undefined;
   readonly link: string;
+  /** Only programs on the node's own machine can connect to its client ports. */
+  readonly isLoopbackOnly?: boolean | undefined;
   readonly wallMs: number;
   readonly role: 'starting' | 'door' | 'home';
   readonly isServing: boolean;
@@ -64,6 +79,19 @@ export interface NodeReport {
   readonly settings: Readonly<Record<string, string>>;
 }
 
+const logsSchema: z.ZodType<LogsReport> = z.object({
+  logs: z.array(z.string()),
+  replicas: z
+    .array(
+      z.object({
+        server: z.string(),
+        id: z.string(),
+        state: z.enum(['current', 'behind', 'down', 'damaged']),
+      }),
+    )
+    .nullable(),
+});
+
 const reportSchema: z.ZodType<NodeReport> = z.object({
   node: z.string(),
   instance: z.string(),
@@ -79,12 +107,15 @@ const reportSchema: z.ZodType<NodeReport> = z.object({
           key: z.string(),
           state: z.enum(['building', 'ready', 'failed', 'running']),
           position: z.number(),
+          logs: z.array(logsSchema).optional(),
         }),
       ),
+      room: z.object({ heapBytes: z.number(), residentBytes: z.number() }).optional(),
       configuredHomes: z.number().optional(),
     })
     .optional(),
   link: z.string(),
+  isLoopbackOnly: z.boolean().optional(),
   wallMs: z.number(),
   role: z.enum(['starting', 'door', 'home']),
   isServing: z.boolean(),

@@ -1,9 +1,12 @@
 /** Turns the nodes' reports into the status of the cluster: roles, lag, problems and risks. */
 import type { ClusterNodeStatus, ClusterStatus, LogServerStatus } from '@godwit/admin';
 import type { HomeRecord, ServerState } from '@godwit/storage-local/replicated';
-import type { ClusterConfig } from '../../config/cluster-config.ts';
+import { type ClusterConfig, parseAddress } from '../../config/cluster-config.ts';
+import { isLoopback } from '../../loopback.ts';
+import { memoryLack } from '../membership/node-memory.ts';
 import type { NodeReport } from '../membership/peers.ts';
 import { type HomesFacts, homesStatus } from './homes-status.ts';
+import { type HomeLogsFacts, type ReplicaStatus, replicaStatus } from './replica-status.ts';
 
 export interface StatusFacts extends HomesFacts {
   readonly cluster: Pick<ClusterConfig, 'name' | 'node' | 'trustServers'>;
@@ -21,7 +24,12 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
   const several = homesStatus(facts, reports);
   const homeName = several === null ? record?.node : several.homes[0].node;
   const home = reports.find(({ node, role }) => role === 'home' && node === homeName);
-  const heirs = reports.filter(one => one !== home && one.canTakeOver).map(({ node }) => node);
+  const lackOf = (one: NodeReport): string | null =>
+    memoryLack(one.holdings?.room, record, [record]);
+  const heirs = reports
+    .filter(one => one !== home && one.canTakeOver && lackOf(one) === null)
+    .map(({ node }) => node);
+  const replicas = replicaStatus(runningLogs(facts, reports), facts.servers);
   const names = [...new Set([...(record?.nodes ?? []), ...byName.keys()])].sort();
   const nodes = names.map(name => ({
     ...nodeStatus(name, byName.get(name), home, heirs),
@@ -30,14 +38,19 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
   const servers = serverStatuses(
     facts,
     reports.filter(one => several !== null || one === home),
+    replicas,
   );
   const problems = [
-    ...(several?.problems ?? singleHomeProblems(reports, home, heirs)),
+    ...(several?.problems ?? singleHomeProblems(reports, home, heirs, lackOf)),
+    ...replicas.problems,
     ...nodes.map(({ name, role }) => role === 'down' && `node ${name} is down`),
     ...reports.map(
       ({ node, isServing }) => home !== undefined && !isServing && `node ${node} serves no clients`,
     ),
-    ...servers.map(({ url, state }) => state !== 'up' && `the log server ${url} is ${state}`),
+    ...servers.map(
+      ({ url, state }) =>
+        state !== 'up' && state !== 'damaged' && `the log server ${url} is ${state}`,
+    ),
     ...servers.map(({ url, state, roomBytes }) => {
       const isUnchecked = state !== 'down' && roomBytes === null && !cluster.trustServers;
       return isUnchecked && `no node checks the settings and the free space of ${url}`;
@@ -47,7 +60,16 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     (record === undefined || record.phase === 'adopting') && newestCopy(reports),
   ].filter(problem => problem !== false);
   const { name, node } = cluster;
-  const status = { name, node, home: home?.node ?? null, hasQuorum, nodes, servers, problems };
+  const status = {
+    name,
+    node,
+    home: home?.node ?? null,
+    hasQuorum,
+    nodes,
+    servers,
+    problems,
+    notes: notesOf(reports),
+  };
   return several ? { ...status, homes: several.homes, sharesToMove: several.sharesToMove } : status;
 }
 
@@ -55,6 +77,7 @@ function singleHomeProblems(
   reports: readonly NodeReport[],
   home: NodeReport | undefined,
   heirs: readonly string[],
+  lackOf: (report: NodeReport) => string | null,
 ): (string | false)[] {
   return [
     home === undefined && 'there is no home (active node), so no client is served',
@@ -63,7 +86,39 @@ function singleHomeProblems(
       ({ node, role, canTakeOver }) =>
         role === 'door' && !canTakeOver && `node ${node} has no up-to-date copy of the data yet`,
     ),
+    ...reports.map(report => {
+      const lack = report.role === 'door' ? lackOf(report) : null;
+      return lack !== null && `node ${report.node} has too little memory to take over: ${lack}`;
+    }),
   ];
+}
+
+/** What the nodes that run homes report about those homes' logs. */
+function runningLogs({ homes }: StatusFacts, reports: readonly NodeReport[]): HomeLogsFacts[] {
+  return homes.map(({ name, key, record }) => {
+    const holder = reports.find(({ node }) => node === record?.node);
+    const own = holder?.holdings?.homes.find(one => one.key === key && one.state === 'running');
+    const label = homes.length > 1 ? `home ${name}: ` : '';
+    // A home of an older version reports nothing, and then only the servers' states count.
+    if (holder !== undefined && own?.logs === undefined && holder.holdings?.room === undefined)
+      return { label, logs: [] };
+    return { label, logs: own?.logs ?? null };
+  });
+}
+
+/** Facts that are no fault in a trial, but surprise in production. */
+function notesOf(reports: readonly NodeReport[]): string[] {
+  const hidden = reports.filter(({ isLoopbackOnly }) => isLoopbackOnly).map(({ node }) => node);
+  const who =
+    hidden.length === reports.length
+      ? 'the cluster listens'
+      : `${hidden.length === 1 ? 'node' : 'nodes'} ${hidden.join(', ')} ${hidden.length === 1 ? 'listens' : 'listen'}`;
+  return [
+    hidden.length > 0 &&
+      `${who} only on loopback, so clients on other machines cannot connect; see listeners.host`,
+    reports.every(({ link }) => isLoopback(parseAddress(link)?.host ?? '')) &&
+      'the nodes link over loopback, so they share one machine, whose loss stops the cluster',
+  ].filter(note => note !== false);
 }
 
 function nodeStatus(
@@ -89,20 +144,25 @@ function nodeStatus(
 function serverStatuses(
   { servers, reports }: StatusFacts,
   writers: readonly NodeReport[],
+  replicas: ReplicaStatus,
 ): LogServerStatus[] {
   const stateOf = ({ error, isSlow, name }: ServerState): LogServerStatus['state'] => {
     if (error !== null) return 'down';
+    if (replicas.damaged.has(name)) return 'damaged';
     if (isSlow) return 'slow';
     return writers.some(({ behind }) => behind.includes(name)) ? 'behind' : 'up';
   };
-  const usable = servers.filter(server => ['up', 'slow'].includes(stateOf(server)));
+  const usable = servers.filter(server => ['up', 'slow', 'damaged'].includes(stateOf(server)));
   return servers.map(server => {
     const { url, name, version, id } = server;
     const state = stateOf(server);
     const isLeader = state !== 'down' && writers.some(({ leaders }) => leaders.includes(name));
     const roomBytes = reports.find(({ rooms }) => id in rooms)?.rooms[id] ?? null;
-    const isNeeded = usable.filter(other => other !== server).length < servers.length / 2;
-    const harm = isLeader ? 'clients wait 4 to 10 s' : 'clients notice nothing';
+    const isNeeded =
+      replicas.needed.has(name) ||
+      usable.filter(other => other !== server).length < servers.length / 2;
+    const known = isLeader ? 'clients wait 4 to 10 s' : 'clients notice nothing';
+    const harm = replicas.isComplete ? known : 'not known';
     const ifItDies = state === 'down' ? null : isNeeded ? 'the cluster stops' : harm;
     return { url, name, version, state, isLeader, roomBytes, ifItDies };
   });

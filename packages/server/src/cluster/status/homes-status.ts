@@ -1,13 +1,17 @@
 /** The part of a cluster's status that exists only with several homes. */
 import type { ClusterHomeStatus, ClusterNodeStatus } from '@godwit/admin';
 import { plannedMoves, type ShareMap, sharesOf } from '@godwit/broker';
-import type { HomeRecord } from '@godwit/storage-local/replicated';
+import type { HomeRecord, Memory } from '@godwit/storage-local/replicated';
+import { memoryLack } from '../membership/node-memory.ts';
 import type { HomeReport, NodeReport } from '../membership/peers.ts';
 
 export interface HomesFacts {
   readonly map: ShareMap;
   readonly homes: readonly { name: string; key: string; record: HomeRecord | undefined }[];
 }
+
+/** A home on one node, with the memory that the node has left. */
+type Copy = HomeReport & { readonly node: string; readonly room: Memory | undefined };
 
 interface HomesStatus {
   readonly homes: readonly ClusterHomeStatus[];
@@ -22,12 +26,16 @@ export function homesStatus(facts: HomesFacts, reports: readonly NodeReport[]): 
   const { map } = facts;
   if (map.homes.length === 1) return null;
   const byKey = Map.groupBy(reports.flatMap(homesOf), ({ key }) => key);
+  const records = facts.homes.map(({ record }) => record);
   const lags = new Map<string, number>();
   const problems: string[] = [];
   const homes = facts.homes.map(({ name, key, record }): ClusterHomeStatus => {
     const all = byKey.get(key) ?? [];
     const holder = all.find(({ node, state }) => state === 'running' && node === record?.node);
-    const standbys = all.filter(({ state }) => state === 'ready').map(({ node }) => node);
+    const lackOf = (copy: Copy): string | null => memoryLack(copy.room, record, records);
+    const standbys = all
+      .filter(copy => copy.state === 'ready' && lackOf(copy) === null)
+      .map(({ node }) => node);
     const isServing = record?.phase === 'serving';
     const state = holder === undefined ? 'down' : isServing ? 'serving' : 'recovering';
     if (state !== 'serving') problems.push(`home ${name} is ${state}, so its clients wait`);
@@ -35,6 +43,9 @@ export function homesStatus(facts: HomesFacts, reports: readonly NodeReport[]): 
     for (const copy of all.filter(one => one !== holder)) {
       const { node, position } = copy;
       lags.set(node, (lags.get(node) ?? 0) + Math.max(0, (holder?.position ?? 0) - position));
+      const lack = lackOf(copy);
+      if (lack !== null)
+        problems.push(`node ${node} has too little memory for home ${name}: ${lack}`);
       if (copy.state === 'ready') continue;
       problems.push(`node ${node} has no up-to-date copy of home ${name} yet`);
     }
@@ -50,8 +61,8 @@ export function homesStatus(facts: HomesFacts, reports: readonly NodeReport[]): 
   return { homes, sharesToMove, nodes: new Map(nodes), problems };
 }
 
-function homesOf({ node, holdings }: NodeReport): (HomeReport & { node: string })[] {
-  return holdings?.homes.map(home => ({ ...home, node })) ?? [];
+function homesOf({ node, holdings }: NodeReport): Copy[] {
+  return holdings?.homes.map(home => ({ ...home, node, room: holdings.room })) ?? [];
 }
 
 /** What the death of the node that runs `homes` would cause. */

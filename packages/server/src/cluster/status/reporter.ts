@@ -3,6 +3,7 @@
 import type { ClusterStatus } from '@godwit/admin';
 import { sleep } from '@godwit/runtime';
 import { NEWEST_FORMAT } from '@godwit/storage-local';
+import { isLoopback } from '../../loopback.ts';
 import { version } from '../../version.ts';
 import { clockFault } from '../failover/join-cluster.ts';
 import type { NodeHomes } from '../failover/node-homes.ts';
@@ -90,6 +91,7 @@ export class Reporter {
 
   #announce(): void {
     const { logs, peers, alarms, linkPort, cluster } = this.#parts;
+    this.#parts.memory.measure();
     peers.compareClocks();
     alarms.set('clock', clockFault(peers.clockLeads()));
     const { certificates } = linkPort;
@@ -109,14 +111,15 @@ export class Reporter {
 
   async #checkServers(): Promise<void> {
     const { cluster, logs, alarms } = this.#parts;
-    const { faults, rooms } = await checkServers(cluster, logs);
+    const { faults, goneMembers, rooms } = await checkServers(cluster, logs);
     this.#rooms = rooms;
+    alarms.set('members', goneMembers);
     // A starting node refuses instead.
     if (this.#homes.role !== 'starting') alarms.set('servers', faults.join('; ') || null);
   }
 
   #report(): NodeReport {
-    const { cluster, peers, clock, door, alarms } = this.#parts;
+    const { cluster, peers, clock, door, alarms, settings } = this.#parts;
     const { role, terms, holdings, first, all } = this.#homes;
     const { folder } = first.parts;
     const copies = holdings.homes.filter(({ state }) => state !== 'running');
@@ -128,6 +131,9 @@ export class Reporter {
       candidateSinceMs: first.failover.candidateSinceMs,
       holdings,
       link: cluster.link,
+      isLoopbackOnly: settings.config.listeners.every(
+        ({ type, host, fd }) => type === 'unix' || (fd === undefined && isLoopback(host)),
+      ),
       wallMs: clock.wallMs(),
       role,
       isServing: door.routes.isReady,
@@ -135,8 +141,8 @@ export class Reporter {
       position: (first.failover.term ?? folder).position,
       copyUpdatedAtMs: folder.updatedAtMs,
       rooms: this.#rooms,
-      leaders: [...new Set(terms.flatMap(term => term.leaders))],
-      behind: [...new Set(terms.flatMap(term => term.behind))],
+      leaders: [...new Set(terms.flatMap(term => term.replicas.leaders))],
+      behind: [...new Set(terms.flatMap(term => term.replicas.behind))],
       alarms: [
         ...alarms.all,
         ...all.flatMap(({ parts }) => parts.alarms.all),

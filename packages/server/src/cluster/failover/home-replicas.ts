@@ -1,0 +1,87 @@
+/** During one term: looks after the replicas and the leaders of the home's logs, and reports on them. */
+import { sleep } from '@godwit/runtime';
+import { type HomeLease, ReplicaKeeper } from '@godwit/storage-local/replicated';
+import { FrequentLog } from '../../log/frequent-log.ts';
+import type { LogsReport } from '../membership/peers.ts';
+import { firstHome } from '../membership/share-log.ts';
+import type { HomeParts } from './node-parts.ts';
+
+const placeLeadersMs = 3_000;
+const namesMax = 4;
+
+const messages = {
+  damaged: 'a log server has lost records of a log',
+  rebuilding: 'rebuilding a damaged replica from the others',
+  rebuilt: 'a damaged replica is whole again',
+  replacing: 'moving a replica off a log server that is gone',
+} as const;
+
+export class HomeReplicas {
+  /** Names of the log servers that lead a log, and of those that stay behind. */
+  leaders: readonly string[] = [];
+  behind: readonly string[] = [];
+  readonly #parts: HomeParts;
+  readonly #lease: HomeLease;
+  readonly #keeper: ReplicaKeeper;
+
+  constructor(parts: HomeParts, lease: HomeLease) {
+    const { logs, homeLogs, clock, home, counters, label } = parts;
+    const often = new FrequentLog(parts.log);
+    this.#parts = parts;
+    this.#lease = lease;
+    this.#keeper = new ReplicaKeeper({
+      logs: homeLogs,
+      shares: home === firstHome ? logs.shares : undefined,
+      lease,
+      clock,
+      servers: () => logs.servers,
+      onRefused: (log, { message }) =>
+        often.write('warn', `${label}cannot change the replicas of a log`, { log, error: message }),
+      onEvent(event, log, server) {
+        if (event === 'damaged') counters.clusterReplicasDamaged += 1;
+        if (event === 'rebuilt') counters.clusterReplicasRebuilt += 1;
+        parts.log[event === 'damaged' ? 'warn' : 'info'](label + messages[event], { server, log });
+      },
+    });
+  }
+
+  get report(): LogsReport[] {
+    const alike = Map.groupBy(this.#keeper.health, ({ replicas }) =>
+      JSON.stringify(replicas?.toSorted((a, b) => a.server.localeCompare(b.server))),
+    );
+    return Array.from(alike.values(), all => ({
+      logs: all.slice(0, namesMax).map(({ log }) => log),
+      replicas: all[0].replicas,
+    }));
+  }
+
+  /** Takes a reader's report that some replica of the log with this name lacks a record. */
+  suspect(name: string, record: number): void {
+    this.#keeper.suspect(name, record);
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    await Promise.all([this.#keeper.run(signal), this.#placeLeaders(signal)]);
+    this.#parts.alarms.set('replicas', null);
+  }
+
+  async #placeLeaders(signal: AbortSignal): Promise<void> {
+    const { clock, homeLogs, cluster, log, alarms } = this.#parts;
+    let wereBehind: readonly string[] = [];
+    while (!signal.aborted) {
+      alarms.set('replicas', this.#keeper.fault);
+      try {
+        // While a replica is damaged, the keeper chooses the leaders.
+        const { leaders, behind } = this.#keeper.isDamaged
+          ? { leaders: this.leaders, behind: [] }
+          : await homeLogs.placeLeaders(this.#lease.record.logs, cluster.node);
+        this.leaders = leaders;
+        this.behind = behind.filter(name => wereBehind.includes(name));
+        wereBehind = behind;
+      } catch (error) {
+        log.debug('cannot place the leaders of the logs', { error: (error as Error).message });
+      }
+      await sleep(clock, placeLeadersMs, signal);
+    }
+  }
+}
