@@ -245,6 +245,34 @@ export const homesTrials: Trials = {
   },
 
   /** With `PREVIOUS_CHECKOUT` of a version that knows one home, that version writes the data. */
+  /** `PREVIOUS_CHECKOUT` names an older version with several homes. */
+  async 'homes-rolling-upgrade'(site) {
+    const checkout = process.env.PREVIOUS_CHECKOUT;
+    const previous = checkout ? join(checkout, 'packages/cli/bin/godwit.js') : launcher;
+    configure(site, { ...patient, homes: 3 });
+    for (const machine of site.machines) machine.install(previous);
+    await site.start();
+    const load = new HomesLoad(site, new SeededRandom(seed), 3);
+    await load.open();
+    const [a, b] = site.machines;
+    for (const [machine, program] of [
+      [a, launcher],
+      [b, launcher],
+      [a, previous],
+    ] as const) {
+      load.faults.cycle += 1;
+      await load.flows();
+      load.ease();
+      await machine.node.stop('SIGTERM');
+      machine.install(program);
+      await site.start();
+      await balanced(site.machines, 3);
+      await load.flows();
+      await load.settle();
+      console.log(`node ${machine.name} has changed its version`);
+    }
+  },
+
   async 'homes-from-one'(site) {
     const [a, b, c] = site.machines;
     const checkout = process.env.PREVIOUS_CHECKOUT;
