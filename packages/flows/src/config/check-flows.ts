@@ -7,6 +7,7 @@ import { RuleSyntaxError } from '../rules/expression.ts';
 import { Rule } from '../rules/rule.ts';
 import { findLoop } from './find-loop.ts';
 import { parseRemoteUrl } from './remote-address.ts';
+import { shownTo } from './secrets.ts';
 import {
   type FlowSettings,
   type FlowsSettings,
@@ -168,7 +169,9 @@ function endFault(end: string, place: string, role: Role, settings: FlowsSetting
     const name = parseEndpoint(end).remote!;
     const meant = nearest(name, Object.keys(settings.remotes ?? {}));
     const hint =
-      meant === undefined ? `write a topic with a colon as local:${end}` : `did you mean ${meant}?`;
+      meant === undefined
+        ? `write a topic with a colon as local:${shownTo(end)}`
+        : `did you mean ${meant}?`;
     return `there is no [remotes.${name}]; ${hint}`;
   }
   if (remote !== null) return kindIfValid(remote)?.fault(place, role) ?? null;

@@ -125,6 +125,7 @@ describe('the configuration of flows', () => {
       shownChanges(defaultConfig, config),
       await faultsOf('', { set: ['remotes.r.url=redis://u:s3cret/#@a.example'] }),
       await faultsOf('', { set: ['remotes.r.url=postgres://a.example?password=s3cret'] }),
+      await faultsOf(flow('f', 'a', 'unknown:/in?key=s3cret')),
       await faultsOf('[remotes]\nr = "redis://u:s3cret@a.example"'),
     ];
     assert.deepEqual(JSON.stringify(shown).match(/.{30}s3cret/g), null);
