@@ -76,11 +76,18 @@ describe('Redis', { skip }, () => {
     };
     await using target = await openTarget({ ...redis, url: `${redis.url}?maxLength=1` }, place);
     await target.append(recordOf(place, 1), recordOf(place, 2, bytes, { properties }));
-    await redis.cli('XADD', 'trip', '*', 'valve', 'open');
+    await redis.cli(
+      'EVAL',
+      "return redis.call('XADD', 'trip', '*', 'valve', 'open', 'raw', '\\255')",
+      '0',
+    );
     await using source = await openSource(redis, place);
     const [ours, foreign] = await source.take(2);
     assert.partialDeepStrictEqual(ours, { topic: 'site/2', payload: bytes, properties });
-    assert.deepEqual([foreign.topic, String(foreign.payload)], ['trip', '{"valve":"open"}']);
+    assert.deepEqual(
+      [foreign.topic, String(foreign.payload)],
+      ['trip', '{"valve":"open","raw":"/w=="}'],
+    );
     await source.close();
     await removeSource(redis, place);
     assert.deepEqual(await redis.cli('XINFO', 'GROUPS', 'trip'), []);

@@ -1,6 +1,6 @@
 /** Reads a Redis stream through a consumer group, or listens to channels. */
 import { flowId } from './connecting.ts';
-import { decodeProperties } from './record-encoding.ts';
+import { decodeProperties, textOf } from './record-encoding.ts';
 import { connectRedis, type RedisConnection, splitPlace } from './redis-connection.ts';
 import type { FlowContext, RemoteConfig, Source, SourceRecord } from './remote.ts';
 import { type Received, SourceBuffer } from './source-buffer.ts';
@@ -109,12 +109,16 @@ async function streamSource(
   };
 }
 
-/** An entry without the field `payload` becomes a JSON object of all its fields. */
+/** An entry without the field `payload` becomes a JSON object of its fields, with bytes as base64. */
 function toRecord(key: string, id: Buffer, list: readonly Buffer[]): Received<Buffer> {
   const fields = new Map<string, Buffer>();
   for (let at = 0; at < list.length; at += 2) fields.set(String(list[at]), list[at + 1]);
   const asJson = (): string =>
-    JSON.stringify(Object.fromEntries([...fields].map(([name, value]) => [name, String(value)])));
+    JSON.stringify(
+      Object.fromEntries(
+        [...fields].map(([name, value]) => [name, textOf(value) ?? value.toString('base64')]),
+      ),
+    );
   return {
     topic: String(fields.get('topic') ?? key),
     payload: fields.get('payload') ?? Buffer.from(asJson()),
