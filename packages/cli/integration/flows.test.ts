@@ -31,6 +31,7 @@ suite('flows of a server', { timeout: 900_000 }, () => {
   const answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const body = await text(request);
     if (isHanging) return;
+    if (body.includes('503')) return void response.writeHead(503).end('too hot');
     const isKnown = request.headers.authorization === `Bearer ${token}`;
     if (isKnown) values.push(body.replace(/\D/g, ''));
     response.writeHead(isKnown ? 204 : 401).end();
@@ -175,6 +176,22 @@ ${flows}`,
     await start();
     await drained();
     deepEqual(values.splice(0), ['83']);
+  });
+
+  test('ctl shows the message that a flow is stuck at, and sets it aside', async () => {
+    match(await ctl('flow', 'hot', 'set-aside'), /not stuck at a message/);
+    await publish('{"value": 503}');
+    await publish('{"value": 85}');
+    await until(flow => flow.stuck !== null);
+    match(await ctl('flows'), /"godwit ctl flow hot" shows the message/);
+    match(await ctl('flow', 'hot'), /HTTP 503 Service Unavailable: too hot.*\\"value\\": 503/s);
+    equal(await ctl('flow', 'hot', 'set-aside'), 'messages made dead letters: 1\n');
+    await drained();
+    deepEqual(values.splice(0), ['85']);
+    match(await ctl('dead'), /set aside: HTTP 503/);
+    await ctl('flow', 'hot', 'clear-dead');
+    await publish('{"value": 8');
+    await drained();
   });
 
   const restores: Record<string, () => Promise<unknown>> = {
