@@ -5,7 +5,7 @@
  * and `--tests` also the Debian packages that the tests talk to. `--npm-only` builds nothing.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { buildNative } from './build-native.mjs';
@@ -108,16 +108,20 @@ function ensureNpmPackages(root, needsTools) {
     (!isNodeNewEnough(process.version) || process.execPath.startsWith(modules));
   // A developer's checkout keeps its tools.
   const withTools = needsTools || existsSync(join(modules, 'typescript'));
-  if (isInstalled(wanted, installed, withTools) && (!needsNode || existsSync(join(root, node))))
-    return;
+  // An interrupted installation may leave the folder without the program.
+  const hasNode = existsSync(join(root, node, 'bin'));
+  if (isInstalled(wanted, installed, withTools) && (!needsNode || hasNode)) return;
   say('Installing npm packages (npm ci) ...');
   const selection = [
     withTools ? '--include=dev' : '--omit=dev',
     withTools || needsNode ? '--include=optional' : '--omit=optional',
   ];
   npm(root, 'ci', ...selection);
-  // OpenSSL's headers are a third of the Node package, and nothing here compiles against them.
-  rmSync(join(root, node, 'include/node/openssl'), { recursive: true, force: true });
+  // OpenSSL's headers for other systems are a third of the Node package. The TLS add-on needs the rest.
+  const systems = join(root, node, 'include/node/openssl/archs');
+  for (const name of existsSync(systems) ? readdirSync(systems) : []) {
+    if (!/^linux-(x86_64|aarch64)$/.test(name)) rmSync(join(systems, name), { recursive: true });
+  }
 }
 
 /**
