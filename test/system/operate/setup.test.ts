@@ -1,7 +1,15 @@
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import {
+  existsSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
@@ -122,6 +130,24 @@ test('an ACME certificate from pebble is renewed without a restart', async () =>
       { env },
     );
     await until(() => site.server.certificates[0].expiresAtMs > before.expiresAtMs);
+
+    // The hook of version 0.1.0 wrote to the files that an own authority uses.
+    const renewal = join(site.folder, 'etc/letsencrypt/renewal/godwit.conf');
+    writeFileSync(renewal, readFileSync(renewal, 'utf8').replaceAll('/acme-', '/broker-'));
+    assert.match(await setup(site, ['--tls=own', '--replace']), /certbot delete/);
+    const own = readFileSync(join(site.folder, 'broker-cert.pem'));
+    await run(
+      'certbot',
+      ['renew', '--force-renewal', '--no-random-sleep-on-renew', ...local, ...folders],
+      { env },
+    );
+    assert.deepEqual(readFileSync(join(site.folder, 'broker-cert.pem')), own);
+    // Mbed TLS 2 finds an address only among the DNS names.
+    assert.match(new X509Certificate(own).subjectAltName!, /IP Address:127.0.0.1, DNS:127.0.0.1/);
+
+    const acme = ['--tls=acme', '--name=localhost', '--agree-tos', '--replace'];
+    await setup(site, [...acme, ...local.map(arg => `--certbot-arg=${arg}`)], env);
+    assert.match(readFileSync(renewal, 'utf8'), /_hook = .*acme-cert.pem/);
   } finally {
     pebble.kill();
     await closed;

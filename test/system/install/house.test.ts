@@ -1,0 +1,171 @@
+/** The manual's way from the Debian package to a working house, with its commands as printed. */
+import assert from 'node:assert/strict';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, suite, test } from 'node:test';
+import { debianProgram } from '../../support/install.ts';
+import { FreshDebian, manualCommands } from './fresh-debian.ts';
+import { root, Shell } from './shell.ts';
+
+const skip = spawnSync('unshare', ['--mount', 'true']).status !== 0 && 'needs root and namespaces';
+const folder = mkdtempSync(join(tmpdir(), 'godwit-house-'));
+after(() => rmSync(folder, { recursive: true }));
+
+const [install, setup] = manualCommands('operate/debian.md', 'apt install').map(line =>
+  line.slice(5),
+);
+const asPlug = '-h 192.0.2.10 -u plug -P socket';
+
+async function installPackage(machine: FreshDebian): Promise<string> {
+  return machine.run(`cd ${folder}; ${install}`);
+}
+
+/** Starts Mosquitto with a private password file, a retained message and a queued one. */
+async function startMosquitto(machine: FreshDebian): Promise<void> {
+  await machine.run(`
+    mosquitto_passwd -c -b /etc/mosquitto/passwd plug socket
+    chown mosquitto /etc/mosquitto/passwd
+    printf 'listener 1883\\npassword_file /etc/mosquitto/passwd\\n' > /etc/mosquitto/conf.d/house.conf
+    chmod 644 /etc/mosquitto/conf.d/house.conf
+    systemctl enable mosquitto; systemctl start mosquitto
+    until mosquitto_sub ${asPlug} -i hub -c -q 1 -t door -E; do sleep 0.1; done
+    mosquitto_pub ${asPlug} -q 1 -t door -m open
+    mosquitto_pub ${asPlug} -q 1 -t hall -m 21 -r`);
+}
+
+async function expectMosquittosData(machine: FreshDebian): Promise<void> {
+  assert.equal(await machine.run(`mosquitto_sub ${asPlug} -t hall -C 1 -W 60`), '21\n');
+  assert.equal(
+    await machine.run(`mosquitto_sub ${asPlug} -i hub -c -q 1 -t door -C 1 -W 60`),
+    'open\n',
+  );
+}
+
+/** Runs a command on a terminal, and answers each question in turn. @returns the screen */
+async function converse(
+  machine: FreshDebian,
+  command: string,
+  dialogue: string[][],
+): Promise<string> {
+  const terminal = spawn(...machine.command(`script -qec '${command}' /dev/null`));
+  let screen = '';
+  terminal.stdout.on('data', chunk => {
+    screen += chunk;
+    if (dialogue.length > 0 && screen.includes(dialogue[0][0]))
+      terminal.stdin.write(`${dialogue.shift()![1]}\r`);
+  });
+  const [code] = await once(terminal, 'close');
+  assert.deepEqual([code, dialogue], [0, []], screen);
+  return screen;
+}
+
+const password = [
+  ['Password:', 'secret'],
+  ['Again:', 'secret'],
+];
+
+suite('from the package to a house', { skip, concurrency: 2, timeout: 900_000 }, () => {
+  before(async () => {
+    for (const name of ['mosquitto', 'zsh', 'fish']) debianProgram(name);
+    debianProgram('mosquitto_sub', 'mosquitto-clients');
+    debianProgram('systemctl', 'systemd');
+    debianProgram('ip', 'iproute2');
+    const shell = new Shell(folder, undefined, { DPKG_DEB_COMPRESSOR_TYPE: 'none' });
+    await shell.run(process.execPath, join(root, 'tools/debian-package.ts'), '.');
+  });
+
+  test('a new broker on a LAN: devices, the dashboard, a change and a renewal', async () => {
+    await using machine = await FreshDebian.boot();
+    assert.match(await installPackage(machine), /Next, .*sudo godwit setup/);
+    await machine.follow('operate/lan.md', 'godwit setup', 'secret\n');
+    assert.equal(await machine.follow('operate/lan.md', 'mosquitto_pub'), 'hello\n');
+    await machine.follow('operate/lan.md', '--cafile');
+    await assert.rejects(machine.run('mosquitto_pub -t a -m b'), /not authorised/);
+    await machine.follow('operate/lan.md', 'godwit passwd', 'stove\n');
+    await machine.run('until mosquitto_pub -u kitchen -P stove -t a -m b; do sleep 0.1; done');
+    await machine.run('godwit ctl login --user ada', 'secret\n');
+    assert.match(await machine.run('godwit ctl retained'), /\ntest /);
+
+    const check = (): Promise<string> => machine.follow('operate/debian.md', 'config check');
+    await machine.run('godwit passwd -c -b /etc/godwit/users ada secret');
+    assert.match(await check(), /is valid/);
+    await machine.run('chmod 600 /etc/godwit/users');
+    await assert.rejects(check(), /users.*EACCES.*godwit/);
+    await machine.run('chmod 640 /etc/godwit/users; touch /var/lib/godwit/stray');
+    await assert.rejects(check(), /cannot write \/var\/lib\/godwit\/stray; run chown/);
+
+    await machine.run('godwit setup --renew --name 127.0.0.2');
+    await machine.run(
+      `until godwit probe -h 127.0.0.2 --cafile /etc/godwit/ca.pem --refused-ok; do :; done`,
+    );
+    // The same commands, completed by the three installed scripts.
+    assert.match(await machine.run(`fish -c 'complete -C "godwit ctl unre"'`), /^unretain/);
+    const bash =
+      '. /usr/share/bash-completion/completions/godwit; COMP_WORDS=(godwit setup --tls o); COMP_CWORD=3; _godwit; echo $COMPREPLY';
+    assert.equal(await machine.run(`bash -c '${bash}'`), 'own\n');
+    const zsh =
+      'compadd() { print -l -- $@[2,-1] }; autoload -U _godwit; words=(godwit sub --remove); CURRENT=3; _godwit';
+    assert.equal(await machine.run(`zsh -fc '${zsh}'`), '--remove-retained\n');
+  });
+
+  test('beside Mosquitto, a failed setup blocks nothing, and the takeover keeps its data', async () => {
+    await using machine = await FreshDebian.boot();
+    await startMosquitto(machine);
+    await installPackage(machine);
+    await assert.rejects(
+      machine.follow('operate/lan.md', 'godwit setup', 'secret\n'),
+      /another program listens there.*Mosquitto is running.*undone/s,
+    );
+    assert.equal(await machine.run('ls /etc/godwit'), 'godwit.toml\n');
+    const questions = [
+      ['Take over its', ''],
+      ['administrator', 'ada'],
+      ['with the machine', ''],
+      ...password,
+    ];
+    assert.match(
+      await converse(machine, setup, questions),
+      /1 sessions, 1 subscriptions, 1 retained/,
+    );
+    await machine.run('! systemctl is-active mosquitto && ! systemctl is-enabled mosquitto');
+    await expectMosquittosData(machine);
+    await machine.run(`godwit pub ${asPlug} -V 311 -q 1 -r -t "$(printf 'cellar\\r')" -m 11`);
+    await machine.run('until journalctl | grep "refused to publish.*cellar"; do sleep 0.1; done');
+    await assert.rejects(
+      machine.run(`mosquitto_sub ${asPlug} -t '#' -v -W 1`),
+      /\nhall 21\nTimed out\n$/,
+    );
+  });
+
+  test('a takeover that fails gives the house back to Mosquitto', async () => {
+    await using machine = await FreshDebian.boot();
+    await startMosquitto(machine);
+    await installPackage(machine);
+    const unit = '/usr/lib/systemd/system/godwit.service';
+    await machine.run(`sed -i 's/ serve / serve --broken /' ${unit}`);
+    const takeOver = (): Promise<string> =>
+      machine.follow('operate/setup.md', '--mosquitto', 'secret\n');
+    await assert.rejects(takeOver(), /did not start.*--broken.*undone/s);
+    await machine.run('systemctl is-active mosquitto; systemctl is-enabled mosquitto');
+    await machine.run(`sed -i 's/ --broken//' ${unit}`);
+    await takeOver();
+    await expectMosquittosData(machine);
+  });
+
+  test('a migration by hand, after the failed start of the package', async () => {
+    await using machine = await FreshDebian.boot();
+    await startMosquitto(machine);
+    await installPackage(machine);
+    const page = 'guides/migrate-from-mosquitto.md';
+    assert.match(
+      await machine.follow(page, 'godwit migrate'),
+      /Fix this.*mosquitto\/passwd.*chgrp/s,
+    );
+    await machine.run('chgrp godwit /etc/mosquitto/passwd; chmod g+r /etc/mosquitto/passwd');
+    await machine.follow(page, 'config check');
+    await expectMosquittosData(machine);
+  });
+});
