@@ -10,8 +10,6 @@ import {
   tokenIn,
 } from './admin-access.ts';
 
-export type { AdminAccess };
-
 const prefix = '/api/v1';
 
 interface Request {
