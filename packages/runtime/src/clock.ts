@@ -30,6 +30,15 @@ export interface Clock {
   afterInput?(call: () => void): void;
 }
 
+/**
+ * Node's own timers, copied before a test can replace them; empty in a page. Fake timers are meant
+ * for a program's delays, and must not hold back its writes.
+ */
+const nodeTimers: Partial<Pick<typeof globalThis, 'setImmediate' | 'setTimeout' | 'clearTimeout'>> =
+  {
+    ...globalThis.process?.getBuiltinModule?.('node:timers'),
+  };
+
 /** The system's time without `afterInput`, which only servers use. */
 export const plainClock: Clock = {
   wallMs: () => Date.now(),
@@ -38,7 +47,7 @@ export const plainClock: Clock = {
     const handle = setTimeout(call, delayMs);
     return { cancel: () => clearTimeout(handle) };
   },
-  defer: call => void (globalThis.setImmediate ?? setTimeout)(call),
+  defer: call => void (nodeTimers.setImmediate ?? globalThis.setImmediate ?? setTimeout)(call),
 };
 
 /** The system's time. It does not spread `plainClock`, because bundlers could then not drop it. */
@@ -51,3 +60,9 @@ export const systemClock: Clock = {
     if (!addToInputBatch(call)) plainClock.defer(call);
   },
 };
+
+/** Like {@link Clock.after}, but in real time even while a test has turned on fake timers. Node only. */
+export function afterRealTime(delayMs: number, call: () => void): Timer {
+  const handle = nodeTimers.setTimeout!(call, delayMs);
+  return { cancel: () => nodeTimers.clearTimeout!(handle) };
+}

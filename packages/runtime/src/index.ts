@@ -1,5 +1,5 @@
 export { callGuarded, errorText, isThenable, warnOnce } from './call-guarded.ts';
-export { type Clock, plainClock, systemClock, type Timer } from './clock.ts';
+export { afterRealTime, type Clock, plainClock, systemClock, type Timer } from './clock.ts';
 export { beginInputBatch, endInputBatch } from './input-batch.ts';
 export { editDistance, nearest } from './nearest.ts';
 export { Portions } from './portions.ts';

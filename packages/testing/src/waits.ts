@@ -3,7 +3,7 @@
  * shows what happened instead.
  */
 import { AssertionError } from 'node:assert';
-import { systemClock } from '@godwit/runtime';
+import { afterRealTime } from '@godwit/runtime';
 
 interface Wait {
   /** Checks the condition and returns true if the wait is over. */
@@ -55,7 +55,7 @@ export class Waits {
         reject(error);
       },
     };
-    const timer = systemClock.after(this.#patienceMs, () => {
+    const timer = afterRealTime(this.#patienceMs, () => {
       wait.fail(`waited ${this.#patienceMs} ms of real time`);
     });
     this.#waits.add(wait);
