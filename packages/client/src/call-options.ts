@@ -24,7 +24,7 @@ export interface PublishInit {
   retain?: boolean;
   /** 1 marks the payload as UTF-8 text. */
   payloadFormatIndicator?: 0 | 1;
-  /** Lifetime in milliseconds, rounded up to seconds. */
+  /** Lifetime in milliseconds, rounded up to seconds. With 0, it is sent only while connected. */
   expiryMs?: number;
   contentType?: string;
   responseTopic?: string;

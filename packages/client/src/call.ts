@@ -60,3 +60,8 @@ export function uncaught(error: unknown): void {
     throw error;
   });
 }
+
+/** Calls back in a microtask. Jest's fake timers hold back `queueMicrotask`, but not promises. */
+export function soon(callback: () => void): void {
+  Promise.resolve().then(callback).catch(uncaught);
+}

@@ -101,7 +101,7 @@ export interface Client extends AsyncDisposable {
    */
   publish(
     topic: string,
-    payload: Uint8Array | string,
+    payload: Uint8Array | ArrayBuffer | string,
     options?: PublishInit & PublishCallOptions,
   ): Promise<PublishResult>;
   /**

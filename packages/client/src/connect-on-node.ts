@@ -1,7 +1,7 @@
 /**
  * `connect` and `createClient` of the published package's main entry on Node. They use the global
- * WebSocket where it can reach the server. For other URLs, and on Node 20, which has no global
- * WebSocket, they use Node's transports.
+ * WebSocket where it can reach the server. For other URLs, for `tls`, `headers` and `proxy`, and on
+ * Node 20, which has no global WebSocket, they use Node's transports.
  */
 
 import type { CallOptions } from './call-options.ts';
@@ -10,6 +10,7 @@ import { connect as connectOver, createClient as createOver, type ServerUrls } f
 import { type NodeClientOptions, nodeTransport } from './node-transport.ts';
 import { nodeWebSocket } from './node-web-socket.ts';
 import type { ClientOptions } from './options.ts';
+import { nodeOptionIn } from './web-socket-transport.ts';
 
 export async function connect(
   urls: ServerUrls,
@@ -25,7 +26,7 @@ export function createClient(urls: ServerUrls, options: ClientOptions = {}): Cli
 function withTransport<O extends ClientOptions>(urls: ServerUrls, options: O): O {
   if (options.transport !== undefined) return options;
   const isWebSocket = [urls].flat().every(url => /^wss?:$/.test(new URL(url).protocol));
-  if (isWebSocket && typeof WebSocket !== 'undefined')
+  if (isWebSocket && typeof WebSocket !== 'undefined' && !nodeOptionIn(options))
     return { ...options, transport: nodeWebSocket };
   const nodeOptions: NodeClientOptions = options;
   return { ...options, transport: nodeTransport(urls, nodeOptions) };

@@ -4,7 +4,7 @@ import type { CallOptions } from './call-options.ts';
 import type { Client } from './client.ts';
 import type { ClientOptions } from './options.ts';
 import { SessionClient } from './session-client.ts';
-import { requireWebSocket, webSocketTransport } from './web-socket-transport.ts';
+import { nodeOptionIn, requireWebSocket, webSocketTransport } from './web-socket-transport.ts';
 
 /** One server, or several for failover, in the order in which they are tried. */
 export type ServerUrls = string | URL | readonly (string | URL)[];
@@ -53,6 +53,10 @@ export async function connect(
 export function createClient(urls: ServerUrls, options: ClientOptions = {}): Client {
   const parsed = [urls].flat().map(url => new URL(url));
   if (parsed.length === 0) throw new TypeError('no URL was given');
-  if (!options.transport) parsed.forEach(requireWebSocket);
+  if (!options.transport) {
+    parsed.forEach(requireWebSocket);
+    const name = nodeOptionIn(options);
+    if (name) throw new TypeError(`the option ${name} needs '@godwit/client/node'`);
+  }
   return new SessionClient(parsed, options.transport ?? webSocketTransport, options);
 }

@@ -11,7 +11,7 @@ export class Fifo<T> {
 
   /** Returns the first item without removing it. */
   peek(): T | undefined {
-    if (this.#first.length === 0) {
+    if (this.#first.length === 0 && this.#last.length > 0) {
       this.#first = this.#last.reverse();
       this.#last = [];
     }

@@ -18,3 +18,23 @@ export function parseUrl(text: string): URL | null {
     return null;
   }
 }
+
+/** The class name of a built-in object. Unlike `instanceof`, it works across Jest's contexts. */
+function tagOf(value: unknown): string {
+  return Object.prototype.toString.call(value).slice('[object '.length, -1);
+}
+
+/** `Error.isError()`: also true for an error from another context, such as Node's own under Jest. */
+export function isError(value: unknown): value is Error {
+  return value instanceof Error || tagOf(value) === 'Error';
+}
+
+/** Views an ArrayBuffer, or another context's bytes, as a Uint8Array. Other values pass unchanged. */
+export function asBytes<T>(value: T | ArrayBuffer): T | Uint8Array {
+  if (typeof value !== 'object' || value instanceof Uint8Array) return value as T;
+  const tag = tagOf(value);
+  if (tag === 'ArrayBuffer') return new Uint8Array(value as ArrayBuffer);
+  if (tag !== 'Uint8Array') return value as T;
+  const { buffer, byteOffset, byteLength } = value as ArrayBufferView;
+  return new Uint8Array(buffer, byteOffset, byteLength);
+}

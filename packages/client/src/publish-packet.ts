@@ -11,6 +11,7 @@ import type { PublishInit } from './call-options.ts';
 import { milliseconds } from './check.ts';
 import { MqttError } from './errors.ts';
 import { neverExpires } from './limits.ts';
+import { asBytes } from './portable.ts';
 
 const utf8 = new TextEncoder();
 
@@ -52,8 +53,9 @@ export function publishPacket(
 
 export function payloadBytes(payload: Uint8Array | string): Uint8Array {
   if (typeof payload === 'string') return utf8.encode(payload);
-  if (payload instanceof Uint8Array) return payload;
-  throw new TypeError('the payload must be a string or a Uint8Array');
+  const bytes = asBytes(payload);
+  if (bytes instanceof Uint8Array) return bytes;
+  throw new TypeError('the payload must be a string, a Uint8Array or an ArrayBuffer');
 }
 
 /**
@@ -76,10 +78,14 @@ export function definedProperties<P extends Properties>(
  * Milliseconds as whole seconds, rounded up.
  * @throws RangeError
  */
-export function seconds(name: string, valueMs: number | undefined): number | undefined {
+export function seconds(
+  name: string,
+  valueMs: number | undefined,
+  secondsMax: number = neverExpires,
+): number | undefined {
   return valueMs === undefined
     ? valueMs
-    : Math.ceil(milliseconds(name, valueMs, 0, (neverExpires - 1) * 1000) / 1000);
+    : Math.ceil(milliseconds(name, valueMs, 0, secondsMax * 1000) / 1000);
 }
 
 /** Converts milliseconds or 'never' to a Session Expiry Interval. */
@@ -87,7 +93,9 @@ export function expirySeconds(
   name: string,
   value: number | 'never' | undefined,
 ): number | undefined {
-  return value === 'never' ? neverExpires : seconds(name, value);
+  if (value === 'never') return neverExpires;
+  // The highest interval means 'never', so no number may stand for it.
+  return seconds(name, value, neverExpires - 1);
 }
 
 export function needsVersion5(what: string): MqttError {

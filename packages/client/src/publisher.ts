@@ -29,14 +29,13 @@ export function publisher(
         if (until !== 'acked')
           checkUntil(until, !!session.settings.session?.store && packet.qos > 0);
         // The transport reads a large payload in place, perhaps after an abort or a timeout. The
-        // MQTT.js entry skips the copy, as MQTT.js does.
+        // MQTT.js entry has made its own copy.
         const mayOutliveCall =
           packet.payload.length >= uncopiedBytesMin &&
           (options.signal || options.timeoutMs) &&
           !session.adapter;
         if (until !== 'acked' || mayOutliveCall) copyBytes(packet);
-        const expiresAt = session.clock.monotonicMs() + (options.expiryMs ?? Infinity);
-        publication = new Publication(packet, expiresAt, until, settle);
+        publication = new Publication(packet, expiryTime(session, options.expiryMs), until, settle);
         outbound.add(publication);
       },
       error => {
@@ -59,6 +58,13 @@ export function publisher(
     result.then(settle, settle);
     return result;
   };
+}
+
+/** When a message expires in the client's queue, on the monotonic clock. */
+function expiryTime({ clock, connection, adapter }: Session, expiryMs: number = Infinity): number {
+  // An interval of 0 tells the server not to keep the message; the server must still get it.
+  const isForServer = expiryMs === 0 && (connection || adapter);
+  return isForServer ? Infinity : clock.monotonicMs() + expiryMs;
 }
 
 /** @throws RangeError if `until` is invalid for this message */

@@ -27,7 +27,7 @@ import type { SessionStore } from './journal/journal.ts';
 import * as limits from './limits.ts';
 import type { PublishNext } from './middleware/middleware.ts';
 import type { ClientOptions } from './options.ts';
-import { withResolvers } from './portable.ts';
+import { asBytes, withResolvers } from './portable.ts';
 import { publisher } from './publisher.ts';
 import type { ServerSettings } from './server-settings.ts';
 import type { Subscription } from './subscription.ts';
@@ -40,7 +40,15 @@ import { onWake } from './wake.ts';
 /** Options with an internal addition for the MQTT.js entry. */
 export interface EngineOptions extends ClientOptions {
   /** Gets the parts of the engine. The client then does not connect until `dialer.dial()`. */
-  attach?(session: Session, dialer: Dialer, requests: Requests): void;
+  attach?(parts: EngineParts): void;
+}
+
+export interface EngineParts {
+  readonly session: Session;
+  readonly dialer: Dialer;
+  readonly requests: Requests;
+  readonly inbound: Inbound;
+  readonly outbound: Outbound;
 }
 
 export class SessionClient implements Client {
@@ -88,8 +96,15 @@ export class SessionClient implements Client {
     void this.closed.then(onWake(() => this.#dialer.wake()));
     // The store opens last, because nothing would close it if an invalid option threw.
     this.#opened = store && this.#openStore(store);
-    if (options.attach) options.attach(session, this.#dialer, this.#requests);
-    else if (!store) this.#dialer.dial();
+    if (options.attach) {
+      options.attach({
+        session,
+        dialer: this.#dialer,
+        requests: this.#requests,
+        inbound: this.#inbound,
+        outbound: this.#outbound,
+      });
+    } else if (!store) this.#dialer.dial();
   }
 
   get protocolVersion(): 5 | 4 | 3 {
@@ -132,13 +147,13 @@ export class SessionClient implements Client {
 
   publish(
     topic: string,
-    payload: Uint8Array | string,
+    payload: Uint8Array | ArrayBuffer | string,
     options: PublishInit & PublishCallOptions = {},
   ): Promise<PublishResult> {
     warnOfUnknownNames('publish', options);
     const { closeError, version: protocolVersion } = this.#session;
     if (closeError) return Promise.reject(PublishError.from(closeError, 'no'));
-    return this.#publish({ protocolVersion, topic, payload, options });
+    return this.#publish({ protocolVersion, topic, payload: asBytes(payload), options });
   }
 
   subscribe(

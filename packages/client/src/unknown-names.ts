@@ -129,9 +129,20 @@ export function warnOfUnknownNames(
       ...(knownNames[known] ?? []).map(member => `${known}.${member}`),
     ]);
     const meant = counterparts[name] ?? closest(name.toLowerCase(), paths);
-    const warn = globalThis.process?.emitWarning ?? console.warn;
-    warn(`@godwit/client: unknown ${subject}${meant ? `; did you mean '${meant}'?` : ''}`);
+    warn(`unknown ${subject}${meant ? `; did you mean '${meant}'?` : ''}`);
   }
+}
+
+/** Warns unless this process has already given the same warning. */
+export function warnOnce(text: string): void {
+  if (warned.has(text)) return;
+  warned.add(text);
+  warn(text);
+}
+
+function warn(text: string): void {
+  const write = globalThis.process?.emitWarning ?? console.warn;
+  write(`@godwit/client: ${text}`);
 }
 
 /** The path whose last part has the most letters of `name` in about their place, if enough. */

@@ -66,3 +66,8 @@ export function requireWebSocket({ protocol }: URL): void {
   if (/^wss?:$/.test(protocol)) return;
   throw new TypeError(`${protocol} needs '@godwit/client/node'`);
 }
+
+/** The name of a given option that the standard WebSocket cannot honour, if there is one. */
+export function nodeOptionIn(options: object): string | undefined {
+  return ['tls', 'headers', 'proxy'].find(name => Reflect.get(options, name) != null);
+}

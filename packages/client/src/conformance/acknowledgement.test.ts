@@ -146,6 +146,8 @@ test('acknowledgements that are not the next of their exchange end it', async t 
       [2, pubcomp],
       [2, pubrec, puback],
     ] as const) {
+      // The next test covers PUBACK for QoS 2 in MQTT 3.1.1.
+      if (protocolVersion === 4 && qos === 2 && wrong[0] === puback) continue;
       const meeting = await meet(t, { protocolVersion }, accepting());
       void outcome(meeting.client.publish('t', '', { qos }));
       await meeting.clock.settle();
@@ -153,6 +155,16 @@ test('acknowledgements that are not the next of their exchange end it', async t 
       await expectEnded(meeting, 0x82, protocolVersion);
     }
   }
+});
+
+test('in MQTT 3.1.1, PUBACK completes a QoS 2 message, as RabbitMQ expects', async t => {
+  const { client, server, clock } = await meet(t, { protocolVersion: 4 }, accepting());
+  const published = client.publish('t', '', { qos: 2 });
+  await clock.settle();
+  server.send(ack(puback, 1));
+  await clock.settle();
+  assert.equal((await published).reasonCode, 0);
+  assert.deepEqual([client.state, client.stats.inFlight], ['connected', 0]);
 });
 
 test('acknowledgements cannot answer a SUBSCRIBE, nor SUBACK a message', async t => {

@@ -74,7 +74,12 @@ export class Arrivals {
     if (bodyStart === 0 || end > this.#end) return undefined;
     this.#at += size;
     // A 3.1.1 server refuses a 5.0 CONNECT with a CONNACK in its own format: return code 1.
-    const isOldRefusal = header >> 4 === packetType.connack && size === 4 && bytes[end - 1] === 1;
+    const returnCode = header >> 4 === packetType.connack && size === 4 ? bytes[end - 1] : 0;
+    const isOldRefusal = returnCode === 1;
+    // MQTT.js takes an MQTT 5.0 reason code in a 3.x CONNACK for a refusal too.
+    if (returnCode >= 0x80 && this.#session.adapter) {
+      return { type: packetType.connack, sessionPresent: false, reasonCode: returnCode };
+    }
     const packet = decodeServerPacket(
       bytes,
       header,

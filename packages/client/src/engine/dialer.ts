@@ -64,6 +64,7 @@ export class Dialer implements ConnectionHandlers {
   /** Makes the first attempt, or the next one. */
   dial(): void {
     const { connectTimeoutMs = limits.connectTimeoutMs } = this.#session.settings;
+    this.#timer?.cancel();
     this.state = 'connecting';
     this.#attempts += 1;
     this.#abort = new AbortController();
@@ -82,10 +83,13 @@ export class Dialer implements ConnectionHandlers {
    * Skips the reconnect delay or probes the connection, for example after the machine has slept.
    */
   wake(): void {
-    if (this.state === 'waiting') {
-      this.#timer?.cancel();
-      this.dial();
-    } else this.#connection?.keepAlive?.wake();
+    if (this.state !== 'waiting') this.#connection?.keepAlive?.wake();
+    else if (!this.isStopped) this.dial();
+  }
+
+  /** Whether no attempt follows until `dial` is called. The session's state stays. */
+  get isStopped(): boolean {
+    return this.state === 'waiting' && !this.#timer;
   }
 
   /** Stops for good. Sends `packet` first, if it is given and the client is connected. */
@@ -154,11 +158,12 @@ export class Dialer implements ConnectionHandlers {
       return;
     }
     this.state = delayMs > 0 ? 'waiting' : 'connecting';
-    this.#timer = this.#session.clock.after(delayMs, () => this.dial());
+    this.#timer =
+      delayMs === Infinity ? undefined : this.#session.clock.after(delayMs, () => this.dial());
     this.#handlers.onDown(error!);
   }
 
-  /** How long to wait after `error`; undefined when it is final. */
+  /** How long to wait after `error`; Infinity to wait for `dial`; undefined when it is final. */
   #delayAfter(error: MqttError): number | undefined {
     const {
       reconnect,
@@ -182,7 +187,8 @@ export class Dialer implements ConnectionHandlers {
       return 0;
     }
     const retry = this.#mayRetry(error, attempt);
-    if (retry === false) return undefined;
+    // A program for MQTT.js may reconnect by hand at any time, so its engine stays open.
+    if (retry === false) return this.#session.adapter ? Infinity : undefined;
     // A server that gave a stable connection is tried again first.
     const hasMore = !wasStable && this.#targets.advance();
     if (typeof retry === 'number') return retry;

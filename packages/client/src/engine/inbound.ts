@@ -45,6 +45,12 @@ export class Inbound {
     return [...this.#receipts.values()].filter(receipt => !receipt.isSent).length;
   }
 
+  /** The identifiers of QoS 2 messages that were delivered and await their PUBREL. */
+  get unreleased(): number[] {
+    const receipts = [...this.#receipts.values()];
+    return receipts.filter(({ qos, isSent }) => qos === 2 && isSent).map(each => each.packetId);
+  }
+
   /** Restores the identifiers of QoS 2 messages that an earlier process has delivered. */
   restore(packetIds: readonly number[]): void {
     for (const packetId of packetIds) {

@@ -33,6 +33,8 @@ export class Outbound {
   readonly #toResend: Line<Publication> = new Line();
   /** Messages that occupy a slot in the server's window. */
   readonly #inWindow: Line<Publication> = new Line();
+  /** QoS 2 messages in `#inWindow`. */
+  #qos2InWindow = 0;
   /** Bytes of topics and payloads of all messages in the log. */
   #bytes = 0;
   /** Messages in the log. */
@@ -48,6 +50,9 @@ export class Outbound {
   /** How many more messages are sent one at a time. */
   #isolated = 0;
 
+  /** The QoS 2 messages that were in flight when the client ended, as copies without a caller. */
+  unfinished: readonly Publication[] = [];
+
   constructor(session: Session) {
     this.#session = session;
   }
@@ -60,12 +65,19 @@ export class Outbound {
     };
   }
 
+  get nextTurn(): number {
+    // Until `up` has run, it is unknown which messages must be resent.
+    if (!this.#write) return this.#size > 0 ? 0 : Infinity;
+    return (this.#toResend.peek() ?? this.#queue.peek())?.turn ?? Infinity;
+  }
+
   /**
    * Adds a message to the log and sends it as soon as possible.
    * @throws PublishError if the log is full, or `qos0Offline` rejects the message
    */
   add(publication: Publication): void {
     const { whenFull, qos0Offline = 'queue' } = this.#session.settings;
+    publication.turn = this.#session.order?.takeTurn() ?? 0;
     if (publication.packet.qos === 0 && !this.#session.connection && qos0Offline !== 'queue') {
       if (qos0Offline === 'reject') throw new PublishError('offline', 'no');
       this.#session.stats.droppedQoS0 += 1;
@@ -104,6 +116,7 @@ export class Outbound {
     // A message in flight stays until the server answers.
     const isUnsent = publication.line !== this.#writing && publication.packet.packetId === 0;
     if (isUnsent) this.#settle(publication);
+    this.#session.order?.advance();
     return isUnsent && !publication.wasSent;
   }
 
@@ -120,7 +133,7 @@ export class Outbound {
       this.#move(publication, publication.received ? undefined : this.#toResend);
       if (publication.received) this.#sendPubrel(publication.packet.packetId, 0);
     }
-    this.#pump();
+    this.pump();
   }
 
   /** Handles a lost connection. QoS 0 messages that were being written may be lost. */
@@ -142,6 +155,9 @@ export class Outbound {
    */
   end(error: MqttError): void {
     this.#write = undefined;
+    this.unfinished = this.#sent()
+      .filter(({ packet }) => packet.qos === 2)
+      .map(publication => publication.copyInFlight());
     for (const publication of [...this.#waiting, ...this.#queue, ...this.#sent()]) {
       // A stored message is sent after the next start.
       const isStored = publication.sequence > 0;
@@ -162,10 +178,9 @@ export class Outbound {
     const exchange = this.#session.open.get(packetId);
     const publication = exchange instanceof Publication ? exchange : undefined;
     // An unknown identifier is tolerated; the wrong packet for a known one is not.
-    const isExpected =
-      publication?.packet.qos === (type === packetType.puback ? 1 : 2) &&
-      (type !== packetType.pubcomp || publication.received);
-    if (exchange && !isExpected) throw protocolViolation('unexpected acknowledgement');
+    if (exchange && !(publication && this.#mayAnswer(type, publication))) {
+      throw protocolViolation('unexpected acknowledgement');
+    }
     // [MQTT-4.3.3-4] A refusal ends the exchange.
     if (type === packetType.pubrec && reasonCode < 0x80) {
       if (publication) {
@@ -177,8 +192,16 @@ export class Outbound {
       this.#sendPubrel(packetId, publication ? 0 : packetIdentifierNotFound);
     } else if (publication) {
       this.#complete(publication, type === packetType.pubcomp ? publication.received! : packet);
-      this.#pump();
+      this.pump();
     }
+  }
+
+  /** Whether a packet of this type is a valid answer to a message in flight. */
+  #mayAnswer(type: number, { packet, received }: Publication): boolean {
+    if (packet.qos === 1) return type === packetType.puback;
+    // MQTT 3.x cannot announce a maximum QoS, so RabbitMQ takes QoS 2 as QoS 1 and sends PUBACK.
+    if (type === packetType.puback) return this.#session.version < 5 && !received;
+    return type === packetType.pubrec || !!received;
   }
 
   /** The QoS 1 and 2 messages in flight, in the order sent. */
@@ -217,17 +240,21 @@ export class Outbound {
 
   /** Whether a message of QoS 1 or 2 may be sent now. */
   #hasSlot(publication: Publication): boolean {
-    const inflightMax =
-      this.#session.settings.inflightMax ??
-      (this.#session.version === 5 ? Infinity : limits.inflightMax);
-    const slotsMax = Math.min(this.#session.server!.receiveMaximum, inflightMax);
-    return (
-      this.#inWindow.size < slotsMax && (this.#session.hasRoom || publication.packet.packetId > 0)
-    );
+    const { settings, server, version, adapter, hasRoom } = this.#session;
+    const { size } = this.#inWindow;
+    if (size >= server!.receiveMaximum || !(hasRoom || publication.packet.packetId > 0))
+      return false;
+    if (settings.inflightMax !== undefined) return size < settings.inflightMax;
+    // MQTT.js has no window. QoS 2 keeps one, because Mosquitto loses QoS 2 messages beyond it.
+    return version === 5 || (adapter ? this.#qos2InWindow : size) < limits.inflightMax;
   }
 
   /** Moves a message to `line`. A message is in at most one line. */
   #move(publication: Publication, line?: Line<Publication>): void {
+    if (publication.packet.qos === 2) {
+      if (publication.line === this.#inWindow) this.#qos2InWindow -= 1;
+      if (line === this.#inWindow) this.#qos2InWindow += 1;
+    }
     publication.line?.delete(publication);
     line?.add(publication);
     publication.line = line;
@@ -240,12 +267,12 @@ export class Outbound {
     this.#bytes += publication.size;
     // QoS 0 needs no slot in the server's window, but it must not overtake earlier messages.
     const isFirst = this.#queue.size + this.#toResend.size + this.#isolated === 0;
-    if (publication.packet.qos === 0 && this.#write && isFirst) {
+    if (publication.packet.qos === 0 && this.#write && isFirst && this.#requestTurn === Infinity) {
       this.#send(publication);
     } else {
       this.#move(publication, this.#queue);
       this.#store(publication);
-      this.#pump();
+      this.pump();
       if (publication.line === this.#queue) this.#watchExpiry(publication);
     }
   }
@@ -281,15 +308,23 @@ export class Outbound {
     this.#queueFirst(again);
   }
 
-  #pump(): void {
+  /** The turn of the first SUBSCRIBE or UNSUBSCRIBE that later messages must wait for. */
+  get #requestTurn(): number {
+    return this.#session.order?.requests.nextTurn ?? Infinity;
+  }
+
+  /** Sends queued messages, as far as the server's window allows. */
+  pump(): void {
     while (this.#write) {
       // [MQTT-4.4.0-1] Messages from an earlier connection go first.
       const next = this.#toResend.peek() ?? this.#queue.peek();
-      if (!next || (this.#isolated > 0 && this.#inWindow.size > 0)) return;
+      if (!next || (this.#isolated > 0 && this.#inWindow.size > 0)) break;
+      if (next.turn > this.#requestTurn) break;
       // [MQTT-3.3.4-7] [MQTT-4.9.0-2]
-      if (next.packet.qos > 0 && !this.#hasSlot(next)) return;
+      if (next.packet.qos > 0 && !this.#hasSlot(next)) break;
       this.#send(next);
     }
+    if (this.#requestTurn < Infinity) this.#session.order!.advance();
   }
 
   /** Sends a message, or rejects it when it cannot be sent at all. */
@@ -370,6 +405,7 @@ export class Outbound {
     const delayMs = Math.ceil(publication.expiresAt - this.#session.clock.monotonicMs()) + 1;
     publication.timer = this.#session.clock.after(Math.min(delayMs, limits.timeoutMsMax), () => {
       this.#watchExpiry(publication);
+      this.#session.order?.advance();
     });
   }
 

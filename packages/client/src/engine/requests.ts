@@ -27,6 +27,8 @@ export interface Request extends Exchange {
   reject(error: unknown): void;
   /** Set when the caller gives up. Replaces `resolve` and `reject` if the packet was sent. */
   onLate?: () => void;
+  /** The position among the client's calls; see `CallOrder`. Default: 0. */
+  readonly turn?: number;
 }
 
 export class Requests {
@@ -38,6 +40,11 @@ export class Requests {
     this.#session = session;
   }
 
+  get nextTurn(): number {
+    const next = this.#waiting.peek();
+    return next ? (next.turn ?? 0) : Infinity;
+  }
+
   /**
    * Sends a packet and resolves with the answer. Calls `onLate` if the caller has given up by then.
    */
@@ -47,7 +54,7 @@ export class Requests {
       this.#session,
       options,
       settle => {
-        request = { packet, ...settle };
+        request = { packet, turn: this.#session.order?.takeTurn(), ...settle };
         this.#waiting.push(request);
         this.pump();
       },
@@ -100,13 +107,15 @@ export class Requests {
 
   /** Sends queued requests, up to `requestsMax` in flight. */
   pump(): void {
+    const { order } = this.#session;
     while (
       this.#session.connection &&
       this.#session.hasRoom &&
       this.#sent.size < limits.requestsMax
     ) {
+      if (order && this.nextTurn > order.messages.nextTurn) break;
       const request = this.#waiting.shift();
-      if (!request) return;
+      if (!request) break;
       // The caller gave up before the request was sent.
       if (request.onLate) continue;
       try {
@@ -119,6 +128,7 @@ export class Requests {
         request.reject(error);
       }
     }
+    order?.advance();
   }
 
   #end(request: Request): void {

@@ -23,6 +23,7 @@ import { defaultClock } from '../page-clock.ts';
 import type { ServerSettings } from '../server-settings.ts';
 import { checks, type Settings } from '../settings.ts';
 import { warnOfUnknownNames } from '../unknown-names.ts';
+import type { CallOrder } from './call-order.ts';
 import type { Link } from './link.ts';
 
 /** A message of QoS 1 or 2, a SUBSCRIBE or an UNSUBSCRIBE. */
@@ -33,8 +34,8 @@ export interface Exchange {
 
 /**
  * The hooks of the MQTT.js entry. A session with an adapter is lenient: it accepts Session Present
- * after a clean start, skips oversized messages in MQTT 5.0 too, and never copies a large payload
- * in advance.
+ * after a clean start, and skips oversized messages in MQTT 5.0 too. The adapter copies each
+ * payload, so the session does not.
  */
 export interface Adapter {
   onSend(packet: ClientPacket): void;
@@ -73,6 +74,8 @@ export class Session extends Listeners {
    */
   unanswered = 0;
   declare adapter: Adapter | undefined;
+  /** Without an order, SUBSCRIBE and UNSUBSCRIBE overtake queued messages. */
+  declare order: CallOrder | undefined;
   #lastId = 0;
 
   /** @throws the same errors as `createClient` */

@@ -26,6 +26,8 @@ export class Publication {
   line: Line<Publication> | undefined;
   /** Fails the message if it expires while waiting. */
   timer: Timer | undefined;
+  /** The position among the client's calls; see `CallOrder`. */
+  turn = 0;
   isSettled = false;
   /** Whether `publish` has already resolved. A failure then raises 'undelivered'. */
   isAnswered = false;
@@ -44,6 +46,14 @@ export class Publication {
   /** Approximate bytes of topic and payload. */
   get size(): number {
     return this.packet.topic.length + this.packet.payload.length;
+  }
+
+  /** A copy without a caller, with which another engine can finish this message's exchange. */
+  copyInFlight(): Publication {
+    const copy = new Publication({ ...this.packet }, this.expiresAt, this.until);
+    copy.wasSent = true;
+    copy.received = this.received;
+    return copy;
   }
 
   /** Resolves `publish` before the exchange has ended. */

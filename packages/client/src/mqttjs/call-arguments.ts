@@ -4,7 +4,9 @@ import type { ConnectPacket, QoS } from '@godwit/protocol/client';
 import { parseTopicFilter } from '@godwit/protocol/client';
 import type { CloseOptions } from '../call-options.ts';
 import { disconnectPacket } from '../connect-packet.ts';
+import { asBytes } from '../portable.ts';
 import { expiryMs } from './options.ts';
+import { platform } from './platform.ts';
 import { type MqttJsProperties, publishInit } from './properties.ts';
 
 export interface IClientPublishOptions {
@@ -54,15 +56,25 @@ export interface IDisconnectOptions {
 }
 
 export type Filters = string | readonly string[] | ISubscriptionMap;
-export type Payload = string | Uint8Array | null | undefined;
+export type Payload = string | Uint8Array | ArrayBuffer | null | undefined;
 
-/** @throws TypeError for a payload that is neither a string nor bytes */
+/**
+ * The payload as it is now. Bytes are copied, because programs reuse their buffers.
+ * @throws TypeError for a payload that is neither a string nor bytes
+ */
 export function payloadOf(message: Payload): string | Uint8Array {
   if (message == null) return '';
-  if (typeof message === 'string' || message instanceof Uint8Array) return message;
+  if (typeof message === 'string') return message;
+  const bytes = asBytes(message);
+  if (bytes instanceof Uint8Array) return platform.copy(bytes);
   throw new TypeError(
     `the payload is of type ${typeof message}; expected a string or a Buffer: use String() or JSON.stringify()`,
   );
+}
+
+/** A QoS from a configuration file or the environment may be a text, such as '1'. */
+export function qosOf(qos: QoS | undefined): QoS {
+  return typeof qos === 'string' ? (Number(qos) as QoS) : (qos ?? 0);
 }
 
 export function isForced(filters: Filters): boolean {

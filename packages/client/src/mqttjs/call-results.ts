@@ -1,8 +1,9 @@
 /** Reports the results of calls as MQTT.js does: with its errors, to callbacks or as events. */
+import { soon } from '../call.ts';
 import type { MqttClientEventCallbacks } from './callbacks.ts';
 import type { Emitter } from './emitter.ts';
 import { type ConnectOptions, defaults } from './options.ts';
-import { isForCallbackOnly, toMqttJsError } from './reason-error.ts';
+import { isForCallbackOnly, refusedPackets, toMqttJsError } from './reason-error.ts';
 
 /** The part of an `MqttClient` that reports errors. */
 export interface ErrorHost extends Emitter<MqttClientEventCallbacks> {
@@ -26,11 +27,11 @@ export function callBack<Host extends ErrorHost, T>(
   done?: (error?: Error, value?: NoInfer<T>) => void,
 ): Host {
   promise.then(
-    value => queueMicrotask(() => done?.(undefined, value)),
+    value => soon(() => done?.(undefined, value)),
     error => {
       if (done === undefined && !isForCallbackOnly(error))
         host.emit('error', mqttJsError(host, error));
-      else queueMicrotask(() => done?.(mqttJsError(host, error)));
+      else soon(() => done?.(mqttJsError(host, error), refusedPackets.get(error) as T | undefined));
     },
   );
   return host;

@@ -21,7 +21,7 @@ export function connect(
   if (given.clean === false && !given.clientId) {
     throw new TypeError('Missing clientId for unclean clients');
   }
-  return new MqttClient(serverUrls(given), given);
+  return new MqttClient(serverUrls(given), given, options ?? ((!isUrl && url) || given));
 }
 
 /**

@@ -2,10 +2,11 @@
 import type { ClientPacket, ConnackPacket, ServerPacket } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import { uncaught } from '../call.ts';
-import type { Client } from '../client.ts';
 import type { MqttError } from '../errors.ts';
+import { isError } from '../portable.ts';
 import { type ErrorHost, mqttJsError } from './call-results.ts';
 import { ConnectionStream } from './connection-stream.ts';
+import type { Connector } from './connector.ts';
 import { packetShape } from './packet-shapes.ts';
 import type { IConnackPacket } from './packets.ts';
 import { ErrorWithReasonCode, isPlainEnd } from './reason-error.ts';
@@ -25,15 +26,16 @@ export class ConnectionEvents {
   /** Whether the events of a lost connection are being emitted. */
   isGoingDown = false;
   readonly #host: EventHost;
-  #client!: Client;
+  #connector!: Connector;
 
   constructor(host: EventHost) {
     this.#host = host;
   }
 
   /** Follows a new engine. */
-  watch(client: Client): void {
-    this.#client = client;
+  watch(connector: Connector): void {
+    const { client } = connector;
+    this.#connector = connector;
     client.on('up', ({ connack }) => this.#onUp(connack));
     client.on('down', error => {
       this.isGoingDown = true;
@@ -71,7 +73,7 @@ export class ConnectionEvents {
   /** A listener that throws must not disturb the engine. */
   #emitPacket(event: string, packet: ClientPacket | ServerPacket): void {
     try {
-      this.#host.emit(event, packetShape(packet, this.#client.protocolVersion));
+      this.#host.emit(event, packetShape(packet, this.#connector.client.protocolVersion));
     } catch (error) {
       uncaught(error);
     }
@@ -88,12 +90,9 @@ export class ConnectionEvents {
     this.#host.connected = false;
     const isReported = error && (!isPlainEnd(error) || error.reasonCode === 0x8e);
     if (isReported) this.#host.emit('error', mqttJsError(this.#host, error));
-    this.#host.stream.finish(
-      error?.cause instanceof Error ? mqttJsError(this.#host, error) : undefined,
-    );
+    this.#host.stream.finish(isError(error?.cause) ? mqttJsError(this.#host, error) : undefined);
     // A listener may have ended the client.
-    if (this.#client.state === 'closed' || this.#host.disconnecting)
-      this.#host.reconnecting = false;
+    if (this.#connector.isStopped || this.#host.disconnecting) this.#host.reconnecting = false;
     else if (!this.#host.reconnecting) {
       this.#host.emit('offline');
       this.#host.reconnecting = true;

@@ -8,11 +8,14 @@ import { Emitter } from './emitter.ts';
 /** One attempt and the connection that results. Emits 'error', then 'close'. */
 export class ConnectionStream extends Emitter {
   closed = false;
+  /** The address of the attempt, after `transformWsUrl`. */
+  url: string | undefined;
   readonly #cut: AbortController = new AbortController();
   #stream: ClientStream | undefined;
 
   /** Opens the connection. */
   async open(transport: Transport, url: URL, signal: AbortSignal): Promise<ClientStream> {
+    this.url = url.href;
     // React Native has no AbortSignal.any().
     const abort = (): void => this.#cut.abort(signal.reason);
     if (signal.aborted) abort();

@@ -1,19 +1,21 @@
 /**
- * Runs the engine for an `MqttClient`, from the first attempt until the engine closes. It reads the
- * options afresh for each attempt and applies the reconnect rules of MQTT.js.
+ * Runs the engine for an `MqttClient`, from the first attempt until `end()`. It reads the options
+ * afresh for each attempt and applies the reconnect rules of MQTT.js.
  */
 import { continueAuthentication, useAnotherServer } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import { type EnhancedAuth, enhancedAuth } from '../auth/enhanced-auth.ts';
+import { soon } from '../call.ts';
 import type { Client } from '../client.ts';
-import type { Dialer } from '../engine/dialer.ts';
-import type { Requests } from '../engine/requests.ts';
+import { CallOrder } from '../engine/call-order.ts';
+import type { Answered, Request } from '../engine/requests.ts';
 import type { Adapter, Session } from '../engine/session.ts';
 import { MqttError } from '../errors.ts';
 import { closeTimeoutMs, timeoutMsMax } from '../limits.ts';
 import type { InboundMessage } from '../middleware/middleware.ts';
 import type { ClientOptions, Credentials } from '../options.ts';
 import { withResolvers } from '../portable.ts';
+import type { EngineParts } from '../session-client.ts';
 import type { ClientStream } from '../transport.ts';
 import type { GenericCallback } from './callbacks.ts';
 import { type ConnectOptions, clientOptions, defaults, givenOptions } from './options.ts';
@@ -30,13 +32,15 @@ interface ConnectorHost extends Adapter {
   onAttempt(referral: URL | undefined): void;
   open(signal: AbortSignal): Promise<ClientStream>;
   onMessage(message: InboundMessage): void;
+  /** The client has stopped reconnecting, and has no session that `reconnect()` would resume. */
+  onGiveUp(error: MqttError): void;
   onAuth(packet: IAuthPacket, done: GenericCallback<IAuthPacket>): void;
 }
 
+const sessionTakenOver = 0x8e;
+
 export class Connector {
   readonly client: Client;
-  declare session: Session;
-  declare requests: Requests;
   /** Whether the first attempt has begun. */
   isStarted = false;
   /** Set by `end()`: no further attempt is made. */
@@ -45,8 +49,12 @@ export class Connector {
   readonly #url: URL;
   /** Resolves on `end(true)`. */
   readonly #forced: PromiseWithResolvers<void> = withResolvers();
-  #dialer!: Dialer;
-  #retriesAtOnce = false;
+  #parts!: EngineParts;
+  #isRestarting = false;
+  /** Whether a server has ever accepted this client. */
+  #wasAccepted = false;
+  /** The SUBSCRIBE packets that `renew` has asked for so far. */
+  readonly #renewals: Request[] = [];
 
   /** @throws TypeError, RangeError for invalid or unsupported options */
   constructor(url: URL, host: ConnectorHost) {
@@ -56,21 +64,58 @@ export class Connector {
       ...this.#engineOptions(''),
       use: [{ receive: host.onMessage }],
       transport: (_, { signal }) => host.open(signal),
-      attach: (session, dialer, requests) => {
-        session.adapter = host;
-        this.session = session;
-        this.requests = requests;
-        this.#dialer = dialer;
+      attach: parts => {
+        this.#parts = parts;
+        parts.session.order = new CallOrder(parts.outbound, parts.requests);
+        parts.session.adapter = {
+          onSend: host.onSend,
+          onReceive: host.onReceive,
+          renew: () => {
+            host.renew();
+            parts.requests.askFirst(this.#renewals.splice(0));
+          },
+        };
       },
     });
+    this.client.on('up', () => {
+      this.#wasAccepted = true;
+    });
+  }
+
+  get session(): Session {
+    return this.#parts.session;
+  }
+
+  /** Whether no attempt follows unless the program asks for one. */
+  get isStopped(): boolean {
+    return this.client.state === 'closed' || this.#parts.dialer.isStopped;
+  }
+
+  /** Takes over the open QoS 2 exchanges of an ended connector, which the server still knows. */
+  inherit(ended: Connector): void {
+    const { inbound, outbound, session } = ended.#parts;
+    this.#wasAccepted = ended.#wasAccepted;
+    this.session.unanswered = session.unanswered;
+    this.#parts.inbound.restore(inbound.unreleased);
+    this.#parts.outbound.restore(outbound.unfinished);
+  }
+
+  /** Sends SUBSCRIBE or UNSUBSCRIBE after all earlier calls, and resolves with the answer. */
+  ask(packet: Request['packet']): Promise<Answered> {
+    return this.#parts.requests.ask(packet, {});
+  }
+
+  /** Like `ask`, but the packet goes before all calls. Only for use during `renew`. */
+  askFirst(packet: Request['packet']): Promise<Answered> {
+    return new Promise((resolve, reject) => this.#renewals.push({ packet, resolve, reject }));
   }
 
   /** Makes an attempt now, unless one is running or the client is connected. */
   connect(): void {
-    if (this.client.state === 'waiting') this.#dialer.wake();
-    if (this.isStarted || this.client.state === 'closed') return;
+    const { state } = this.client;
+    if (state === 'closed' || (this.isStarted && state !== 'waiting')) return;
     this.isStarted = true;
-    this.#dialer.dial();
+    this.#parts.dialer.dial();
   }
 
   /** Replaces the connection or the running attempt by a new attempt. Queued messages stay. */
@@ -78,12 +123,13 @@ export class Connector {
     const { connection } = this.session;
     // With this reason, the loss does not count as a try of the messages in flight.
     const error = new MqttError('connection-lost', undefined, { reasonCode: useAnotherServer });
-    this.#retriesAtOnce = true;
+    this.#isRestarting = true;
     // DISCONNECT keeps the server from publishing the will.
     connection?.send({ type: packetType.disconnect, reasonCode: 0 });
     if (connection) connection.fail(error);
-    else this.#dialer.cut(error);
-    this.#retriesAtOnce = false;
+    else this.#parts.dialer.cut(error);
+    this.#isRestarting = false;
+    if (!this.isEnding) this.connect();
   }
 
   /** Closes without DISCONNECT, so that the server publishes the will. */
@@ -129,17 +175,30 @@ export class Connector {
     const { username, password, properties } = givenOptions(this.#options);
     // Some servers refuse a Maximum Packet Size as high as the default.
     if (!properties?.maximumPacketSize) delete session.connect.properties?.maximumPacketSize;
+    if (session.connect.properties) {
+      session.connect.properties.requestProblemInformation = properties?.requestProblemInformation;
+    }
     return { username, password };
   }
 
-  #retryDelay({ code, reasonCode }: MqttError): number | false {
-    if (this.isEnding) return false;
-    if (this.#retriesAtOnce) return 0;
+  #retryDelay(error: MqttError): number | false {
+    const { code, reasonCode } = error;
+    if (this.isEnding) {
+      // The engine closes, which ends the wait for acknowledgements.
+      soon(() => void this.client.close());
+      return false;
+    }
+    // `restart` dials at once; this delay only keeps the client from counting as stopped.
+    if (this.#isRestarting) return 1;
     const { reconnectPeriod = defaults.reconnectPeriod, reconnectOnConnackError = false } =
       this.#options;
-    // Unlike in MQTT.js, two clients with one id do not keep taking the session over (0x8E).
-    const mayRetry = code === 'connect-refused' ? reconnectOnConnackError : reasonCode !== 0x8e;
-    return mayRetry && reconnectPeriod > 0 ? Math.min(reconnectPeriod, timeoutMsMax) : false;
+    // Unlike in MQTT.js, two clients with one id do not keep taking the session over.
+    const isTakenOver = reasonCode === sessionTakenOver;
+    const mayRetry = code === 'connect-refused' ? reconnectOnConnackError : !isTakenOver;
+    if (mayRetry && reconnectPeriod > 0) return Math.min(reconnectPeriod, timeoutMsMax);
+    const hasSession = this.#wasAccepted && !this.session.connect.cleanStart && !isTakenOver;
+    if (!hasSession) this.#host.onGiveUp(error);
+    return false;
   }
 
   #auth(): EnhancedAuth | undefined {

@@ -1,6 +1,7 @@
 /** Picks the URL and the transport for each connection attempt of an `MqttClient`. */
 import type { Transport } from '../transport.ts';
 import { customWebSocket } from './custom-web-socket.ts';
+import { warnOfNodeOptions } from './node-options.ts';
 import { type ConnectOptions, givenOptions } from './options.ts';
 import { platform } from './platform.ts';
 import { reporting } from './reason-error.ts';
@@ -67,6 +68,7 @@ export class Endpoint<Host extends { readonly options: EndpointOptions<Host> }> 
         );
     }
     const isNative = isWebSocket(this.url) && forceNativeWebSocket && 'WebSocket' in globalThis;
+    if (isNative) warnOfNodeOptions(this.#host.options);
     return isNative
       ? platform.webSocket
       : reporting(() => platform.transport([this.url], this.#host.options));

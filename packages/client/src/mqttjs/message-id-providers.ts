@@ -36,16 +36,17 @@ export class DefaultMessageIdProvider implements IMessageIdProvider {
   clear(): void {}
 }
 
-/** Hands out each identifier once until it is deallocated. */
+/** Hands out the lowest identifier that is not in use. */
 export class UniqueMessageIdProvider implements IMessageIdProvider {
-  readonly #counter: DefaultMessageIdProvider = new DefaultMessageIdProvider();
+  /** No identifier below this one is free. */
+  #lowestFree = 1;
   readonly #used: Set<number> = new Set();
   #last: number | null = null;
 
   allocate(): number | null {
     if (this.#used.size >= packetIdMax) return null;
-    do this.#last = this.#counter.allocate();
-    while (!this.register(this.#last));
+    while (!this.register(this.#lowestFree)) this.#lowestFree += 1;
+    this.#last = this.#lowestFree;
     return this.#last;
   }
 
@@ -60,11 +61,12 @@ export class UniqueMessageIdProvider implements IMessageIdProvider {
   }
 
   deallocate(id: number): void {
-    this.#used.delete(id);
+    if (this.#used.delete(id)) this.#lowestFree = Math.min(this.#lowestFree, id);
   }
 
   clear(): void {
     this.#used.clear();
+    this.#lowestFree = 1;
   }
 }
 

@@ -2,7 +2,7 @@
  * Passes messages to `handleMessage` and `customHandleAcks` one at a time. When too many messages
  * wait, it asks the connection to pause, so that the server slows down and nothing is lost.
  */
-import { uncaught } from '../call.ts';
+import { soon, uncaught } from '../call.ts';
 import { Fifo } from '../fifo.ts';
 import * as limits from '../limits.ts';
 import type { InboundMessage } from '../middleware/middleware.ts';
@@ -56,7 +56,7 @@ export class MessageTurns {
       isDone = true;
       message.finish(reasonCode);
       // A handler that calls back at once must not grow the stack.
-      queueMicrotask(() => this.#next());
+      soon(() => this.#next());
     };
     try {
       this.#handle(message, done);

@@ -9,7 +9,9 @@ import * as packetType from '@godwit/protocol/packet-types';
 import { systemRandom } from '@godwit/runtime';
 import type { CloseOptions, PublishResult } from '../call-options.ts';
 import type { Client } from '../client.ts';
+import { PublishError } from '../errors.ts';
 import type { InboundMessage } from '../middleware/middleware.ts';
+import { AwaitedCalls } from './awaited-calls.ts';
 import {
   closeOptions,
   type Filters,
@@ -19,6 +21,7 @@ import {
   type IDisconnectOptions,
   type Payload,
   payloadOf,
+  qosOf,
 } from './call-arguments.ts';
 import { callBack, mqttJsError, withMqttJsErrors } from './call-results.ts';
 import type {
@@ -51,7 +54,9 @@ import type {
   ISubscriptionGrant,
   Packet,
 } from './packets.ts';
-import { publishInit } from './properties.ts';
+import { PassedOptions } from './passed-options.ts';
+import { copyProperties, publishInit } from './properties.ts';
+import { refusedPackets } from './reason-error.ts';
 import { called, type IStore } from './store.ts';
 import { SubscribedFilters, type SubscribeResult } from './subscribed-filters.ts';
 import { TopicAliases } from './topic-aliases.ts';
@@ -91,6 +96,8 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
   readonly #filters: SubscribedFilters;
   readonly #turns: MessageTurns;
   readonly #aliases: TopicAliases = new TopicAliases();
+  readonly #awaited: AwaitedCalls = new AwaitedCalls();
+  readonly #passed: PassedOptions;
   #connector: Connector;
   #outgoing: OutgoingMessages;
   /** Set by `end()`; settles after the 'end' event. */
@@ -100,14 +107,24 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
 
   /**
    * @param target the servers, or a function that makes a Node stream for each attempt
+   * @param passed the program's own options object. Its changes apply from the next attempt on.
    * @throws TypeError, RangeError for invalid or unsupported options
    */
-  constructor(target: readonly URL[] | StreamBuilder, options: IClientOptions) {
+  constructor(
+    target: readonly URL[] | StreamBuilder,
+    options: IClientOptions,
+    passed: object = options,
+  ) {
     super();
+    this.#passed = new PassedOptions(passed);
     this.options = { ...defaults, ...givenOptions(options) };
     if (typeof options.clientId !== 'string') this.options.clientId = MqttClient.defaultId();
     this.#endpoint = new Endpoint<MqttClient>(this, target, options.protocol);
-    this.#filters = new SubscribedFilters(this, packet => this.#connector.requests.ask(packet, {}));
+    this.#filters = new SubscribedFilters(this, (packet, isRenewal) => {
+      const connector = this.#connector;
+      if (isRenewal) return connector.askFirst(packet);
+      return this.#outgoing.inTurn(() => connector.ask(packet));
+    });
     this.#turns = new MessageTurns(
       (message, done) => handleMessage(this, shapeOf(message), done),
       isFull => this.#connector.session.setBacklog(this, isFull && !this.disconnecting),
@@ -180,7 +197,7 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
   ): this {
     const [given, then] = typeof options === 'function' ? [undefined, options] : [options, done];
     // A wrong payload type throws, because there may be no callback to report it to.
-    const published = this.#publish(topic, payloadOf(message), given);
+    const published = this.#publish(topic, payloadOf(message), given, !!then);
     return callBack(this, published, then);
   }
 
@@ -189,32 +206,49 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     message: Payload,
     options?: IClientPublishOptions | null,
   ): Promise<IAckPacket | undefined> {
-    return this.#publish(topic, message, options, true);
+    try {
+      return this.#publish(topic, payloadOf(message), options, true, true);
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
-  /** @param convertsErrors does the job of `withMqttJsErrors`, without a second promise */
+  /**
+   * @param isAwaited whether the program waits for the result
+   * @param convertsErrors does the job of `withMqttJsErrors`, without a second promise
+   */
   async #publish(
     topic: string,
-    message: Payload,
-    options?: IClientPublishOptions | null,
+    payload: string | Uint8Array,
+    options: IClientPublishOptions | null | undefined,
+    isAwaited: boolean,
     convertsErrors: boolean = false,
   ): Promise<IAckPacket | undefined> {
     const { retain = false, properties, cbStorePut } = options ?? {};
-    const qos = options?.qos ?? 0;
-    const payload = payloadOf(message);
+    const qos = qosOf(options?.qos);
     this.#requireOpen();
     const name = this.#aliases.topicOf(topic, properties?.topicAlias);
     if (!isValidTopicName(name)) throw new Error(`Invalid topic: ${topic}`);
     const plain = { cmd: 'publish', topic: name, payload, qos, retain, dup: false } as const;
-    const packet = properties ? { ...plain, properties } : plain;
+    const packet = properties ? { ...plain, properties: copyProperties(properties) } : plain;
+    const mayWait =
+      qos > 0 || !this.connected || this.#outgoing.isBusy || this.#filters.pending.size > 0;
+    const awaited = isAwaited && mayWait ? this.#awaited : undefined;
+    const published = this.#outgoing.publish(packet, cbStorePut, awaited);
+    const messageId = this.#outgoing.lastId;
     try {
-      const published = this.#outgoing.publish(packet, cbStorePut);
-      const messageId = this.#outgoing.lastId;
       const { reasonCode } = await published;
       if (qos === 0) return undefined;
       if (this.disconnecting && this.#outgoing.isLast(messageId)) this.emit('outgoingEmpty');
       return { ...packet, messageId, reasonCode } as IAckPacket;
     } catch (error) {
+      if (error instanceof PublishError && error.code === 'publish-refused') {
+        refusedPackets.set(error, {
+          ...packet,
+          messageId,
+          reasonCode: error.reasonCode,
+        } as IAckPacket);
+      }
       throw convertsErrors ? mqttJsError(this, error as Error) : error;
     }
   }
@@ -247,9 +281,10 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     done?: ClientSubscribeCallback,
   ): this {
     const [given, then] = typeof options === 'function' ? [undefined, options] : [options, done];
+    const subscribed = this.#subscribe(filters, given);
     return callBack(
       this,
-      this.#subscribe(filters, given),
+      then ? this.#awaited.watch(subscribed) : subscribed,
       then &&
         ((error, result) => then(error ?? result?.error ?? null, result?.granted, result?.packet)),
     );
@@ -260,7 +295,8 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     filters: Filters,
     options?: IClientSubscribeOptions | null,
   ): Promise<ISubscriptionGrant[]> {
-    const { error, granted } = await withMqttJsErrors(this, this.#subscribe(filters, options));
+    const subscribed = this.#awaited.watch(this.#subscribe(filters, options));
+    const { error, granted } = await withMqttJsErrors(this, subscribed);
     if (error) throw error;
     return granted;
   }
@@ -277,13 +313,14 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
   unsubscribe(filters: Topics, options?: object, done?: GenericCallback<Packet>): this;
   unsubscribe(filters: Topics, options?: object, done?: GenericCallback<Packet>): this {
     const then = typeof options === 'function' ? (options as GenericCallback<Packet>) : done;
-    return callBack(this, this.#unsubscribe(filters, options), then);
+    const unsubscribed = this.#unsubscribe(filters, options);
+    return callBack(this, then ? this.#awaited.watch(unsubscribed) : unsubscribed, then);
   }
 
   /** Resolves with the UNSUBACK packet. */
   // biome-ignore lint/suspicious/noExplicitAny: programs use the result as a packet or as void
   unsubscribeAsync(filters: Topics, options?: IClientUnsubscribeProperties): Promise<any> {
-    return withMqttJsErrors(this, this.#unsubscribe(filters, options));
+    return withMqttJsErrors(this, this.#awaited.watch(this.#unsubscribe(filters, options)));
   }
 
   async #unsubscribe(filters: Topics, options?: object): Promise<Packet | undefined> {
@@ -354,9 +391,12 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
 
   /** Connects now: for the first time with `manualConnect`, or again after `end`. */
   connect(): this {
+    this.#awaited.resume();
     if (this.#postpone(() => this.connect())) return this;
     if (this.#client.state === 'closed') {
+      const ended = this.#connector;
       this.#connector = this.#newConnector();
+      this.#connector.inherit(ended);
       this.#outgoing = this.#openOutgoing();
       this.disconnecting = false;
       this.disconnected = false;
@@ -371,7 +411,9 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
    * @param stores after `end`: the stores that replace those that it has closed
    */
   reconnect(stores?: IClientReconnectOptions): this {
-    if (this.#postpone(() => this.reconnect(stores))) return this;
+    this.#awaited.resume();
+    // An attempt that starts in the meantime is the new connection that this call asks for.
+    if (this.#postpone(() => this.#events.isOpen || this.reconnect(stores))) return this;
     if (this.#ended) {
       this.options.incomingStore = stores?.incomingStore;
       this.options.outgoingStore = stores?.outgoingStore;
@@ -408,17 +450,21 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
     const connector = new Connector(this.#endpoint.url, {
       options: () => this.options,
       onAttempt: referral => {
+        // A 'reconnect' listener and `transformWsUrl` may both write to the passed options.
         this.#events.onAttempt();
+        Object.assign(this.options, this.#passed.takeChanges());
         this.#endpoint.advance(referral);
+        Object.assign(this.options, this.#passed.takeChanges());
       },
       open: signal => this.stream.open(this.#endpoint.transport(), this.#endpoint.url, signal),
       onMessage: message => this.#onMessage(message),
+      onGiveUp: error => this.#awaited.stop(error),
       onAuth: (packet, done) => this.handleAuth(packet, done),
       onSend: packet => this.#events.onSend(packet),
       onReceive: packet => this.#events.onReceive(packet),
       renew: () => this.#filters.renew(),
     });
-    this.#events.watch(connector.client);
+    this.#events.watch(connector);
     return connector;
   }
 

@@ -9,7 +9,7 @@ import type { TlsOptions, TransportOptions, Untyped } from './transport-options.
 /** The options that go to `tls.connect` unchanged. */
 const plainTlsNames: readonly string[] = `key passphrase pfx crl secureContext rejectUnauthorized
   checkServerIdentity minVersion maxVersion ciphers ecdhCurve sigalgs secureOptions minDHSize
-  pskCallback lookup family localAddress`.split(/\s+/);
+  secureProtocol pskCallback lookup family localAddress`.split(/\s+/);
 
 /** The arguments of `nodeTransport`. */
 interface NodeArguments extends Pick<NodeClientOptions, 'tls' | 'proxy'> {

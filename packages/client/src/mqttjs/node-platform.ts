@@ -26,3 +26,4 @@ platform.adopt = async (stream, signal) => {
 };
 platform.payload = ({ buffer, byteOffset, byteLength }) =>
   Buffer.from(buffer, byteOffset, byteLength);
+platform.copy = bytes => Buffer.from(bytes);

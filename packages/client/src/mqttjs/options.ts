@@ -1,7 +1,7 @@
 /** The options of MQTT.js and their translation into this client's options. */
-import type { QoS } from '@godwit/protocol/client';
+import { checkInteger, type QoS } from '@godwit/protocol/client';
 import { systemClock } from '@godwit/runtime';
-import { packetBytesMax } from '../limits.ts';
+import { packetBytesMax, packetIdMax } from '../limits.ts';
 import type { ClientOptions, WillOptions } from '../options.ts';
 import type { AckHandler } from './callbacks.ts';
 import { type IMessageIdProvider, isBuiltInProvider } from './message-id-providers.ts';
@@ -97,13 +97,17 @@ export interface ConnectOptions extends TransportOptions {
     maximumPacketSize?: number;
     topicAliasMaximum?: number;
     requestResponseInformation?: boolean;
-    /** Ignored: the server may always send problem information. */
     requestProblemInformation?: boolean;
     /** Starts enhanced authentication; `client.handleAuth` answers the challenges. */
     authenticationMethod?: string;
     authenticationData?: Uint8Array;
     userProperties?: MqttJsProperties['userProperties'];
   };
+  /**
+   * Upper bound on unacknowledged QoS 1 and 2 messages; 1 to 65,535. MQTT.js has no such option.
+   * Default: the server's Receive Maximum; in MQTT 3.x, 20 of QoS 2 and any number of QoS 1.
+   */
+  inflightMax?: number;
   /** Whether QoS 0 messages are queued while offline; false rejects them. Default: true. */
   queueQoSZero?: boolean;
   /** Subscribe again when the server has lost the session. Default: true. */
@@ -166,6 +170,7 @@ export function clientOptions(options: ConnectOptions, clientId: string): Client
     ...defaults,
     ...options,
   };
+  if (rest.inflightMax !== undefined) checkInteger('inflightMax', rest.inflightMax, 1, packetIdMax);
   const isVersion5 = protocolVersion === 5;
   const { maximumPacketSize, ...properties } = rest.properties ?? {};
   const { sessionExpiryInterval: expiry, topicAliasMaximum, userProperties } = properties;
@@ -176,6 +181,7 @@ export function clientOptions(options: ConnectOptions, clientId: string): Client
     // `Number(process.env.KEEPALIVE)` may be NaN, which turns keep alive off in MQTT.js.
     keepAliveMs: keepalive * 1000 || 0,
     connectTimeoutMs: connectTimeout,
+    inflightMax: rest.inflightMax,
     session: { cleanStart: !!clean, ...(isVersion5 && { expiryMs: expiryMs(expiry) }) },
     queue: {
       qos0Offline: queueQoSZero ? 'queue' : 'reject',

@@ -3,9 +3,11 @@
  * program's store if it has one. Messages stored by an earlier process are sent first.
  */
 
+import { soon } from '../call.ts';
 import type { PublishResult } from '../call-options.ts';
 import { type ErrorCode, MqttError } from '../errors.ts';
 import { withResolvers } from '../portable.ts';
+import type { AwaitedCalls } from './awaited-calls.ts';
 import { called, type IStore, type StoredPacket } from './store.ts';
 
 /** A message that has no id in the store yet. */
@@ -53,12 +55,29 @@ export class OutgoingMessages {
     this.handedOver = this.#restored?.catch(() => {});
   }
 
-  /** @throws the errors of the store and of `send` */
-  publish(message: OutgoingMessage, onStored?: () => void): Promise<PublishResult> {
+  /** Whether a QoS 1 or 2 message is unacknowledged. */
+  get isBusy(): boolean {
+    return this.#controllers.size > 0 || this.#pending.size > 0;
+  }
+
+  /** Calls `send` once all earlier messages have been stored and queued; at once without a store. */
+  inTurn<T>(send: () => Promise<T>): Promise<T> {
+    return this.#store ? this.#inOrder(undefined, send) : send();
+  }
+
+  /**
+   * @param awaited watches the call. A message that it fails is withdrawn, unless it is stored.
+   * @throws the errors of the store and of `send`
+   */
+  publish(
+    message: OutgoingMessage,
+    onStored?: () => void,
+    awaited?: AwaitedCalls,
+  ): Promise<PublishResult> {
     if (message.qos === 0) {
-      return this.#store
-        ? this.#inOrder(undefined, () => this.#send(message))
-        : this.#send(message);
+      const cancel = awaited && new AbortController();
+      const sent = this.inTurn(() => this.#send(message, cancel?.signal));
+      return awaited ? awaited.watch(sent, cancel) : sent;
     }
     this.lastId += 1;
     const id = this.lastId;
@@ -66,7 +85,7 @@ export class OutgoingMessages {
     this.#controllers.set(id, controller);
     const { signal } = controller;
     const store = this.#store;
-    if (!store && onStored) queueMicrotask(onStored);
+    if (!store && onStored) soon(onStored);
     const sent = store
       ? this.#track(
           this.#inOrder(this.#put(store, message, onStored), packet =>
@@ -74,10 +93,11 @@ export class OutgoingMessages {
           ),
         )
       : this.#send(message, signal);
-    return sent.finally(() => {
+    const settled = sent.finally(() => {
       this.#controllers.delete(id);
       this.#lastSettledId = id;
     });
+    return awaited ? awaited.watch(settled, store ? undefined : controller) : settled;
   }
 
   /** Whether message `id` was the last to settle and no other is pending. */
@@ -101,10 +121,10 @@ export class OutgoingMessages {
   /**
    * Calls `send` after `stored` and after all earlier messages, however the store orders writes.
    */
-  async #inOrder<T>(
+  async #inOrder<T, Result>(
     stored: T | Promise<T>,
-    send: (value: T) => Promise<PublishResult>,
-  ): Promise<PublishResult> {
+    send: (value: T) => Promise<Result>,
+  ): Promise<Result> {
     const previous = this.handedOver;
     const turn = withResolvers<void>();
     this.handedOver = turn.promise;
@@ -130,7 +150,7 @@ export class OutgoingMessages {
       this.#freeId(packet.messageId);
       throw error;
     }
-    if (onStored) queueMicrotask(onStored);
+    if (onStored) soon(onStored);
     return packet;
   }
 

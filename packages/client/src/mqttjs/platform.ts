@@ -6,6 +6,7 @@ import { createClient } from '../connect.ts';
 import type { EngineOptions } from '../session-client.ts';
 import type { ClientStream, Transport } from '../transport.ts';
 import { requireWebSocket, webSocketTransport } from '../web-socket-transport.ts';
+import { warnOfNodeOptions } from './node-options.ts';
 import { PagePayload } from './page-payload.ts';
 import type { MqttJsPayload } from './payload.ts';
 import type { TransportOptions } from './transport-options.ts';
@@ -25,13 +26,15 @@ interface Platform {
   adopt(stream: object, signal: AbortSignal): Promise<ClientStream>;
   /** Wraps bytes for a listener, without copying them. */
   payload(bytes: Uint8Array): MqttJsPayload;
+  copy(bytes: Uint8Array): MqttJsPayload;
 }
 
 export const platform: Platform = {
   hasOnlyWebSocket: true,
   createClient,
-  transport: urls => {
+  transport: (urls, options) => {
     urls.forEach(requireWebSocket);
+    warnOfNodeOptions(options);
     return webSocketTransport;
   },
   webSocket: webSocketTransport,
@@ -40,4 +43,5 @@ export const platform: Platform = {
   },
   payload: ({ buffer, byteOffset, length }) =>
     new PagePayload(buffer as ArrayBuffer, byteOffset, length),
+  copy: bytes => new PagePayload(bytes),
 };

@@ -29,13 +29,27 @@ export interface PublishProperties extends MqttJsProperties {
 export function publishInit(properties: MqttJsProperties = {}): PublishInit {
   const { messageExpiryInterval: expiry, payloadFormatIndicator: isText } = properties;
   return {
-    payloadFormatIndicator: isText === undefined ? undefined : isText ? 1 : 0,
-    expiryMs: expiry === undefined ? undefined : expiry * 1000,
-    responseTopic: properties.responseTopic,
+    payloadFormatIndicator: isText == null ? undefined : isText ? 1 : 0,
+    expiryMs: expiry == null ? undefined : expiry * 1000,
+    responseTopic: properties.responseTopic ?? undefined,
     correlationData: binaryData(properties.correlationData),
-    contentType: properties.contentType,
+    contentType: properties.contentType ?? undefined,
     userProperties: userProperties(properties.userProperties),
   };
+}
+
+/** A copy that later changes to the program's objects and buffers do not reach. */
+export function copyProperties(properties: MqttJsProperties): MqttJsProperties {
+  const copy = { ...properties };
+  const { correlationData, userProperties } = copy;
+  if (correlationData) copy.correlationData = platform.copy(payloadBytes(correlationData));
+  if (userProperties) {
+    const entries = Object.entries(userProperties);
+    copy.userProperties = Object.fromEntries(
+      entries.map(([name, value]) => [name, Array.isArray(value) ? [...value] : value]),
+    );
+  }
+  return copy;
 }
 
 /** Converts a binary property, which programs also give as a string. @throws TypeError */
@@ -46,7 +60,10 @@ export function binaryData(data: Uint8Array | string | undefined): Uint8Array | 
 function userProperties(byName: MqttJsProperties['userProperties']): UserProperties | undefined {
   if (!byName) return undefined;
   return Object.entries(byName).flatMap(([name, values]) =>
-    [values].flat().map(value => [name, String(value)] as const),
+    [values]
+      .flat()
+      .filter(value => value != null)
+      .map(value => [name, String(value)] as const),
   );
 }
 

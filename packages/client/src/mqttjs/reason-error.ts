@@ -2,7 +2,8 @@
 
 import { reasonCodeName } from '@godwit/protocol/client';
 import { type ErrorCode, MqttError } from '../errors.ts';
-import type { ISubackPacket } from './packets.ts';
+import { isError } from '../portable.ts';
+import type { IAckPacket, ISubackPacket } from './packets.ts';
 
 /** The server refused something; `code` is its reason code, or the return code of MQTT 3.x. */
 export class ErrorWithReasonCode extends Error {
@@ -14,6 +15,9 @@ export class ErrorWithReasonCode extends Error {
     this.code = code;
   }
 }
+
+/** The packet of each message that the server refused, by its error. The callback gets both. */
+export const refusedPackets: WeakMap<Error, IAckPacket> = new WeakMap();
 
 /** The server refused a filter. `code` is the first refusal; `packet.granted` lists all results. */
 export class ErrorWithSubackPacket extends ErrorWithReasonCode {
@@ -72,11 +76,11 @@ export function toMqttJsError(error: Error, protocolVersion: number): Error {
   const refusal = refusals[code];
   if (refusal !== undefined) {
     const isReturnCode = code === 'connect-refused' && protocolVersion < 5;
-    const number = isReturnCode ? returnCodeOf(reasonCode) : reasonCode;
+    const number = (isReturnCode && returnCodeOf(reasonCode)) || reasonCode;
     const text = isGivenUp(error) ? error.message : ReasonCodes[number];
     return new ErrorWithReasonCode(`${refusal}: ${text}`, number, error);
   }
-  if (causes.includes(code) && cause instanceof Error) return cause;
+  if (causes.includes(code) && isError(cause)) return cause;
   error.message = texts[code] ?? error.message;
   return error;
 }
@@ -94,7 +98,7 @@ const reported: WeakSet<Error> = new WeakSet();
 
 /** Makes the error of a failed attempt an 'error' event, even without a `code`. Returns `error`. */
 export function markReported(error: unknown): unknown {
-  if (error instanceof Error) reported.add(error);
+  if (isError(error)) reported.add(error);
   return error;
 }
 
@@ -113,9 +117,7 @@ export function reporting<T>(step: () => T): T {
  */
 export function isPlainEnd({ code, cause }: MqttError): boolean {
   if (code === 'server-disconnected') return true;
-  return (
-    causes.includes(code) && !(cause instanceof Error && ('code' in cause || reported.has(cause)))
-  );
+  return causes.includes(code) && !(isError(cause) && ('code' in cause || reported.has(cause)));
 }
 
 /**

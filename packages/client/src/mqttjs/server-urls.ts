@@ -65,6 +65,7 @@ export function addressOptions(url: URL): ConnectOptions {
   const path = url.pathname + url.search;
   return {
     protocol,
+    unixSocket: false,
     host,
     hostname: host,
     port: Number(url.port) || defaultPorts[protocol],
@@ -89,7 +90,7 @@ function urlOptions(text: string, { protocol }: ConnectOptions): ConnectOptions 
     protocol: url.protocol.slice(0, -1) as MqttProtocol,
     host: url.hostname || undefined,
     port: Number(url.port) || undefined,
-    path: url.pathname + url.search,
+    path: url.pathname + url.search || undefined,
     query: Object.fromEntries(url.searchParams),
   };
 }

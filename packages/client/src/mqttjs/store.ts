@@ -1,5 +1,7 @@
 /** MQTT.js-compatible stores for unacknowledged messages. */
+
 import type { QoS } from '@godwit/protocol/client';
+import { soon } from '../call.ts';
 import { Emitter, type Listener } from './emitter.ts';
 import type { Packet } from './packets.ts';
 import type { MqttJsProperties } from './properties.ts';
@@ -62,7 +64,7 @@ export class Store implements IStore {
 
   createStream(): Emitter {
     const stream = new Emitter();
-    queueMicrotask(() => {
+    soon(() => {
       for (const packet of this.#packets.values()) stream.emit('data', packet);
       stream.emit('end');
     });

@@ -12,6 +12,7 @@ import {
   type IClientSubscribeOptions,
   type IClientUnsubscribeProperties,
   isForced,
+  qosOf,
   validateTopics,
 } from './call-arguments.ts';
 import type { ConnectOptions } from './options.ts';
@@ -21,7 +22,8 @@ import { publishInit } from './properties.ts';
 import { ErrorWithSubackPacket, ReasonCodes } from './reason-error.ts';
 
 type Entry = [filter: string, options: IClientSubscribeOptions];
-type Ask = (packet: Request['packet']) => Promise<Answered>;
+/** Sends a packet and resolves with the server's answer. A renewal goes before all calls. */
+type Ask = (packet: Request['packet'], isRenewal?: boolean) => Promise<Answered>;
 
 /** The arguments of the callback of `subscribe`. */
 export interface SubscribeResult {
@@ -40,11 +42,10 @@ export class SubscribedFilters {
   /** Packets that the engine resends by itself after a reconnect. */
   readonly #unanswered: Set<SubscribePacket> = new Set();
 
-  /** @param ask sends a packet and resolves with the server's answer */
   constructor(client: { readonly options: ConnectOptions }, ask: Ask) {
     this.#client = client;
-    this.#ask = packet => {
-      const answer = ask(packet);
+    this.#ask = (packet, isRenewal) => {
+      const answer = ask(packet, isRenewal);
       this.pending.add(answer);
       return answer.finally(() => this.pending.delete(answer));
     };
@@ -122,7 +123,7 @@ export class SubscribedFilters {
     this.#unanswered.add(packet);
     let answer: Answered | undefined;
     try {
-      answer = await this.#ask(packet);
+      answer = await this.#ask(packet, isRenewal);
       return answer;
     } finally {
       this.#unanswered.delete(packet);
@@ -154,7 +155,7 @@ export class SubscribedFilters {
       packetId: 0,
       subscriptions: batch.map(([filter, { qos = 0, nl, rap, rh }]) => ({
         filter,
-        qos,
+        qos: qosOf(qos),
         noLocal: this.#version === 5 && !!nl,
         retainAsPublished: !!rap,
         retainHandling: (rh ?? 0) as 0 | 1 | 2,

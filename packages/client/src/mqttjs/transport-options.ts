@@ -1,5 +1,5 @@
 /**
- * The TLS, WebSocket and proxy options of MQTT.js. A page ignores them. Types only; they compile without
+ * The TLS, WebSocket and proxy options of MQTT.js. A page warns of them. Types only; they compile without
  * Node's type declarations.
  */
 

@@ -2,10 +2,12 @@
  * Batches the session's changes for a table. The changes made in one turn of the event loop, or
  * during a write, form the next batch. Each batch costs one promise.
  */
+
 import type { Clock } from '@godwit/runtime';
 import { MqttError } from '../errors.ts';
 import type { Journal } from '../journal/journal.ts';
 import type { Publication } from '../journal/publication.ts';
+import { isError } from '../portable.ts';
 import {
   awaitedFirst,
   awaiting,
@@ -194,6 +196,6 @@ export class TableJournal implements Journal {
 
 /** Wraps a table's error in an `MqttError`. */
 export function storeFailed(cause: unknown): MqttError {
-  const message = cause instanceof Error ? cause.message : String(cause);
+  const message = isError(cause) ? cause.message : String(cause);
   return new MqttError('store-failed', message, { cause });
 }
