@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buildPackages } from './build-packages.ts';
+import { assembleClientAsMqtt } from './client-as-mqtt.ts';
 import { assembleClient } from './client-package.ts';
 import { assembleCommand } from './command-package.ts';
 import { packageFolders, root, sayStep } from './workspace.ts';
@@ -11,10 +12,11 @@ import { packageFolders, root, sayStep } from './workspace.ts';
 /** Packages whose archives need no other archive, with the functions that write their content. */
 const assemblers = new Map<string, (folder: string) => void | Promise<void>>([
   ['@godwit/client', assembleClient],
+  ['@godwit/mqtt', assembleClientAsMqtt],
   ['godwit', assembleCommand],
 ]);
 
-/** Builds, and puts one archive for each name into `folder`. Default: all published packages. */
+/** Builds, and puts one archive for each name into `folder`. Default: the workspace's packages. */
 export async function packArchives(
   folder: string,
   names: readonly string[] = [...packageFolders().keys()],

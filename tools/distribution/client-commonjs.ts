@@ -1,23 +1,67 @@
-/** The CommonJS copy of the bundled client, for Jest and for a Node that cannot `require` ESM. */
-import { cpSync, readdirSync, writeFileSync } from 'node:fs';
+/** CommonJS copies of packages, for Jest and for a Node that cannot `require` ESM. */
+import { cpSync, globSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { build } from 'esbuild';
+import { type BuildOptions, build, buildSync } from 'esbuild';
+import { readManifest, writeManifest } from './workspace.ts';
 
 /**
- * Converts `dist` and `types` of the package in `folder` into `cjs`. Each file is converted on its
- * own, so the entries still share their classes.
+ * Jest's fake timers also hold back `queueMicrotask` and `process.nextTick`, which would stall the
+ * broker. Its CommonJS copy therefore schedules those calls by means that Jest leaves alone.
  */
-export async function addCommonJs(folder: string): Promise<void> {
-  const dist = join(folder, 'dist');
-  await build({
-    entryPoints: readdirSync(dist).map(name => join(dist, name)),
+const withoutFakeTicks: BuildOptions = {
+  define: { queueMicrotask: 'promisedCall', 'process.nextTick': 'immediateCall' },
+  banner: {
+    js: `'use strict';
+const { setImmediate: immediateCall } = require('node:timers');
+const promisedCall = call => void Promise.resolve().then(call);`,
+  },
+};
+
+/** Converts each file of `dist` on its own, so that the entries still share their classes. */
+function conversion(folder: string): BuildOptions {
+  return {
+    entryPoints: globSync('dist/**/*.js', { cwd: folder }).map(name => join(folder, name)),
+    outbase: join(folder, 'dist'),
     outdir: join(folder, 'cjs/dist'),
     format: 'cjs',
     platform: 'node',
     target: 'es2022',
     // Jest runs import() only with a flag.
     supported: { 'dynamic-import': false },
-  });
+  };
+}
+
+/** Converts `dist` and `types` of the bundled client in `folder` into `cjs`. */
+export async function addCommonJs(folder: string): Promise<void> {
+  await build(conversion(folder));
   cpSync(join(folder, 'types'), join(folder, 'cjs/types'), { recursive: true });
+  writeManifestOfCopy(folder);
+}
+
+/**
+ * Adds a CommonJS copy to these packages in `modules`, and to those of our packages that they need.
+ * Node itself keeps loading the ESM, also for `require`.
+ */
+export function addCommonJsForJest(modules: string, names: readonly string[]): void {
+  const needed = new Set(names);
+  for (const name of needed) {
+    const folder = join(modules, name);
+    const manifest = readManifest(folder);
+    for (const other of Object.keys(manifest.dependencies ?? {})) {
+      if (other.startsWith('@godwit/')) needed.add(other);
+    }
+    buildSync({ ...conversion(folder), ...withoutFakeTicks });
+    writeManifestOfCopy(folder);
+    const exports = Object.entries(manifest.exports ?? {}).map(([entry, target]) => {
+      const { types, default: file } = target;
+      const require = file?.replace('./', './cjs/');
+      return [entry, file ? { types, 'module-sync': file, require, default: file } : target];
+    });
+    const files = [...(manifest.files ?? []), 'cjs'];
+    writeManifest(folder, { ...manifest, files, exports: Object.fromEntries(exports) });
+  }
+}
+
+function writeManifestOfCopy(folder: string): void {
   writeFileSync(join(folder, 'cjs/package.json'), '{ "type": "commonjs" }\n');
 }

@@ -1,6 +1,8 @@
 /** The package `godwit` as it is published: broker and command line with their dependencies inside. */
 import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix, relative, sep } from 'node:path';
+import { addCommonJsForJest } from './client-commonjs.ts';
+import { shareClient } from './client-sharing.ts';
 import { copyPackages } from './copy-packages.ts';
 import { type Manifest, readManifest, root, writeManifest } from './workspace.ts';
 
@@ -19,6 +21,7 @@ export function assembleCommand(folder: string): void {
   const command = join(folder, 'node_modules/godwit');
   cpSync(command, folder, { recursive: true });
   rmSync(command, { recursive: true });
+  addCommonJsForJest(join(folder, 'node_modules'), ['@godwit/broker', '@godwit/testing']);
   const entries = libraries.map(name =>
     forwardEntries(join(folder, 'node_modules', name), folder, name.replace('@godwit', '.')),
   );
@@ -29,6 +32,7 @@ export function assembleCommand(folder: string): void {
     dependencies: Object.fromEntries(bundled.map(({ name, version }) => [name, version])),
     bundleDependencies: bundled.map(({ name }) => name),
   });
+  shareClient(folder);
   cpSync(join(root, 'packages/cli/README.md'), join(folder, 'README.md'));
   cpSync(join(root, 'LICENSE'), join(folder, 'LICENSE'));
 }
@@ -46,11 +50,24 @@ export function forwardEntries(
     const base = `./${posix.join('entries', prefix, entry, 'index')}`;
     const files = { types: `${base}.d.ts`, default: `${base}.js` };
     const home = dirname(join(folder, base));
-    const specifier = relative(home, join(source, target.default)).replaceAll(sep, '/');
+    const specifier = (file: string): string =>
+      relative(home, join(source, file)).replaceAll(sep, '/');
     mkdirSync(home, { recursive: true });
     for (const file of Object.values(files))
-      writeFileSync(join(folder, file), `export * from '${specifier}';\n`);
-    return [prefix + entry.slice(1), files];
+      writeFileSync(join(folder, file), `export * from '${specifier(target.default)}';\n`);
+    if (target.require === undefined) return [prefix + entry.slice(1), files];
+    const require = `${base}.cjs`;
+    writeFileSync(
+      join(folder, require),
+      `module.exports = require('${specifier(target.require)}');\n`,
+    );
+    const formats = {
+      types: files.types,
+      'module-sync': files.default,
+      require,
+      default: files.default,
+    };
+    return [prefix + entry.slice(1), formats];
   });
   return Object.fromEntries(entries);
 }

@@ -11,7 +11,9 @@ export interface Manifest {
   readonly name: string;
   readonly version: string;
   readonly files?: readonly string[];
-  readonly exports?: Readonly<Record<string, { readonly types: string; readonly default: string }>>;
+  readonly exports?: Readonly<
+    Record<string, { readonly types: string; readonly require?: string; readonly default: string }>
+  >;
   readonly dependencies?: Versions;
   readonly optionalDependencies?: Versions;
   readonly peerDependencies?: Versions;

@@ -1,0 +1,160 @@
+/** The packed client, broker and test kit in people's own tests, and the client as an alias of `mqtt`. */
+import { deepEqual, equal, match } from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, suite, test } from 'node:test';
+import { packArchives } from '../../../tools/distribution/archives.ts';
+import { npmPackages } from '../install/npm-packages.ts';
+import { root, Shell } from '../install/shell.ts';
+
+const tools = npmPackages('jest@30.5.2', 'vitest@5.1.2', 'typescript@5.9.3', '@types/node@24.19.2');
+const tool = (name: string, home: string = tools): string => join(home, 'node_modules/.bin', name);
+// The projects lie below the tools, so that they find them as they would their own dependencies.
+const folder = mkdtempSync(join(tools, 'projects-'));
+const archive = (name: string): string => `file:../${name}-0.1.0.tgz`;
+
+async function project(name: string, manifest: object): Promise<Shell> {
+  const shell = new Shell(join(folder, name));
+  shell.write('package.json', manifest);
+  await shell.run('npm', 'install', '--offline');
+  return shell;
+}
+
+const imported = {
+  '{ createBroker }': 'godwit/broker/node',
+  '{ createTestBroker }': 'godwit/testing',
+  '{ connect, PublishError }': '@godwit/client',
+  mqtt: '@godwit/client/mqttjs',
+};
+
+/** Tests that run unchanged in both runners, once with real and once with fake timers. */
+const tests = (runner: string): string => `
+  describe.each(['useRealTimers', 'useFakeTimers'])('%s', timers => {
+    beforeEach(() => void ${runner}[timers]());
+    afterEach(() => void ${runner}.useRealTimers());
+
+    test.each(['mqtt', 'ws'])('both entries reach an embedded broker by %s', async scheme => {
+      const broker = await createBroker();
+      const { url } = await broker.listen(scheme + '://127.0.0.1:0');
+      const sender = await mqtt.connectAsync(url);
+      await new Promise(done => sender.publish('lamp', Buffer.from('on'), { qos: 2, retain: true }, done));
+      const client = await connect(url);
+      for await (const message of await client.subscribe('lamp', { qos: 1 })) {
+        expect(message.text()).toBe('on');
+        break;
+      }
+      await Promise.all([client.close(), sender.endAsync()]);
+      await broker.close();
+      await expect(mqtt.connectAsync(url)).rejects.toMatchObject({ code: 'ECONNREFUSED' });
+    }, 120_000);
+
+    test('the test kit has the classes of the application, and its own time', async () => {
+      const broker = await createTestBroker({ patienceMs: 100_000 });
+      const client = await broker.connect({ clientId: 'lamp' });
+      broker.faults.refuse({ type: 'publish' });
+      await expect(client.publish('door', 'open', { qos: 1 })).rejects.toBeInstanceOf(PublishError);
+      await client.publish('lamp', 'on', { qos: 1 });
+      expect((await broker.received('lamp')).text()).toBe('on');
+      await broker.advance(61_000);
+      await broker.packet({ from: 'lamp', type: 'pingreq' });
+      await broker.close();
+    }, 120_000);
+
+    test('a wait of the test kit ends in real time', async () => {
+      const broker = await createTestBroker({ patienceMs: 1 });
+      await expect(broker.received('nothing')).rejects.toThrow('waited 1 ms of real time');
+      await broker.close();
+    }, 120_000);
+  });`;
+
+const typedProgram = `import { createTestBroker } from 'godwit/testing';
+  const broker = await createTestBroker();
+  const client = await broker.connect();
+  // @ts-expect-error there is no such QoS
+  void (() => client.publish('a', '', { qos: 3 }));
+  console.log((await client.publish('a', new ArrayBuffer(1), { qos: 1 })).reasonCode);
+  await broker.close();`;
+
+async function compile(shell: Shell, file: string): Promise<void> {
+  const flags = ['--strict', '--module', 'nodenext', '--target', 'esnext', '--types', 'node'];
+  for (const home of [tools, root]) await shell.run(tool('tsc', home), ...flags, file);
+}
+
+suite('in installed projects', { timeout: 900_000 }, () => {
+  let both: Shell;
+  before(async () => {
+    await packArchives(folder, ['godwit', '@godwit/client', '@godwit/mqtt']);
+    const dependencies = { godwit: archive('godwit'), '@godwit/client': archive('godwit-client') };
+    both = await project('both', { dependencies });
+  });
+  after(() => rmSync(folder, { recursive: true }));
+
+  test('Jest needs no flags', async () => {
+    const lines = Object.entries(imported).map(
+      ([names, from]) => `const ${names} = require('${from}');`,
+    );
+    both.write('jest/main.test.js', lines.join('\n') + tests('jest'));
+    const early = { fakeTimers: { enableGlobally: true } };
+    for (const config of [{}, early]) {
+      both.write('jest.config.json', { roots: ['jest'], ...config });
+      equal(JSON.parse(await both.run(tool('jest'), '--json')).numPassedTests, 8);
+    }
+  });
+
+  test('Vitest needs no flags', async () => {
+    const all = { ...imported, '{ afterEach, beforeEach, describe, expect, test, vi }': 'vitest' };
+    const lines = Object.entries(all).map(([names, from]) => `import ${names} from '${from}';`);
+    both.write('vitest/main.test.mjs', lines.join('\n') + tests('vi'));
+    match(await both.run(tool('vitest'), 'run', '--no-color', '--dir', 'vitest'), /8 passed \(8\)/);
+  });
+
+  test("the test kit's client has the application's types", async () => {
+    both.write(
+      'typed.mts',
+      `import type { Client } from '@godwit/client';
+      ${typedProgram}
+      export const own: Client = client;`,
+    );
+    await compile(both, 'typed.mts');
+  });
+
+  test('the test kit and the command work without the client package', async () => {
+    const shell = await project('alone', { dependencies: { godwit: archive('godwit') } });
+    shell.write('typed.mts', typedProgram);
+    await compile(shell, 'typed.mts');
+    equal(await shell.run('node', 'typed.mjs'), '16');
+    match(await shell.run('node_modules/.bin/godwit', 'pub', '--help'), /godwit pub/);
+  });
+
+  test('an alias replaces mqtt, also for a package that depends on it', async () => {
+    const library = new Shell(join(folder, 'library'));
+    library.write('package.json', {
+      name: 'library',
+      version: '0.1.0',
+      dependencies: { mqtt: '^5' },
+    });
+    library.write('index.js', "module.exports = require('mqtt');");
+    await library.run('npm', 'pack', '--pack-destination', folder);
+    const shell = await project('alias', {
+      dependencies: {
+        mqtt: archive('godwit-mqtt').replace('..', folder),
+        library: archive('library'),
+      },
+      overrides: { mqtt: '$mqtt' },
+    });
+    const program = `import mqtt, { type MqttClient } from 'mqtt';
+      const client: MqttClient = mqtt.connect('mqtt://127.0.0.1:1', { manualConnect: true, inflightMax: 5 });
+      console.log(client.dropped);`;
+    for (const [source, output] of [
+      ['main.mts', 'main.mjs'],
+      ['main.cts', 'main.cjs'],
+    ]) {
+      shell.write(source, program);
+      await compile(shell, source);
+      equal(await shell.run('node', output), '0');
+    }
+    const seen =
+      "[require('library').connect === require('mqtt').connect, require('mqtt/package.json').name].join()";
+    deepEqual(await shell.run('node', '--print', seen), 'true,@godwit/mqtt');
+  });
+});
