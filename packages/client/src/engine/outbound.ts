@@ -16,7 +16,7 @@ import { Publication, success } from '../journal/publication.ts';
 import * as limits from '../limits.ts';
 import { Line } from '../line.ts';
 import { type PublishWriter, publishWriter } from './publish-writer.ts';
-import type { Session } from './session.ts';
+import type { SendWindow, Session } from './session.ts';
 
 /** DISCONNECT reasons: server busy, shutting down, session taken over, use another, moved. */
 const unrelatedReasons: readonly unknown[] = [0x89, 0x8b, 0x8e, 0x9c, 0x9d];
@@ -42,6 +42,8 @@ export class Outbound {
   #isAdmitting = false;
   /** Writes to the current connection; undefined while nothing may be sent. */
   #write: PublishWriter | undefined;
+  /** The adapter's window for the current connection. */
+  #window: SendWindow | undefined;
   #onIdle: (() => void) | undefined;
   /** The oldest message in flight when the last connection was lost. */
   #suspect: Publication | undefined;
@@ -128,6 +130,7 @@ export class Outbound {
   up(isSessionKept: boolean): void {
     if (!isSessionKept) this.#requeueAsNew();
     this.#write = publishWriter(this.#session);
+    this.#window = this.#session.adapter?.newWindow();
     for (const publication of this.#sent()) {
       // [MQTT-4.4.0-1] PUBREL replaces the message and needs no slot in the window.
       this.#move(publication, publication.received ? undefined : this.#toResend);
@@ -140,6 +143,7 @@ export class Outbound {
   detach(error: MqttError): void {
     const oldest = this.#write && this.#inWindow.peek();
     this.#write = undefined;
+    this.#window?.close();
     // A silent network or a busy server says nothing about the message.
     const isUnrelated =
       error.code === 'keep-alive-timeout' || unrelatedReasons.includes(error.reasonCode);
@@ -191,6 +195,7 @@ export class Outbound {
       }
       this.#sendPubrel(packetId, publication ? 0 : packetIdentifierNotFound);
     } else if (publication) {
+      this.#window?.onAcknowledged();
       this.#complete(publication, type === packetType.pubcomp ? publication.received! : packet);
       this.pump();
     }
@@ -240,13 +245,13 @@ export class Outbound {
 
   /** Whether a message of QoS 1 or 2 may be sent now. */
   #hasSlot(publication: Publication): boolean {
-    const { settings, server, version, adapter, hasRoom } = this.#session;
+    const { settings, server, version, hasRoom } = this.#session;
     const { size } = this.#inWindow;
     if (size >= server!.receiveMaximum || !(hasRoom || publication.packet.packetId > 0))
       return false;
     if (settings.inflightMax !== undefined) return size < settings.inflightMax;
-    // MQTT.js has no window. QoS 2 keeps one, because Mosquitto loses QoS 2 messages beyond it.
-    return version === 5 || (adapter ? this.#qos2InWindow : size) < limits.inflightMax;
+    if (version === 5) return true;
+    return this.#window?.hasRoom(size, this.#qos2InWindow) ?? size < limits.inflightMax;
   }
 
   /** Moves a message to `line`. A message is in at most one line. */

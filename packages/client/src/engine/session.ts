@@ -42,6 +42,15 @@ export interface Adapter {
   onReceive(packet: ServerPacket): void;
   /** Subscribes again, because the server may have lost the session. */
   renew(): void;
+  /** Makes the default window for a connection of MQTT 3.x. */
+  newWindow(): SendWindow;
+}
+
+/** Decides how many messages may be in flight on one connection. */
+export interface SendWindow {
+  hasRoom(inFlight: number, qos2InFlight: number): boolean;
+  onAcknowledged(): void;
+  close(): void;
 }
 
 export class Session extends Listeners {

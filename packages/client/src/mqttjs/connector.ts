@@ -18,6 +18,7 @@ import { withResolvers } from '../portable.ts';
 import type { EngineParts } from '../session-client.ts';
 import type { ClientStream } from '../transport.ts';
 import type { GenericCallback } from './callbacks.ts';
+import { GrowingWindow } from './growing-window.ts';
 import { type ConnectOptions, clientOptions, defaults, givenOptions } from './options.ts';
 import type { IAuthPacket } from './packets.ts';
 import { platform } from './platform.ts';
@@ -25,7 +26,7 @@ import { binaryData } from './properties.ts';
 import { reporting } from './reason-error.ts';
 
 /** What a connector needs from its `MqttClient`. */
-interface ConnectorHost extends Adapter {
+interface ConnectorHost extends Omit<Adapter, 'newWindow'> {
   /** The current options. A program may change or replace them at any time. */
   options(): ConnectOptions;
   /** Starts an attempt; may change the options. @param referral where a server sent the client */
@@ -70,6 +71,7 @@ export class Connector {
         parts.session.adapter = {
           onSend: host.onSend,
           onReceive: host.onReceive,
+          newWindow: () => new GrowingWindow(parts.session.clock, () => parts.outbound.pump()),
           renew: () => {
             host.renew();
             parts.requests.askFirst(this.#renewals.splice(0));

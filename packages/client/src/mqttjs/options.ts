@@ -105,7 +105,7 @@ export interface ConnectOptions extends TransportOptions {
   };
   /**
    * Upper bound on unacknowledged QoS 1 and 2 messages; 1 to 65,535. MQTT.js has no such option.
-   * Default: the server's Receive Maximum; in MQTT 3.x, 20 of QoS 2 and any number of QoS 1.
+   * Default: the server's Receive Maximum; in MQTT 3.x 20, and more of QoS 1 to a distant server.
    */
   inflightMax?: number;
   /** Whether QoS 0 messages are queued while offline; false rejects them. Default: true. */

@@ -144,6 +144,7 @@ for (const [qos, inflightMax, expected] of [
     const { client } = await start(t, { inflightMax }, accepting());
     await once(client, 'connect');
     for (let count = 0; count < 500; count += 1) client.publish('a', '', { qos });
+    await until(() => 500 - client.queue.length >= expected);
     assert.equal(500 - client.queue.length, expected);
   });
 }
