@@ -111,12 +111,14 @@ export declare class Publication {
     wasSent: boolean;
     line: Line<Publication> | undefined;
     timer: Timer | undefined;
+    turn: number;
     isSettled: boolean;
     isAnswered: boolean;
     sequence: number;
     received: AcknowledgementPacket | undefined;
     constructor(packet: PublishPacket, expiresAt: number, until: Until, waiter?: Waiter);
     get size(): number;
+    copyInFlight(): Publication;
     answer(): void;
 }
 export {};

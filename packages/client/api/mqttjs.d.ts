@@ -60,8 +60,9 @@ export interface IDisconnectOptions {
     };
 }
 export type Filters = string | readonly string[] | ISubscriptionMap;
-export type Payload = string | Uint8Array | null | undefined;
+export type Payload = string | Uint8Array | ArrayBuffer | null | undefined;
 export declare function payloadOf(message: Payload): string | Uint8Array;
+export declare function qosOf(qos: QoS | undefined): QoS;
 export declare function isForced(filters: Filters): boolean;
 export declare function filterEntries(filters: Filters, options: IClientSubscribeOptions): [string, IClientSubscribeOptions][];
 export declare function closeOptions({ reasonCode, properties }: IDisconnectOptions, connect: ConnectPacket): {
@@ -144,6 +145,7 @@ export interface PublishProperties extends MqttJsProperties {
     subscriptionIdentifier?: number | number[];
 }
 export declare function publishInit(properties?: MqttJsProperties): PublishInit;
+export declare function copyProperties(properties: MqttJsProperties): MqttJsProperties;
 export declare function binaryData(data: Uint8Array | string | undefined): Uint8Array | undefined;
 export declare function mqttJsProperties(properties?: Properties): PublishProperties | undefined;
 
@@ -333,7 +335,7 @@ export declare class MqttClient extends Emitter<MqttClientEventCallbacks> {
     options: IClientOptions;
     stream: ConnectionStream;
     serverProperties: IConnackPacket['properties'];
-    constructor(target: readonly URL[] | StreamBuilder, options: IClientOptions);
+    constructor(target: readonly URL[] | StreamBuilder, options: IClientOptions, passed?: object);
     static defaultId(): string;
     get keepalive(): number;
     get outgoingStore(): IStore | undefined;
@@ -372,6 +374,7 @@ import { Emitter } from './emitter.ts';
 export declare class ConnectionStream extends Emitter {
     #private;
     closed: boolean;
+    url: string | undefined;
     open(transport: Transport, url: URL, signal: AbortSignal): Promise<ClientStream>;
     destroy(error?: Error): this;
     end(): this;
@@ -487,6 +490,7 @@ export interface ConnectOptions extends TransportOptions {
         authenticationData?: Uint8Array;
         userProperties?: MqttJsProperties['userProperties'];
     };
+    inflightMax?: number;
     queueQoSZero?: boolean;
     resubscribe?: boolean;
     autoUseTopicAlias?: boolean;
@@ -641,6 +645,7 @@ export declare function call<T>({ clock, closeError }: {
     closeError?: MqttError;
 }, { signal, timeoutMs }: CallOptions, begin: (settle: Settle<T>) => void, giveUp?: (error: MqttError) => unknown): Promise<T>;
 export declare function uncaught(error: unknown): void;
+export declare function soon(callback: () => void): void;
 
 // errors.d.ts
 export declare const ErrorCode: {
@@ -748,12 +753,14 @@ export declare class Publication {
     wasSent: boolean;
     line: Line<Publication> | undefined;
     timer: Timer | undefined;
+    turn: number;
     isSettled: boolean;
     isAnswered: boolean;
     sequence: number;
     received: AcknowledgementPacket | undefined;
     constructor(packet: PublishPacket, expiresAt: number, until: Until, waiter?: Waiter);
     get size(): number;
+    copyInFlight(): Publication;
     answer(): void;
 }
 export {};
@@ -899,11 +906,12 @@ export {};
 
 // mqttjs/reason-error.d.ts
 import { MqttError } from '../errors.ts';
-import type { ISubackPacket } from './packets.ts';
+import type { IAckPacket, ISubackPacket } from './packets.ts';
 export declare class ErrorWithReasonCode extends Error {
     readonly code: number;
     constructor(message: string, code: number, cause?: MqttError);
 }
+export declare const refusedPackets: WeakMap<Error, IAckPacket>;
 export declare class ErrorWithSubackPacket extends ErrorWithReasonCode {
     readonly packet: ISubackPacket;
     constructor(message: string, packet: ISubackPacket, cause?: MqttError);

@@ -56,7 +56,7 @@ export interface Client extends AsyncDisposable {
     readonly stats: ClientStats;
     readonly closed: Promise<MqttError | undefined>;
     ready(options?: CallOptions): Promise<void>;
-    publish(topic: string, payload: Uint8Array | string, options?: PublishInit & PublishCallOptions): Promise<PublishResult>;
+    publish(topic: string, payload: Uint8Array | ArrayBuffer | string, options?: PublishInit & PublishCallOptions): Promise<PublishResult>;
     subscribe(filter: string | readonly string[], options?: SubscribeInit & CallOptions): Promise<Subscription>;
     unsubscribe(filter: string | readonly string[], options?: CallOptions): Promise<ReadonlyMap<string, number>>;
     reauthenticate(options?: CallOptions): Promise<void>;
@@ -387,6 +387,7 @@ export declare function call<T>({ clock, closeError }: {
     closeError?: MqttError;
 }, { signal, timeoutMs }: CallOptions, begin: (settle: Settle<T>) => void, giveUp?: (error: MqttError) => unknown): Promise<T>;
 export declare function uncaught(error: unknown): void;
+export declare function soon(callback: () => void): void;
 
 // transport.d.ts
 import type { ByteStream } from '@godwit/transport';
@@ -446,12 +447,14 @@ export declare class Publication {
     wasSent: boolean;
     line: Line<Publication> | undefined;
     timer: Timer | undefined;
+    turn: number;
     isSettled: boolean;
     isAnswered: boolean;
     sequence: number;
     received: AcknowledgementPacket | undefined;
     constructor(packet: PublishPacket, expiresAt: number, until: Until, waiter?: Waiter);
     get size(): number;
+    copyInFlight(): Publication;
     answer(): void;
 }
 export {};

@@ -118,6 +118,7 @@ export declare function call<T>({ clock, closeError }: {
     closeError?: MqttError;
 }, { signal, timeoutMs }: CallOptions, begin: (settle: Settle<T>) => void, giveUp?: (error: MqttError) => unknown): Promise<T>;
 export declare function uncaught(error: unknown): void;
+export declare function soon(callback: () => void): void;
 
 // errors.d.ts
 export declare const ErrorCode: {

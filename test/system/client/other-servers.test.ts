@@ -80,7 +80,7 @@ for (const { name, versions, qosMax = 2, start } of otherServers) {
         await client.publish(topic, 'on', { qos: qosMax, retain: true });
         const messages = await client.subscribe([topic, 'other/+'], { qos: 2 });
         const { value } = await messages[Symbol.asyncIterator]().next();
-        equal(value.text(), 'on');
+        equal(value?.text(), 'on');
         equal(client.stats.reconnects, 0);
       });
     }
