@@ -10,7 +10,7 @@ export const balancerHost = '192.0.2.254';
 
 /** The code blocks of one language on a page of docs/operate. */
 export function guideBlocks(page: string, language: string): string[] {
-  const text = readFileSync(new URL(`../../docs/operate/${page}.md`, import.meta.url), 'utf8');
+  const text = readFileSync(new URL(`../../../docs/operate/${page}.md`, import.meta.url), 'utf8');
   const blocks = text.matchAll(new RegExp(`\`\`\`${language}\n(.*?)\`\`\``, 'gs'));
   return Array.from(blocks, ([, block]) => block);
 }
