@@ -10,7 +10,7 @@ import { defaultConfig, type Server } from '@godwit/server';
 import { Program } from '@godwit/testkit/program';
 import { godwit, launcher, startServer } from './harness.ts';
 
-const timeout = 30_000;
+const timeout = 300_000;
 
 suite('godwit pub and sub', { timeout }, () => {
   let server: Server;

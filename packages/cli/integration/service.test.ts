@@ -214,7 +214,7 @@ suite('godwit probe', { timeout }, () => {
     const url = `mqtt://127.0.0.1:${port}`;
     const { code, stderr } = await godwit('probe', url).outcome;
     equal(code, 1);
-    match(stderr, /^godwit probe: .*0x87, not authorized\n$/);
+    match(stderr, /^godwit probe: .*0x87, not authorized; give a login with -u and -P\n$/);
     const answered = await godwit('probe', url, '--refused-ok').outcome;
     equal(answered.code, 0);
     match(answered.stdout, /^mqtt:\S+ answered in \d+ ms: .*0x87/);
