@@ -78,7 +78,13 @@ export class Arrivals {
     const isOldRefusal = returnCode === 1;
     // MQTT.js takes an MQTT 5.0 reason code in a 3.x CONNACK for a refusal too.
     if (returnCode >= 0x80 && this.#session.adapter) {
-      return { type: packetType.connack, sessionPresent: false, reasonCode: returnCode };
+      const properties = { reasonString: `return code ${returnCode}` };
+      return {
+        type: packetType.connack,
+        sessionPresent: false,
+        reasonCode: returnCode,
+        properties,
+      };
     }
     const packet = decodeServerPacket(
       bytes,

@@ -85,7 +85,8 @@ export class Session extends Listeners {
   declare adapter: Adapter | undefined;
   /** Without an order, SUBSCRIBE and UNSUBSCRIBE overtake queued messages. */
   declare order: CallOrder | undefined;
-  #lastId = 0;
+  /** The latest packet identifier in use. */
+  lastId = 0;
 
   /** @throws the same errors as `createClient` */
   constructor(options: ClientOptions) {
@@ -127,11 +128,11 @@ export class Session extends Listeners {
    * exchange from an earlier process keeps its identifier.
    */
   begin(exchange: Exchange): void {
-    do this.#lastId = (this.#lastId % packetIdMax) + 1;
-    while (this.open.has(this.#lastId));
-    exchange.packet.packetId ||= this.#lastId;
-    this.#lastId = exchange.packet.packetId;
-    this.open.set(this.#lastId, exchange);
+    do this.lastId = (this.lastId % packetIdMax) + 1;
+    while (this.open.has(this.lastId));
+    exchange.packet.packetId ||= this.lastId;
+    this.lastId = exchange.packet.packetId;
+    this.open.set(this.lastId, exchange);
     this.connection?.throttle();
   }
 

@@ -99,7 +99,10 @@ export class Connector {
     this.#wasAccepted = ended.#wasAccepted;
     this.session.unanswered = session.unanswered;
     this.#parts.inbound.restore(inbound.unreleased);
-    this.#parts.outbound.restore(outbound.unfinished);
+    // The server would take a new message for an unfinished one with the same identifier.
+    this.session.lastId = session.lastId;
+    // A store publishes its messages again by itself.
+    if (!this.#options.outgoingStore) this.#parts.outbound.restore(outbound.unfinished);
   }
 
   /** Sends SUBSCRIBE or UNSUBSCRIBE after all earlier calls, and resolves with the answer. */

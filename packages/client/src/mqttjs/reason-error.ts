@@ -75,8 +75,9 @@ export function toMqttJsError(error: Error, protocolVersion: number): Error {
   const { code, reasonCode = 0x80, cause } = error;
   const refusal = refusals[code];
   if (refusal !== undefined) {
-    const isReturnCode = code === 'connect-refused' && protocolVersion < 5;
-    const number = (isReturnCode && returnCodeOf(reasonCode)) || reasonCode;
+    // A 3.x refusal has a reason string only if its code was no return code, and is not translated.
+    const isReturnCode = code === 'connect-refused' && protocolVersion < 5 && !error.reasonString;
+    const number = isReturnCode ? returnCodeOf(reasonCode) : reasonCode;
     const text = isGivenUp(error) ? error.message : ReasonCodes[number];
     return new ErrorWithReasonCode(`${refusal}: ${text}`, number, error);
   }

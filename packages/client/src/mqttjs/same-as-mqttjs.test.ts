@@ -180,6 +180,22 @@ for (const [how, interrupt] of Object.entries({
   });
 }
 
+test('after end(true), a stored QoS 2 message is sent once, with a new identifier', async t => {
+  const outgoingStore = new Store({ clean: false });
+  const { client, servers } = await start(
+    t,
+    { ...byHand, outgoingStore },
+    accepting(),
+    connack(0, true),
+  );
+  client.publish('out', '', { qos: 2 });
+  await until(() => calls(servers[0]).length === 1);
+  await client.endAsync(true);
+  await client.reconnect({ outgoingStore }).publishAsync('new', '', { qos: 2 });
+  const sent = servers[1].got(PacketType.publish).map(each => `${each.topic} ${each.packetId}`);
+  assert.deepEqual(sent, ['out 2', 'new 3']);
+});
+
 test('with a persistent session, calls wait for reconnect()', async t => {
   const { client, servers } = await start(t, byHand, accepting(), connack(0, true));
   await once(client, 'connect');
@@ -234,8 +250,8 @@ test('a reason code of MQTT 5.0 in a 3.1.1 CONNACK is a refusal', async t => {
   const { client, servers } = await start(t, {}, () => []);
   const refused = client.subscribeAsync('a');
   await until(() => servers[0].received.length > 0);
-  servers[0].sendBytes(Uint8Array.of(0x20, 2, 0, 0x97));
-  await assert.rejects(refused, { code: 0x97, message: 'Connection refused: Quota exceeded' });
+  servers[0].sendBytes(Uint8Array.of(0x20, 2, 0, 0x87));
+  await assert.rejects(refused, { code: 0x87, message: 'Connection refused: Not authorized' });
 });
 
 test('the callback of a refused message gets its packet', async t => {
