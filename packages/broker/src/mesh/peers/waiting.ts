@@ -20,6 +20,8 @@ export class Timers {
   isStopped = false;
   readonly #clock: Clock;
   readonly #pending = new Set<Timer>();
+  /** Each ends one wait of {@link atMost}. */
+  readonly #waits = new Set<() => void>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -39,14 +41,17 @@ export class Timers {
     };
   }
 
-  /** Resolves when `event` has settled or `delayMs` have passed. */
+  /** Resolves when `event` has settled, `delayMs` have passed, or the home stops. */
   atMost(delayMs: number, event: Promise<unknown>): Promise<void> {
     return new Promise(resolve => {
-      const cancel = this.after(delayMs, resolve);
+      const cancel = this.after(delayMs, () => end());
       const end = (): void => {
+        this.#waits.delete(end);
         cancel();
         resolve();
       };
+      this.#waits.add(end);
+      if (this.isStopped) end();
       event.then(end, end);
     });
   }
@@ -55,5 +60,6 @@ export class Timers {
     this.isStopped = true;
     for (const timer of this.#pending) timer.cancel();
     this.#pending.clear();
+    for (const end of this.#waits) end();
   }
 }
