@@ -23,7 +23,7 @@ const windowUs = 30_000;
 const warmUpUs = 300_000;
 
 /** A clock that stands still and runs deferred calls on demand. */
-class TurnClock implements Clock {
+export class TurnClock implements Clock {
   #deferred: (() => void)[] = [];
 
   wallMs(): number {
@@ -38,7 +38,7 @@ class TurnClock implements Clock {
     return { cancel: () => {} };
   }
 
-  readonly defer = (call: () => void): void => void this.#deferred.push(call);
+  readonly defer: Clock['defer'] = (call: () => void): void => void this.#deferred.push(call);
 
   /** Ends a turn of the event loop. */
   turn(): void {
@@ -51,7 +51,7 @@ class TurnClock implements Clock {
 }
 
 /** The broker's end of a connection; whoever made it is the client. */
-class Wire implements ByteStream {
+export class Wire implements ByteStream {
   readonly kind = 'memory';
   readonly remoteAddress = '';
   readonly remotePort = 0;

@@ -33,6 +33,7 @@ import type {
 } from './options/broker-options.ts';
 import { checkListenerOptions, checkOptions } from './options/check-options.ts';
 import { publishArguments } from './options/publish-arguments.ts';
+import { Presence } from './presence/presence.ts';
 import { DelayedMessages } from './publishing/delayed-messages.ts';
 import { LocalPublisher } from './publishing/local-publisher.ts';
 import { type PublishedDurably, publishDurably } from './publishing/publish-durably.ts';
@@ -108,6 +109,7 @@ export class Broker {
         onKept: topic => this.#delayed.expect(topic),
         onGained: () => {
           this.#delayed.start();
+          context.presence?.onGained();
           if (this.clientLimits.length > 0) this.#clients.limitOffline();
         },
       });
@@ -134,10 +136,20 @@ export class Broker {
     const started = this.#lifecycle.start(will => this.#publisher.publishWill(will));
     // The caller handles a failure.
     started.then(
-      () => this.#delayed.start(),
+      () => this.#onStarted(),
       () => {},
     );
     return started;
+  }
+
+  #onStarted(): void {
+    const context = this.#context;
+    this.#delayed.start();
+    if (context.presence !== null) context.presence.start();
+    else
+      context.hookRunner.notify('removing presence records', null, () =>
+        Presence.removeAll(context),
+      );
   }
 
   /**
@@ -362,12 +374,19 @@ export class Broker {
 
   /**
    * Disconnects a client with 0x98 and deletes its session, including subscriptions and queued
-   * messages. A pending will is published.
+   * messages. A pending will is published, and the client's presence record is removed.
    *
    * @returns false if there is no such session, or if it is moving to another home
    */
   endSession(clientId: string): boolean {
-    return this.mesh?.serves(clientId) !== false && this.#clients.endSession(clientId);
+    if (this.mesh?.serves(clientId) === false || !this.#clients.endSession(clientId)) return false;
+    this.#context.presence?.forgetClient(clientId);
+    return true;
+  }
+
+  /** Removes the presence records of a user's offline clients soon. Call it for a removed user. */
+  forgetPresenceOf(username: string): void {
+    this.#context.presence?.forgetUser(username);
   }
 
   /**
@@ -377,6 +396,7 @@ export class Broker {
    */
   close(options: CloseOptions = {}): Promise<void> {
     this.#delayed.stop();
+    this.#context.presence?.stop();
     return this.#lifecycle.close(options);
   }
 }

@@ -94,6 +94,7 @@ export type {
   DisconnectOptions,
   PublishOptions,
 } from './options/broker-options.ts';
+export type { PresenceRecord } from './presence/presence-record.ts';
 export type { PublishedDurably } from './publishing/publish-durably.ts';
 export type {
   ReadBatch,
@@ -112,7 +113,14 @@ export {
 export { mountPointFault } from './routing/mount-point.ts';
 export { isReserved } from './routing/reserved-topic.ts';
 export { type SharedStrategyName, sharedStrategyNames } from './routing/shared-strategy.ts';
-export { type TopicRules, topicRuleFaults } from './routing/topic-rules.ts';
+export {
+  type StampField,
+  type StampRule,
+  stampFields,
+  type TopicRules,
+  topicRuleFaults,
+} from './routing/topic-rules.ts';
+export type { Departure, LeaveReason } from './session/departure.ts';
 export { type SessionTakeover, sessionTakeovers } from './session/session-owner.ts';
 export { type AckLevel, type AckRule, ackLevels } from './settings/ack-level.ts';
 export {
@@ -129,6 +137,7 @@ export {
   limitRanges,
   optionalLimits,
 } from './settings/limits.ts';
+export { type PresenceOptions, presenceRanges } from './settings/presence-options.ts';
 export { type QueueFullPolicy, queueFullPolicies } from './settings/queue-full-policy.ts';
 export type {
   Mesh,

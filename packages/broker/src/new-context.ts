@@ -23,6 +23,7 @@ import type { BrokerOptions } from './options/broker-options.ts';
 import { Flusher } from './output/flusher.ts';
 import { OutboundBudget } from './output/outbound-budget.ts';
 import { SlabPool } from './output/slab-pool.ts';
+import { Presence } from './presence/presence.ts';
 import { RefusalLog } from './refusals/refusal-log.ts';
 import { Retained } from './retained/retained.ts';
 import type { OtherHomes } from './routing/other-homes.ts';
@@ -86,6 +87,8 @@ export interface BrokerParts {
   durability: Durability | null;
   /** Null without a mesh. */
   homes: OtherHomes | null;
+  /** Null while presence is off. */
+  presence: Presence | null;
 }
 
 /** Memory kept for output blocks that are not in use, in bytes. */
@@ -152,8 +155,9 @@ export function newContext(options: BrokerOptions): BrokerParts {
     ...policiesOf(options),
     durability: null,
     homes: null,
+    presence: null,
   };
-  configureRouter(parts);
+  configureTopics(parts, options);
   if (options.engine !== undefined) {
     parts.durability = new Durability(options.engine, parts);
     parts.durability.heldWills.graceMs = options.willGraceMs ?? 0;
@@ -162,7 +166,14 @@ export function newContext(options: BrokerOptions): BrokerParts {
   return parts;
 }
 
-function configureRouter({ router, topicRules, refusals }: BrokerParts): void {
+function configureTopics(parts: BrokerParts, { presence, topics }: BrokerOptions): void {
+  const { router, topicRules, refusals, features } = parts;
+  if (presence !== undefined) {
+    if (!features.retain) throw new RangeError('presence: needs features.retain');
+    parts.presence = new Presence(parts, presence);
+    router.hasPresence = true;
+  }
+  router.stampRules = topics?.stamp ?? [];
   router.hasDelayed = Boolean(topicRules?.delayMaxSeconds);
   router.onSharedDrop = (cause, name, topic) =>
     refusals.add('drop', cause, { clientId: `$share/${name}` }, topic);

@@ -110,6 +110,7 @@ export const brokerMetrics: Readonly<Record<Counted, BrokerMetric>> = {
   willsPublished: counter('wills_published', 'Wills published.'),
   retainedMessages: gauge('retained_messages', 'Retained messages.'),
   retainedBytes: gauge('retained_bytes', 'Bytes of retained messages.'),
+  presenceSkipped: bound('presence_skipped', 'Changes of presence not recorded at a bound.'),
   retainedRefused: bound('retained_refused', 'Messages not retained at a bound.'),
 };
 

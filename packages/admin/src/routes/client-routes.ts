@@ -38,6 +38,20 @@ const session = z.object({
     })
     .nullable()
     .describe('Null while the client is away.'),
+  departure: z
+    .object({
+      atMs: count.describe('Wall time.'),
+      reason: text.describe(
+        '`normal`, `connection_lost`, `shutdown`, `moved`, or a cause of `/refused`.',
+      ),
+      username: text.nullable(),
+      remoteAddress: text,
+      remotePort: count,
+    })
+    .nullable()
+    .describe(
+      'How the last connection ended. Null while the client is connected, and after a restart or move.',
+    ),
 });
 
 const subscription = z.object({

@@ -35,6 +35,13 @@ function summaryOf({ payload, ...rest }: RetainedInfo): object {
   return { ...rest, payloadBytes: payload.length };
 }
 
+const listedPayloadBytesMax = 8192;
+
+function withSmallPayload(message: RetainedInfo): object {
+  if (message.payload.length > listedPayloadBytesMax) return summaryOf(message);
+  return { ...summaryOf(message), payloadBase64: Buffer.from(message.payload).toString('base64') };
+}
+
 /** Payload bytes shown in the topic tree. */
 const previewBytesMax = 256;
 
@@ -60,13 +67,17 @@ export const messageRoutes: readonly Route[] = [
     path: '/retained',
     summary: 'Retained messages whose topics match a filter; `site/+` is one level of a tree.',
     scope: 'read',
-    query: z.strictObject({ ...pageQuery, filter: topic.default('#') }),
-    answer: pageOf(summary),
+    query: z.strictObject({
+      ...pageQuery,
+      filter: topic.default('#'),
+      payloads: z.stringbool().optional().describe('Adds the payloads of up to 8 KiB.'),
+    }),
+    answer: pageOf(summary.extend({ payloadBase64: z.base64().optional() })),
     async run({ query }, { broker }, { pager }) {
       const all = broker.inspector.retained(checkedFilter(query.filter));
       const isWanted = (message: RetainedInfo): boolean => isListedHere(broker, message.topic);
       const page = await pager.page({ name: 'retained', items: () => all, isWanted }, query);
-      return { ...page, items: page.items.map(summaryOf) };
+      return { ...page, items: page.items.map(query.payloads ? withSmallPayload : summaryOf) };
     },
   }),
   route({

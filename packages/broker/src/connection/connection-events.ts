@@ -1,4 +1,5 @@
 /** The events that a connection passes on to the packet handlers. */
+import type { LeaveReason } from '../session/departure.ts';
 
 export interface ConnectionEvents<Connection> {
   /** The reader is at a PUBLISH of an open connection. A promise pauses reading until it settles. */
@@ -12,7 +13,7 @@ export interface ConnectionEvents<Connection> {
   /** The client has hung up. The handler must terminate the connection. */
   onLeft(connection: Connection): void;
   /** The connection is over: its stream is closed or about to be. Called once. */
-  onGone(connection: Connection): void;
+  onGone(connection: Connection, reason: LeaveReason): void;
   /** The stream is closed. Called once, after `onGone`. */
   onClosed(connection: Connection): void;
 }

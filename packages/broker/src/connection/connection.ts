@@ -18,6 +18,7 @@ import type { AccessHooks } from '../hooks/hooks.ts';
 import type { RefusalCause } from '../refusals/causes.ts';
 import { causeOf } from '../refusals/causes.ts';
 import type { Route } from '../routing/route.ts';
+import { leaveReason } from '../session/departure.ts';
 import type { Outlet } from '../session/outlet.ts';
 import type { Session } from '../session/session.ts';
 import type { AckLevel } from '../settings/ack-level.ts';
@@ -279,7 +280,8 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
     this.permitUntil(undefined);
     this.#slow?.end();
     this.endReading();
-    if (!this.closedByClient) this.context.refusals.ended(kind, this.client, this.reasonCode);
-    this.handlers.onGone(this);
+    const { client, closedByClient, reasonCode } = this;
+    const cause = closedByClient ? null : this.context.refusals.ended(kind, client, reasonCode);
+    this.handlers.onGone(this, closedByClient ? 'normal' : leaveReason(reasonCode, cause));
   }
 }

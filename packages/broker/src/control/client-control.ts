@@ -130,6 +130,7 @@ export class ClientControl {
     let ended = 0;
     for (const connection of this.#connections) {
       if (!isBanned(connection.client)) continue;
+      connection.explainEnd('banned', 'the ban began while the client was connected');
       connection.disconnect(ReasonCode.administrativeAction);
       ended += 1;
     }

@@ -28,6 +28,7 @@ import {
 } from '../hooks/hook-arguments.ts';
 import type { AuthenticateAnswer, ConnectRefusal, Welcome } from '../hooks/hook-types.ts';
 import type { Latencies } from '../metrics/latencies.ts';
+import type { Presence } from '../presence/presence.ts';
 import type { OtherHomes } from '../routing/other-homes.ts';
 import { quotedTopic } from '../routing/topic-text.ts';
 import { neverExpires, type Session } from '../session/session.ts';
@@ -44,6 +45,7 @@ export interface ConnectContext extends ChecksContext, WillRules {
   readonly clock: SteadyClock;
   readonly random: Random;
   readonly homes: OtherHomes | null;
+  readonly presence: Presence | null;
   readonly admission: Admission;
   readonly latencies: Latencies;
   readonly httpRequests: WeakMap<object, HttpRequest>;
@@ -273,8 +275,7 @@ export class ConnectHandler {
     admission: Acceptance,
     checks: ConnectChecks,
   ): void {
-    const { limits, hooks, durability, clock, latencies, attributes, metrics, sessions } =
-      this.#context;
+    const { limits, durability, clock, latencies, attributes, metrics, sessions } = this.#context;
     const { owner } = checks;
     const expirySeconds = this.#expirySeconds(packet);
     if (!this.#mayHaveSession(connection, owner, expirySeconds)) return;
@@ -330,8 +331,27 @@ export class ConnectHandler {
     checks.applyPermissions(session);
     session.attach(connection, packet.properties?.receiveMaximum ?? receiveMaximumDefault);
     if (session.durable !== null) void durability!.save(session);
+    this.#announce(connection, packet, keepAlive, isResumed);
+  }
+
+  /** Tells presence and the `onConnect` hook of a new connection. */
+  #announce(
+    connection: Connection,
+    packet: ConnectPacket,
+    keepAlive: number,
+    isResumed: boolean,
+  ): void {
+    const { presence, hooks, hookRunner } = this.#context;
+    const isAssigned =
+      packet.clientId === '' && !connection.ticket.entrance.rules.usernameAsClientId;
+    if (!isAssigned)
+      presence?.connected(
+        connection,
+        { cleanStart: packet.cleanStart, keepAlive },
+        connection.session!.owner,
+      );
     const result = hooks.onConnect?.(hookClient(connection.client), isResumed);
-    this.#context.hookRunner.watch('onConnect', connection.client, result);
+    hookRunner.watch('onConnect', connection.client, result);
   }
 
   /** Whether the client may resume or create its session. If not, it is refused. */

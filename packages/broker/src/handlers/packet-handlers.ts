@@ -7,6 +7,7 @@ import { Phase } from '../connection/phase.ts';
 import { hookClient } from '../hooks/hook-arguments.ts';
 import type { DelayedMessages } from '../publishing/delayed-messages.ts';
 import type { LocalPublisher } from '../publishing/local-publisher.ts';
+import { departureOf, type LeaveReason } from '../session/departure.ts';
 import { onAcknowledgement } from './acknowledgement.ts';
 import { type ConnectContext, ConnectHandler } from './connect.ts';
 import { onDisconnect } from './disconnect.ts';
@@ -60,10 +61,10 @@ export function packetHandlers(
     },
     onChunkEnd: () => lane.flush(),
     onLeft: connection => departures.add(connection),
-    onGone(connection) {
+    onGone(connection, reason) {
       context.durability?.leave(connection);
       lane.flush();
-      onGone(context, connection);
+      onGone(context, connection, reason);
     },
   };
 }
@@ -115,14 +116,19 @@ function onPing(connection: Connection): void {
 }
 
 /** Detaches the session. Only a DISCONNECT with 0x00 discards the will. [MQTT-3.14.4-3] */
-function onGone(context: HandlerContext, connection: Connection): void {
+function onGone(context: HandlerContext, connection: Connection, reason: LeaveReason): void {
   const { session, reasonCode, closedByClient } = connection;
   if (session === null) return;
   const isGoodbye = closedByClient && reasonCode === ReasonCode.normalDisconnection;
   const { sessions, hooks, hookRunner, admission } = context;
   admission.exit(connection.client);
-  if (!closedByClient && brokersOwnReasons.includes(reasonCode))
-    sessions.holdWill(session, connection);
+  const isBrokersOwn = !closedByClient && brokersOwnReasons.includes(reasonCode);
+  if (session.outlet === connection && (session.expirySeconds > 0 || context.presence !== null)) {
+    session.departure = departureOf(connection.client, reason, context.clock.calendarMs());
+    // The offline record precedes the will.
+    context.presence?.disconnected(connection, session.departure, isBrokersOwn);
+  }
+  if (isBrokersOwn) sessions.holdWill(session, connection);
   sessions.disconnected(session, connection, isGoodbye);
   if (hooks.onDisconnect === undefined) return;
   const { client } = connection;

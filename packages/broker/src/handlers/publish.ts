@@ -18,6 +18,7 @@ import { encodeMessage } from '../message/encode-message.ts';
 import { Message } from '../message/message.ts';
 import { publishHeader } from '../message/publish-header.ts';
 import { type DelayedMessages, splitDelay } from '../publishing/delayed-messages.ts';
+import { stamped } from '../publishing/stamp.ts';
 import { causeOf } from '../refusals/causes.ts';
 import {
   admitsTopic,
@@ -333,10 +334,21 @@ export class PublishHandler {
 
   #acceptOrDelay(
     connection: Connection,
-    message: Message,
+    received: Message,
     route: Route,
     packetId: number,
   ): void | Promise<void> {
+    const { stamp } = route;
+    const message =
+      stamp === null
+        ? received
+        : stamped(
+            received,
+            stamp,
+            connection.client,
+            connection.session!.owner,
+            this.#context.clock.calendarMs(),
+          );
     const seconds = this.#context.topicRules === null ? undefined : this.#delays.get(connection);
     if (seconds === undefined) return this.#acceptance.accept(connection, message, route, packetId);
     const waiting = this.#delayed.wrap(message, seconds);

@@ -24,7 +24,7 @@ export function willRefusal(will: Will, client: ClientInfo, context: WillRules):
   // [MQTT-3.2.2-13]
   if (will.retain && !features.retain) return ReasonCode.retainNotSupported;
   if (Buffer.byteLength(will.topic) > limits.topicBytesMax) return ReasonCode.topicNameInvalid;
-  if (isReserved(will.topic) || context.router.isPrivate(will.topic))
+  if (isReserved(will.topic) || context.router.isClosed(will.topic))
     return ReasonCode.notAuthorized;
   if (will.payload.length > limits.payloadBytesMax) return ReasonCode.packetTooLarge;
   const delaySeconds = will.properties?.willDelayInterval ?? 0;

@@ -1,4 +1,5 @@
 /** Describes sessions and their content for the inspector. */
+
 import {
   type InflightState,
   OutboundState,
@@ -10,6 +11,7 @@ import { durableOf } from '../durable/durable-session.ts';
 import { offsetOf, qosOf } from '../durable/stored-delivery.ts';
 import { EntryView } from '../format/entry-format.ts';
 import { Delivery, type StoredDelivery } from '../session/delivery.ts';
+import type { Departure } from '../session/departure.ts';
 import { MemoryQueue } from '../session/memory-queue.ts';
 import { neverExpires, type Session } from '../session/session.ts';
 import { tickMs } from '../time/timer-wheel.ts';
@@ -34,6 +36,8 @@ export interface SessionInfo {
   readonly attributes: Readonly<Record<string, string>>;
   /** Null while the client is offline. */
   readonly connection: ConnectionInfo | null;
+  /** How the last connection ended. Null while the client is connected, and if this run has not seen it. */
+  readonly departure: Departure | null;
 }
 
 export interface ConnectionInfo {
@@ -100,6 +104,7 @@ export function sessionInfo(context: InspectContext, session: Session): SessionI
     hasWill: will !== null,
     attributes: context.attributes.of(session)?.toObject() ?? {},
     connection: connectionInfo(context, connectionOf(session)),
+    departure: isConnected ? null : session.departure,
   };
 }
 

@@ -52,6 +52,10 @@ export class HomeRouting implements OtherHomes {
     return Promise.all(peers.map(({ queue }) => queue.drained()));
   }
 
+  owns(key: string): boolean {
+    return this.#table.owns(key);
+  }
+
   serves(key: string): boolean {
     return this.#table.serves(key);
   }

@@ -98,6 +98,8 @@ export class Metrics {
   /** Gauge: bytes of all retained messages. */
   retainedBytes = 0;
   retainedRefused = 0;
+  /** Changes of presence that were not retained or not published, at a limit. */
+  presenceSkipped = 0;
 }
 
 const dropReasons = (Object.keys(new Metrics()) as (keyof Metrics)[]).filter(name =>

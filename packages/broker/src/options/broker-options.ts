@@ -14,12 +14,15 @@ import type { SessionTakeover } from '../session/session-owner.ts';
 import type { AckLevel, AckRule } from '../settings/ack-level.ts';
 import type { Features } from '../settings/features.ts';
 import type { Limits } from '../settings/limits.ts';
+import type { PresenceOptions } from '../settings/presence-options.ts';
 import type { QueueFullPolicy } from '../settings/queue-full-policy.ts';
 import type { MeshOptions } from '../shares/mesh-types.ts';
 
 export interface BrokerOptions {
-  /** Topic rewriting, automatic subscriptions and delayed publishing. Default: none. */
+  /** Topic rewriting, automatic subscriptions, delayed publishing and stamps. Default: none. */
   readonly topics?: TopicRules | undefined;
+  /** Keeps a retained record of each client under `$presence/`; `{}` turns it on. Default: off. */
+  readonly presence?: PresenceOptions | undefined;
   readonly limits?: Partial<Limits>;
   /** Optional MQTT features. All are on by default. */
   readonly features?: Partial<Features>;

@@ -32,6 +32,7 @@ const optionNames = Object.keys({
   readers: true,
   bans: true,
   topics: true,
+  presence: true,
   ack: true,
   ackRules: true,
   willGraceMs: true,
@@ -68,8 +69,13 @@ export function checkOptions(options: BrokerOptions): void {
   refuseUnknown(options.features ?? {}, featureNames, 'feature');
   refuseUnknown(
     options.topics ?? {},
-    ['rewrite', 'subscribe', 'delayMaxSeconds', 'controlCharacters'],
+    ['rewrite', 'subscribe', 'delayMaxSeconds', 'controlCharacters', 'stamp'],
     'topic',
+  );
+  refuseUnknown(
+    options.presence ?? {},
+    ['keepSeconds', 'offlineDelaySeconds', 'emqxTopics'],
+    'presence option',
   );
   const [fault] = topicRuleFaults(options.topics ?? {}, options.features?.retain);
   if (fault !== undefined) throw new RangeError(`topics.${fault.join(': ')}`);

@@ -89,6 +89,14 @@ const rows: { [Name in keyof BrokerOptions]-?: Row<BrokerOptions[Name]> } = {
     },
     true,
   ],
+  presence: [
+    {},
+    async bench => {
+      await (await bench.start()).connect({ clientId: 'a' });
+      return bench.broker.inspector.retainedLevels('$presence', 0, 9).length;
+    },
+    1,
+  ],
   limits: [
     { receiveMaximum: 7 },
     async bench => (await bench.start()).broker.limits.receiveMaximum,

@@ -1,4 +1,5 @@
 /** Publishes the messages that do not arrive as a PUBLISH: wills, and those of `Broker.publish`. */
+
 import { ReasonCode } from '@godwit/protocol';
 import { isPending } from '../hooks/answers.ts';
 import { publishedMessage } from '../hooks/hook-arguments.ts';
@@ -10,6 +11,7 @@ import { hasControlCharacter } from '../routing/topic-text.ts';
 import type { QueueTotal } from '../session/delivery.ts';
 import type { PendingWill } from '../session/will.ts';
 import { type DistributeContext, distribute, isBlocked, noteWill, unstored } from './distribute.ts';
+import { stamped } from './stamp.ts';
 import { WillsUnderWay } from './wills-under-way.ts';
 
 interface LocalContext extends DistributeContext, PermissionContext {
@@ -52,8 +54,10 @@ export class LocalPublisher {
   /** Publishes a will, unless its client has lost the permission since it disconnected. */
   publishWill(will: PendingWill): void {
     // The will may have been stored while its topic was allowed.
+    const { refusesControlCharacters, router } = this.#context;
+    const { topic } = will.will;
     const isRefused =
-      this.#context.refusesControlCharacters && hasControlCharacter(will.will.topic);
+      (refusesControlCharacters && hasControlCharacter(topic)) || router.isClosed(topic);
     const isAllowed = !isRefused && isStillAllowed(will, this.#context);
     const publishing = isPending(isAllowed)
       ? isAllowed.then(answer => this.#finishWill(will, answer))
@@ -73,12 +77,15 @@ export class LocalPublisher {
     },
   ): boolean {
     const { router, clock, hooks, hookRunner, retained } = this.#context;
-    const message = encodeMessage(init, will?.client.clientId ?? '');
+    let message = encodeMessage(init, will?.client.clientId ?? '');
+    const route = router.route(message.bytes, message.topicStart, message.topicEnd);
+    if (will !== null && route.stamp !== null) {
+      message = stamped(message, route.stamp, will.client, will.owner, clock.calendarMs());
+    }
     message.startExpiry(clock.wallMs());
     message.account = retained.accounts.of(will?.account ?? '');
     message.willId = will?.id ?? 0;
     message.isWill = will !== null;
-    const route = router.route(message.bytes, message.topicStart, message.topicEnd);
     if (will === null && isBlocked(this.#context, message, route)) {
       this.#context.metrics.messagesDroppedQueueFull += 1;
       return false;

@@ -87,9 +87,16 @@ export class RefusalLog {
     setNewest(this.#notes, noteKey(client, topic), { detail: shortCopy(detail), cause });
   }
 
-  /** Records a connection that ended without the client's DISCONNECT, if the broker ended it. */
-  ended(kind: RefusalKind, client: RefusedClient, reasonCode: number): void {
-    if (reasonCode === ReasonCode.serverShuttingDown) return;
+  /**
+   * Records a connection that ended without the client's DISCONNECT, if the broker ended it.
+   * @returns the cause; null for a shutdown
+   */
+  ended(
+    kind: RefusalKind,
+    client: RefusedClient,
+    reasonCode: number,
+  ): ConnectionEnd['cause'] | null {
+    if (reasonCode === ReasonCode.serverShuttingDown) return null;
     const note = this.#notes.size === 0 ? undefined : this.#notes.get(noteKey(client, ''));
     const isLost = note === undefined && reasonCode === ReasonCode.unspecifiedError;
     const cause = note?.cause ?? causeOf(reasonCode);
@@ -106,9 +113,10 @@ export class RefusalLog {
         remotePort,
       },
     });
-    if (isLost) return;
+    if (isLost) return 'lost';
     this.add(kind, cause, client);
     this.#notes.delete(noteKey(client, ''));
+    return cause;
   }
 
   /** Records a connection that failed in its PROXY, TLS or WebSocket handshake. */

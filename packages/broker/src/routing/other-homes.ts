@@ -34,6 +34,8 @@ export interface OtherHomes {
   readonly hasBacklog: boolean;
   /** Resolves when these homes have confirmed the messages that are queued for them now. */
   forwarded(homes: 'all' | 'linked'): Promise<unknown>;
+  /** Whether the share of a client identifier or topic is this home's, even while it moves. */
+  owns(key: string): boolean;
   /** Whether the share of a client identifier or topic is this home's and is not moving. */
   serves(key: string): boolean;
   /** The first candidate that this home serves; any candidate if it serves no share. */

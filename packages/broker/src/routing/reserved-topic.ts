@@ -6,6 +6,12 @@ const bridgeState = /^\$SYS\/broker\/connection\/[^/]+\/state$/;
 /** Delayed messages wait below this prefix. See `Router.hasDelayed`. */
 export const delayedPrefix = '$godwit-delayed/';
 
+/** The clients' presence records are below this prefix. See `Router.hasPresence`. */
+export const presencePrefix = '$presence/';
+
+/** Changes of presence appear below this prefix, as in EMQX. Unlike other `$SYS` topics, they reach all homes. */
+export const clientEventsPrefix = '$SYS/brokers/';
+
 /** Whether `topic` is closed to all publishing clients, regardless of their permissions. */
 export function isReserved(topic: string): boolean {
   if (!topic.startsWith('$SYS')) return false;
@@ -20,4 +26,9 @@ export function isBridgeState(topic: string): boolean {
 /** Whether each home of a mesh serves a topic or filter from its own `$SYS`. */
 export function isLocalTopic(topic: string): boolean {
   return topic.startsWith('$SYS') && (topic.length === 4 || topic[4] === '/');
+}
+
+/** Whether a home keeps the live messages of a topic or filter to its own subscribers. */
+export function isHomesOwn(topic: string): boolean {
+  return isLocalTopic(topic) && !topic.startsWith(clientEventsPrefix);
 }

@@ -2,12 +2,14 @@
  * A resolved topic: its validated name and its subscribers. A route is current while its generation
  * equals the router's; otherwise it needs `Router.refresh`.
  */
+
 import type { AckLevel } from '../settings/ack-level.ts';
 import { placesOf } from './filter-changes.ts';
 import type { PlainQoS } from './interest.ts';
 import { isReserved } from './reserved-topic.ts';
 import type { SharedGroup } from './shared-group.ts';
 import type { Subscription } from './subscription.ts';
+import type { StampRule } from './topic-rules.ts';
 import { hasControlCharacter } from './topic-text.ts';
 
 /** Estimated bytes of a route without its topic and lists, and of each topic level. */
@@ -28,6 +30,8 @@ export class Route {
   readonly isReserved: boolean;
   /** The topic has a control character, so its messages never take the fast lane. */
   readonly hasControl: boolean;
+  /** The rule that stamps the topic's messages, which then never take the fast lane. */
+  stamp: StampRule | null;
   /** The topic's acknowledgement level; null if the listener's level applies. */
   readonly ackLevel: AckLevel | null;
   /** The counters in `FilterChanges` that concern this topic. */
@@ -58,6 +62,7 @@ export class Route {
     this.levels = this.places.length - 2;
     this.isReserved = isPrivate || isReserved(topic);
     this.hasControl = hasControlCharacter(topic);
+    this.stamp = null;
     this.ackLevel = ackLevel;
     this.changes = -1;
     this.generation = -1;

@@ -2,6 +2,7 @@
  * Finds the receivers of messages. It matches filters once per topic and subscription change, so a
  * message only walks the list of its route.
  */
+
 import { copyBytes, decodeUtf8, FilterTree, validateTopicName } from '@godwit/protocol';
 import type { Message } from '../message/message.ts';
 import { Metrics } from '../metrics/metrics.ts';
@@ -11,13 +12,14 @@ import { hashBytes } from './hash-bytes.ts';
 import { Interest } from './interest.ts';
 import { joinSubscriptions } from './join-subscriptions.ts';
 import type { Receiver } from './receiver.ts';
-import { delayedPrefix } from './reserved-topic.ts';
+import { delayedPrefix, presencePrefix } from './reserved-topic.ts';
 import { Route } from './route.ts';
 import { RouteCache, type RouteCacheLimits } from './route-cache.ts';
 import type { SharedGroup } from './shared-group.ts';
 import type { SharedStrategy } from './shared-strategy.ts';
 import { splitFilter } from './split-filter.ts';
 import { type Subscription, type SubscriptionOptions, withoutNoLocal } from './subscription.ts';
+import { type StampRule, stampRuleOf } from './topic-rules.ts';
 
 const none: readonly never[] = [];
 /** Estimated memory of a merged subscription. */
@@ -39,6 +41,10 @@ export class Router {
   readonly groups: Map<string, SharedGroup>;
   /** Delayed publishing is in use, so its topics are closed to clients. Set before they connect. */
   hasDelayed = false;
+  /** Presence is on, so clients may not publish to its topics. Set before they connect. */
+  hasPresence = false;
+  /** Set before clients connect. */
+  stampRules: readonly StampRule[] = [];
   /** Called when a shared subscription loses a message. */
   onSharedDrop?: (cause: 'no_member' | 'expired', shareName: string, topic: string) => void;
   readonly #filters: FilterTree<Interest>;
@@ -118,6 +124,11 @@ export class Router {
     return this.hasDelayed && topic.startsWith(delayedPrefix);
   }
 
+  /** Whether a feature of the broker keeps clients from publishing to this topic. */
+  isClosed(topic: string): boolean {
+    return this.isPrivate(topic) || (this.hasPresence && topic.startsWith(presencePrefix));
+  }
+
   #changed(filter: string): void {
     this.#changes.note(filter);
     this.generation += 1;
@@ -135,7 +146,8 @@ export class Router {
       const topic = decodeUtf8(bytes, start, end);
       const own = new Uint8Array(end - start);
       copyBytes(bytes, start, end, own, 0);
-      route = new Route(topic, own, hash, this.#ackLevelOf(topic), this.isPrivate(topic));
+      route = new Route(topic, own, hash, this.#ackLevelOf(topic), this.isClosed(topic));
+      if (this.stampRules.length > 0) route.stamp = stampRuleOf(this.stampRules, topic);
       this.refresh(route);
       this.#routes.offer(route);
     } else this.refresh(route);
@@ -212,7 +224,7 @@ export class Router {
     this.#metrics.topicsResolved += 1;
     this.#filters.match(route.topic, found);
     this.#metrics.routesResolved += 1;
-    route.plainQoS = route.hasControl ? -1 : 2;
+    route.plainQoS = route.hasControl || route.stamp !== null ? -1 : 2;
     route.groups = none;
     for (const { plainQoS, groups } of found) {
       if (plainQoS < route.plainQoS) route.plainQoS = plainQoS;

@@ -1,4 +1,4 @@
-/** Optional rules about topics: control characters, rewriting, automatic subscriptions and delays. */
+/** Optional rules about topics: control characters, rewriting, automatic subscriptions, delays and stamps. */
 import { isValidTopicName, parseTopicFilter, type QoS, topicMatchesFilter } from '@godwit/protocol';
 
 export interface TopicRewrite {
@@ -15,6 +15,18 @@ export interface AutoSubscription {
   readonly qos?: number | undefined;
 }
 
+export const stampFields: readonly StampField[] = ['clientId', 'username', 'time'];
+export type StampField = 'clientId' | 'username' | 'time';
+
+export interface StampRule {
+  /** A topic filter. It is matched after rewriting, and includes a listener's mount point. */
+  readonly filter: string;
+  /** Sent as `$clientid`, `$client_username` and `$timestamp`. Default: all three. */
+  readonly fields?: readonly StampField[] | undefined;
+  /** Paths of attributes, each sent as `$attr.PATH` unless it is only the client's own claim. */
+  readonly attributes?: readonly string[] | undefined;
+}
+
 export interface TopicRules {
   /**
    * What happens to a message whose topic has a control character or a non-character. `allow`, the
@@ -27,6 +39,8 @@ export interface TopicRules {
   readonly subscribe?: readonly AutoSubscription[] | undefined;
   /** Enables `$delayed/SECONDS/topic` up to this delay. */
   readonly delayMaxSeconds?: number | undefined;
+  /** Adds the sender and the time to clients' messages as user properties. The first match wins. */
+  readonly stamp?: readonly StampRule[] | undefined;
 }
 
 const isWildcard = (level: string): boolean => level === '+' || level === '#';
@@ -35,7 +49,13 @@ const clientField = /\{(clientId|username)\}/g;
 
 /** Lists the mistakes in `rules`, each with its key, such as `rewrite.0.to`. */
 export function* topicRuleFaults(
-  { rewrite = [], subscribe = [], delayMaxSeconds, controlCharacters = 'allow' }: TopicRules,
+  {
+    rewrite = [],
+    subscribe = [],
+    stamp = [],
+    delayMaxSeconds,
+    controlCharacters = 'allow',
+  }: TopicRules,
   mayRetain = true,
 ): Generator<[key: string, message: string]> {
   if (!['allow', 'refuse'].includes(controlCharacters))
@@ -51,6 +71,12 @@ export function* topicRuleFaults(
       if (!(Number(number) >= 1 && Number(number) <= wildcards))
         yield [`rewrite.${at}.to`, `has ${text}, but "from" has no such wildcard`];
     }
+  }
+  for (const [at, { filter, fields = [] }] of stamp.entries()) {
+    if (parseTopicFilter(filter)?.share !== null)
+      yield [`stamp.${at}.filter`, 'must be a topic filter without $share'];
+    if (!fields.every(field => stampFields.includes(field)))
+      yield [`stamp.${at}.fields`, `may have only ${stampFields.join(', ')}`];
   }
   for (const [at, { filter, qos = 0 }] of subscribe.entries()) {
     if (
@@ -111,4 +137,8 @@ export function autoSubscriptions(
     });
     return isSafe ? { filter, qos: qos as QoS } : [];
   });
+}
+
+export function stampRuleOf(rules: readonly StampRule[], topic: string): StampRule | null {
+  return rules.find(({ filter }) => topicMatchesFilter(topic, filter)) ?? null;
 }

@@ -22,6 +22,7 @@ import { Subscription, type SubscriptionOptions } from '../routing/subscription.
 import type { OwnLimits } from '../settings/client-limits.ts';
 import { Deadline } from '../time/timer-wheel.ts';
 import type { Delivery, StoredDelivery } from './delivery.ts';
+import type { Departure } from './departure.ts';
 import { MemoryQueue } from './memory-queue.ts';
 import { countDrop, Outcome } from './outcome.ts';
 import type { Outlet } from './outlet.ts';
@@ -57,6 +58,8 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   outlet: Outlet | null;
   /** The user who owns the session; null for an anonymous session. */
   owner: string | null;
+  /** How the last connection ended; null if none has since the broker started. */
+  departure: Departure | null;
   /** Seconds that the session outlives its connection; {@link neverExpires}: for ever. */
   expirySeconds: number;
   readonly subscriptions: SubscriptionSet<Session>;
@@ -97,6 +100,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.context = context;
     this.outlet = null;
     this.owner = null;
+    this.departure = null;
     this.expirySeconds = expirySeconds;
     this.subscriptions = new SubscriptionSet();
     this.wildcards = 0;

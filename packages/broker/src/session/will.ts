@@ -1,5 +1,6 @@
 /** A will is kept while its client is connected, and published unless the client ends normally. */
 
+import { isIP } from 'node:net';
 import type { Will } from '@godwit/protocol';
 import type { Clock } from '@godwit/runtime';
 import type { ClientInfo } from '../hooks/hook-types.ts';
@@ -88,6 +89,14 @@ export class PendingWill extends Deadline {
   /** The account that the will counts against if it is retained. */
   get account(): string {
     return this.storedAccount ?? accountName(this.#session, this.client);
+  }
+
+  /** The verified user name of the will's client; null for an anonymous client. */
+  get owner(): string | null {
+    const account = this.storedAccount;
+    if (account === null || this.#session.owner !== null) return this.#session.owner;
+    // A restored will has only its account, which is the address of an anonymous client.
+    return account === '' || isIP(account) !== 0 || account.startsWith('unix:') ? null : account;
   }
 
   /** Stores the will, so that it is published even after a restart. */

@@ -1,4 +1,5 @@
 /** The `ctl` commands for clients and sessions. */
+
 import { UsageError } from '../usage-error.ts';
 import type { Query } from './admin-client.ts';
 import {
@@ -14,6 +15,7 @@ import {
   repeated,
 } from './ctl-command.ts';
 import { pathSegment } from './path-segment.ts';
+import { presenceCommand } from './presence-command.ts';
 import { removalOptions, removeMany } from './remove-many.ts';
 import type { Row } from './table.ts';
 
@@ -44,6 +46,8 @@ export const clientCommands: readonly CtlCommand[] = [
       'subscriptions',
       'queuedMessages',
       'inflightMessages',
+      'left',
+      'reason',
     ],
     options: [
       ...paging,
@@ -58,11 +62,13 @@ export const clientCommands: readonly CtlCommand[] = [
       option('--descending <bool>', 'the largest first: true'),
     ],
     query: clientQuery,
-    row({ connection, ...row }) {
-      const { remoteAddress, username } = (connection ?? {}) as Row;
-      return { ...row, address: remoteAddress, username };
+    row({ connection, departure, ...row }) {
+      const { remoteAddress, username, atMs, reason } = (connection ?? departure ?? {}) as Row;
+      const left = typeof atMs === 'number' ? new Date(atMs).toISOString() : undefined;
+      return { ...row, address: remoteAddress, username, left, reason };
     },
   }),
+  presenceCommand,
   {
     usage: 'client <clientId>',
     summary: 'one session',

@@ -43,6 +43,9 @@ dataDir = ${quoted(dataDir)}
 # Mosquitto's clients disconnect when they receive a topic with a control character.
 [topics]
 controlCharacters = "refuse"
+
+# Each client has a record under $presence/ that says whether it is online.
+[presence]
 ${adminText(admin)}${login ? passwords : ''}`;
 }
 

@@ -131,6 +131,8 @@ export class AccessKeeper {
   /** Rechecks a user's connections after the user's record has changed. */
   async #reauthorize(username: string): Promise<void> {
     const disconnected = await this.#broker().reauthorize(client => client.username === username);
+    if (this.#security?.users?.get(username) === undefined)
+      this.#broker().forgetPresenceOf(username);
     this.#front.log.info('a user was changed', { username, disconnected });
   }
 }

@@ -29,6 +29,10 @@ export async function checkConfig(layers: Layers): Promise<Config> {
   if (success) {
     faults.push(...listenerIssues(data, layers), ...securityIssues(data, layers));
     faults.push(...clusterIssues(data, layers));
+    if (data.presence !== undefined && !data.features.retain) {
+      const place = layers.placeOf(['features', 'retain']);
+      faults.push({ place, message: '[presence] needs features.retain' });
+    }
     for (const [key, message] of topicRuleFaults(data.topics ?? {}, data.features.retain)) {
       faults.push({
         place: layers.placeOf(['topics', ...key.split('.')]),

@@ -4,20 +4,22 @@
  */
 
 import type { CertificateName, SubjectFormat } from '@godwit/auth';
-import type { ClientLimitRule, TopicRules } from '@godwit/broker';
 import {
   type AckLevel,
   type AckRule,
   type BanRequest,
+  type ClientLimitRule,
   type ConnectRules,
   defaultFeatures,
   defaultLimits,
   type Features,
   type Limits,
+  type PresenceOptions,
   type PublishRatePolicy,
   type QueueFullPolicy,
   type SessionTakeover,
   type SharedStrategyName,
+  type TopicRules,
 } from '@godwit/broker';
 import type { FlowsSettings } from '@godwit/flows';
 import type { ClusterConfig } from './cluster-config.ts';
@@ -239,6 +241,7 @@ export interface Config extends FlowsSettings {
   readonly features: Features;
   readonly limits: Limits;
   readonly topics?: TopicRules | undefined;
+  readonly presence?: PresenceOptions | undefined;
   readonly clientLimits?: readonly ClientLimitRule[] | undefined;
 }
 

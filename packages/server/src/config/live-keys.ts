@@ -32,6 +32,7 @@ const sections: Readonly<Record<keyof Config, Section>> = {
   attributes: {},
   delivery: {},
   features: {},
+  presence: {},
   telemetry: {},
   topics: {},
 };

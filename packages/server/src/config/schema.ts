@@ -29,6 +29,7 @@ import {
 } from './config.ts';
 import { flows, remotes } from './flow-schema.ts';
 import { listener } from './listener-schema.ts';
+import { presence } from './presence-schema.ts';
 import { threads } from './threads-schema.ts';
 import { topics } from './topic-schema.ts';
 
@@ -411,4 +412,5 @@ export const configSchema: z.ZodType<Config> = z.strictObject({
   limits,
   clientLimits,
   topics,
+  presence,
 });

@@ -1,5 +1,5 @@
 /** The schema of `[topics]`. */
-import type { TopicRules } from '@godwit/broker';
+import { stampFields, type TopicRules } from '@godwit/broker';
 import { z } from 'zod';
 
 const rulesMax = 64;
@@ -50,6 +50,32 @@ export const topics: z.ZodType<TopicRules | undefined> = z
       .max(rulesMax)
       .optional()
       .describe('Subscriptions that each client gets when it connects.'),
+    stamp: z
+      .array(
+        z.strictObject({
+          filter: topic.describe('A topic filter.'),
+          fields: z
+            .array(z.enum(stampFields))
+            .min(0)
+            .max(3)
+            .optional()
+            .describe('Of `clientId`, `username` and `time`; all three if not given.'),
+          attributes: z
+            .array(z.string().min(1).max(255))
+            .min(0)
+            .max(rulesMax)
+            .optional()
+            .describe('Verified attributes, each sent as `$attr.NAME`.'),
+        }),
+      )
+      .min(0)
+      .max(rulesMax)
+      .optional()
+      .describe(
+        'Adds the sender and the time to clients’ messages, as user properties. The first match wins.',
+      ),
   })
   .optional()
-  .describe('Control characters, delayed publishing, topic rewriting and automatic subscriptions.');
+  .describe(
+    'Control characters, delayed publishing, topic rewriting, automatic subscriptions and stamps.',
+  );

@@ -309,6 +309,7 @@ export class HomeServer {
       limits: this.#ownPart(config.limits),
       bans: config.bans,
       topics: config.topics,
+      presence: config.presence,
       indexedAttributes: config.attributes.filter(one => one.indexed).map(one => one.name),
       features: config.features,
       ...config.delivery,

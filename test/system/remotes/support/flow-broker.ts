@@ -82,6 +82,7 @@ export async function startFlowBroker(toml: string, caFile?: string) {
     });
   return {
     url,
+    adminPort,
     server,
     configFile,
     flows,

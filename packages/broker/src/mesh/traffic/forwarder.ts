@@ -5,7 +5,7 @@ import type { Message } from '../../message/message.ts';
 import { hashBytes } from '../../routing/hash-bytes.ts';
 import type { Verdict } from '../../routing/other-homes.ts';
 import type { Receiver } from '../../routing/receiver.ts';
-import { isBridgeState, isLocalTopic } from '../../routing/reserved-topic.ts';
+import { isBridgeState, isHomesOwn } from '../../routing/reserved-topic.ts';
 import type { Route } from '../../routing/route.ts';
 import { commitLater } from '../peers/mesh-context.ts';
 import { Peer } from '../peers/peer.ts';
@@ -58,7 +58,7 @@ export class Forwarder {
   }
 
   /** Sends a message that the router has delivered. @returns whether an unknown peer may want it */
-  forward(message: Message, { topic, groups, isReserved }: Route): boolean {
+  forward(message: Message, { topic, groups }: Route): boolean {
     const table = this.#table;
     if (message.retain) table.keeperOf(topic)?.addressRetained();
     const isForAll = isBridgeState(topic);
@@ -70,7 +70,10 @@ export class Forwarder {
     }
     if (message.qos > 0) table.checkLeases();
     const isGuess =
-      message.qos > 0 && table.unknown.length > 0 && !isReserved && !isLocalTopic(topic);
+      message.qos > 0 &&
+      table.unknown.length > 0 &&
+      !table.context.router.isPrivate(topic) &&
+      !isHomesOwn(topic);
     if (isGuess) {
       for (const peer of table.unknown) peer.addressPlain(true);
       const except = groups.map(({ members }) => members[0].filter);
@@ -154,5 +157,5 @@ function isFullQueue({ receiver }: { readonly receiver: Receiver }): boolean {
 }
 
 function staysHere(topic: string): boolean {
-  return isLocalTopic(topic) && !isBridgeState(topic);
+  return isHomesOwn(topic) && !isBridgeState(topic);
 }

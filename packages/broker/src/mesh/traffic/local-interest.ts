@@ -1,6 +1,6 @@
 /** Tells the peers about this home's filters, group members and full queues. */
 
-import { isLocalTopic } from '../../routing/reserved-topic.ts';
+import { isHomesOwn } from '../../routing/reserved-topic.ts';
 import { splitFilter } from '../../routing/split-filter.ts';
 import type { Member, Subscription } from '../../routing/subscription.ts';
 import type { PeerTable } from '../peers/peer-table.ts';
@@ -53,7 +53,7 @@ export class LocalInterest {
   count(subscription: Subscription, change: 1 | -1): void {
     if (subscription.receiver.isRemote) return;
     const { filter, share } = splitFilter(subscription.filter);
-    if (isLocalTopic(filter)) return;
+    if (isHomesOwn(filter)) return;
     this.#schedule();
     if (share !== null) {
       this.#changedMembers.add(subscription as Member);

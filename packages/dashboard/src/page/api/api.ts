@@ -1,5 +1,6 @@
 /** One function for each HTTP API call that the dashboard makes. */
 
+import type { PresenceRecord } from '@godwit/broker';
 import type { Query } from '../format/query.ts';
 import type {
   Alarm,
@@ -93,6 +94,17 @@ export const api = {
     request<RetainedSummary>('GET', '/retained/message', { query: { topic }, signal }).catch(
       nullWhereMissing,
     ),
+  /** Null if the client has no presence record. */
+  async presence(id: string, signal?: AbortSignal): Promise<PresenceRecord | null> {
+    const filter = `$presence/${id.replace(/[+#%\p{Cc}\p{NChar}]/gu, encodeURIComponent)}`;
+    const query = { filter, payloads: true };
+    const { items } = await request<Page<{ payloadBase64?: string }>>('GET', '/retained', {
+      query,
+      signal,
+    });
+    const bytes = Uint8Array.from(atob(items[0]?.payloadBase64 ?? ''), text => text.charCodeAt(0));
+    return bytes.length === 0 ? null : JSON.parse(new TextDecoder().decode(bytes));
+  },
   deleteRetained: (topic: string) =>
     request<void>('DELETE', '/retained/message', { query: { topic } }),
 

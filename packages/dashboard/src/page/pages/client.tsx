@@ -14,6 +14,7 @@ import { Failed, Loading } from '../parts/states.tsx';
 import { goTo, linkTo, place } from '../router.ts';
 import { mayWrite } from '../session.ts';
 import { ClientAttributes } from './client-attributes.tsx';
+import { ClientDeparture } from './client-departure.tsx';
 import { ClientTrace } from './client-trace.tsx';
 import { protocolNames } from './protocol-names.ts';
 
@@ -33,6 +34,12 @@ export function ClientPage() {
         <h1>{id}</h1>
         {data && mayWrite.value && <Actions client={data} changed={client.reload} />}
       </header>
+      {(error !== undefined || data?.isConnected === false) && (
+        <ClientDeparture
+          id={id}
+          departure={error === undefined ? (data?.departure ?? null) : null}
+        />
+      )}
       {error !== undefined && <Failed why={error} retry={client.reload} />}
       {data === undefined ? error === undefined && <Loading /> : <Details client={data} />}
     </>

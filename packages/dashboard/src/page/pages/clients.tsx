@@ -1,12 +1,15 @@
 /** Lists all sessions, including those of offline clients. */
 
+import { systemClock } from '@godwit/runtime';
 import type { Session } from '../api/answers.ts';
 import { api } from '../api/api.ts';
+import { shortTime } from '../format/times.ts';
 import { bytes, count } from '../format/units.ts';
 import { Amount } from '../parts/amount.tsx';
 import { type Column, LongList } from '../parts/long-list.tsx';
 import { Empty } from '../parts/states.tsx';
 import { linkTo, place, refine } from '../router.ts';
+import { reasonText } from './client-departure.tsx';
 import { protocolNames } from './protocol-names.ts';
 
 /** The most rows that the broker sorts. */
@@ -27,13 +30,26 @@ const columns: readonly Column<Session>[] = [
     title: 'User',
     width: 'minmax(5rem, 1fr)',
     isMinor: true,
-    cell: ({ connection }) => connection?.username ?? <span class="quiet">–</span>,
+    cell: ({ connection, departure }) =>
+      (connection ?? departure)?.username ?? <span class="quiet">–</span>,
   },
   {
     title: 'Address',
     width: 'minmax(7rem, 1.2fr)',
     isMinor: true,
-    cell: ({ connection }) => connection?.remoteAddress ?? <span class="quiet">–</span>,
+    cell: ({ connection, departure }) =>
+      (connection ?? departure)?.remoteAddress ?? <span class="quiet">–</span>,
+  },
+  {
+    title: 'Left',
+    width: 'minmax(5rem, 1.2fr)',
+    isMinor: true,
+    cell: ({ departure }) =>
+      departure && (
+        <span title={reasonText(departure.reason)}>
+          {shortTime(departure.atMs, systemClock.wallMs())}
+        </span>
+      ),
   },
   {
     title: 'MQTT',

@@ -1,0 +1,195 @@
+/**
+ * Keeps one retained record for each client under `$presence/`. Only the client's home writes it,
+ * so its changes arrive in order. After a crash or a move, the home corrects the records that still
+ * say online.
+ */
+import type { ConnectPacket } from '@godwit/protocol';
+import type { Timer } from '@godwit/runtime';
+import type { ClientInfo } from '../hooks/hook-types.ts';
+import { presencePrefix } from '../routing/reserved-topic.ts';
+import type { Departure } from '../session/departure.ts';
+import type { SessionTable } from '../session/session-table.ts';
+import {
+  type PresenceOptions,
+  type PresenceSettings,
+  presenceSettings,
+} from '../settings/presence-options.ts';
+import { adminClientPrefix } from '../shares/share-map.ts';
+import {
+  clientIdOf,
+  type PresenceRecord,
+  topicPartOf,
+  vouchedAttributes,
+} from './presence-record.ts';
+import { RecordWriter, type WriterContext } from './record-writer.ts';
+import { walkRecords } from './walk-records.ts';
+
+export interface PresenceContext extends WriterContext {
+  readonly sessions: SessionTable;
+}
+
+/** Each home retains this topic itself, so that it knows at its next start that it wrote records. */
+const markerTopic = '$SYS/presence';
+/** Moves come in many steps. The check of the records waits until they have paused for this long. */
+const settleMs = 1000;
+const noBytes = new Uint8Array();
+
+export class Presence {
+  readonly #context: PresenceContext;
+  readonly #settings: PresenceSettings;
+  readonly #writer: RecordWriter;
+  /** The records of the connected clients, by connection. */
+  readonly #online = new WeakMap<object, PresenceRecord>();
+  /** The users whose records the next check removes, with the time of each user's removal. */
+  #removedUsers = new Map<string, number>();
+  /** No record is corrected before this time, so that its client can come back first. */
+  #checkAtMs = 0;
+  #timer: Timer | null = null;
+  #isChecking = false;
+  #isStopped = false;
+  /** The reason that the next check gives to stale records; null if no check is needed. */
+  #staleReason: 'restart' | 'moved' | null = null;
+
+  constructor(context: PresenceContext, options: PresenceOptions) {
+    this.#context = context;
+    this.#settings = presenceSettings(options);
+    this.#writer = new RecordWriter(context, this.#settings, () =>
+      this.#check('restart', settleMs),
+    );
+  }
+
+  /** Removes the records of an earlier run, for a broker whose presence is off now. */
+  static async removeAll(context: PresenceContext): Promise<void> {
+    if (context.retained.get(markerTopic) === undefined) return;
+    const writer = new RecordWriter(context, presenceSettings({}), () => {});
+    await walkRecords(context, (topic, record) => {
+      if (record !== null) writer.write(clientIdOf(topic), null);
+    });
+    await writer.flushed();
+    if (!context.hookRunner.isStopped)
+      writer.send({ topic: markerTopic, payload: noBytes, qos: 0, retain: true });
+  }
+
+  /** Call it when the stored data is loaded. */
+  start(): void {
+    if (this.#context.retained.get(markerTopic) === undefined) {
+      this.#writer.send({ topic: markerTopic, payload: Buffer.from('on'), qos: 0, retain: true });
+    }
+    this.#check('restart', this.#graceMs);
+  }
+
+  /** This home has got the clients of another home. */
+  onGained(): void {
+    this.#check('moved', Math.max(this.#graceMs, settleMs));
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  /** @param owner the verified user name */
+  connected(
+    connection: { readonly client: ClientInfo },
+    { cleanStart, keepAlive }: Pick<ConnectPacket, 'cleanStart' | 'keepAlive'>,
+    owner: string | null,
+  ): void {
+    const { client } = connection;
+    if (client.clientId.startsWith(adminClientPrefix)) return;
+    const nowMs = this.#nowMs();
+    const record: PresenceRecord = {
+      online: true,
+      clientid: client.clientId,
+      username: owner ?? undefined,
+      ipaddress: client.remoteAddress,
+      proto_ver: client.protocolVersion,
+      keepalive: keepAlive,
+      clean_start: cleanStart,
+      connected_at: nowMs,
+      ts: nowMs,
+      client_attrs: vouchedAttributes(client),
+    };
+    this.#online.set(connection, record);
+    this.#writer.write(record.clientid, record);
+  }
+
+  /** @param isBrokersOwn the broker cut the connection, and the client is expected back */
+  disconnected(connection: object, { atMs, reason }: Departure, isBrokersOwn: boolean): void {
+    const online = this.#online.get(connection);
+    if (online === undefined) return;
+    const record = { ...online, online: false, ts: atMs, disconnected_at: atMs, reason };
+    const delayMs = isBrokersOwn ? this.#graceMs : this.#settings.offlineDelaySeconds * 1000;
+    // The record of the connection that takes over replaces this change before any delay ends.
+    this.#writer.write(record.clientid, record, Math.max(delayMs, reason === 'taken_over' ? 1 : 0));
+  }
+
+  /** Removes the record of a client that is offline. */
+  forgetClient(clientId: string): void {
+    this.#writer.remove(clientId);
+  }
+
+  /** Removes the records that a user's clients have now, unless they are connected. */
+  forgetUser(username: string): void {
+    this.#removedUsers.set(username, this.#nowMs());
+    this.#check(this.#staleReason ?? 'restart', 0);
+  }
+
+  /** How long a client that the broker has cut may take to come back. */
+  get #graceMs(): number {
+    const willGraceMs = this.#context.durability?.heldWills.graceMs ?? 0;
+    return Math.max(willGraceMs, this.#settings.offlineDelaySeconds * 1000);
+  }
+
+  #nowMs(): number {
+    return Math.floor(this.#context.clock.calendarMs());
+  }
+
+  /** Has all records checked after `delayMs`. One check runs at a time, and serves all requests. */
+  #check(staleReason: 'restart' | 'moved', delayMs: number): void {
+    const { clock } = this.#context;
+    if (this.#staleReason !== 'restart') this.#staleReason = staleReason;
+    this.#checkAtMs = Math.max(this.#checkAtMs, clock.monotonicMs() + delayMs);
+    if (this.#isChecking || this.#isStopped) return;
+    this.#timer?.cancel();
+    const leftMs = Math.max(0, this.#checkAtMs - clock.monotonicMs());
+    this.#timer = clock.after(leftMs, () => void this.#checkNow());
+  }
+
+  async #checkNow(): Promise<void> {
+    const { hookRunner, clock } = this.#context;
+    const [reason, removedUsers] = [this.#staleReason!, this.#removedUsers];
+    this.#staleReason = null;
+    this.#removedUsers = new Map();
+    this.#isChecking = true;
+    await walkRecords(this.#context, (topic, record) => {
+      // Clients that this home has got during the check have their grace period too.
+      const mayCorrect = clock.monotonicMs() >= this.#checkAtMs - 1;
+      this.#correct(topic, record, mayCorrect ? reason : null, removedUsers);
+    }).catch(error => hookRunner.failed('checking the presence records', null, error));
+    this.#isChecking = false;
+    if (this.#staleReason !== null) this.#check(this.#staleReason, 0);
+  }
+
+  /** @param reason null leaves a stale record to the next check */
+  #correct(
+    topic: string,
+    record: PresenceRecord | null,
+    reason: 'restart' | 'moved' | null,
+    removedUsers: ReadonlyMap<string, number>,
+  ): void {
+    const clientId = clientIdOf(topic);
+    const writer = this.#writer;
+    if (topic !== presencePrefix + topicPartOf(clientId)) {
+      // No record can replace this message of a client, because none has its topic.
+      writer.send({ topic, payload: noBytes, qos: 1, retain: true });
+      return;
+    }
+    if (this.#context.sessions.get(clientId)?.isConnected) return;
+    const removedAtMs = removedUsers.get(record?.username ?? '') ?? -1;
+    if (record === null ? !writer.isWaiting(clientId) : record.connected_at <= removedAtMs) {
+      writer.remove(clientId);
+    } else if (record?.online && reason !== null && !writer.isWaiting(clientId)) {
+      writer.write(clientId, { ...record, online: false, ts: this.#nowMs(), reason });
+    }
+  }
+}

@@ -1,0 +1,44 @@
+/** `godwit ctl presence`: lists the retained records below `$presence/`. */
+import type { PresenceRecord } from '@godwit/broker';
+import { type CtlCommand, option, print, readList } from './ctl-command.ts';
+import { type Row, table } from './table.ts';
+
+export const presenceCommand: CtlCommand = {
+  usage: 'presence [prefix]',
+  summary: 'which clients are online, and when and why the others left; needs [presence]',
+  options: [option('--offline', 'only the clients that are away')],
+  async run(api, [prefix = ''], { offline, json }) {
+    const query = { filter: '$presence/#', payloads: 'true' };
+    const { items, missingHomes } = await readList(api, '/retained', query, { all: true });
+    const records = items
+      .flatMap(recordOf)
+      .filter(({ clientid, online }) => clientid.startsWith(prefix) && !(offline && online))
+      .sort((a, b) => (a.clientid < b.clientid ? -1 : 1));
+    if (json !== undefined) print({ items: records, missingHomes });
+    else
+      process.stdout.write(
+        table(records.map(rowOf), ['clientId', 'online', 'since', 'reason', 'username', 'address']),
+      );
+    if (items.length === 0)
+      process.stderr.write('there are no records; is [presence] in the configuration?\n');
+  },
+};
+
+/** Skips other messages, which clients can retain there while presence is off. */
+function recordOf({ payloadBase64 }: Row): PresenceRecord[] {
+  try {
+    const record: PresenceRecord = JSON.parse(
+      Buffer.from(String(payloadBase64), 'base64').toString(),
+    );
+    return typeof record.clientid === 'string' && Number.isFinite(new Date(record.ts).getTime())
+      ? [record]
+      : [];
+  } catch {
+    return [];
+  }
+}
+
+function rowOf({ clientid, online, ts, reason, username, ipaddress }: PresenceRecord): Row {
+  const since = new Date(ts).toISOString();
+  return { clientId: clientid, online, since, reason, username, address: ipaddress };
+}
