@@ -70,6 +70,7 @@ export async function resolveAccess(flags: AdminAccess): Promise<ResolvedAccess>
 /** The first of the usual ports at which Godwit answers. No credentials are sent. */
 export async function findLocalBroker(ports: readonly number[] = adminPorts): Promise<string> {
   const urls = ports.map(port => `http://127.0.0.1:${port}`);
+  let isDefaultSlow = false;
   for (const url of urls) {
     const signal = AbortSignal.timeout(probeTimeoutMs);
     const answer = await fetch(`${url}/api/v1/me`, { signal, redirect: 'error' })
@@ -77,7 +78,10 @@ export async function findLocalBroker(ports: readonly number[] = adminPorts): Pr
       .catch(() => undefined);
     const { scopes, status, detail } = Object(answer);
     if (scopes !== undefined || (typeof status === 'number' && detail !== undefined)) return url;
+    isDefaultSlow ||= signal.aborted && url === urls[0];
   }
+  // A cluster node passes the probe on to its home, which may hang just when the status is needed.
+  if (isDefaultSlow) return urls[0];
   throw new Error(
     `cannot reach ${urls.join(' or ')}: no broker answers there; start it with --admin, or give --url`,
   );
