@@ -180,3 +180,34 @@ for (const refusal of ['0x97', 'hanging up'] as const) {
     );
   });
 }
+
+test('of two flows with one exact identifier, the source works and the target keeps its messages', {
+  skip,
+}, async t => {
+  const cloud = await startMosquitto('5');
+  t.after(() => cloud.close());
+  await using up = await startFlow(cloud, 'up/{topic}');
+  const flows = [
+    { name: 'f', from: 'site/#', to: 'r:up/{topic}' },
+    { name: 'down', from: 'r:command/#', to: '{topic}' },
+  ];
+  const { username, password } = cloud;
+  const apply = (exactId: boolean): Promise<void> => {
+    const url = new URL(cloud.url);
+    url.searchParams.set('exactId', `${exactId}`);
+    return up.flows.apply({
+      remotes: { r: { url: url.href, username, password, clientId: 'site7' } },
+      flows,
+    });
+  };
+  const down = () => up.flows.list()[1];
+  await apply(true);
+  await up.until(flow => flow.state === 'failed' && down().state === 'flowing');
+  assert.match(up.status().error!, /exactId.* the source of the flow down/);
+  await up.publish(['1', '2', '3']);
+  await cloud.publish('command/valve', ['open', 'close']);
+  await up.until(() => down().counts.done === 2);
+  assert.deepEqual([up.status().waitingMessages, down().lastError], [3, null]);
+  await apply(false);
+  await up.until(flow => flow.counts.done === 3);
+});

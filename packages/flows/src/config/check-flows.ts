@@ -47,8 +47,6 @@ export function checkFlows(settings: FlowsSettings): FlowFault[] {
     ...flows.flatMap((flow, index) => below(['flows', `${index}`], flowFaults(flow, settings))),
   ];
   if (faults.length > 0) return faults;
-  const shared = sharedIdFault(settings);
-  if (shared !== null) return [shared];
   const toFiles = flows.filter(({ to }) =>
     /^\s*(file|s3):/i.test(remoteOf(settings, to)?.url ?? ''),
   );
@@ -140,27 +138,6 @@ function* headerFaults(
       yield { path, message: '{password} needs password or passwordFile in the remote' };
     }
   }
-}
-
-/** An MQTT broker allows one connection for each client identifier, and each end of a flow has its own. */
-function sharedIdFault(settings: FlowsSettings): FlowFault | null {
-  const users = new Map<string, string>();
-  for (const [index, flow] of (settings.flows ?? []).entries()) {
-    for (const end of ['from', 'to'] as const) {
-      const remote = remoteOf(settings, flow[end]);
-      const url = remote && parseRemoteUrl(remote.url).urls[0];
-      if (remote?.clientId === undefined || url?.searchParams.get('exactId') !== 'true') continue;
-      const id = `${url.host} ${remote.clientId}`;
-      if (users.has(id)) {
-        const message =
-          `with exactId, this would use the same client identifier as the flow ${users.get(id)}, and ` +
-          'the two connections would end each other; remove exactId, or add a remote with another clientId';
-        return { path: ['flows', `${index}`, end], message };
-      }
-      users.set(id, flow.name);
-    }
-  }
-  return null;
 }
 
 function endFault(end: string, place: string, role: Role, settings: FlowsSettings): string | null {

@@ -10,6 +10,7 @@ import {
 } from '@godwit/runtime';
 import type { Engine } from '@godwit/storage';
 import { isOneWay } from '../config/find-loop.ts';
+import { idConflictsOf } from '../config/id-conflicts.ts';
 import { hideSecret, readRemote } from '../config/read-remote.ts';
 import { parseRemoteUrl } from '../config/remote-address.ts';
 import {
@@ -275,7 +276,15 @@ export class Flows {
     const hasWayBack =
       source !== null && settings.flows!.some(({ to }) => remoteOf(settings, to) === source);
     const { brokerId } = this.#host.state;
-    return { flow, source, target, hasWayBack, isOneWay: isOneWay(flow, settings), brokerId };
+    return {
+      flow,
+      source,
+      target,
+      hasWayBack,
+      isOneWay: isOneWay(flow, settings),
+      conflicts: idConflictsOf(flow, settings),
+      brokerId,
+    };
   }
 
   #sample(): void {

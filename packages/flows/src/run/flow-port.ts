@@ -18,6 +18,8 @@ export interface FlowJob {
   readonly hasWayBack: boolean;
   /** The flow goes from remote to remote, and no chain of flows leads back to its source. */
   readonly isOneWay?: boolean;
+  /** The reason for each end that must not connect, because another end has its client identifier. */
+  readonly conflicts?: Readonly<Partial<Record<Role, string>>>;
 }
 
 /** Messages by what became of them. */

@@ -140,6 +140,8 @@ class Connector<T extends Closable> {
   async #serve(signal: AbortSignal, onLost: (error: Error) => void): Promise<void> {
     const { job, port, clock } = this.#run;
     const { role } = this.#end;
+    const conflict = job.conflicts?.[role];
+    if (conflict !== undefined) throw new RemoteError('failed', conflict);
     const remote = job[role] && (await readRemote(job[role]));
     this.#remote = remote;
     signal.throwIfAborted();

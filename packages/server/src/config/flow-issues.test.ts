@@ -58,10 +58,6 @@ describe('the configuration of flows', () => {
       [`${web}headers = { X-Key = "{password}" }`, /headers.X-Key: \{password\} needs password/],
       [`${web}${flow('f', 'a', 'web:/')}headers = { A = "b\\nc" }`, /expected one line of ASCII/],
       [`${web}${flow('f', 'a', 'web:/')}retain = true`, /only a flow to an MQTT topic/],
-      [
-        `[remotes.c]\nurl = "mqtt://a.example?exactId=true"\nclientId = "x"\n${flow('up', 'a', 'c:a')}${flow('down', 'c:b', 'b')}`,
-        /flows.1.from: with exactId, .* as the flow up/,
-      ],
       [flow('a__b', 'a', 'b'), /flows.0.name: a name is/],
       ['[remotes.x]\nurl = "amqp://a.example"', /g.toml:2: .*one of the schemes .*mqtt/],
       [`${cloud}passwordFil = "x"`, /did you mean passwordFile/],
