@@ -220,6 +220,7 @@ describe('each', () => {
     assert.equal(apply(rule, '{}'), 'dead: each: payload.l is missing');
     assert.equal(apply(rule, '{"l":[{"v":1},{}]}'), 'dead: payload: item.v is missing');
     assert.match(apply(rule, '{"l":1}'), /not a list or an object/);
+    assert.match(apply({ each: 'payload' }, '{"t":nan}'), /^dead: .*invalid JSON is read as text/);
     assert.match(apply({ each: 'raw.chunks(1)' }, 'x'.repeat(20_001)), /at most 20000/);
     assert.match(
       apply({ each: 'raw.chunks(1)', payload: 'raw' }, 'x'.repeat(5000)),

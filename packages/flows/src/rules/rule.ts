@@ -213,8 +213,10 @@ function toBoolean(value: unknown): boolean {
 }
 
 function toItems(value: unknown): [index: bigint | string, item: unknown][] {
-  if (!Array.isArray(value) && !isJsonObject(value))
-    throw new Error('the result is not a list or an object');
+  if (!Array.isArray(value) && !isJsonObject(value)) {
+    const hint = typeof value === 'string' ? ', but text; invalid JSON is read as text' : '';
+    throw new Error(`the result is not a list or an object${hint}`);
+  }
   const items: [bigint | string, unknown][] = Array.isArray(value)
     ? value.map((item, index) => [BigInt(index), item])
     : entriesOf(value);
