@@ -93,6 +93,10 @@ export const brokerMetrics: Readonly<Record<Counted, BrokerMetric>> = {
   ),
   payloadsInvalid: counter('payloads_invalid', 'Payloads too large, or not the UTF-8 they said.'),
   authenticationsRefused: counter('authentications_refused', 'Clients not let in.'),
+  authChallengesExceeded: counter(
+    'auth_challenges_exceeded',
+    'Authentications refused because they needed too many challenges.',
+  ),
   publishesUnauthorized: counter('publishes_unauthorized', 'Messages not allowed to be published.'),
   subscriptionsRevoked: counter('subscriptions_revoked', 'Subscriptions not allowed any more.'),
   permissionsExpired: counter('permissions_expired', 'Connections whose permissions expired.'),

@@ -50,7 +50,7 @@ const countedBy: Readonly<Record<string, keyof Metrics>> = {
   'limits.flappingConnectsMax': 'clientsFlapping',
   'limits.connectTimeoutMs': 'connectTimeouts',
   'limits.totalConnectBytesMax': 'connectsCut',
-  'limits.authChallengesMax': 'authenticationsRefused',
+  'limits.authChallengesMax': 'authChallengesExceeded',
   'limits.hookTimeoutMs': 'hookTimeouts',
   'limits.sessionsMax': 'sessionsRefused',
   'limits.sessionsPerUsernameMax': 'sessionsRefused',

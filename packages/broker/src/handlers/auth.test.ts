@@ -189,6 +189,7 @@ suite('enhanced authentication', () => {
     await raw.expect({ type: connack, reasonCode: 0x87 });
     await raw.expectClosed();
     assert.equal(broker.metrics.authenticationsRefused, 1);
+    assert.equal(broker.metrics.authChallengesExceeded, 1);
   });
 
   test('the connect timeout ends a client that does not go on', async () => {

@@ -138,6 +138,7 @@ export class AuthHandler {
         return this.#succeed(connection, authentication, step);
       case ReasonCode.continueAuthentication:
         if (authentication.challenges === this.#context.limits.authChallengesMax) {
+          this.#context.metrics.authChallengesExceeded += 1;
           return this.#refuse(connection, { reasonCode: ReasonCode.notAuthorized });
         }
         authentication.challenges += 1;

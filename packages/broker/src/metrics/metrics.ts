@@ -74,6 +74,8 @@ export class Metrics {
   payloadsInvalid = 0;
   /** Refusals by `authenticate` or an authentication method, at CONNECT or later. */
   authenticationsRefused = 0;
+  /** Authentications refused at `authChallengesMax`; also counted in `authenticationsRefused`. */
+  authChallengesExceeded = 0;
   publishesUnauthorized = 0;
   /** Messages withheld from a subscriber by `authorizeReceive`. */
   messagesDroppedUnauthorized = 0;

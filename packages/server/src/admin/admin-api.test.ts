@@ -145,6 +145,11 @@ ${limits}
     deepEqual([changed.key, changed.before, changed.after], ['limits.inflightMax', 7, 5]);
     const queue = limits.find(one => one.key === 'limits.queueMessagesMax');
     deepEqual([queue.used, queue.hits, queue.counter], [null, 0, 'messagesDroppedQueueFull']);
+    // A wrong password raises authenticationsRefused, and must not count as a hit of a limit.
+    const { items } = (await call('GET', '/limits'))[1];
+    const counters = items.map((item: { counter: string | null }) => item.counter);
+    equal(counters.includes('authenticationsRefused'), false);
+    equal(counters.includes('authChallengesExceeded'), true);
   });
 
   test('the configuration is checked and read again; one with faults changes nothing', async () => {
