@@ -82,7 +82,7 @@ add('usr/bin/godwit', readFileSync(join(distribution, 'debian/godwit.sh')), 0o75
 add('etc/godwit/godwit.toml', readFileSync(join(distribution, 'debian/godwit.toml')));
 for (const unit of ['godwit.service', 'godwit.socket']) {
   const text = readFileSync(join(distribution, unit), 'utf8');
-  add(`usr/lib/systemd/system/${unit}`, text.replace('/usr/local/bin/', '/usr/bin/'));
+  add(`usr/lib/systemd/system/${unit}`, text.replaceAll('/usr/local/bin/', '/usr/bin/'));
 }
 
 const [sizeKib] = run('du', '-sk', '.').split('\t');

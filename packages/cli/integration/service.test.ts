@@ -3,7 +3,7 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { appendFile, copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -81,10 +81,31 @@ suite('under systemd', { timeout }, () => {
     await says('WATCHDOG=1');
     serving.kill('SIGHUP');
     await says('RELOADING=1');
-    await says('READY=1');
+    await says('READY=1\nSTATUS=listening');
+    await appendFile(join(folder, 'godwit.toml'), '[auth]\nsessionTakeover = "nobody"\n');
+    serving.kill('SIGHUP');
+    await says('RELOADING=1');
+    await says('READY=1\nSTATUS=the last reload failed: ');
     serving.kill('SIGTERM');
     await says('STOPPING=1');
     equal((await serving.outcome).code, 0);
+  });
+
+  test('the unit’s reload fails if the configuration is invalid', async () => {
+    const [, command = ''] =
+      /^ExecReload=\S+godwit (.*)$/m.exec(await readFile(unit, 'utf8')) ?? [];
+    const file = join(folder, 'reloaded.toml');
+    const args = command
+      .replace('/etc/godwit/godwit.toml', file)
+      .replace('$' + '{STATE_DIRECTORY}', join(folder, 'data'))
+      .split(' ');
+    // The user store is valid only with the data directory that the unit supplies.
+    await writeFile(file, '[[authenticators]]\ntype = "store"\n');
+    equal((await godwit(...args).outcome).code, 0);
+    await appendFile(file, '[acl]\nfile = "missing.toml"\n');
+    const { code, stderr } = await godwit(...args).outcome;
+    equal(code, 1);
+    match(stderr, /acl\.file is "missing.toml", which does not exist/);
   });
 
   test('goes on where nobody can be told', async t => {
@@ -129,7 +150,7 @@ suite('under systemd', { timeout }, () => {
   test('the unit files are some', { skip: lacks('systemd-analyze') }, async () => {
     const copy = join(folder, 'godwit.service');
     const text = await readFile(unit, 'utf8');
-    await writeFile(copy, text.replace('/usr/local/bin/godwit', launcher));
+    await writeFile(copy, text.replaceAll('/usr/local/bin/godwit', launcher));
     await copyFile(unit.replace(/service$/, 'socket'), join(folder, 'godwit.socket'));
     const args = ['verify', '--man=no', copy, join(folder, 'godwit.socket')];
     deepEqual(await new Program('systemd-analyze', args).outcome, {

@@ -33,8 +33,26 @@ suite('ServiceManager', () => {
     await manager.reloading(Promise.resolve());
     manager.stopping();
     await manager.close();
-    deepEqual(words, ['READY=1 STATUS=listening', 'RELOADING=1', 'READY=1', 'STOPPING=1']);
+    deepEqual(words, [
+      'READY=1 STATUS=listening',
+      'RELOADING=1',
+      'READY=1 STATUS=listening',
+      'STOPPING=1',
+    ]);
     equal(clock.timerCount, 0);
+  });
+
+  test('a failed reload is the status until a reload works', async () => {
+    const { manager, words } = managed({ NOTIFY_SOCKET: '/run/notify' });
+    manager.ready('listening');
+    await manager.reloading(Promise.reject(new Error('first fault\nsecond fault')));
+    await manager.reloading(Promise.resolve());
+    await manager.close();
+    deepEqual(words.slice(2), [
+      'READY=1 STATUS=the last reload failed: first fault',
+      'RELOADING=1',
+      'READY=1 STATUS=listening',
+    ]);
   });
 
   test('gives signs of life twice as often as it has to, until it is closed', async () => {

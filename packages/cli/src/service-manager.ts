@@ -28,6 +28,8 @@ export class ServiceManager {
   /** The last notification. Each is a process of its own, so they are chained to keep order. */
   #saying: Promise<void>;
   #timer: Timer | null;
+  /** The status line of a healthy service. */
+  #status = '';
 
   /** @param onError called for each notification that failed */
   constructor(
@@ -48,18 +50,22 @@ export class ServiceManager {
 
   /** Reports that the service is ready, and starts the watchdog notifications. */
   ready(status: string): void {
+    this.#status = status;
     this.#say('READY=1', `STATUS=${status}`);
     if (this.#isListening && this.#intervalMs > 0) this.#wait();
   }
 
-  /** Reports a reload that lasts until `done` settles. */
-  async reloading(done: Promise<void>): Promise<void> {
+  /** Reports a reload that lasts until `done` settles. A failure is the status until a reload works. */
+  async reloading(done: Promise<unknown>): Promise<void> {
     this.#say('RELOADING=1');
+    let status = this.#status;
     try {
       await done;
-    } finally {
-      this.#say('READY=1');
+    } catch (error) {
+      // A line break would start another assignment.
+      status = `the last reload failed: ${(error as Error).message.split('\n')[0]}`;
     }
+    this.#say('READY=1', `STATUS=${status}`);
   }
 
   /** Reports the shutdown. Watchdog notifications continue, since it may take a while. */

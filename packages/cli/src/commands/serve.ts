@@ -1,13 +1,7 @@
 /** `godwit serve`: runs a server until it is told to stop. */
 import { existsSync } from 'node:fs';
 import { systemClock } from '@godwit/runtime';
-import {
-  type ConfigSources,
-  defaultConfig,
-  portMax,
-  readConfig,
-  type Server,
-} from '@godwit/server';
+import { type ConfigSources, defaultConfig, portMax, readConfig } from '@godwit/server';
 import { dedicateProcess, startServer } from '@godwit/server/threads';
 import { Command } from 'commander';
 import { append } from '../arguments/append.ts';
@@ -108,7 +102,7 @@ async function serve(values: Values): Promise<number> {
     exitCode = ExitCode.failure;
     stop();
   });
-  const onHangup = (): void => void manager.reloading(reload(server));
+  const onHangup = (): void => void manager.reloading(server.reread());
   process.on('SIGHUP', onHangup);
   for (const url of server.urls) {
     process.stdout.write(`godwit ${version()} listening on ${url}\n`);
@@ -129,11 +123,6 @@ async function serve(values: Values): Promise<number> {
   ignoreSignals();
   process.off('SIGHUP', onHangup);
   return exitCode;
-}
-
-/** Reloads the configuration. The server itself logs any errors. */
-async function reload(server: Pick<Server, 'reread'>): Promise<void> {
-  await server.reread().catch(() => {});
 }
 
 /** On disposal, returns the files that a run under sudo has created to the folder's owner. */

@@ -135,7 +135,10 @@ async function checkProgram(user: ServiceUser): Promise<void> {
 }
 
 function unitText(configFile: string): string {
-  const words = [process.execPath, realpathSync(process.argv[1]), 'serve', '--config', configFile];
+  const command = (...words: string[]): string =>
+    [process.execPath, realpathSync(process.argv[1]), ...words]
+      .map(word => JSON.stringify(word).replace(/[%$]/g, '$&$&'))
+      .join(' ');
   return `[Unit]
 Description=Godwit MQTT broker
 Wants=network-online.target
@@ -144,8 +147,9 @@ After=network-online.target
 [Service]
 Type=notify
 NotifyAccess=all
-ExecStart=${words.map(word => JSON.stringify(word).replace(/[%$]/g, '$&$&')).join(' ')}
+ExecStart=${command('serve', '--config', configFile)}
 ExecReload=/bin/kill -HUP $MAINPID
+ExecReload=${command('config', 'check', configFile)}
 Restart=on-failure
 WatchdogSec=60
 TimeoutStartSec=300
