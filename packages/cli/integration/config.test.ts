@@ -1,6 +1,6 @@
 /** `godwit config` and SIGHUP, as a shell sees them. */
-import { equal, match } from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { doesNotMatch, equal, match } from 'node:assert/strict';
+import { appendFile, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
@@ -44,5 +44,18 @@ suite('godwit config', () => {
     await serving.says(/configuration was read again changed=.*limits.inflightMax"/);
     serving.kill('SIGTERM');
     equal((await serving.outcome).code, 0);
+  });
+
+  test('the log does not report success for a rule file that was ignored', async t => {
+    const acl = join(folder, 'acl');
+    await writeFile(acl, 'topic a/#\n');
+    await writeFile(file, `[[listeners]]\nport = 0\n[acl]\nmosquittoFile = '${acl}'\n`);
+    const serving = godwit('serve', '--config', file);
+    t.after(() => serving.kill('SIGKILL'));
+    await new Promise(done => serving.process.stdout?.once('data', done));
+    await appendFile(acl, 'topic a#\n');
+    await serving.says(/users or rules stay as they were/);
+    serving.kill('SIGTERM');
+    doesNotMatch((await serving.outcome).stderr, /were read again/);
   });
 });

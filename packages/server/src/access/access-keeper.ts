@@ -122,7 +122,7 @@ export class AccessKeeper {
     if (errors.length === 0) faults.delete('security');
     else faults.set('security', `users or rules stay as they were: ${errors.join('; ')}`);
     const disconnected = await this.#broker().reauthorize();
-    if (this.#security !== null || disconnected > 0) {
+    if ((this.#security !== null && errors.length === 0) || disconnected > 0) {
       log.info('users and rules were read again', { disconnected });
     }
     return errors;

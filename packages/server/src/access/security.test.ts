@@ -1,4 +1,4 @@
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, equal, match } from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -85,5 +85,7 @@ suite('Security', () => {
     deepEqual(others, []);
     equal(authorizePublish?.(request, publish), true);
     equal(await answer(security, 'ada'), 0);
+    await rm(file('acl.toml'));
+    match((await security.reload())[1], /^the file is ".*acl\.toml", which does not exist$/);
   });
 });

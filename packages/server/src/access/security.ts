@@ -262,7 +262,9 @@ export class Security {
       try {
         await read();
       } catch (error) {
-        faults.push(error instanceof Error ? error.message : String(error));
+        const message = error instanceof Error ? error.message : String(error);
+        // The error of an unreadable file is written to follow the name of a configuration key.
+        faults.push(message.startsWith('is "') ? `the file ${message}` : message);
       }
     };
     for (const old of this.#opened) {
