@@ -2,8 +2,8 @@
  * Takes over an installed Mosquitto's settings, users and data. Mosquitto's own files stay as they
  * are, so it can be started again.
  */
-import { existsSync, readFileSync, rmSync } from 'node:fs';
-import { basename, join, resolve } from 'node:path';
+import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { basename, isAbsolute, join, resolve } from 'node:path';
 import { whyUnreadable } from '@godwit/runtime/text-file';
 import { mapMosquittoConf, migrateMosquitto, readMosquittoConf } from '@godwit/server/data';
 import { say } from '../ctl/ctl-command.ts';
@@ -48,7 +48,7 @@ export async function takeOverMosquitto(
   const admin = login && (await administration(configFile, login));
   replaceConfig(configFile, mapped.toml + (admin ? adminText(admin) : ''), rollback);
   if (unmapped.length > 0)
-    say(`${unmapped.length} settings have no equivalent; its end lists them.`);
+    say(`Settings without an equivalent: ${unmapped.length}. The end of ${configFile} lists them.`);
   for (const note of bridgeNotes) say(note);
   handOverData(dataDir, user);
   // The folder of a rehearsal may be closed to the service's user.
@@ -91,7 +91,7 @@ async function withCopies(
 
 async function takeData(
   conf: readonly ConfLine[],
-  { dataDir }: Takeover,
+  { dataDir, mosquittoConf }: Takeover,
   rollback: Rollback,
 ): Promise<void> {
   const settings = new Map(conf.map(settingOf));
@@ -103,7 +103,7 @@ async function takeData(
     say('Mosquitto has no persistence, so there is no data to take over.');
     return;
   }
-  if (isRunning(settings.get('pid_file')))
+  if (isRunning(settings.get('pid_file')) || isRunningWith(mosquittoConf))
     throw new UsageError('Mosquitto is running; stop it, so that it saves its data');
   if (!existsSync(db)) {
     say(`There is no ${db}, so there is no data to take over.`);
@@ -115,7 +115,12 @@ async function takeData(
     );
   }
   const migrating = migrateMosquitto({ db, dataDir, replace: true });
-  const report = await withProgress(`reading ${db}`, migrating);
+  const report = await withProgress(`reading ${db}`, migrating).catch((error: Error) => {
+    if (!error.message.startsWith(`${db}, byte `)) throw error;
+    throw new UsageError(
+      `${error.message}; restore that file from a backup, or move it away to take over only settings and users`,
+    );
+  });
   rollback.add(() => rmSync(dataDir, { recursive: true, force: true }));
   process.stdout.write(reportText(report, false));
 }
@@ -151,4 +156,25 @@ function isRunning(pidFile: string | undefined): boolean {
   } catch {
     return false;
   }
+}
+
+/** Whether a Mosquitto runs on this configuration file. Finds those without a `pid_file`, on Linux. */
+function isRunningWith(confFile: string): boolean {
+  const pids = existsSync('/proc') ? readdirSync('/proc').filter(name => /^\d+$/.test(name)) : [];
+  return pids.some(pid => {
+    try {
+      if (readFileSync(`/proc/${pid}/comm`, 'utf8') !== 'mosquitto\n') return false;
+      const words = readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');
+      const flag = words.findIndex(word => word === '-c' || word === '--config-file');
+      if (flag === -1) return false;
+      const given = words[flag + 1];
+      // A Mosquitto in a container has a file of its own under the same path.
+      const theirs = statSync(`/proc/${pid}/${isAbsolute(given) ? 'root' : 'cwd'}/${given}`);
+      const ours = statSync(confFile);
+      return theirs.dev === ours.dev && theirs.ino === ours.ino;
+    } catch {
+      // The process has ended, or belongs to another user.
+      return false;
+    }
+  });
 }
