@@ -25,6 +25,5 @@ export type { AuditEntry } from './http/audit-log.ts';
 export type { AdminUser } from './http/logins.ts';
 export type { Scope } from './http/scope.ts';
 export type { Alarm } from './stats/alarms.ts';
-export type { Percentiles } from './stats/histogram-delta.ts';
 export type { LimitUse } from './stats/limit-uses.ts';
 export type { Sample } from './stats/sampler.ts';

@@ -8,12 +8,10 @@ export type {
   ConfigReport,
   ConfigValue,
   Explanation,
-  Percentiles,
   Sample,
 } from '@godwit/admin';
 export type {
   Ban,
-  ConnectionInfo as Connection,
   GroupInfo as Group,
   InflightInfo as InflightMessage,
   MemberInfo as Member,
