@@ -47,6 +47,24 @@ const mainOnNode: Plugin = {
   },
 };
 
+/**
+ * Makes the default export of the MQTT.js entries a plain object, which test runners can mock and
+ * spy on. The source exports a namespace, for types such as `mqtt.MqttClient`, but the members of a
+ * bundled namespace are getters that cannot be replaced.
+ */
+const mockableDefault: Plugin = {
+  name: 'mockable-default',
+  setup({ onLoad }) {
+    onLoad({ filter: /mqttjs[\\/](index|page)\.ts$/ }, ({ path }) => ({
+      loader: 'ts',
+      contents: readFileSync(path, 'utf8').replace(
+        'export { mqtt as default };',
+        'export default { ...mqtt };',
+      ),
+    }));
+  },
+};
+
 /** Entries whose file depends on the platform: the file's name by export condition. */
 const platformFiles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   index: { browser: 'index', node: 'index-node' },
@@ -91,7 +109,7 @@ export async function assembleClient(folder: string): Promise<void> {
     target: 'es2022',
     conditions: ['godwit-source'],
     external: Object.keys(manifest.peerDependencies),
-    plugins: [builtins, mainOnNode],
+    plugins: [builtins, mainOnNode, mockableDefault],
     // Inline constants, but keep lines and names for stack traces.
     minifySyntax: true,
     // Build `ws` without its native add-ons, which users would have to install.

@@ -108,6 +108,31 @@ suite('in installed projects', { timeout: 900_000 }, () => {
     match(await both.run(tool('vitest'), 'run', '--no-color', '--dir', 'vitest'), /8 passed \(8\)/);
   });
 
+  test('both runners mock the MQTT.js entry', async () => {
+    const from = "'@godwit/client/mqttjs'";
+    const spied = (runner: string): string => `test('spy', () => {
+      ${runner}.spyOn(mqtt, 'connect').mockReturnValue('spied');
+      expect(mqtt.connect()).toBe('spied');
+    });`;
+    const mocked = (runner: string): string => `${runner}.mock(${from});
+    test('mock', () => {
+      mqtt.connect.mockReturnValue('mocked');
+      expect(mqtt.connect()).toBe('mocked');
+      const client = new mqtt.MqttClient();
+      expect([client.on, client.publish].map(${runner}.isMockFunction)).toEqual([true, true]);
+    });`;
+    const required = `const mqtt = require(${from}).default;`;
+    const esm = `import mqtt from ${from}; import { expect, test, vi } from 'vitest';`;
+    for (const [name, body] of Object.entries({ spied, mocked })) {
+      both.write(`mocks-cjs/${name}.test.js`, `${required}\n${body('jest')}`);
+      both.write(`mocks-esm/${name}.test.mjs`, `${esm}\n${body('vi')}`);
+    }
+    both.write('jest.config.json', { roots: ['mocks-cjs'] });
+    equal(JSON.parse(await both.run(tool('jest'), '--json')).numPassedTests, 2);
+    const report = await both.run(tool('vitest'), 'run', '--no-color', '--dir', 'mocks-esm');
+    match(report, /Tests +2 passed \(2\)/);
+  });
+
   test("the test kit's client has the application's types", async () => {
     both.write(
       'typed.mts',

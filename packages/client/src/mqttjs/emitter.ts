@@ -40,10 +40,11 @@ export class Emitter<Events = Record<string, Listener>> {
 
   /**
    * Vue wraps only objects with the default tag in a Proxy, through which private fields cannot be
-   * reached. This tag lets a program keep a client in `ref()` or `data()`.
+   * reached. This tag lets a program keep a client in `ref()` or `data()`. Prototypes keep the
+   * default tag, because Jest does not mock the methods of an object with another tag.
    */
   get [Symbol.toStringTag](): string {
-    return 'Emitter';
+    return #entries in this ? 'Emitter' : 'Object';
   }
 
   on<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this;
