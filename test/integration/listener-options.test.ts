@@ -3,6 +3,7 @@
  * observe. The compiler demands a row for each new option.
  */
 import assert from 'node:assert/strict';
+import { createPrivateKey } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { createServer, request } from 'node:http';
@@ -210,6 +211,40 @@ for (const scheme of ['mqtts', 'wss']) {
     assert.match(broker.refusals.list()[0].detail, /sent no certificate/);
   });
 }
+
+test('listen: a key may bring its own passphrase', async () => {
+  const { ca, server } = await sharedCertificates();
+  await using broker = await createBroker();
+  const encryption = { cipher: 'aes-256-cbc', passphrase: 'own' };
+  const pem = createPrivateKey(server.key).export({ type: 'pkcs8', format: 'pem', ...encryption });
+  const tls = { key: [{ pem, passphrase: 'own' }], cert: server.cert, passphrase: 'other' };
+  const { url } = await broker.listen(`mqtts://${host}:0`, { tls });
+  const client = await mqtt.connectAsync(url, { ca }, false);
+  assert.ok(client.connected);
+  await client.endAsync();
+});
+
+test('listen: the name of a file instead of PEM is reported', async t => {
+  const { key, cert } = (await sharedCertificates()).server;
+  await using broker = await createBroker();
+  const listen = (tls: object): Promise<unknown> =>
+    broker.listen(`mqtts://${host}:0`, { tls: { key, cert, ...tls } });
+  await assert.rejects(listen({ key: 'server.key' }), /tls.key: expected PEM/);
+  await assert.rejects(listen({ cert: '/etc/server.crt' }), /tls.cert: expected PEM/);
+  const { mock } = t.mock.method(process, 'emitWarning', () => {});
+  await listen({ ca: 'ca.crt', requestCert: true });
+  assert.match(String(mock.calls[0].arguments[0]), /tls.ca: expected PEM/);
+});
+
+test('listen: a plain listener warns that it cannot demand certificates', async t => {
+  const { key, cert } = (await sharedCertificates()).server;
+  await using broker = await createBroker();
+  const { mock } = t.mock.method(process, 'emitWarning', () => {});
+  await broker.listen(`mqtt://${host}:0`, { tls: { key, cert } });
+  assert.equal(mock.callCount(), 0);
+  await broker.listen(`mqtt://${host}:0`, { tls: { key, cert, requestCert: true } });
+  assert.match(String(mock.calls[0].arguments[0]), /^mqtt: has no TLS/);
+});
 
 test('the test broker records the clients of a listener with rules', async () => {
   await using broker = await createTestBroker();

@@ -39,6 +39,13 @@ export async function listenUrl(
 ): Promise<UrlListener> {
   const { transport, isSecure, host, port, path } = serverPlace(url);
   if (isSecure && tls === undefined) throw new TypeError(`${url.protocol} needs the option 'tls'`);
+  // Programs pass one object to several listeners, so an unused `tls` is no error.
+  const { requestCert, requestClientCert }: NodeTlsOptions = tls ?? {};
+  if (!isSecure && transport !== 'unix' && (requestCert || requestClientCert)) {
+    process.emitWarning(
+      `${url.protocol} has no TLS and admits clients without a certificate; use mqtts: or wss:`,
+    );
+  }
   if (transport === 'unix') {
     const listener = await listenUnix({ ...options, path, ...(mode && { mode }) }, onStream);
     return { ...listener, url: url.href };

@@ -68,11 +68,14 @@ export interface TlsServerOptions extends TlsCredentials, ContextOptions {
 
 type Pem = string | Uint8Array;
 
+/** A key with a passphrase of its own. */
+type KeyEntry = { readonly pem: Pem; readonly passphrase?: string | undefined };
+
 /** How a listener speaks TLS, with the names of `tls.createServer`. */
 export interface NodeTlsOptions extends Partial<Omit<TlsServerOptions, 'ca' | 'crl'>> {
   /** One certificate chain, or one for each `key`. */
   readonly cert?: Pem | readonly Pem[] | undefined;
-  readonly key?: Pem | readonly Pem[] | undefined;
+  readonly key?: Pem | readonly (Pem | KeyEntry)[] | undefined;
   readonly passphrase?: string | undefined;
   readonly ca?: Pem | readonly Pem[] | undefined;
   readonly crl?: Pem | readonly Pem[] | undefined;
@@ -94,19 +97,28 @@ const warned = new WeakSet<object>();
 
 /**
  * Translates Node's names and forms into ours, and warns of names that have no effect.
- * @throws TypeError if there is no certificate with a key
+ * @throws TypeError if there is no certificate with a key, or either is the name of a file
  * @throws RangeError for a name that seems meant to demand or revoke client certificates
  */
 export function tlsServerOptions(given: NodeTlsOptions): TlsServerOptions {
   const { cert, key, passphrase, ca, crl, requestCert, ecdhCurve, ...rest } = given;
-  const [certs, keys] = [textsOf(cert), textsOf(key)];
+  const entries = [key ?? []].flat().map(keyEntry);
+  const [certs, keys] = [textsOf(cert), textsOf(entries.map(({ pem }) => pem))];
   if (certs.length !== keys.length || (certs.length === 0 && given.certificates === undefined)) {
     throw new TypeError(
       'tls: expected a key for each cert, in PEM, as { key, cert } or { certificates: [{ key, cert }] }',
     );
   }
   checkNames(given);
-  const pairs = certs.map((one, at) => ({ cert: one, key: keys[at], passphrase }));
+  if (certs.some(isFileName)) throw new TypeError(notPem('cert'));
+  if (keys.some(isFileName)) throw new TypeError(notPem('key'));
+  // With a file's name as `ca` the listener starts, but trusts no client's certificate.
+  if (ca && textsOf(ca).some(isFileName)) process.emitWarning(notPem('ca'));
+  const pairs = certs.map((one, at) => ({
+    cert: one,
+    key: keys[at],
+    passphrase: entries[at].passphrase ?? passphrase,
+  }));
   return {
     ...rest,
     certificates: [...pairs, ...(given.certificates ?? [])],
@@ -120,6 +132,19 @@ export function tlsServerOptions(given: NodeTlsOptions): TlsServerOptions {
 
 function textsOf(pems: Pem | readonly Pem[] | undefined): string[] {
   return [pems ?? []].flat().map(pem => Buffer.from(pem).toString());
+}
+
+function keyEntry(key: Pem | KeyEntry): KeyEntry {
+  return typeof key === 'object' && 'pem' in key ? key : { pem: key };
+}
+
+/** Whether `text` is one line that ends with a file extension. */
+function isFileName(text: string): boolean {
+  return /^.+\.\w+$/.test(text);
+}
+
+function notPem(name: string): string {
+  return `tls.${name}: expected PEM, not the name of a file; read the file with readFileSync`;
 }
 
 function checkNames(given: NodeTlsOptions): void {
