@@ -1,5 +1,6 @@
 /** `godwit ctl presence`: lists the retained records below `$presence/`. */
 import type { PresenceRecord } from '@godwit/broker';
+import { ApiError } from './admin-client.ts';
 import { type CtlCommand, option, print, readList } from './ctl-command.ts';
 import { type Row, table } from './table.ts';
 
@@ -8,6 +9,10 @@ export const presenceCommand: CtlCommand = {
   summary: 'which clients are online, and when and why the others left; needs [presence]',
   options: [option('--offline', 'only the clients that are away')],
   async run(api, [prefix = ''], { offline, json }) {
+    // The API already answers during recovery, when only some of the records are loaded.
+    const { phase } = (await api.call('GET', '/status')) as Row;
+    if (phase === 'starting')
+      throw new ApiError(503, 'the server is still loading its data; try again');
     const query = { filter: '$presence/#', payloads: 'true' };
     const { items, missingHomes } = await readList(api, '/retained', query, { all: true });
     const records = items
