@@ -129,6 +129,26 @@ suite('dashboard', { skip: chromiumMissing }, () => {
     deepEqual(visitor.complaints, []);
   });
 
+  test('a client whose session has ended shows how it left', { timeout }, async () => {
+    await using present = await Godwit.start('[presence]');
+    await using visitor = await Visitor.come(browser, present.adminUrl, looks[0]);
+    const { page } = visitor;
+    {
+      await using _client = await connect(present.mqttUrl, { clientId: 'gauge' });
+      await visitor.goTo('/client?id=gauge');
+      await visitor.signIn(user.name, user.password);
+      await page.getByRole('button', { name: 'Disconnect' }).waitFor();
+    }
+    await page.getByRole('heading', { name: 'No session' }).waitFor();
+    await page.getByText('it disconnected').waitFor();
+    equal(await page.getByRole('button', { name: 'Disconnect' }).count(), 0);
+    equal(await page.getByText('Try again').count(), 0);
+
+    await visitor.goTo('/clients?search=gauge');
+    await page.getByRole('link', { name: 'its page' }).click();
+    await page.getByText('it disconnected').waitFor();
+  });
+
   test('it comes compressed, and may run only what is its own', async () => {
     const page = await fetch(godwit.adminUrl);
     match(page.headers.get('content-security-policy') ?? '', /^default-src 'self';/);

@@ -64,7 +64,12 @@ export const api = {
 
   clients: (query: Query, signal?: AbortSignal) =>
     request<Page<Session>>('GET', '/clients', { query, signal }),
-  client: (id: string, signal?: AbortSignal) => request<Session>('GET', client(id), { signal }),
+  /** Null if the client has no session. */
+  client: (id: string, signal?: AbortSignal) =>
+    request<Session>('GET', client(id), { signal }).catch(error => {
+      if (error instanceof ApiError && error.status === 404) return null;
+      throw error;
+    }),
   queue: (id: string, limit: number, signal?: AbortSignal) =>
     request<Page<QueuedMessage>>('GET', `${client(id)}/queue`, { query: { limit }, signal }),
   inflight: (id: string, limit: number, signal?: AbortSignal) =>

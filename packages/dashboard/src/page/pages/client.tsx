@@ -10,7 +10,7 @@ import { Listed } from '../parts/listed.tsx';
 import { attempt } from '../parts/notices.tsx';
 import { ask } from '../parts/question.tsx';
 import { SimpleTable } from '../parts/simple-table.tsx';
-import { Failed, Loading } from '../parts/states.tsx';
+import { Empty, Failed, Loading } from '../parts/states.tsx';
 import { goTo, linkTo, place } from '../router.ts';
 import { mayWrite } from '../session.ts';
 import { ClientAttributes } from './client-attributes.tsx';
@@ -34,14 +34,17 @@ export function ClientPage() {
         <h1>{id}</h1>
         {data && mayWrite.value && <Actions client={data} changed={client.reload} />}
       </header>
-      {(error !== undefined || data?.isConnected === false) && (
-        <ClientDeparture
-          id={id}
-          departure={error === undefined ? (data?.departure ?? null) : null}
-        />
+      {data !== undefined && !data?.isConnected && (
+        <ClientDeparture id={id} departure={data?.departure ?? null} />
       )}
       {error !== undefined && <Failed why={error} retry={client.reload} />}
-      {data === undefined ? error === undefined && <Loading /> : <Details client={data} />}
+      {data === undefined && error === undefined && <Loading />}
+      {data === null && (
+        <Empty title="No session">
+          This client's session has ended, or it has never connected.
+        </Empty>
+      )}
+      {data && <Details client={data} />}
     </>
   );
 }
@@ -98,15 +101,7 @@ function factsOf(client: Session): readonly Fact[] {
   const { connection, expirySeconds } = client;
   const kept = expirySeconds === null ? 'for ever' : duration(expirySeconds);
   return [
-    ['Connected', connection === null ? 'no' : `for ${duration(connection.connectedSeconds)}`],
-    ['Last packet', connection === null ? '–' : ago(connection.silentSeconds)],
-    ['Keep-alive timeout', silenceText(connection?.silentSecondsMax)],
-    [
-      'Address',
-      connection === null ? '–' : `${connection.remoteAddress}, ${connection.remotePort}`,
-    ],
-    ['User', connection?.username ?? '–'],
-    ['Protocol', connection === null ? '–' : `MQTT ${protocolNames[connection.protocolVersion]}`],
+    ...connectionFacts(connection),
     ['Session', expirySeconds === 0 ? 'ends with the connection' : `kept ${kept}`],
     ['On disk', client.isDurable ? 'yes' : 'no'],
     ['Will', client.hasWill ? 'yes' : 'no'],
@@ -114,6 +109,18 @@ function factsOf(client: Session): readonly Fact[] {
     ['In flight', count(client.inflightMessages)],
     ['Unread', bytes(connection?.outboundBytes ?? 0)],
     ...(client.home === undefined ? [] : [['Home', String(client.home)] as const]),
+  ];
+}
+
+function connectionFacts(connection: Session['connection']): readonly Fact[] {
+  if (connection === null) return [['Connected', 'no']];
+  return [
+    ['Connected', `for ${duration(connection.connectedSeconds)}`],
+    ['Last packet', ago(connection.silentSeconds)],
+    ['Keep-alive timeout', silenceText(connection.silentSecondsMax)],
+    ['Address', `${connection.remoteAddress}, ${connection.remotePort}`],
+    ['User', connection.username ?? '–'],
+    ['Protocol', `MQTT ${protocolNames[connection.protocolVersion]}`],
   ];
 }
 

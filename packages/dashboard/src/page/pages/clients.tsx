@@ -142,17 +142,40 @@ export function Clients() {
         rowsMax={sort === undefined ? undefined : sortedMax}
         order={sort === undefined ? undefined : { sort, isDescending }}
         onOrder={({ sort: by, isDescending: descending }) => refine({ sort: by, descending })}
-        empty={<NoClients isFiltered={search !== '' || connected !== ''} />}
+        empty={
+          <NoClients
+            isFiltered={search !== '' || connected !== ''}
+            id={attribute === undefined ? search : ''}
+          />
+        }
       />
     </>
   );
 }
 
-function NoClients({ isFiltered }: { readonly isFiltered: boolean }) {
-  if (isFiltered)
-    return <Empty title="No matching clients">Try fewer letters, or all states.</Empty>;
+interface NoClientsProps {
+  readonly isFiltered: boolean;
+  /** The identifier that was searched for, or an empty string. */
+  readonly id: string;
+}
+
+function NoClients({ isFiltered, id }: NoClientsProps) {
+  if (isFiltered) {
+    return (
+      <Empty title="No matching clients">
+        Try fewer letters, or all states.{' '}
+        {id !== '' && (
+          <>
+            A client whose session has ended is not listed, but{' '}
+            <a href={linkTo('/client', { id })}>its page</a> shows its presence record, if it has
+            one.
+          </>
+        )}
+      </Empty>
+    );
+  }
   return (
-    <Empty title="No client has connected yet">
+    <Empty title="No client has a session">
       Try <code>mosquitto_pub -t greetings -m Hello</code> on the machine of the broker.
     </Empty>
   );
