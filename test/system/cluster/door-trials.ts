@@ -10,7 +10,7 @@ export const doorTrials: Trials = {
   async 'door-handshakes-and-tokens'(site) {
     const home = await site.start();
     const [door] = site.others(home);
-    for (const [at, { name, host }] of [door, home].entries()) {
+    for (const { name, host } of [door, home]) {
       connect(8883, host)
         .on('error', () => {})
         .resume()
@@ -21,7 +21,7 @@ export const doorTrials: Trials = {
         };
         return items.find(({ detail }) => detail.startsWith(`node ${name}, mqtts`));
       });
-      equal(count, at + 1);
+      equal(count, 1, 'each node and cause has an entry of its own');
     }
     writeFileSync(door.path('other'), 'another-token-that-is-long-enough-to-be-accepted');
     door.edit('godwit.toml', door.path('token'), door.path('other'));
