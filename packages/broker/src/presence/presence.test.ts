@@ -133,7 +133,7 @@ suite('presence', () => {
   });
 
   test('odd identifiers are encoded, and those that make too long a topic are counted', async () => {
-    const world = testBroker({ presence: {}, limits: { topicLevelsMax: 4 } });
+    const world = testBroker({ presence: {}, limits: { topicLevelsMax: 4 }, engine: undefined });
     for (const clientId of ['a+#%/b', 'c\r', 'a/b/c/d', 'admin/ada/1'])
       await world.connected({ clientId });
     equal(recordOf(world.broker, 'a%2B%23%25/b').clientid, 'a+#%/b');
@@ -157,7 +157,11 @@ suite('presence', () => {
   });
 
   test('at a retained limit, a change is delivered but leaves no record', async () => {
-    const world = testBroker({ presence: {}, limits: { retainedMessagesMax: 1 } });
+    const world = testBroker({
+      presence: {},
+      limits: { retainedMessagesMax: 1 },
+      engine: undefined,
+    });
     const watcher = await watch(world);
     for (const clientId of ['a', 'b']) await world.connected({ clientId });
     deepEqual(await changesAt(watcher), ['a on', '$presence/b removed', 'b on']);
