@@ -36,7 +36,7 @@ export function replicaStatus(
       isComplete = false;
       continue;
     }
-    const voters = replicas.filter(replica => votes(replica, servers));
+    const voters = replicas.filter(replica => votes(replica, replicas, servers));
     const whole = voters.filter(({ state }) => state === 'current');
     const bad = replicas.filter(({ state }) => state === 'damaged').map(({ server }) => server);
     const hasSpareVote = 2 * (voters.length - 1) > replicas.length;
@@ -71,8 +71,16 @@ export function replicaStatus(
 }
 
 /** Whether a replica takes part in appends. A server that has restarted has to show that anew. */
-function votes({ server, id, state }: ReplicaHealth, servers: readonly ServerState[]): boolean {
+function votes(
+  { server, id, state }: ReplicaHealth,
+  replicas: readonly ReplicaHealth[],
+  servers: readonly ServerState[],
+): boolean {
   const now = servers.find(({ name }) => name === server);
-  const isSame = now === undefined ? id === '' : now.error === null && now.id === id;
+  // NATS calls a dead member current for some seconds. While a known server has no replica, an
+  // unknown member may be that server's former name.
+  const mayBeRenamed = servers.some(({ name }) => replicas.every(one => one.server !== name));
+  const isSame =
+    now === undefined ? id === '' && !mayBeRenamed : now.error === null && now.id === id;
   return isSame && (state === 'current' || state === 'damaged');
 }
