@@ -1,4 +1,5 @@
 /** Opens the admin listener from its configuration. */
+
 import {
   type AdminAccess,
   AdminHandler,
@@ -8,6 +9,7 @@ import {
 } from '@godwit/admin';
 import type { Mesh } from '@godwit/broker';
 import { dashboardFolder } from '@godwit/dashboard';
+import type { Clock } from '@godwit/runtime';
 import type { AdminConfig } from '../config/config.ts';
 import type { FrontEnd } from '../listeners/front-end.ts';
 import { AdminCredentials } from './admin-credentials.ts';
@@ -55,8 +57,10 @@ export function adminHandler(
   });
 }
 
-export function openHomeAdmin(server: Administered, mesh: Mesh): HomeAdmin {
-  return new HomeAdmin(adminSystem(server), mesh, server.config.cluster?.node ?? null);
+/** @param clock the home's own, because its start waits for the first home's settings */
+export function openHomeAdmin(server: Administered, mesh: Mesh, clock: Clock): HomeAdmin {
+  const system = Object.assign(adminSystem(server), { clock });
+  return new HomeAdmin(system, mesh, server.config.cluster?.node ?? null);
 }
 
 /**

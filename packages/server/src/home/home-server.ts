@@ -80,6 +80,7 @@ export class HomeServer {
   /** Observers of client activity. */
   readonly observers: Observers;
   readonly metrics: ServerMetrics;
+  readonly #clock: Clock;
   readonly #host: ServerHost;
   readonly #role: HomeRole;
   readonly #front: FrontEnd;
@@ -105,6 +106,7 @@ export class HomeServer {
     this.failed = failure.promise;
     this.log = host.front.log;
     this.metrics = host.front.metrics;
+    this.#clock = clock;
     this.#host = host;
     this.#role = role;
     this.#front = host.front;
@@ -385,7 +387,7 @@ export class HomeServer {
   async #joinHomes(): Promise<void> {
     if (this.broker.mesh === undefined) return;
     const { openHomeAdmin } = await import('../admin/open-admin.ts');
-    this.#homeAdmin = openHomeAdmin(this, this.broker.mesh);
+    this.#homeAdmin = openHomeAdmin(this, this.broker.mesh, this.#clock);
     this.#sys.join(this.#homeAdmin);
   }
 
