@@ -111,7 +111,7 @@ export {
   refusalKinds,
 } from './refusals/refusal-log.ts';
 export { mountPointFault } from './routing/mount-point.ts';
-export { isReserved } from './routing/reserved-topic.ts';
+export { isReserved, presenceMarker, presencePrefix } from './routing/reserved-topic.ts';
 export { type SharedStrategyName, sharedStrategyNames } from './routing/shared-strategy.ts';
 export {
   type StampField,

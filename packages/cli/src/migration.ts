@@ -7,14 +7,14 @@ const plainData = /^(godwit\.json|lock.*|(accept|state)-\d+\.log|lost\+found)$/;
 
 /**
  * Whether replacing the folder's content would lose anything. A broker that has only started, or
- * failed to, leaves files without any data.
+ * failed to, leaves files with at most the presence records of its first clients.
  */
 export async function holdsData(dataDir: string): Promise<boolean> {
   const names = existsSync(dataDir) ? readdirSync(dataDir) : [];
   if (!names.every(name => plainData.test(name))) return true;
   if (!names.some(name => name.endsWith('.log'))) return false;
-  const { counts } = await inspectStore(dataDir, 0);
-  return Object.values(counts).some(count => count > 0);
+  const { counts, presenceMessages = 0 } = await inspectStore(dataDir, 0);
+  return Object.values(counts).reduce((sum, count) => sum + count) > presenceMessages;
 }
 
 export function reportText({ version, counts, left }: MigrationReport, isVerbose: boolean): string {

@@ -6,7 +6,7 @@
 import type { ConnectPacket } from '@godwit/protocol';
 import type { Timer } from '@godwit/runtime';
 import type { ClientInfo } from '../hooks/hook-types.ts';
-import { presencePrefix } from '../routing/reserved-topic.ts';
+import { presenceMarker, presencePrefix } from '../routing/reserved-topic.ts';
 import type { Departure } from '../session/departure.ts';
 import type { SessionTable } from '../session/session-table.ts';
 import {
@@ -28,8 +28,6 @@ export interface PresenceContext extends WriterContext {
   readonly sessions: SessionTable;
 }
 
-/** Each home retains this topic itself, so that it knows at its next start that it wrote records. */
-const markerTopic = '$SYS/presence';
 /** Moves come in many steps. The check of the records waits until they have paused for this long. */
 const settleMs = 1000;
 const noBytes = new Uint8Array();
@@ -60,20 +58,25 @@ export class Presence {
 
   /** Removes the records of an earlier run, for a broker whose presence is off now. */
   static async removeAll(context: PresenceContext): Promise<void> {
-    if (context.retained.get(markerTopic) === undefined) return;
+    if (context.retained.get(presenceMarker) === undefined) return;
     const writer = new RecordWriter(context, presenceSettings({}), () => {});
     await walkRecords(context, (topic, record) => {
       if (record !== null) writer.write(clientIdOf(topic), null);
     });
     await writer.flushed();
     if (!context.hookRunner.isStopped)
-      writer.send({ topic: markerTopic, payload: noBytes, qos: 0, retain: true });
+      writer.send({ topic: presenceMarker, payload: noBytes, qos: 0, retain: true });
   }
 
   /** Call it when the stored data is loaded. */
   start(): void {
-    if (this.#context.retained.get(markerTopic) === undefined) {
-      this.#writer.send({ topic: markerTopic, payload: Buffer.from('on'), qos: 0, retain: true });
+    if (this.#context.retained.get(presenceMarker) === undefined) {
+      this.#writer.send({
+        topic: presenceMarker,
+        payload: Buffer.from('on'),
+        qos: 0,
+        retain: true,
+      });
     }
     this.#check('restart', this.#graceMs);
   }

@@ -9,6 +9,9 @@ export const delayedPrefix = '$godwit-delayed/';
 /** The clients' presence records are below this prefix. See `Router.hasPresence`. */
 export const presencePrefix = '$presence/';
 
+/** Each home with presence retains this topic itself, so that its next start knows of the records. */
+export const presenceMarker = '$SYS/presence';
+
 /** Changes of presence appear below this prefix, as in EMQX. Unlike other `$SYS` topics, they reach all homes. */
 export const clientEventsPrefix = '$SYS/brokers/';
 

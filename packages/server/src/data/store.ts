@@ -4,6 +4,8 @@ import {
   type ArchivedTarget,
   ArchiveWriter,
   homeOwner,
+  presenceMarker,
+  presencePrefix,
   readArchive,
   readStreamArchive,
 } from '@godwit/broker';
@@ -46,6 +48,8 @@ export interface StoreReport {
     ban: number;
     user: number;
   };
+  /** How many of the retained messages the broker wrote itself, for presence. */
+  readonly presenceMessages?: number;
   /** Sessions with the most messages first. */
   readonly queues: readonly QueueReport[];
   readonly files: Pick<DataReport, 'accepts' | 'state'>;
@@ -77,6 +81,7 @@ export async function inspectStore(path: string, queuesMax: number): Promise<Sto
     format: a.format,
     // Every home has a copy of all bans and users.
     counts: { ...sum(a.counts, b.counts), ban: a.counts.ban, user: a.counts.user },
+    presenceMessages: (a.presenceMessages ?? 0) + (b.presenceMessages ?? 0),
     queues: [...a.queues, ...b.queues],
     files: {
       accepts: joinLogs(a.files.accepts, b.files.accepts),
@@ -105,11 +110,16 @@ async function inspectHome(path: string): Promise<StoreReport> {
   if (problems.length > 0) throw new DamageError(path, problems);
   const counts = { session: 0, subscription: 0, message: 0, retained: 0, will: 0, ban: 0, user: 0 };
   const queues = new Map<string, QueueReport & { readonly sentUpTo: number }>();
+  const presence = { isOn: false, records: 0 };
   const format = await withEngine(path, async (engine, found) => {
     await engine.start();
     for await (const record of readArchive(engine)) {
       if (record.kind === 'session' && record.owner === homeOwner) continue;
       counts[record.kind] += 1;
+      if (record.kind === 'retained') {
+        presence.isOn ||= record.topic === presenceMarker;
+        if (record.topic.startsWith(presencePrefix)) presence.records += 1;
+      }
       if (record.kind === 'session') {
         const { clientId, sentUpTo, received } = record;
         queues.set(clientId, {
@@ -128,7 +138,8 @@ async function inspectHome(path: string): Promise<StoreReport> {
   const filled = [...queues.values()]
     .map(({ sentUpTo: _, ...queue }) => queue)
     .filter(({ waiting, inFlight }) => waiting + inFlight > 0);
-  return { format, counts, queues: filled, files: { accepts, state } };
+  const presenceMessages = presence.isOn ? presence.records + 1 : 0;
+  return { format, counts, presenceMessages, queues: filled, files: { accepts, state } };
 }
 
 function countIn(
