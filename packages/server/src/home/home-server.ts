@@ -291,8 +291,7 @@ export class HomeServer {
     this.#sys.stop();
     this.#homeAdmin?.close();
     await this.#flows?.close();
-    const { shutdown } = this.#config;
-    await this.broker.close({ ...shutdown, notify: this.#host.notifies?.() ?? shutdown.notify });
+    await this.broker.close(this.#config.shutdown);
     this.#connectionLog.close();
     this.#access.security?.close();
     await this.#stopTelemetry?.();

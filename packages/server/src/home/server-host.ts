@@ -15,8 +15,6 @@ export interface ServerHost {
   readonly dataId?: string | undefined;
   /** How long the wills of the previous home's clients wait for those clients to return. */
   readonly willGraceMs?: number;
-  /** Whether clients get a DISCONNECT when the home closes. Default: `shutdown.notify`. */
-  notifies?(): boolean;
   /** Default: the first and only home. */
   readonly home?: HomeRole | undefined;
   /** Called when the home has reloaded the configuration. */

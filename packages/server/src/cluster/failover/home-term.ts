@@ -139,16 +139,6 @@ export class HomeTerm implements HomeRoute {
     else this.serve(stream, entrance, details, node);
   }
 
-  /**
-   * Whether a handover or a move of shares sends DISCONNECT. The cluster goes on, and some clients
-   * never reconnect after a DISCONNECT, so only an explicit `[shutdown]` setting sends one.
-   */
-  get #notifies(): boolean {
-    if (this.server === null) return false;
-    const { notify = true, serverReference } = this.server.config.shutdown;
-    return notify && (serverReference !== undefined || this.server.places.has('shutdown.notify'));
-  }
-
   #setServing(isServing: boolean): void {
     this.#isServing = isServing;
     this.#parts.door.routes.setLocal(this.#parts.home, isServing ? this : null);
@@ -184,7 +174,8 @@ export class HomeTerm implements HomeRoute {
     const { door, clock, peers, cluster, settings, home } = this.#parts;
     const { dataId, hasShares } = this.#lease.record;
     if (home !== firstHome || hasShares || cluster.homes !== undefined) {
-      this.#member = new MeshMember(this.#parts, this.#lease, () => this.#notifies);
+      const notifies = (): boolean => this.server?.config.shutdown.notify ?? true;
+      this.#member = new MeshMember(this.#parts, this.#lease, notifies);
     }
     const agreed: Clock = {
       wallMs: () => peers.wallMs(),
@@ -198,7 +189,6 @@ export class HomeTerm implements HomeRoute {
       dataId,
       home: this.#member?.role,
       willGraceMs: cluster.willGraceSeconds * 1000,
-      notifies: () => this.#notifies,
       changeListeners: wanted => door.changeListeners(wanted),
     });
     this.server = server;
