@@ -203,7 +203,7 @@ export class EmbeddedBroker extends Broker implements AsyncDisposable {
     return this.entrance(Object.fromEntries(rules));
   }
 
-  /** Adds failed handshakes to `refusals`, besides passing them to `onHandshakeError`. */
+  /** Returns listener options that also record each failed handshake in the broker's refusals. */
   #recording<Options extends AttachOptions>(options: Options): Options {
     const onHandshakeError = (
       error: Error & { reason?: string },

@@ -27,7 +27,7 @@ const imported = {
   mqtt: '@godwit/client/mqttjs',
 };
 
-/** Tests that run unchanged in both runners, once with real and once with fake timers. */
+/** The text of a test file for Jest or Vitest, which uses the client with real and fake timers. */
 const tests = (runner: string): string => `
   describe.each(['useRealTimers', 'useFakeTimers'])('%s', timers => {
     beforeEach(() => void ${runner}[timers]());

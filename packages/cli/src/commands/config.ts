@@ -112,12 +112,11 @@ async function diff([file, other]: readonly (string | undefined)[], values: Valu
   const before = isPair ? await load(file, {}) : defaultConfig;
   const after = await load(isPair ? other : file, values);
   for (const change of shownChanges(before, after))
-    process.stdout.write(line(change, isPair ? before : null));
+    process.stdout.write(line(change, isPair));
 }
 
-/** @param inUse the running configuration before the change; null if no server is involved */
-function line({ path, before, after }: ConfigChange, inUse: Config | null): string {
-  const note = inUse !== null && !isLiveKey(path, inUse) ? '  (needs a restart)' : '';
+function line({ path, before, after }: ConfigChange, notesRestart: boolean): string {
+  const note = notesRestart && !isLiveKey(path) ? '  (needs a restart)' : '';
   return `${path}: ${shown(before)} → ${shown(after)}${note}\n`;
 }
 

@@ -4,7 +4,7 @@ import { kindOf } from '../remotes/kinds.ts';
 import { Rule, type RuleSettings } from './rule.ts';
 import type { FlowMessage } from './variables.ts';
 
-/** Returns `PLACE PAYLOAD` for each record, or `RESULT: REASON`. */
+/** Applies a rule to one message. Returns each record's place and payload, or why there is none. */
 function apply(
   texts: Partial<RuleSettings>,
   payload: string | Uint8Array,

@@ -20,7 +20,7 @@ export interface BatchWriterParts extends RuleParts {
 export class BatchWriter {
   readonly #parts: BatchWriterParts;
   readonly #delivery: Delivery;
-  /** The numbers of the current batch's dead letters. */
+  /** The queue numbers of the messages in this batch that became dead letters. */
   readonly #dead = new Set<number>();
   #batch!: Batch;
   #releasedUpTo = 0;

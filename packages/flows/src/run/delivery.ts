@@ -42,7 +42,7 @@ export class Delivery {
   readonly #parts: DeliveryParts;
   #after: Position | null;
 
-  /** @param stored the target's position */
+  /** @param stored how far the target has stored this flow's messages; null if it does not say */
   constructor(parts: DeliveryParts, stored: Position | null) {
     this.#parts = parts;
     this.#after = stored;

@@ -69,7 +69,10 @@ export function refuseDivided(dataDir: string): void {
   );
 }
 
-/** @throws Error if the file is missing or damaged */
+/**
+ * Reads the file that says which home has which shares.
+ * @throws Error if that file is missing or damaged
+ */
 export function parseMap(file: string): ShareMap {
   try {
     return checkShareMap(JSON.parse(readFileSync(file, 'utf8')));

@@ -20,7 +20,7 @@ const fightMs = 600_000;
 /** Authentication and the listeners log these refusals themselves, with more detail. */
 const loggedElsewhere = ['bad_credentials', 'not_authorized', 'protocol', 'handshake'];
 
-/** The events with one message about one client in the current window. */
+/** Counts how often one client caused the same log line, so that one summary replaces them. */
 interface Repeats {
   readonly message: string;
   count: number;
@@ -55,7 +55,7 @@ export class ConnectionLog {
     };
   }
 
-  /** Writes the pending summaries. Nothing is logged after this. */
+  /** Stops logging connections, and writes the summaries of repeated lines that still wait. */
   close(): void {
     this.#stopWatching();
     this.#endWindow();

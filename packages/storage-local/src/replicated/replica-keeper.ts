@@ -11,7 +11,7 @@ const FAULT_MS = 60_000;
 
 export interface ReplicaKeeperOptions extends Pick<KeeperParts, 'onEvent' | 'onRefused'> {
   readonly logs: HomeLogs;
-  /** The log of shares, for the first home. */
+  /** The log that says which home has which shares. Only the first home looks after it. */
   readonly shares?: ClusterLog | undefined;
   readonly lease: HomeLease;
   readonly clock: Clock;

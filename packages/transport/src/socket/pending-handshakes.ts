@@ -174,7 +174,7 @@ export class PendingHandshake {
     this.drop(top);
   }
 
-  /** Passes the first error to `onHandshakeError`, unless the handshake is already over. */
+  /** Tells the listener's `onHandshakeError` why this handshake failed, at most once. */
   report(error: Error): void {
     if (this.isOver || this.#isReported) return;
     this.#isReported = true;

@@ -215,7 +215,10 @@ export class TlsAcceptor {
   }
 }
 
-/** RFC 8446, section 5.1: type, version, and the length of the rest, which is 16 KiB at most. */
+/**
+ * Whether the first TLS record has arrived in full. Its header of five bytes ends with the length
+ * of the rest, which is 16 KiB at most (RFC 8446, section 5.1).
+ */
 export function isRecordWhole(bytes: Buffer): boolean {
   return bytes.length >= 5 && bytes.length >= 5 + Math.min(bytes.readUInt16BE(3), 16_384);
 }
