@@ -3,6 +3,7 @@
  * cannot reveal a missing sync, so one run under strace checks that a sync precedes each
  * acknowledgement.
  */
+
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -13,10 +14,11 @@ import { Faults } from '../support/crash/faults.ts';
 import { endless, Peer } from '../support/crash/peer.ts';
 import { waitFor } from '../support/crash/strand.ts';
 import { godwitVictim } from '../support/crash/victim.ts';
+import { suiteMs } from '../support/inbox.ts';
 import { isInstalled, skipWhereMissing } from '../support/installed.ts';
 
 const cycles = 20;
-const timeout = 180_000;
+const timeout = suiteMs;
 const straceMissing = isInstalled('strace', '--version') ? false : 'strace is not installed';
 
 test('killed again and again, the broker keeps its word', { timeout }, async () => {

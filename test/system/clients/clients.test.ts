@@ -6,6 +6,7 @@
  * it has subscribed to `down`, and `message QOS PAYLOAD` for each message. For the input line
  * `QOS COUNT` it publishes the numbers below COUNT to `up` in one burst, then prints `published`.
  */
+
 import { deepEqual, equal } from 'node:assert/strict';
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { EventEmitter, on } from 'node:events';
@@ -17,6 +18,7 @@ import { after, type TestContext, test } from 'node:test';
 import { defaultConfig, Server } from '@godwit/server';
 import { sharedCertificates } from '@godwit/transport/test-certificates';
 import { connectAsync } from 'mqtt';
+import { suiteMs } from '../../support/inbox.ts';
 import {
   cachedFolder,
   condaPrograms,
@@ -140,7 +142,7 @@ for (const { name, build, isOrdered = true } of [
 ]) {
   test(name, async t => {
     const command = build();
-    const options = { timeout: 120_000 };
+    const options = { timeout: suiteMs };
     await t.test('TCP: bursts of 10,000 at each QoS, a restart, a will', options, one =>
       exercise(one, 'mqtt', command, isOrdered),
     );
