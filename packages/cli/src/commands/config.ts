@@ -111,8 +111,7 @@ async function diff([file, other]: readonly (string | undefined)[], values: Valu
   const isPair = other !== undefined;
   const before = isPair ? await load(file, {}) : defaultConfig;
   const after = await load(isPair ? other : file, values);
-  for (const change of shownChanges(before, after))
-    process.stdout.write(line(change, isPair));
+  for (const change of shownChanges(before, after)) process.stdout.write(line(change, isPair));
 }
 
 function line({ path, before, after }: ConfigChange, notesRestart: boolean): string {
