@@ -20,7 +20,7 @@ export function stamped(
   owner: string | null,
   nowMs: number,
 ): Message {
-  const { properties = {}, ...original } = publishedMessage(message);
+  const { topic, payload, qos, retain, properties = {} } = publishedMessage(message);
   const userProperties: UserProperty[] =
     properties.userProperties?.filter(([name]) => !stampNames.test(name)) ?? [];
   if (fields.includes('clientId')) userProperties.push(['$clientid', client.clientId]);
@@ -32,7 +32,7 @@ export function stamped(
     if (value !== undefined) userProperties.push([`$attr.${path}`, value]);
   }
   const copy = encodeMessage(
-    { ...original, properties: { ...properties, userProperties } },
+    { topic, payload, qos, retain, properties: { ...properties, userProperties } },
     message.publisher,
   );
   copy.expiresAtMs = message.expiresAtMs;
