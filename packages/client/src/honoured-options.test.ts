@@ -15,14 +15,15 @@ test('the standard WebSocket refuses the options of Node', () => {
   }
 });
 
-test('on Node, the main entry takes a WebSocket through the proxy', async () => {
+test('on Node, the main entry takes a WebSocket through the proxy', async t => {
   let request = '';
-  await using proxy = createServer(socket =>
+  const proxy = createServer(socket =>
     socket.once('data', bytes => {
       request = `${bytes}`;
       socket.destroy();
     }),
   );
+  t.after(() => proxy.close());
   await once(proxy.listen(0, '127.0.0.1'), 'listening');
   const options: object = { proxy: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}` };
   await assert.rejects(connect('ws://127.0.0.1:1', options), { code: 'connect-failed' });
