@@ -63,6 +63,19 @@ test('a cluster grows to two homes and shrinks again with its queues', async () 
   await expectQueues(cluster, 'b');
 });
 
+for (const [what, settings, reasonCode] of [
+  ['sends DISCONNECT by default', '', 0x8b],
+  ['only closes connections with shutdown.notify = false', '[shutdown]\nnotify = false', null],
+] as const) {
+  test(`a handover ${what}`, async () => {
+    await using cluster = await TestCluster.start(settings);
+    const client = await cluster.connect(cluster.doors[0], 'device');
+    await cluster.stop(cluster.home);
+    await cluster.until(() => client.isClosed);
+    equal(client.reasonCode, reasonCode);
+  });
+}
+
 test('within the grace period, no stop, drain or lost node reports a device that returns', async () => {
   await using cluster = await TestCluster.start('willGraceSeconds = 20');
   const arrive = (node: string, id: string) =>
@@ -78,7 +91,6 @@ test('within the grace period, no stop, drain or lost node reports a device that
   const handedOver = await arrive(second, 'back');
   await cluster.stop(cluster.home);
   await cluster.until(() => handedOver.isClosed);
-  equal(handedOver.reasonCode, null, 'some clients give up after a DISCONNECT');
   await arrive(second, 'back');
   const monitor = await cluster.connect(second, 'monitor', { isStored: true });
   deepEqual(monitor.received, []);
