@@ -37,16 +37,17 @@ const countedBy: Readonly<Record<string, keyof Metrics>> = {
   'limits.connectionsPerUsernameMax': 'connectionsRefusedUsername',
   'limits.connectsPerSecond': 'connectsRefusedRate',
   'limits.connectsPerSecondPerAddress': 'connectsRefusedRate',
-  'limits.packetBytesMax': 'protocolErrors',
-  'limits.subscribeBytesMax': 'protocolErrors',
-  'limits.receiveMaximum': 'protocolErrors',
-  'limits.topicAliasMaximum': 'protocolErrors',
-  'limits.maximumQoS': 'protocolErrors',
-  'limits.topicBytesMax': 'protocolErrors',
-  'limits.topicLevelsMax': 'protocolErrors',
-  'limits.publishMessagesPerSecond': 'publishersPaused',
-  'limits.publishBytesPerSecond': 'publishersPaused',
-  'limits.subscribesPerSecond': 'publishersPaused',
+  'limits.packetBytesMax': 'packetsRefusedSize',
+  'limits.subscribeBytesMax': 'packetsRefusedSize',
+  'limits.connectBytesMax': 'packetsRefusedSize',
+  'limits.receiveMaximum': 'publishesRefusedInflight',
+  'limits.topicAliasMaximum': 'publishesRefusedAlias',
+  'limits.maximumQoS': 'publishesRefusedQoS',
+  'limits.topicBytesMax': 'publishesRefusedTopic',
+  'limits.topicLevelsMax': 'publishesRefusedTopic',
+  'limits.publishMessagesPerSecond': 'publishersPausedRate',
+  'limits.publishBytesPerSecond': 'publishersPausedRate',
+  'limits.subscribesPerSecond': 'publishersPausedRate',
   'limits.flappingConnectsMax': 'clientsFlapping',
   'limits.connectTimeoutMs': 'connectTimeouts',
   'limits.totalConnectBytesMax': 'connectsCut',
@@ -73,17 +74,25 @@ const countedBy: Readonly<Record<string, keyof Metrics>> = {
   'storage.bytesMax': 'messagesDroppedStorageFull',
 };
 
+function hitsOf(metrics: Metrics, counter: keyof Metrics): number {
+  const count = metrics[counter];
+  // A full storage refuses sessions too, and that is no hit of a limit on sessions.
+  if (counter === 'sessionsRefused') return count - metrics.sessionsRefusedStorageFull;
+  // Above a rate limit, `publishRatePolicy` decides between a pause and a refusal.
+  return counter === 'publishersPausedRate' ? count + metrics.publishesRefusedRate : count;
+}
+
 /** @returns a function that gives the use of a limit by its key, such as `limits.sessionsMax` */
 export async function limitUses({
   broker,
   engineStats,
-}: AdminSystem): Promise<(key: string) => LimitUse> {
+}: Pick<AdminSystem, 'broker' | 'engineStats'>): Promise<(key: string) => LimitUse> {
   const { metrics, inspector, bans } = broker;
   const totals = await inspector.totals();
   const now: Now = { metrics, totals, engine: engineStats() ?? {}, bans: bans.length };
   return key => {
     const counter = countedBy[key] ?? null;
-    const hits = counter === null ? null : metrics[counter];
+    const hits = counter === null ? null : hitsOf(metrics, counter);
     return { used: usedBy[key]?.(now) ?? null, hits, counter };
   };
 }

@@ -219,6 +219,7 @@ export abstract class ReadingSide extends SendingSide {
     else if (!this.#held) {
       if (waitMs > 0) {
         metrics.publishersPaused += 1;
+        metrics.publishersPausedRate += 1;
         this.#pauseFor(waitMs);
       } else if (this.outbox.isOverrun) this.#hold(this.#drained());
       else if (turns.isOver) this.#pauseUntil(go => turns.wait(go));

@@ -166,6 +166,7 @@ export class Durability implements SessionStorage<Session> {
   #refuse(session: Session): void {
     const { metrics, sessions } = this.#context;
     metrics.sessionsRefused += 1;
+    metrics.sessionsRefusedStorageFull += 1;
     session.outlet?.disconnect(ReasonCode.quotaExceeded);
     if (sessions.get(session.clientId) === session) sessions.end(session);
   }

@@ -384,15 +384,18 @@ export class PublishHandler {
     if (start === end) throw new ProtocolError(ReasonCode.protocolError, 'PUBLISH has no topic');
     let route: Route;
     try {
-      if (end - start > topicBytesMax)
-        throw new ProtocolError(ReasonCode.topicNameInvalid, 'topic is too long');
+      if (end - start > topicBytesMax) throw this.#topicAboveLimit('topic is too long');
       route = this.#context.router.route(bytes, start, end);
-      if (route.levels > topicLevelsMax)
-        throw new ProtocolError(ReasonCode.topicNameInvalid, 'topic has too many levels');
+      if (route.levels > topicLevelsMax) throw this.#topicAboveLimit('topic has too many levels');
     } catch (error) {
       throw withTopic(error, bytes.subarray(start, end));
     }
     return route;
+  }
+
+  #topicAboveLimit(message: string): ProtocolError {
+    this.#context.metrics.publishesRefusedTopic += 1;
+    return new ProtocolError(ReasonCode.topicNameInvalid, message);
   }
 
   #aliases(connection: Connection): InboundAliases<Route> {

@@ -23,6 +23,7 @@ import type { HookRunner } from '../hooks/hook-runner.ts';
 import type { SubscribeAnswer } from '../hooks/hook-types.ts';
 import type { AsyncHooks } from '../hooks/hooks.ts';
 import { type Turns, Work } from '../load/turns.ts';
+import { AnswerTooLarge } from '../metrics/limit-hits.ts';
 import type { Metrics } from '../metrics/metrics.ts';
 import { causeOf } from '../refusals/causes.ts';
 import type { Retained } from '../retained/retained.ts';
@@ -249,7 +250,7 @@ function unsubscribe(
 /** Throws before any change if the answer is too large for the client. [MQTT-3.1.2-24] */
 function requireRoom(connection: Connection, answer: Packet): void {
   if (connection.takes(answer)) return;
-  throw new ProtocolError(ReasonCode.packetTooLarge, 'the answer exceeds Maximum Packet Size');
+  throw new AnswerTooLarge();
 }
 
 function decode(connection: Connection): Packet {

@@ -11,6 +11,7 @@ import {
   timeoutAfter,
   warnOnce,
 } from '@godwit/runtime';
+import { countLimitHit } from '../metrics/limit-hits.ts';
 import type { Metrics } from '../metrics/metrics.ts';
 import type { Limits } from '../settings/limits.ts';
 import { hookClient } from './hook-arguments.ts';
@@ -82,6 +83,7 @@ export class HookRunner {
   report(client: ClientInfo, reasonCode: number, error: unknown, name = 'handling a packet'): void {
     const hooks = this.#hooks;
     this.#metrics.protocolErrors += 1;
+    countLimitHit(this.#metrics, reasonCode, error);
     if (!hooks.onProtocolError || this.#isReporting) {
       if (reasonCode === hookFailed) warnOnce(this, name, error);
       return;

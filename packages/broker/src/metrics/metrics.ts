@@ -25,6 +25,8 @@ export class Metrics {
   sessions = 0;
   /** Sessions refused at a session limit, or because storage was full. */
   sessionsRefused = 0;
+  /** The part of `sessionsRefused` that was refused because storage was full. */
+  sessionsRefusedStorageFull = 0;
   /** Sessions whose expiry interval ran out while the broker was running. */
   sessionsExpired = 0;
   /** Attributes that exceeded `attributeBytesMax` or had an invalid path. */
@@ -46,6 +48,8 @@ export class Metrics {
   queuedBytes = 0;
   /** Times that reading from a client was paused because it had sent too much. */
   publishersPaused = 0;
+  /** The part of `publishersPaused` that a rate limit caused. */
+  publishersPausedRate = 0;
   /** Messages refused at their client's rate limit. */
   publishesRefusedRate = 0;
   /** Topics whose subscribers were looked up: new ones, and those after a change of subscriptions. */
@@ -84,6 +88,16 @@ export class Metrics {
   /** Connections ended because their credentials expired. */
   permissionsExpired = 0;
   protocolErrors = 0;
+  /** Packets above `packetBytesMax`, `subscribeBytesMax` or `connectBytesMax`. */
+  packetsRefusedSize = 0;
+  /** Messages whose topic is above `topicBytesMax` or `topicLevelsMax`. */
+  publishesRefusedTopic = 0;
+  /** Messages above `maximumQoS`. */
+  publishesRefusedQoS = 0;
+  /** Messages whose Topic Alias is not within `topicAliasMaximum`. */
+  publishesRefusedAlias = 0;
+  /** Messages sent while `receiveMaximum` others were unacknowledged. */
+  publishesRefusedInflight = 0;
   keepAliveTimeouts = 0;
   connectTimeouts = 0;
   /** Connections closed because incomplete CONNECTs took too much memory. */
