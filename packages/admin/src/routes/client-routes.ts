@@ -76,6 +76,9 @@ const flag = z.stringbool({ truthy: ['true'], falsy: ['false'] }).optional();
 const listQuery = z.strictObject({
   ...pageQuery,
   search: text.optional().describe('Part of the client identifier.'),
+  find: text
+    .optional()
+    .describe('Part of the client identifier, user name or last address, in any case.'),
   prefix: text.optional().describe('What the client identifier begins with.'),
   username: text.optional(),
   address: text.optional().describe('The address of the client, without its port.'),
@@ -140,6 +143,7 @@ export const clientRoutes: readonly Route[] = [
       }
       const filter = {
         search,
+        find: query.find,
         clientIdPrefix: prefix,
         username,
         address,

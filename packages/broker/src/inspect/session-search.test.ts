@@ -9,7 +9,7 @@ test('sessions are found by what is known of them, in the order asked for', asyn
   const { broker, connected, settle } = testBroker();
   const stays = { sessionExpiryInterval: 60 };
   await connected({ clientId: 'b-2', username: 'ben' });
-  const away = await connected({ clientId: 'a-1', properties: stays });
+  const away = await connected({ clientId: 'a-1', username: 'Annette', properties: stays });
   await connected({ clientId: 'a-2', username: 'anna' });
   const publisher = await connected({ clientId: 'b-1', username: 'ben' });
   await subscribe(away, 'x', { qos: 1 });
@@ -29,6 +29,8 @@ test('sessions are found by what is known of them, in the order asked for', asyn
   ]);
   deepEqual(await found({ search: '-1' }), ['a-1', 'b-1']);
   deepEqual(await found({ username: 'ben', offset: 1 }), ['b-1']);
+  deepEqual(await found({ find: 'ANN' }), ['a-1', 'a-2']);
+  deepEqual(await found({ find: 'B-1' }), ['b-1']);
   deepEqual(await found({ isConnected: false }), ['a-1']);
   deepEqual(await found({ isSlow: true }), []);
   deepEqual((await found({ order: 'queuedMessages', isDescending: true }))[0], 'a-1');

@@ -26,6 +26,8 @@ export interface SessionFilter {
   readonly clientIdPrefix?: string | undefined;
   /** A substring of the client identifier. */
   readonly search?: string | undefined;
+  /** A substring of the client identifier, the user name or the last address, in any case. */
+  readonly find?: string | undefined;
   readonly username?: string | undefined;
   /** The client's address, without the port. */
   readonly address?: string | undefined;
@@ -121,14 +123,23 @@ function described(
   };
 }
 
+/** @param text in lower case */
+function mentions(session: Session, text: string): boolean {
+  const peer = connectionOf(session)?.client ?? session.departure;
+  const names = [session.clientId, peer?.username, session.owner, peer?.remoteAddress];
+  return names.some(name => name?.toLowerCase().includes(text));
+}
+
 function wanted(filter: SessionFilter): (session: Session) => boolean {
   const { clientIdPrefix = '', search = '', username, address, isConnected, isSlow } = filter;
+  const find = filter.find?.toLowerCase() ?? '';
   const asksConnection = username !== undefined || address !== undefined || isSlow !== undefined;
   return session => {
     const { clientId } = session;
     const connection = connectionOf(session);
     if (!clientId.startsWith(clientIdPrefix) || !clientId.includes(search)) return false;
     if (isConnected !== undefined && isConnected !== (connection !== null)) return false;
+    if (find !== '' && !mentions(session, find)) return false;
     if (!asksConnection) return true;
     if (connection === null) return false;
     const { client, outbox } = connection;

@@ -52,6 +52,7 @@ export const clientCommands: readonly CtlCommand[] = [
     options: [
       ...paging,
       option('--search <text>', 'part of the client identifier'),
+      option('--find <text>', 'part of the identifier, user name or address, in any case'),
       option('--prefix <text>', 'prefix of the client identifier'),
       option('--username <name>'),
       option('--address <address>'),
