@@ -18,7 +18,7 @@ import { encodeMessage } from '../message/encode-message.ts';
 import { Message } from '../message/message.ts';
 import { publishHeader } from '../message/publish-header.ts';
 import { type DelayedMessages, splitDelay } from '../publishing/delayed-messages.ts';
-import { stamped } from '../publishing/stamp.ts';
+import { Stamper } from '../publishing/stamper.ts';
 import { causeOf } from '../refusals/causes.ts';
 import {
   admitsTopic,
@@ -74,6 +74,7 @@ export class PublishHandler {
   /** For each session, the message that waits for the answer of `authorizePublish`. */
   readonly #undecided: WeakMap<Session, Message>;
   readonly #delayed: DelayedMessages;
+  readonly #stamper = new Stamper();
   /** The delay in seconds of each connection's current message, if it has one. */
   readonly #delays = new WeakMap<Connection, number>();
 
@@ -342,7 +343,7 @@ export class PublishHandler {
     const message =
       stamp === null
         ? received
-        : stamped(
+        : this.#stamper.stamp(
             received,
             stamp,
             connection.client,

@@ -11,7 +11,6 @@ import {
   writePublishHead,
 } from '@godwit/protocol';
 
-const layouts = 4;
 /** A placeholder for the receiver's packet identifier. */
 const anyPacketId = 0xffff;
 
@@ -29,10 +28,10 @@ export class FrameCache {
   readonly packetIdAt: number[];
 
   constructor() {
-    this.bytes = new Array<Uint8Array | null>(layouts).fill(null);
-    this.start = new Array<number>(layouts).fill(0);
-    this.end = new Array<number>(layouts).fill(0);
-    this.packetIdAt = new Array<number>(layouts).fill(0);
+    this.bytes = [null, null, null, null];
+    this.start = [0, 0, 0, 0];
+    this.end = [0, 0, 0, 0];
+    this.packetIdAt = [0, 0, 0, 0];
   }
 
   reset(): void {

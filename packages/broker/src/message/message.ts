@@ -171,6 +171,33 @@ export class Message implements PublishParts {
     this.frames!.reset();
   }
 
+  /** Makes this live message a copy of `from`, with encoded properties after those that it has. */
+  setWithProperties(from: Message, added: Uint8Array): void {
+    const topicEnd = from.topicEnd - from.topicStart;
+    const addedAt = topicEnd + from.propertiesEnd - from.propertiesStart;
+    const payloadStart = addedAt + added.length;
+    const bytes = Buffer.allocUnsafe(payloadStart + from.payloadSize);
+    copyBytes(from.bytes, from.topicStart, from.topicEnd, bytes, 0);
+    copyBytes(from.bytes, from.propertiesStart, from.propertiesEnd, bytes, topicEnd);
+    bytes.set(added, addedAt);
+    copyBytes(from.bytes, from.payloadStart, from.payloadEnd, bytes, payloadStart);
+    this.#topic = from.#topic;
+    this.bytes = bytes;
+    this.topicStart = 0;
+    this.topicEnd = topicEnd;
+    this.propertiesStart = topicEnd;
+    this.propertiesEnd = payloadStart;
+    this.payloadStart = payloadStart;
+    this.payloadEnd = bytes.length;
+    this.messageExpiryAt =
+      from.messageExpiryAt < 0 ? -1 : topicEnd + from.messageExpiryAt - from.propertiesStart;
+    this.qos = from.qos;
+    this.retain = from.retain;
+    this.publisher = from.publisher;
+    this.#kept = null;
+    this.frames!.reset();
+  }
+
   /**
    * Points a message that is not live at a stored PUBLISH, whose bytes never change. It does not
    * set `expiresAtMs`.

@@ -20,8 +20,8 @@ export interface PresenceRecord {
   /** The attributes that the client has not merely claimed; absent if there are none. */
   readonly client_attrs?: Readonly<Record<string, string>> | undefined;
   /** Absent while the client is online, and if the broker has crashed meanwhile. */
-  readonly disconnected_at?: number;
-  readonly reason?: LeaveReason;
+  readonly disconnected_at?: number | undefined;
+  readonly reason?: LeaveReason | undefined;
 }
 
 /** Wildcards are invalid in a topic, and some clients disconnect at a control character. */
@@ -53,7 +53,8 @@ export function parseRecord(payload: Uint8Array, clientId: string): PresenceReco
 }
 
 export function vouchedAttributes({ attributes }: ClientInfo): PresenceRecord['client_attrs'] {
-  const vouched = [...(attributes?.values() ?? [])].filter(({ source }) => source !== 'client');
+  if (!attributes) return undefined;
+  const vouched = [...attributes.values()].filter(({ source }) => source !== 'client');
   if (vouched.length === 0) return undefined;
   return Object.fromEntries(vouched.map(({ path, value }) => [path, value]));
 }

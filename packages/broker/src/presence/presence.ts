@@ -111,6 +111,8 @@ export class Presence {
       connected_at: nowMs,
       ts: nowMs,
       client_attrs: vouchedAttributes(client),
+      disconnected_at: undefined,
+      reason: undefined,
     };
     this.#online.set(connection, record);
     this.#writer.write(record.clientid, record);

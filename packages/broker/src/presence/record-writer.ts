@@ -145,7 +145,7 @@ export class RecordWriter {
     if (record === null) return this.send({ topic, payload: noBytes, qos: 1, retain: true });
     if (!this.#fits(topic)) return true;
     const payload = Buffer.from(JSON.stringify(record));
-    const properties = record.online ? {} : { messageExpiryInterval: keepSeconds };
+    const properties = record.online ? undefined : { messageExpiryInterval: keepSeconds };
     if (!this.send({ topic, payload, qos: 1, retain: true, properties })) return false;
     if (!emqxTopics) return true;
     const event = `${clientEventsPrefix}godwit/clients/${part}/${record.online ? '' : 'dis'}connected`;
@@ -157,7 +157,7 @@ export class RecordWriter {
     const { limits, metrics } = this.#context;
     const fits =
       Buffer.byteLength(topic) <= limits.topicBytesMax &&
-      topic.split('/').length <= limits.topicLevelsMax;
+      (topic.length < limits.topicLevelsMax || topic.split('/').length <= limits.topicLevelsMax);
     if (!fits) metrics.presenceSkipped += 1;
     return fits;
   }

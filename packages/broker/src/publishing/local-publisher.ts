@@ -11,7 +11,7 @@ import { hasControlCharacter } from '../routing/topic-text.ts';
 import type { QueueTotal } from '../session/delivery.ts';
 import type { PendingWill } from '../session/will.ts';
 import { type DistributeContext, distribute, isBlocked, noteWill, unstored } from './distribute.ts';
-import { stamped } from './stamp.ts';
+import { Stamper } from './stamper.ts';
 import { WillsUnderWay } from './wills-under-way.ts';
 
 interface LocalContext extends DistributeContext, PermissionContext {
@@ -80,7 +80,8 @@ export class LocalPublisher {
     let message = encodeMessage(init, will?.client.clientId ?? '');
     const route = router.route(message.bytes, message.topicStart, message.topicEnd);
     if (will !== null && route.stamp !== null) {
-      message = stamped(message, route.stamp, will.client, will.owner, clock.calendarMs());
+      const { client, owner } = will;
+      message = new Stamper().stamp(message, route.stamp, client, owner, clock.calendarMs());
     }
     message.startExpiry(clock.wallMs());
     message.account = retained.accounts.of(will?.account ?? '');

@@ -1,0 +1,84 @@
+/** Adds the verified sender and the time to messages, as user properties that no client can forge. */
+import type { UserProperty } from '@godwit/protocol';
+import { publishedMessage } from '../hooks/hook-arguments.ts';
+import type { ClientInfo } from '../hooks/hook-types.ts';
+import { encodeMessage, encodeUserProperties } from '../message/encode-message.ts';
+import { Message } from '../message/message.ts';
+import { type StampRule, stampFields } from '../routing/topic-rules.ts';
+
+/** The names of Mosquitto's example plugin `add-properties`, and ours for attributes. */
+const stampNames = /^\$(clientid$|client_username$|timestamp$|attr\.)/;
+const dollarSign = 0x24;
+
+interface Stamp {
+  readonly rule: StampRule;
+  readonly client: ClientInfo;
+  readonly atMs: number;
+  readonly properties: Uint8Array;
+}
+
+export class Stamper {
+  readonly #stamped = new Message('live');
+  /** Messages that arrive together from one client get the same stamp. */
+  #last: Stamp | null = null;
+
+  /**
+   * Returns a stamped copy of a client's message, which is valid until the next call.
+   * @param owner the client's verified user name
+   */
+  stamp(
+    message: Message,
+    rule: StampRule,
+    client: ClientInfo,
+    owner: string | null,
+    nowMs: number,
+  ): Message {
+    const atMs = Math.floor(nowMs);
+    let last = this.#last;
+    // Attributes can change at any time.
+    if (
+      rule.attributes?.length ||
+      last?.client !== client ||
+      last.atMs !== atMs ||
+      last.rule !== rule
+    ) {
+      const properties = encodeUserProperties(stampOf(rule, client, owner, atMs));
+      last = { rule, client, atMs, properties };
+      this.#last = last;
+    }
+    const stamped = this.#stamped;
+    stamped.setWithProperties(withoutStamps(message), last.properties);
+    stamped.expiresAtMs = message.expiresAtMs;
+    stamped.account = message.account;
+    return stamped;
+  }
+}
+
+function stampOf(
+  { fields = stampFields, attributes = [] }: StampRule,
+  client: ClientInfo,
+  owner: string | null,
+  atMs: number,
+): UserProperty[] {
+  const stamp: UserProperty[] = [];
+  if (fields.includes('clientId')) stamp.push(['$clientid', client.clientId]);
+  if (fields.includes('username') && owner !== null) stamp.push(['$client_username', owner]);
+  if (fields.includes('time')) stamp.push(['$timestamp', `${atMs}`]);
+  for (const path of attributes) {
+    const value = client.attributes?.vouched(path);
+    if (value !== undefined) stamp.push([`$attr.${path}`, value]);
+  }
+  return stamp;
+}
+
+/** Removes the user properties that a client has named like a stamp's. */
+function withoutStamps(message: Message): Message {
+  const { bytes, propertiesStart, propertiesEnd } = message;
+  let at = propertiesStart;
+  while (at < propertiesEnd && bytes[at] !== dollarSign) at += 1;
+  if (at === propertiesEnd) return message;
+  const { properties, ...fields } = publishedMessage(message);
+  const userProperties = properties?.userProperties?.filter(([name]) => !stampNames.test(name));
+  const init = { ...fields, properties: { ...properties, userProperties } };
+  return encodeMessage(init, message.publisher);
+}
