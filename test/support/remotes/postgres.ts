@@ -1,6 +1,6 @@
 /** A real PostgreSQL server, inspected with psql. Its time zone is not UTC. */
 import { execFile, execFileSync } from 'node:child_process';
-import { chownSync, globSync, writeFileSync } from 'node:fs';
+import { appendFileSync, chownSync, globSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { makeCertificate } from './certificate.ts';
@@ -22,7 +22,7 @@ export const postgresUnderTest: RemoteUnderTest = {
   start: startPostgres,
 };
 
-export async function startPostgres(ssl: 'on' | 'off' = 'on') {
+export async function startPostgres(ssl: 'on' | 'off' = 'on', host = '127.0.0.1') {
   const [folder, port] = [scratchFolder(), await stablePort()];
   const certificate = makeCertificate(folder);
   const program = (name: string): string => join(initdb!, '..', name);
@@ -36,6 +36,7 @@ export async function startPostgres(ssl: 'on' | 'off' = 'on') {
   const initArgs =
     '-D data -U godwit --pwfile password --auth-host scram-sha-256 -E UTF8 --no-locale -N';
   await promisify(execFile)(program('initdb'), initArgs.split(' '), options);
+  appendFileSync(join(folder, 'data/pg_hba.conf'), 'host all all samenet scram-sha-256\n');
   /** Returns one line for each row, with "|" between the columns. */
   const sql = async (text: string, database = 'plant'): Promise<string[]> => {
     const args = ['-XAtq', '-h', folder, '-p', `${port}`, '-U', 'godwit', '-c', text, database];
@@ -44,7 +45,7 @@ export async function startPostgres(ssl: 'on' | 'off' = 'on') {
   };
   const settings = {
     port,
-    listen_addresses: '127.0.0.1',
+    listen_addresses: host,
     unix_socket_directories: folder,
     timezone: 'Asia/Kolkata',
     fsync: 'off',
@@ -61,7 +62,7 @@ export async function startPostgres(ssl: 'on' | 'off' = 'on') {
   ).start();
   await sql('create database plant', 'postgres');
   return {
-    url: `postgres://127.0.0.1:${port}/plant`,
+    url: `postgres://${host}:${port}/plant`,
     username: 'godwit',
     port,
     password,

@@ -9,6 +9,7 @@ import { homeTrials } from './home-trials.ts';
 import { homesTrials } from './homes-trials.ts';
 import { logServerTrials } from './log-server-trials.ts';
 import { maintenanceTrials } from './maintenance-trials.ts';
+import { presenceTrials } from './presence-trials.ts';
 import { setupTrials } from './setup-trials.ts';
 import { Site } from './site.ts';
 import type { Trials } from './trial.ts';
@@ -23,6 +24,7 @@ export const trials: Trials = {
   ...viewTrials,
   ...doorTrials,
   ...flowTrials,
+  ...presenceTrials,
   ...balancerTrials,
   ...maintenanceTrials,
 };
