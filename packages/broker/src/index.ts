@@ -24,7 +24,7 @@ export {
 } from './attributes/attributes.ts';
 export { Broker } from './broker.ts';
 export { type PublishRatePolicy, publishRatePolicies } from './connection/inbound-rate.ts';
-export { homeOwner, homesFormat } from './format/session-record.ts';
+export { homeOwner, homesFormat, settingsFormat } from './format/session-record.ts';
 export type {
   AuthChallenge,
   AuthExchange,

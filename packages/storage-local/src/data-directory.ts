@@ -13,10 +13,11 @@ import { damage } from './log/segment-scan.ts';
 export const DATA_FORMAT = 2;
 /** This format adds streams and arrival times; data gets it with its first flow. */
 export const STREAMS_FORMAT = 3;
-/** This format adds queues for other homes; data gets it with its home's first peer. */
-const HOMES_FORMAT = 4;
-/** The highest format that this program reads and writes. */
-export const NEWEST_FORMAT: number = Math.max(DATA_FORMAT, STREAMS_FORMAT, HOMES_FORMAT);
+/**
+ * The highest format that this program reads and writes. Format 4 adds queues for other homes, and
+ * format 5 stored settings. Data gets each when it first needs it.
+ */
+export const NEWEST_FORMAT: number = 5;
 
 const SUPERBLOCK = 'godwit.json';
 /** A file that exists while a directory's data is being replaced. Nothing opens such data. */
@@ -115,7 +116,7 @@ export async function checkSuperblock(disk: Disk): Promise<number | null> {
   const [json, checksum] = (await readText(disk, SUPERBLOCK)).split('\n');
   if (Number(checksum) !== crc32(json)) throw damage(disk.name, SUPERBLOCK, 0, 'wrong checksum');
   const { format } = JSON.parse(json);
-  if ([DATA_FORMAT, STREAMS_FORMAT, HOMES_FORMAT].includes(format)) return format;
+  if (Number.isInteger(format) && format >= DATA_FORMAT && format <= NEWEST_FORMAT) return format;
   const advice =
     format < DATA_FORMAT
       ? 'no release has written that: move it away and begin anew'

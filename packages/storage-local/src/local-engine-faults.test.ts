@@ -96,8 +96,8 @@ suite('damage and torn ends', () => {
   });
 
   for (const [format, advice] of [
-    [1, /format 1.*formats 2 to 4: no release has written that/],
-    [5, /format 5.*formats 2 to 4: use the version/],
+    [1, /format 1.*formats 2 to 5: no release has written that/],
+    [6, /format 6.*formats 2 to 5: use the version/],
   ] as const) {
     test(`data of format ${format} is refused`, async () => {
       const world = new World();

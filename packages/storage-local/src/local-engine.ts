@@ -66,6 +66,7 @@ export class LocalEngine implements Engine {
   readonly wills: Table;
   readonly bans: Table;
   readonly users: Table;
+  readonly settings: Table;
   /** The engine's counters, read-only. */
   readonly stats: Readonly<LocalStats>;
   readonly #clock: Clock;
@@ -149,6 +150,7 @@ export class LocalEngine implements Engine {
     this.wills = this.#newTable(this.#stateStore.wills);
     this.bans = this.#newTable(this.#stateStore.bans);
     this.users = this.#newTable(this.#stateStore.users);
+    this.settings = this.#newTable(this.#stateStore.settings);
     this.#streams = new LocalStreams({
       disk,
       random,

@@ -37,6 +37,8 @@ export interface Engine {
   readonly bans: Table;
   /** User accounts, if the operator keeps them in storage. */
   readonly users: Table;
+  /** Settings that are made at run time. Call `useFormat(5)` before the first put. */
+  readonly settings?: Table;
   /** Named logs. Readers and flows need them. */
   readonly streams?: Streams;
 

@@ -56,8 +56,10 @@ export async function* readArchive(engine: Engine): AsyncGenerator<ArchiveRecord
   yield* reader.retained();
   yield* reader.wills();
   yield* reader.bans();
-  for await (const { key, bytes } of engine.users.load()) {
-    yield { kind: 'user', key, value: new TextDecoder().decode(bytes) };
+  for (const kind of ['user', 'setting'] as const) {
+    for await (const { key, bytes } of engine[`${kind}s`]?.load() ?? []) {
+      yield { kind, key, value: new TextDecoder().decode(bytes) };
+    }
   }
 }
 

@@ -94,9 +94,9 @@ export interface ArchivedWill {
   readonly properties: WillProperties;
 }
 
-/** A row from the table of bans or the table of users. */
+/** A row from the table of bans, of users or of settings. */
 export interface ArchivedRow {
-  readonly kind: 'ban' | 'user';
+  readonly kind: 'ban' | 'user' | 'setting';
   readonly key: string;
   /** The row's value as JSON. */
   readonly value: string;

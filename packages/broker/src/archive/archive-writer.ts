@@ -12,6 +12,7 @@ import {
   homesFormat,
   readerOwner,
   readersFormat,
+  settingsFormat,
   subscriptionKey,
   writeSession,
   writeSubscription,
@@ -103,7 +104,8 @@ export class ArchiveWriter {
         break;
       case 'ban':
       case 'user':
-        this.#row(record);
+      case 'setting':
+        await this.#row(record);
     }
     if (this.#pendingRecords >= pendingRecordsMax || this.#pendingBytes >= pendingBytesMax) {
       await this.#flush();
@@ -206,14 +208,20 @@ export class ArchiveWriter {
     this.#put(this.#engine.wills.put(key, bytes), bytes.length);
   }
 
-  #row({ kind, key, value }: ArchivedRow): void {
+  async #row({ kind, key, value }: ArchivedRow): Promise<void> {
+    const table = this.#engine[`${kind}s`];
+    if (table === undefined) throw new RangeError(`kind: this engine stores no ${kind}s`);
+    let fields: string[];
     try {
-      JSON.parse(value);
+      fields = Object.keys(JSON.parse(value) ?? {});
     } catch (cause) {
       throw new RangeError('value: is not JSON', { cause });
     }
+    // An older version would ignore a user's other fields, such as `disabled`.
+    const isNewerUser = kind === 'user' && fields.some(one => one !== 'hash' && one !== 'groups');
+    if (kind === 'setting' || isNewerUser) await this.#engine.useFormat?.(settingsFormat);
     const bytes = new TextEncoder().encode(value);
-    this.#put(this.#engine[`${kind}s`].put(key, bytes), key.length + bytes.length);
+    this.#put(table.put(key, bytes), key.length + bytes.length);
   }
 
   #progressOf(clientId: string): ArchivedProgress {

@@ -28,6 +28,9 @@ export const readerOwner = '\0reader';
 /** The data format that has queues for other homes. */
 export const homesFormat = 4;
 
+/** The data format that has stored settings, and users with more than a hash and groups. */
+export const settingsFormat = 5;
+
 /** The owner of the records that a home keeps about its mesh. */
 export const homeOwner = '\0home';
 

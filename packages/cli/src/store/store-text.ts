@@ -15,6 +15,7 @@ export function storeText({ format, counts, queues, files }: StoreReport): strin
     ['wills', count(counts.will)],
     ['bans', count(counts.ban)],
     ['users', count(counts.user)],
+    ...(counts.setting ? [['settings', count(counts.setting)]] : []),
     ['message log', logText(files.accepts)],
     ['state log', logText(files.state)],
   ];

@@ -97,7 +97,7 @@ const recordSchema: z.ZodType<LineRecord> = z.discriminatedUnion('kind', [
     payload: bytes,
   }),
   z.strictObject({
-    kind: z.literal(['ban', 'user']),
+    kind: z.literal(['ban', 'user', 'setting']),
     key: text,
     value: text,
   }),

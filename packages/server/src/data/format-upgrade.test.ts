@@ -2,6 +2,7 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { inflateSync } from 'node:zlib';
 import {
@@ -10,9 +11,11 @@ import {
   firstShareMap,
   memoryShareStore,
   setHomes,
+  settingsFormat,
 } from '@godwit/broker';
 import { openEngine } from '@godwit/storage-local';
-import { exportStore, inspectStore } from './store.ts';
+import { withEngine } from './data-folder.ts';
+import { exportStore, importStore, inspectStore } from './store.ts';
 
 /**
  * Files that version 0.1.0 wrote, deflated. The clients `meter` and `$flow/mine` are subscribed to
@@ -115,3 +118,37 @@ test('data of format 2 opens whole, and gets format 3 with its first reader and 
 test('data of format 3 opens whole, and gets format 4 with its first peer', async t => {
   await checkUpgradeTo4(await folderWith(t, format3));
 });
+
+test('older data gets format 5 with its first setting, and keeps all that it had', async t => {
+  const folder = await folderWith(t, format3);
+  const before = await linesOf(folder);
+  await withEngine(folder, async engine => {
+    await engine.start();
+    await engine.useFormat?.(settingsFormat);
+    await engine.settings?.put('rule-sets/a', Buffer.from('{}'));
+  });
+  const setting = '{"kind":"setting","key":"rule-sets/a","value":"{}"}\n';
+  deepEqual(await linesOf(folder), [...before, setting]);
+  equal(await run(folder, { readers }, 'five'), 5);
+});
+
+test('an import raises the format only for rows that an older version would misread', async t => {
+  for (const [kind, value, format] of [
+    ['user', { hash: 'h', groups: [] }, 2],
+    ['user', { hash: 'h', groups: [], disabled: true }, 5],
+    ['setting', {}, 5],
+  ] as const) {
+    const folder = await folderWith(t, {});
+    const row = { kind, key: 'a', value: JSON.stringify(value) };
+    const lines = [{ archive: 'godwit', version: 1 }, row].map(one => JSON.stringify(one));
+    await importStore(folder, Readable.from(lines.map(line => Buffer.from(line))), false);
+    const report = await inspectStore(folder, 0);
+    deepEqual([report.format, report.counts[kind]], [format, 1]);
+  }
+});
+
+async function linesOf(folder: string): Promise<string[]> {
+  const lines: string[] = [];
+  await exportStore(folder, line => void lines.push(line));
+  return lines;
+}

@@ -47,6 +47,8 @@ export interface StoreReport {
     will: number;
     ban: number;
     user: number;
+    /** Absent if there are no stored settings. */
+    setting?: number;
   };
   /** How many of the retained messages the broker wrote itself, for presence. */
   readonly presenceMessages?: number;
@@ -79,8 +81,8 @@ export async function inspectStore(path: string, queuesMax: number): Promise<Sto
   for (const folder of homeFolders(path)) reports.push(await inspectHome(join(path, folder)));
   const total = reports.reduce((a, b) => ({
     format: a.format,
-    // Every home has a copy of all bans and users.
-    counts: { ...sum(a.counts, b.counts), ban: a.counts.ban, user: a.counts.user },
+    // Every home has a copy of all bans, users and settings.
+    counts: { ...a.counts, ...sum(ownCounts(a), b.counts) },
     presenceMessages: (a.presenceMessages ?? 0) + (b.presenceMessages ?? 0),
     queues: [...a.queues, ...b.queues],
     files: {
@@ -90,6 +92,10 @@ export async function inspectStore(path: string, queuesMax: number): Promise<Sto
   }));
   const longest = total.queues.toSorted((a, b) => b.waiting + b.inFlight - a.waiting - a.inFlight);
   return { ...total, queues: longest.slice(0, queuesMax) };
+}
+
+function ownCounts({ counts: { session, subscription, message, retained, will } }: StoreReport) {
+  return { session, subscription, message, retained, will };
 }
 
 function joinLogs({ segments, ...sizes }: LogReport, other: LogReport): LogReport {
@@ -108,14 +114,15 @@ function sum<K extends string>(
 async function inspectHome(path: string): Promise<StoreReport> {
   const { accepts, state, problems } = await inspectData(await openDisk(path));
   if (problems.length > 0) throw new DamageError(path, problems);
-  const counts = { session: 0, subscription: 0, message: 0, retained: 0, will: 0, ban: 0, user: 0 };
+  const none = { session: 0, subscription: 0, message: 0, retained: 0, will: 0, ban: 0, user: 0 };
+  const counts: StoreReport['counts'] = none;
   const queues = new Map<string, QueueReport & { readonly sentUpTo: number }>();
   const presence = { isOn: false, records: 0 };
   const format = await withEngine(path, async (engine, found) => {
     await engine.start();
     for await (const record of readArchive(engine)) {
       if (record.kind === 'session' && record.owner === homeOwner) continue;
-      counts[record.kind] += 1;
+      counts[record.kind] = (counts[record.kind] ?? 0) + 1;
       if (record.kind === 'retained') {
         presence.isOn ||= record.topic === presenceMarker;
         if (record.topic.startsWith(presencePrefix)) presence.records += 1;

@@ -40,6 +40,7 @@ suite('inspectData', () => {
       wills: { count: 1, bytes: 9 },
       bans: { count: 0, bytes: 0 },
       users: { count: 0, bytes: 0 },
+      settings: { count: 0, bytes: 0 },
     });
     assert.ok(report.state.deadBytes > 39 * 500 - 16 * 1024);
     assert.ok(report.accepts.size >= report.accepts.bytes);

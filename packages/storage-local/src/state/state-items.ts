@@ -15,6 +15,7 @@ export const tableNames = [
   'wills',
   'bans',
   'users',
+  'settings',
 ] as const;
 
 /** Bytes of a put besides its key and value. */

@@ -18,8 +18,19 @@ import { readItems, writePut } from './state-items.ts';
 /** Tables are read once, in disk order, so the cache only has to hold the read-ahead. */
 const CACHE_BYTES_MAX = 4 * 1024 * 1024;
 
+/** A backstop: the server bounds its settings at half of this size. */
+const SETTING_BYTES_MAX = 64 * 1024 * 1024;
+
 /** The tables' numbers in the log. They are stored and must never change. */
-const Code = { sessions: 1, subscriptions: 2, retained: 3, wills: 4, bans: 5, users: 6 } as const;
+const Code = {
+  sessions: 1,
+  subscriptions: 2,
+  retained: 3,
+  wills: 4,
+  bans: 5,
+  users: 6,
+  settings: 7,
+} as const;
 
 /** A value that cleaning will rewrite. */
 interface MovingValue {
@@ -51,6 +62,7 @@ export class StateStore {
   readonly wills: HeldValues;
   readonly bans: HeldValues;
   readonly users: HeldValues;
+  readonly settings: HeldValues;
   readonly reader: LogReader;
   readonly mover: Mover<MovingValue>;
   readonly cleaner: LogCleaner<MovingValue>;
@@ -68,8 +80,9 @@ export class StateStore {
     this.wills = table(Code.wills, 'wills', limits.willBytesMax);
     this.bans = table(Code.bans, 'bans', limits.banBytesMax);
     this.users = table(Code.users, 'users', limits.userBytesMax);
-    const { sessions, subscriptions, retained, wills, bans, users } = this;
-    this.#tables = [sessions, subscriptions, retained, wills, bans, users];
+    this.settings = table(Code.settings, 'settings', SETTING_BYTES_MAX);
+    const { sessions, subscriptions, retained, wills, bans, users, settings } = this;
+    this.#tables = [sessions, subscriptions, retained, wills, bans, users, settings];
     this.reader = new LogReader(set, new LogCache(CACHE_BYTES_MAX), disk, stats);
     this.mover = new Mover({
       counts: ({ held, key, address }) => held.counts(key, address),
