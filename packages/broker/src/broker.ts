@@ -46,6 +46,8 @@ import type { ClientLimitRule } from './settings/client-limits.ts';
 import type { Features } from './settings/features.ts';
 import { fixedLimits, type Limits, resolveLimits } from './settings/limits.ts';
 import type { Mesh } from './shares/mesh-types.ts';
+import type { Queues, Streams } from './streams/stream-types.ts';
+import { StreamsHome } from './streams/streams-home.ts';
 import type { Tracer } from './trace/tracer.ts';
 
 /**
@@ -68,6 +70,10 @@ export class Broker {
   readonly tracer: Tracer;
   /** This broker's place among other homes; undefined without `BrokerOptions.mesh`. */
   readonly mesh: Mesh | undefined;
+  /** The streams, which keep messages for replay. */
+  readonly streams: Streams;
+  /** The work queues, which give each message to one worker until it succeeds. */
+  readonly queues: Queues;
   readonly #context: BrokerParts;
   readonly #readers: ReaderTable;
   readonly #publisher: LocalPublisher;
@@ -115,7 +121,13 @@ export class Broker {
       });
     this.mesh = home;
     context.homes = home?.others ?? null;
-    this.#lifecycle = new Lifecycle(context, this.#connections, this.#readers, home);
+    const streams = new StreamsHome(context, this.#readers, home, options, () =>
+      this.#clients.reauthorize(),
+    );
+    this.streams = streams.streams;
+    this.queues = streams.queues;
+    context.feeds = streams.feeds;
+    this.#lifecycle = new Lifecycle(context, this.#connections, this.#readers, streams, home);
     this.tracer = this.#connections.tracer;
     this.inspector = new Inspector({
       context,

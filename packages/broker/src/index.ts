@@ -164,6 +164,29 @@ export {
   sharesOf,
   withoutHome,
 } from './shares/share-map.ts';
+export { parseStart, type Start } from './streams/start.ts';
+export {
+  type QueueOptions,
+  queueDefaults,
+  type StreamDefinitions,
+  type StreamOptions,
+  streamFaults,
+} from './streams/stream-options.ts';
+export type {
+  DeadLetter,
+  HistoryPage,
+  HistoryQuery,
+  HistoryRange,
+  QueueInfo,
+  Queues,
+  Replayed,
+  Series,
+  SeriesPoint,
+  SeriesQuery,
+  StoredMessage,
+  StreamInfo,
+  Streams,
+} from './streams/stream-types.ts';
 export { packetFields, shownUsername } from './trace/packet-text.ts';
 export type { ObservedConnection, TracedPacket } from './trace/trace-types.ts';
 export { type FrameObserver, type TraceFilter, Tracer } from './trace/tracer.ts';

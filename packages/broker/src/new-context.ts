@@ -40,6 +40,7 @@ import { ClientLimitTable } from './settings/client-limits.ts';
 import { type Features, resolveFeatures } from './settings/features.ts';
 import { type Limits, resolveLimits } from './settings/limits.ts';
 import { type QueueFullPolicy, queueFullPolicies } from './settings/queue-full-policy.ts';
+import type { Feeds } from './streams/feeds.ts';
 import { SteadyClock } from './time/steady-clock.ts';
 import { TimerWheel } from './time/timer-wheel.ts';
 import { shownUsername } from './trace/packet-text.ts';
@@ -87,6 +88,8 @@ export interface BrokerParts {
   durability: Durability | null;
   /** Null without a mesh. */
   homes: OtherHomes | null;
+  /** The subscriptions to streams and work queues; null without a storage engine. */
+  feeds: Feeds | null;
   /** Null while presence is off. */
   presence: Presence | null;
 }
@@ -155,15 +158,19 @@ export function newContext(options: BrokerOptions): BrokerParts {
     ...policiesOf(options),
     durability: null,
     homes: null,
+    feeds: null,
     presence: null,
   };
   configureTopics(parts, options);
-  if (options.engine !== undefined) {
-    parts.durability = new Durability(options.engine, parts);
-    parts.durability.heldWills.graceMs = options.willGraceMs ?? 0;
-    parts.durability.quotas.configure(options.limits ?? {});
-  }
+  configureStorage(parts, options);
   return parts;
+}
+
+function configureStorage(parts: BrokerParts, options: BrokerOptions): void {
+  if (options.engine === undefined) return;
+  parts.durability = new Durability(options.engine, parts);
+  parts.durability.heldWills.graceMs = options.willGraceMs ?? 0;
+  parts.durability.quotas.configure(options.limits ?? {});
 }
 
 function configureTopics(parts: BrokerParts, { presence, topics }: BrokerOptions): void {

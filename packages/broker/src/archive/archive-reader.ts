@@ -130,7 +130,7 @@ class ArchiveReader {
 
   async *subscriptions(): AsyncGenerator<ArchiveRecord> {
     for await (const { key, bytes } of this.#engine.subscriptions.load()) {
-      const { number, filter, options, isWithdrawn } = readSubscription(key, bytes);
+      const { number, filter, options, isWithdrawn, feedState } = readSubscription(key, bytes);
       const found = this.#found.get(number);
       if (found === undefined) continue;
       const { clientId } = found;
@@ -140,6 +140,7 @@ class ArchiveReader {
         filter,
         ...options,
         ...(isWithdrawn && { withdrawn: true }),
+        ...(feedState !== null && { feed: feedState }),
       };
     }
   }

@@ -42,6 +42,8 @@ export interface ArchivedSubscription {
   readonly identifier: number;
   /** The subscription was revoked and only blocks the messages it had queued. Default: false. */
   readonly withdrawn?: boolean | undefined;
+  /** The place of a subscription to a stream or work queue, as the broker has stored it. */
+  readonly feed?: string | undefined;
 }
 
 /** An application message. */

@@ -86,11 +86,15 @@ export class ArchiveWriter {
         await writeChunk(this.#engine, record);
         break;
       case 'session':
-        if (record.owner === readerOwner) await this.#engine.useFormat?.(readersFormat);
+        if (record.owner === readerOwner) {
+          const isOfFlow = record.clientId.startsWith('$flow/');
+          await this.#engine.useFormat?.(isOfFlow ? readersFormat : settingsFormat);
+        }
         if (record.owner === homeOwner) await this.#engine.useFormat?.(homesFormat);
         this.#session(record);
         break;
       case 'subscription':
+        if (record.feed !== undefined) await this.#engine.useFormat?.(settingsFormat);
         this.#subscription(record);
         break;
       case 'message':
@@ -139,7 +143,7 @@ export class ArchiveWriter {
     this.#byNumber.set(number, progress);
   }
 
-  #subscription({ clientId, withdrawn = false, ...options }: ArchivedSubscription): void {
+  #subscription({ clientId, withdrawn = false, feed, ...options }: ArchivedSubscription): void {
     const { number } = this.#progressOf(clientId);
     const { filter, noLocal, identifier } = options;
     const parsed = parseTopicFilter(filter);
@@ -148,7 +152,7 @@ export class ArchiveWriter {
       throw new RangeError('noLocal: is true for a shared subscription');
     }
     checkInteger(identifier, 0, identifierMax, 'identifier');
-    const bytes = writeSubscription(options, withdrawn);
+    const bytes = writeSubscription(options, withdrawn, feed);
     const key = subscriptionKey(number, filter);
     this.#put(this.#engine.subscriptions.put(key, bytes), key.length + bytes.length);
   }

@@ -73,6 +73,8 @@ export class Acceptor {
   #message: Message | null;
   /** Position of the newest entry, also if an earlier run wrote it. */
   lastAt: number;
+  /** The arrival time that readers see for the entries being written; 0 for the present time. */
+  arrivalMs = 0;
   readonly #context: AcceptorContext;
   /** Position of the entry whose latency is being measured; 0 for none. */
   #timedAt: number;
@@ -157,7 +159,7 @@ export class Acceptor {
     const targets = this.#targets;
     const inbound = publisher === null ? 0 : publisher.number;
     const writer = this.#writer;
-    const timeMs = this.#hasReader ? this.#context.clock.calendarMs() : 0;
+    const timeMs = this.#hasReader ? this.arrivalMs || this.#context.clock.calendarMs() : 0;
     const hop = publisher?.isHome ? packetId : 0;
     const id = hop === 0 ? packetId : 0;
     const size = writer.write(message, targets, count, retained, inbound, id, willId, timeMs, hop);

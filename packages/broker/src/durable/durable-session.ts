@@ -4,7 +4,13 @@
  */
 import type { QoS } from '@godwit/protocol';
 import type { AcceptLog } from '@godwit/storage';
-import { isOver, lastHop, type ProgressMark, writeProgress } from '../format/progress-mark.ts';
+import {
+  isOver,
+  lastHop,
+  noProgress,
+  type ProgressMark,
+  writeProgress,
+} from '../format/progress-mark.ts';
 import { homeOwner } from '../format/session-record.ts';
 import type { Message } from '../message/message.ts';
 import { StoredDelivery } from '../session/delivery.ts';
@@ -40,6 +46,8 @@ export class DurableSession implements SessionStore, QueueLedger {
   reader: SessionReader | null;
   /** The number up to which all deliveries were done when the broker started. */
   restoredUpTo: number;
+  /** Ranges above {@link restoredUpTo} that were done too. A work queue finishes out of order. */
+  restoredDone: ProgressMark['done'] = noProgress.done;
   /** The engine has a record of the session, though perhaps not the latest. */
   isRecorded: boolean;
   /** The session has ended. */
@@ -221,6 +229,7 @@ export class DurableSession implements SessionStore, QueueLedger {
     flight.sort((a, b) => a.number - b.number);
     this.queue.restore(flight, mark, lastNumber);
     this.restoredUpTo = mark.doneUpTo;
+    if (mark.done.length > 0 && mark.sentUpTo === mark.doneUpTo) this.restoredDone = mark.done;
     if (this.isHome) [this.hopUpTo, this.#inboundAt] = lastHop(mark, inbound);
     else this.#restoreInbound(mark, inbound);
     // Entries after the mark may soon be removed, so the mark must take over what they say.

@@ -100,7 +100,8 @@ export class Records {
     const { receiver: session, filter } = subscription;
     const key = subscriptionKey(session.durable!.number, filter);
     try {
-      const bytes = writeSubscription(subscription, false, this.#feeds.get(subscription)?.after);
+      const feed = session.feeds?.of(subscription)?.state ?? this.#feeds.get(subscription)?.after;
+      const bytes = writeSubscription(subscription, false, feed);
       await this.#engine.subscriptions.put(key, bytes);
       return true;
     } catch (error) {

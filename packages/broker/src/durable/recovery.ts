@@ -212,7 +212,8 @@ export class Recovery {
   async #loadSubscriptions(): Promise<void> {
     const { subscriptions } = this.#durability.engine;
     for await (const { key, bytes } of subscriptions.load()) {
-      const { number, filter, options, isWithdrawn, feedAfter } = readSubscription(key, bytes);
+      const record = readSubscription(key, bytes);
+      const { number, filter, options, isWithdrawn, feedAfter, feedState } = record;
       const found = this.#found.get(number);
       this.#seen(number);
       if (found === undefined) {
@@ -223,7 +224,9 @@ export class Recovery {
         found.session.withdraw(filter);
         continue;
       }
-      const subscription = found.session.subscribe(filter, options);
+      const { session } = found;
+      const subscription = session.subscribe(filter, options);
+      if (feedState !== null) session.context.feeds!.restore(session, subscription, feedState);
       if (feedAfter === null) continue;
       this.#durability.records.oweFeed(subscription, feedAfter);
       found.feeds.push({ subscription, after: feedAfter, queuedTopics: new Set() });

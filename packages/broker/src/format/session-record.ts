@@ -3,10 +3,11 @@
  *
  *     session       number u32, expirySeconds u32, expiresAtMs u48 (0: was connected), owner (u16 and
  *                   as many bytes), attributes in JSON
- *     subscription  flags u8, identifier u32, [feedAfter u48]
+ *     subscription  flags u8, identifier u32, [feedAfter u48 | state of its feed]
  *
  * A subscription's key is its session's number, '/' and its filter. `feedAfter` is present while the
- * subscription is owed retained messages: those queued so far lie after this log position.
+ * subscription is owed retained messages: those queued so far lie after this log position. A
+ * subscription to a stream or work queue has a text there instead (data format 5).
  */
 import type { QoS } from '@godwit/protocol';
 import type { SubscriptionOptions } from '../routing/subscription.ts';
@@ -45,7 +46,13 @@ export interface SessionRecord {
   readonly owner: string | null;
 }
 
-const SubscriptionFlag = { qos: 3, noLocal: 4, retainAsPublished: 8, withdrawn: 16 } as const;
+const SubscriptionFlag = {
+  qos: 3,
+  noLocal: 4,
+  retainAsPublished: 8,
+  withdrawn: 16,
+  fed: 32,
+} as const;
 
 const sessionBytes = 4 + 4 + 6 + 2;
 
@@ -86,17 +93,22 @@ export function subscriptionKey(number: number, filter: string): string {
   return `${number}/${filter}`;
 }
 
+/** @param feed `feedAfter`, or the state of the feed from a stream or work queue */
 export function writeSubscription(
   options: SubscriptionOptions,
   isWithdrawn: boolean,
-  feedAfter?: number,
+  feed?: number | string,
 ): Uint8Array {
-  const bytes = new Uint8Array(subscriptionBytes + (feedAfter === undefined ? 0 : feedBytes));
-  if (feedAfter !== undefined) writeUint48(bytes, subscriptionBytes, feedAfter);
+  const state = typeof feed === 'string' ? new TextEncoder().encode(feed) : null;
+  const tailBytes = state?.length ?? (feed === undefined ? 0 : feedBytes);
+  const bytes = new Uint8Array(subscriptionBytes + tailBytes);
+  if (typeof feed === 'number') writeUint48(bytes, subscriptionBytes, feed);
+  if (state !== null) bytes.set(state, subscriptionBytes);
   bytes[0] =
     options.qos |
     (options.noLocal ? SubscriptionFlag.noLocal : 0) |
     (options.retainAsPublished ? SubscriptionFlag.retainAsPublished : 0) |
+    (state !== null ? SubscriptionFlag.fed : 0) |
     (isWithdrawn ? SubscriptionFlag.withdrawn : 0);
   writeUint32(bytes, 1, options.identifier);
   return bytes;
@@ -112,7 +124,10 @@ export function readSubscription(
   options: SubscriptionOptions;
   isWithdrawn: boolean;
   feedAfter: number | null;
+  feedState: string | null;
 } {
+  const isFed = (bytes[0] & SubscriptionFlag.fed) !== 0;
+  const isOwed = !isFed && bytes.length > subscriptionBytes;
   const slash = key.indexOf('/');
   return {
     number: Number(key.slice(0, slash)),
@@ -124,6 +139,7 @@ export function readSubscription(
       identifier: readUint32(bytes, 1),
     },
     isWithdrawn: (bytes[0] & SubscriptionFlag.withdrawn) !== 0,
-    feedAfter: bytes.length > subscriptionBytes ? readUint48(bytes, subscriptionBytes) : null,
+    feedAfter: isOwed ? readUint48(bytes, subscriptionBytes) : null,
+    feedState: isFed ? texts.decode(bytes.subarray(subscriptionBytes)) : null,
   };
 }

@@ -21,7 +21,7 @@ export function onAcknowledgement(
   const session = connection.session!;
   switch (type) {
     case PacketType.puback:
-      session.acknowledged(packetId);
+      session.acknowledged(packetId, reasonCode);
       break;
     case PacketType.pubrec:
       session.received(packetId, reasonCode);

@@ -36,8 +36,11 @@ import { autoSubscriptions, rewriteFilter, type TopicRules } from '../routing/to
 import { quotedTopic } from '../routing/topic-text.ts';
 import { retainedWalk } from '../session/retained-feed.ts';
 import type { Session } from '../session/session.ts';
+import { feedsPerSessionMax } from '../session/session-feeds.ts';
 import type { Features } from '../settings/features.ts';
 import type { Limits } from '../settings/limits.ts';
+import { feedFilter } from '../streams/feed-filter.ts';
+import type { FeedRequest, Feeds } from '../streams/feeds.ts';
 import { inParts } from './in-parts.ts';
 
 export interface SubscribeContext {
@@ -52,6 +55,13 @@ export interface SubscribeContext {
   readonly retained: Retained;
   readonly homes: OtherHomes | null;
   readonly durability: Durability | null;
+  readonly feeds: Feeds | null;
+}
+
+/** A filter as the broker keeps it: rewritten and mounted. */
+interface Request extends SubscriptionRequest {
+  /** Present if the filter names a stream or a work queue. */
+  readonly feed?: FeedRequest;
 }
 
 /** The reason code for a hook that times out. */
@@ -62,7 +72,7 @@ const prefetchedMax = 16;
 
 /** A filter of a SUBSCRIBE that was granted. */
 interface Granted {
-  readonly request: SubscriptionRequest;
+  readonly request: Request;
   readonly subscription: Subscription<Session>;
   readonly parsed: ParsedFilter;
   /** The subscription's previous options; null if it is new. */
@@ -98,13 +108,15 @@ export function onSubscribe(
   const identifier = packet.properties?.subscriptionIdentifiers?.[0] ?? 0;
   const answers: Answers = { reasonCodes: [], granted: [] };
   const { homes } = context;
+  const start = packet.properties?.userProperties?.find(([name]) => name === 'stream-offset')?.[1];
+  const kept = (requests: readonly Request[]): readonly Request[] =>
+    rewritten(context, connection, requests, start);
   const answer = (): void => confirm(context, connection, packetId, answers);
   const run = (): void | Promise<void> =>
     inParts(
       connection,
       subscriptions,
-      requests =>
-        handle(context, connection, rewritten(context, connection, requests), identifier, answers),
+      requests => handle(context, connection, kept(requests), identifier, answers),
       homes === null || homes.isAlone ? answer : () => answerInMesh(homes, answers, answer),
     );
   // A new subscription must not get the messages that waited for this home while it was down.
@@ -133,16 +145,29 @@ async function answerInMesh(
   }
 }
 
+/** @param start the place at which the client asks to read streams */
 function rewritten(
-  { topicRules }: SubscribeContext,
+  context: SubscribeContext,
   { mountPoint }: Connection,
   requests: readonly SubscriptionRequest[],
-): readonly SubscriptionRequest[] {
-  if (topicRules === null && mountPoint === '') return requests;
+  start: string | undefined,
+): readonly Request[] {
+  const { topicRules, router } = context;
+  if (topicRules === null && mountPoint === '' && !router.hasFeeds) return requests;
   return requests.map(request => ({
     ...request,
-    filter: mountFilter(mountPoint, rewriteFilter(topicRules, request.filter)),
+    ...mounted(context, mountPoint, rewriteFilter(topicRules, request.filter), start),
   }));
+}
+
+function mounted(
+  { feeds }: SubscribeContext,
+  mountPoint: string,
+  filter: string,
+  start?: string,
+): Pick<Request, 'filter' | 'feed'> {
+  const feed = feeds?.request(filter, mountPoint, start);
+  return feed ? { filter: feed.filter, feed } : { filter: mountFilter(mountPoint, filter) };
 }
 
 /** Gives a client that has just connected the automatic subscriptions that its session lacks. */
@@ -155,7 +180,7 @@ export function autoSubscribe(
   const options = { noLocal: false, retainAsPublished: false, retainHandling: 0 } as const;
   const missing = autoSubscriptions(context.topicRules!, connection.client)
     .map(({ filter, qos }) => ({
-      filter: mountFilter(connection.mountPoint, filter),
+      ...mounted(context, connection.mountPoint, filter),
       qos,
       ...options,
     }))
@@ -166,7 +191,7 @@ export function autoSubscribe(
     missing,
     requests => handle(context, connection, requests, 0, answers),
     () => {
-      for (const one of answers.granted) if (one !== null) sendRetained(context, session, one);
+      for (const one of answers.granted) if (one !== null) sendStored(context, session, one);
     },
   );
 }
@@ -174,7 +199,7 @@ export function autoSubscribe(
 function handle(
   context: SubscribeContext,
   connection: Connection,
-  requests: readonly SubscriptionRequest[],
+  requests: readonly Request[],
   identifier: number,
   answers: Answers,
   isRetry = false,
@@ -184,7 +209,9 @@ function handle(
   context.turns.add(requests.length * Work.subscribe);
   // Validate all filters before calling a hook, because an invalid one may end the connection.
   const refusals = requests.map(({ filter }) => refusal(context, connection, filter));
-  const verdicts = requests.map((request, i) => refusals[i] ?? ask(context, connection, request));
+  const verdicts = requests.map(
+    (request, i) => refusals[i] ?? decide(context, connection, request),
+  );
   if (verdicts.some(verdict => typeof verdict !== 'number')) {
     const asked = verdicts.map(verdict => Promise.resolve(verdict));
     return Promise.all(asked).then(codes => {
@@ -227,11 +254,13 @@ function unsubscribe(
   turns.add(filters.length * Work.unsubscribe);
   const removals: Promise<void>[] = [];
   const codes = filters.map(given => {
-    const mounted = mountFilter(connection.mountPoint, given);
-    // A stored subscription may be older than the rewrite rule.
-    const filter = session.subscriptions.get(mounted)
-      ? mounted
-      : mountFilter(connection.mountPoint, rewriteFilter(context.topicRules, given));
+    const { mountPoint } = connection;
+    const plain = mountFilter(mountPoint, given);
+    const ruled = rewriteFilter(context.topicRules, given);
+    // A stored subscription may be older than the rewrite rule, or outlive the last stream.
+    const filter =
+      [plain, feedFilter(ruled, mountPoint)].find(one => one && session.subscriptions.get(one)) ??
+      mountFilter(mountPoint, ruled);
     if (parseTopicFilter(filter) === null) return invalidFilter(connection, filter);
     const subscription = session.subscriptions.get(filter);
     if (subscription === undefined) return ReasonCode.noSubscriptionExisted;
@@ -282,6 +311,24 @@ function refusal(
   return ReasonCode.topicFilterInvalid;
 }
 
+/** @returns the granted QoS, or the reason code of a refusal */
+function decide(
+  context: SubscribeContext,
+  connection: Connection,
+  request: Request,
+): number | Promise<number> {
+  const { feed } = request;
+  if (feed === undefined) return ask(context, connection, request);
+  const asked = feed.permissionFilters.map(async filter =>
+    ask(context, connection, { ...request, filter }),
+  );
+  return Promise.all(asked).then(async codes => {
+    const refused = codes.find(code => code >= 0x80);
+    if (refused !== undefined) return refused;
+    return (await feed.prepare()) ? Math.min(1, ...codes) : ReasonCode.topicFilterInvalid;
+  });
+}
+
 /** Authorizes a filter. @returns the granted QoS, or the reason code of a refusal */
 function ask(
   context: SubscribeContext,
@@ -316,7 +363,7 @@ function invalidFilter(connection: Connection, filter: string): number {
 function subscribe(
   context: SubscribeContext,
   connection: Connection,
-  requests: readonly SubscriptionRequest[],
+  requests: readonly Request[],
   identifier: number,
   codes: readonly number[],
   answers: Answers,
@@ -334,7 +381,8 @@ function subscribe(
     const existing = session.subscriptions.get(filter);
     const before = existing === undefined ? null : optionsOf(existing);
     const parsed = splitFilter(filter);
-    if (before === null && !hasRoom(context, session, parsed)) {
+    const hasFeedRoom = !request.feed || (session.feeds?.size ?? 0) < feedsPerSessionMax;
+    if (before === null && !(hasFeedRoom && hasRoom(context, session, parsed))) {
       context.metrics.subscriptionsRefused += 1;
       return ReasonCode.quotaExceeded;
     }
@@ -346,6 +394,7 @@ function subscribe(
     // [MQTT-3.8.4-3]
     if (existing !== undefined) context.router.replace(existing, options);
     const subscription = existing ?? session.subscribe(filter, options);
+    request.feed?.open(subscription);
     granted[i] = { request, subscription, parsed, before };
     const result = context.hooks.onSubscribe?.(hookClient(connection.client), filter, qos);
     context.hookRunner.watch('onSubscribe', connection.client, result);
@@ -404,6 +453,7 @@ async function record(
     granted[i] = null;
     if (one.before === null) session.unsubscribe(one.subscription);
     else context.router.replace(one.subscription, one.before);
+    one.request.feed?.begin();
     return ReasonCode.quotaExceeded;
   });
 }
@@ -428,7 +478,7 @@ function confirm(
   if (session === null || session.outlet !== connection) return;
   connection.send({ type: PacketType.suback, packetId, reasonCodes });
   if (session.outlet !== connection) return;
-  for (const one of granted) if (one !== null) sendRetained(context, session, one);
+  for (const one of granted) if (one !== null) sendStored(context, session, one);
 }
 
 function optionsOf({
@@ -445,11 +495,13 @@ function optionsOf({
  * [MQTT-3.3.1-9] [MQTT-3.3.1-10] [MQTT-3.3.1-11]
  */
 function wantsRetained({ request, parsed, before }: Granted): boolean {
-  if (parsed.share !== null || request.retainHandling === 2) return false;
+  if (parsed.share !== null || request.retainHandling === 2 || request.feed) return false;
   return request.retainHandling === 0 || before === null;
 }
 
-function sendRetained(context: SubscribeContext, session: Session, granted: Granted): void {
+/** Sends a new subscription its retained messages, or starts its feed from a stream or queue. */
+function sendStored(context: SubscribeContext, session: Session, granted: Granted): void {
+  granted.request.feed?.begin();
   if (!wantsRetained(granted)) return;
   const { request, subscription, parsed } = granted;
   const { retained, homes } = context;

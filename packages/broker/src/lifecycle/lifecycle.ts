@@ -9,6 +9,7 @@ import type { ReaderTable } from '../reader/reader-table.ts';
 import type { SessionTable } from '../session/session-table.ts';
 import type { PendingWill } from '../session/will.ts';
 import type { Limits } from '../settings/limits.ts';
+import type { StreamsHome } from '../streams/streams-home.ts';
 import type { TimerWheel } from '../time/timer-wheel.ts';
 import type { ConnectionTable } from './connection-table.ts';
 
@@ -27,6 +28,7 @@ export class Lifecycle {
   readonly #context: LifecycleContext;
   readonly #connections: ConnectionTable;
   readonly #readers: ReaderTable;
+  readonly #streams: StreamsHome;
   readonly #home: MeshHome | undefined;
   /** Set by the first {@link close}, or by {@link fail}. */
   #closing: Promise<void> | null = null;
@@ -37,8 +39,10 @@ export class Lifecycle {
     context: LifecycleContext,
     connections: ConnectionTable,
     readers: ReaderTable,
+    streams: StreamsHome,
     home: MeshHome | undefined,
   ) {
+    this.#streams = streams;
     this.#home = home;
     this.#context = context;
     this.#connections = connections;
@@ -75,6 +79,7 @@ export class Lifecycle {
       );
     }
     await this.#readers.restore();
+    await this.#streams.restore();
     await this.#home?.restore();
   }
 
@@ -90,6 +95,7 @@ export class Lifecycle {
     this.#closing ??= Promise.resolve();
     this.#home?.stop();
     this.#connections.terminate();
+    this.#streams.stop();
     wheel.stop();
     hookRunner.stop();
     hookRunner.notify('onFailure', null, onStopped);
@@ -98,6 +104,8 @@ export class Lifecycle {
   async #close(options: CloseOptions): Promise<void> {
     const { wheel, hookRunner, durability, limits } = this.#context;
     await this.#connections.close(options);
+    if (this.#streams.isInUse) await this.#streams.flush();
+    this.#streams.stop();
     if (this.#home !== undefined) await this.#home.close();
     wheel.stop();
     hookRunner.stop();

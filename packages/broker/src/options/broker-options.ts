@@ -17,6 +17,7 @@ import type { Limits } from '../settings/limits.ts';
 import type { PresenceOptions } from '../settings/presence-options.ts';
 import type { QueueFullPolicy } from '../settings/queue-full-policy.ts';
 import type { MeshOptions } from '../shares/mesh-types.ts';
+import type { QueueOptions, StreamOptions } from '../streams/stream-options.ts';
 
 export interface BrokerOptions {
   /** Topic rewriting, automatic subscriptions, delayed publishing and stamps. Default: none. */
@@ -60,6 +61,12 @@ export interface BrokerOptions {
   readonly mesh?: MeshOptions | undefined;
   /** Durable queues for the embedding program, by name; see `Broker.reader`. They need an engine. */
   readonly readers?: Readonly<Record<string, ReaderOptions>>;
+  /** Streams, which keep messages for replay; see `Broker.streams`. They need an engine. */
+  readonly streams?: readonly StreamOptions[] | undefined;
+  /** Work queues, which give each message to one worker; see `Broker.queues`. They need an engine. */
+  readonly queues?: readonly QueueOptions[] | undefined;
+  /** In a mesh, the home that keeps the streams and work queues of all homes. Default: '0'. */
+  readonly streamsHome?: string | undefined;
   /** Bans that apply from the start, in addition to the stored ones. They are not stored. */
   readonly bans?: readonly BanRequest[];
   /** The acknowledgement level of a broker with an engine; 'disk' by default. */

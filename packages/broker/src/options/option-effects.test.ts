@@ -204,6 +204,29 @@ const rows: { [Name in keyof BrokerOptions]-?: Row<BrokerOptions[Name]> } = {
     async bench => (await bench.start()).broker.mesh !== undefined,
     true,
   ],
+  streams: [
+    [{ name: 'all', filter: 't' }],
+    async bench =>
+      (await bench.start({ engine: new HandEngine(true) })).broker.streams.list().length,
+    1,
+  ],
+  queues: [
+    [{ name: 'all', filter: 't' }],
+    async bench =>
+      (await bench.start({ engine: new HandEngine(true) })).broker.queues.list().length,
+    1,
+  ],
+  streamsHome: [
+    'a',
+    async bench => {
+      const store = memoryShareStore(firstShareMap(['a']));
+      const mesh = { self: 'a', store, dial: () => assert.fail('has no peer') };
+      const streams = [{ name: 'all', filter: 't' }];
+      await bench.start({ engine: new HandEngine(true), mesh, streams });
+      return bench.broker.streams.list().length;
+    },
+    1,
+  ],
   // The readers' own tests have an engine with streams. Without one, the option is refused.
   readers: [
     { all: { filters: ['t'] } },

@@ -53,9 +53,13 @@ export function askReadPermissions(
     if (access.authorizeSubscribe !== undefined && session !== undefined) {
       for (const subscription of Array.from(session.subscriptions.values())) {
         const { qos } = subscription;
-        collect(access.authorizeSubscribe(client, { filter: subscription.filter, qos }), answer => {
-          verdicts.set(subscription, subackCode(answer, qos) < 0x80);
-        });
+        const feed = session.feeds?.of(subscription);
+        for (const asked of feed?.permissionFilters ?? [subscription.filter]) {
+          collect(access.authorizeSubscribe(client, { filter: asked, qos }), answer => {
+            const isAllowed = subackCode(answer, qos) < 0x80;
+            verdicts.set(subscription, isAllowed && verdicts.get(subscription) !== false);
+          });
+        }
       }
     }
   } catch (error) {

@@ -1,6 +1,7 @@
 /** The older messages of a reader that has fallen behind. They wait in a stream of their own. */
 import type { AcceptLog, Stream, StreamChunk } from '@godwit/storage';
 import { decodeChunk, encodeChunk } from './batch-format.ts';
+import type { ChunkCache } from './chunk-cache.ts';
 import type { ReadBatch } from './reader.ts';
 
 export class Backlog {
@@ -12,9 +13,10 @@ export class Backlog {
   #chunkBytes = 0;
   /** Messages at the front of the oldest chunk that are released already. */
   #released = 0;
-  #cached: { readonly chunk: StreamChunk; readonly body: Promise<Uint8Array> } | null = null;
+  readonly #cache: ChunkCache;
 
-  constructor(stream: Stream, log: AcceptLog) {
+  constructor(stream: Stream, log: AcceptLog, cache: ChunkCache) {
+    this.#cache = cache;
     this.#stream = stream;
     this.#log = log;
     for (const chunk of stream.chunks) this.add(chunk);
@@ -54,9 +56,16 @@ export class Backlog {
 
   /** Reads messages numbered above `after`, which must be below {@link lastNumber}. */
   async read(after: number, messagesMax: number, bytesMax: number): Promise<ReadBatch> {
-    const chunk = this.#chunks.find(each => lastNumberOf(each) > after)!;
-    if (this.#cached?.chunk !== chunk) this.#cached = { chunk, body: this.#stream.read(chunk) };
-    return decodeChunk(chunk, await this.#cached.body, after, messagesMax, bytesMax);
+    const chunks = this.#chunks;
+    let [low, high] = [0, chunks.length - 1];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (lastNumberOf(chunks[middle]) <= after) low = middle + 1;
+      else high = middle;
+    }
+    const chunk = chunks[low];
+    const body = await this.#cache.read(this.#stream, chunk);
+    return decodeChunk(chunk, body, after, messagesMax, bytesMax);
   }
 
   /** Forgets the messages up to `number`. The reader's mark must have been touched already. */
@@ -67,7 +76,7 @@ export class Backlog {
       const chunk = chunks.shift()!;
       this.#chunkMessages -= chunk.count;
       this.#chunkBytes -= chunk.byteLength;
-      if (this.#cached?.chunk === chunk) this.#cached = null;
+      this.#cache.forget(chunk);
     }
     this.#released = chunks.length === 0 ? 0 : Math.max(0, number + 1 - chunks[0].first);
     if (chunks.length === before) return;

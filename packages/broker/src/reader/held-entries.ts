@@ -4,8 +4,9 @@ import { EntryView } from '../format/entry-format.ts';
 import { firstOf, newBatch, rowBytes } from './batch-format.ts';
 import type { ReadBatch } from './reader.ts';
 
-/** Cells in a row: the message's number, its position in the log, the size of its packet. */
-const width = 3;
+/** Cells in a row: the message's number, its position in the log, the size of its packet, and
+ * its time, which is 0 if the entry's own time applies. */
+const width = 4;
 const rowsMin = 1024;
 
 const view = new EntryView();
@@ -32,12 +33,13 @@ export class HeldEntries {
     return this.#cells[this.#head * width];
   }
 
-  push(number: number, at: number, size: number): void {
+  push(number: number, at: number, size: number, timeMs = 0): void {
     if (this.#tail * width === this.#cells.length) this.#resize();
     const cell = this.#tail * width;
     this.#cells[cell] = number;
     this.#cells[cell + 1] = at;
     this.#cells[cell + 2] = size;
+    this.#cells[cell + 3] = timeMs;
     this.#tail += 1;
     this.bytes += size + rowBytes;
   }
@@ -77,7 +79,7 @@ export class HeldEntries {
       batch.bytes.set(entry.subarray(entry.length - view.size), end);
       end += view.size;
       batch.ends[i] = end;
-      batch.timesMs[i] = view.arrivedAtMs;
+      batch.timesMs[i] = rows[i * width + 3] || view.arrivedAtMs;
     }
     return batch;
   }

@@ -15,6 +15,7 @@ import type { Message } from '../message/message.ts';
 import type { Receiver } from '../routing/receiver.ts';
 import { Backlog } from './backlog.ts';
 import { rowBytes } from './batch-format.ts';
+import type { ChunkCache } from './chunk-cache.ts';
 import { HeldEntries } from './held-entries.ts';
 import type { ReadBatch, Reader, ReaderBounds, ReaderStats } from './reader.ts';
 
@@ -34,7 +35,16 @@ export interface QueueReaderParts {
   readonly durability: Durability;
   readonly durable: DurableSession;
   readonly stream: Stream;
+  readonly cache: ChunkCache;
   readonly share: Readonly<ReaderShare>;
+}
+
+/** The stream or work queue that a reader keeps the messages for. */
+export interface ReaderOwner {
+  /** A message has become durable. @returns the time to store with it */
+  arrived(timeMs: number): number;
+  /** The ranges of finished messages above the oldest unfinished one. */
+  finished?(): OutboundProgress['done'];
 }
 
 const chunkBytesMax = 1024 * 1024;
@@ -47,6 +57,9 @@ export class QueueReader implements Reader, Receiver, SessionReader {
   readonly clientId: string;
   readonly isDurable: boolean = true;
   bounds: ReaderBounds = { bytesMax: Number.POSITIVE_INFINITY, whenFull: 'drop-oldest' };
+  owner: ReaderOwner | null = null;
+  /** The filters that bring new messages. */
+  filters: readonly string[] = [];
   readonly #parts: QueueReaderParts;
   readonly #held: HeldEntries;
   readonly #backlog: Backlog;
@@ -70,7 +83,7 @@ export class QueueReader implements Reader, Receiver, SessionReader {
     this.clientId = parts.clientId;
     this.#parts = parts;
     this.#held = new HeldEntries(durability.engine.accepts);
-    this.#backlog = new Backlog(stream, durability.engine.accepts);
+    this.#backlog = new Backlog(stream, durability.engine.accepts, parts.cache);
     this.#doneUpTo = durable.restoredUpTo;
     this.#lastNumber = Math.max(queue.nextNumber - 1, this.#backlog.lastNumber);
     queue.nextNumber = this.#lastNumber + 1;
@@ -95,6 +108,19 @@ export class QueueReader implements Reader, Receiver, SessionReader {
     };
   }
 
+  get doneUpTo(): number {
+    return this.#doneUpTo;
+  }
+
+  get lastNumber(): number {
+    return this.#lastNumber;
+  }
+
+  /** The ranges that {@link ReaderOwner.finished} gave last in the previous run. */
+  get finishedAtStart(): OutboundProgress['done'] {
+    return this.#parts.durable.restoredDone;
+  }
+
   get #bytes(): number {
     return this.#backlog.bytes + this.#held.bytes + this.#unsyncedBytes;
   }
@@ -116,12 +142,21 @@ export class QueueReader implements Reader, Receiver, SessionReader {
     return null;
   }
 
+  /** Reads messages numbered above `after` without consuming them. Null if there is none. */
+  peek(after: number, messagesMax: number, bytesMax: number): Promise<ReadBatch> | null {
+    return this.#load(Math.max(after, this.#doneUpTo), messagesMax, bytesMax);
+  }
+
+  /** Has the reader's mark written again. */
+  progressed(): void {
+    this.#parts.durable.progressed();
+  }
+
   done(number: number): void {
-    const { durability, durable } = this.#parts;
     const upTo = Math.min(number, this.#lastNumber);
     if (!(upTo > this.#doneUpTo)) return;
     this.#doneUpTo = upTo;
-    durability.engine.accepts.touch(durable.number);
+    this.progressed();
     this.#backlog.release(upTo);
     this.#held.release(upTo);
   }
@@ -136,10 +171,26 @@ export class QueueReader implements Reader, Receiver, SessionReader {
   }
 
   async add(messages: readonly MessageInit[]): Promise<number> {
+    return await this.append(messages.map(init => encodeMessage(init, '')));
+  }
+
+  /**
+   * Like {@link add}, for encoded messages.
+   * @param timesMs their arrival times, if they are older than now
+   * @param evicts the oldest messages make room; only for a reader with `drop-oldest`
+   */
+  async append(
+    messages: readonly Message[],
+    { timesMs, evicts = false }: { timesMs?: readonly number[]; evicts?: boolean } = {},
+  ): Promise<number> {
     const { durability, durable } = this.#parts;
     let count = 0;
-    for (const message of messages.map(init => encodeMessage(init, ''))) {
-      if (durable.isOver || !this.#hasRoomFor(message.size) || !this.#store(message)) break;
+    for (const message of messages) {
+      if (durable.isOver || !(evicts || this.#hasRoomFor(message.size))) break;
+      durability.acceptor.arrivalMs = timesMs?.[count] ?? 0;
+      const isStored = this.#store(message);
+      durability.acceptor.arrivalMs = 0;
+      if (!isStored) break;
       count += 1;
     }
     if (count > 0) await new Promise<void>(resolve => durability.engine.accepts.settle(resolve));
@@ -188,11 +239,11 @@ export class QueueReader implements Reader, Receiver, SessionReader {
     this.#unsyncedBytes += size + rowBytes;
   }
 
-  arrived({ number, size }: EntryView, at: number): void {
+  arrived({ number, size, arrivedAtMs }: EntryView, at: number): void {
     this.#unsyncedMessages -= 1;
     this.#unsyncedBytes -= size + rowBytes;
     this.#lastNumber = number;
-    this.#held.push(number, at, size);
+    this.#held.push(number, at, size, this.owner?.arrived(arrivedAtMs));
     if (this.bounds.whenFull === 'drop-oldest') this.#dropOverflow();
     this.spillIfNeeded();
     this.#wake();
@@ -200,7 +251,8 @@ export class QueueReader implements Reader, Receiver, SessionReader {
 
   progress(): OutboundProgress {
     const doneUpTo = this.#doneUpTo;
-    return { doneUpTo, sentUpTo: doneUpTo, droppedUpTo: doneUpTo, done: [], received: [] };
+    const done = this.owner?.finished?.() ?? [];
+    return { doneUpTo, sentUpTo: doneUpTo, droppedUpTo: doneUpTo, done, received: [] };
   }
 
   /** Starts to move messages to the backlog if the reader is over its share or the log is full. */

@@ -1,32 +1,39 @@
 /**
  * Creates, restores and removes the readers of a broker. Each is on record as a session named
- * `$flow/NAME`, but is kept out of the session table, so nothing that deals with clients meets it.
+ * `$KIND/NAME`, but is kept out of the session table, so nothing that deals with clients meets it.
  * Filters and bounds are not stored: the broker's options name them at each start.
  */
 import { parseTopicFilter } from '@godwit/protocol';
-import type { Clock } from '@godwit/runtime';
 import { EngineError, type Stream } from '@godwit/storage';
 import type { Durability } from '../durable/durability.ts';
 import { durableOf } from '../durable/durable-session.ts';
-import { readerOwner, readersFormat } from '../format/session-record.ts';
+import { readerOwner, readersFormat, settingsFormat } from '../format/session-record.ts';
 import type { QueueGate } from '../routing/queue-gate.ts';
 import type { Router } from '../routing/router.ts';
 import { Subscription } from '../routing/subscription.ts';
 import { neverExpires, type Session } from '../session/session.ts';
 import type { SessionTable } from '../session/session-table.ts';
+import type { SteadyClock } from '../time/steady-clock.ts';
+import { ChunkCache } from './chunk-cache.ts';
 import { QueueReader, type ReaderShare } from './queue-reader.ts';
 import type { Reader, ReaderOptions, Readers } from './reader.ts';
 
 interface ReaderContext {
-  readonly clock: Clock;
+  readonly clock: SteadyClock;
   readonly sessions: SessionTable;
   readonly router: Router;
   readonly queueGate: QueueGate;
   readonly durability: Durability | null;
 }
 
+/** `flow` stands for all readers of `Broker.readers`. `dead` has the dead letters of a work queue. */
+export type ReaderKind = 'flow' | 'stream' | 'queue' | 'dead';
+
+export const readerNameForm: RegExp = /^[a-z][a-z0-9_-]{0,31}$/;
+
 const mib = 1024 * 1024;
-const sessionPrefix = '$flow/';
+/** Upper bound on the cached chunks of all streams and work queues. */
+const cachedBytesMax = 32 * mib;
 const backlogFileBytes = 16 * mib;
 const asPublished = { qos: 1, noLocal: false, retainAsPublished: true, identifier: 0 } as const;
 
@@ -39,7 +46,9 @@ interface Row {
 export class ReaderTable implements Readers {
   readonly #context: ReaderContext;
   readonly #initial: Readonly<Record<string, ReaderOptions>>;
+  /** By `KIND/NAME`. */
   readonly #rows = new Map<string, Row>();
+  readonly #cache = new ChunkCache(cachedBytesMax);
   readonly #share: ReaderShare = shareAmong(1);
   /** The latest change; null until the stored readers are restored. */
   #latest: Promise<unknown> | null = null;
@@ -56,11 +65,16 @@ export class ReaderTable implements Readers {
   }
 
   get names(): readonly string[] {
-    return [...this.#rows.keys()];
+    return this.namesOf('flow');
   }
 
-  get(name: string): Reader {
-    const row = this.#rows.get(name);
+  namesOf(kind: ReaderKind): string[] {
+    const keys = Array.from(this.#rows.keys(), key => key.split('/'));
+    return keys.filter(([first]) => first === kind).map(([, name]) => name);
+  }
+
+  get(name: string, kind: ReaderKind = 'flow'): QueueReader {
+    const row = this.#rows.get(`${kind}/${name}`);
     if (row === undefined) throw new RangeError(`there is no reader ${JSON.stringify(name)}`);
     return row.reader;
   }
@@ -70,19 +84,24 @@ export class ReaderTable implements Readers {
     const { sessions } = this.#context;
     for (const session of sessions.values()) {
       if (session.owner !== readerOwner) continue;
-      const [, name] = session.clientId.split('/');
+      const key = session.clientId.slice(1).split('/', 2).join('/');
       sessions.reserve(session);
-      this.#add(name, session, await this.#backlogOf(name));
+      this.#add(key, session, await this.#backlogOf(key));
     }
     this.#latest = Promise.resolve();
     for (const [name, options] of Object.entries(this.#initial)) await this.set(name, options);
   }
 
-  async set(name: string, options: ReaderOptions): Promise<Reader> {
+  set(name: string, options: ReaderOptions): Promise<Reader> {
+    return this.open('flow', name, options);
+  }
+
+  /** Like {@link set}, for a reader of any kind. */
+  async open(kind: ReaderKind, name: string, options: ReaderOptions): Promise<QueueReader> {
     this.#check(name, options);
     const { filters, bytesMax = 1024 * mib, whenFull = 'drop-oldest' } = options;
     return await this.#inTurn(async () => {
-      const row = this.#rows.get(name) ?? (await this.#create(name));
+      const row = this.#rows.get(`${kind}/${name}`) ?? (await this.#create(kind, name));
       row.reader.bounds = { bytesMax, whenFull };
       this.#subscribe(row, filters);
       return row.reader;
@@ -90,13 +109,19 @@ export class ReaderTable implements Readers {
   }
 
   remove(name: string): Promise<boolean> {
+    return this.delete('flow', name);
+  }
+
+  /** Like {@link remove}, for a reader of any kind. */
+  delete(kind: ReaderKind, name: string): Promise<boolean> {
+    const key = `${kind}/${name}`;
     return this.#inTurn(async () => {
-      const row = this.#rows.get(name);
+      const row = this.#rows.get(key);
       if (row === undefined) return false;
       this.#subscribe(row, []);
       await row.reader.discard();
       this.#end(row.session);
-      this.#rows.delete(name);
+      this.#rows.delete(key);
       Object.assign(this.#share, shareAmong(this.#rows.size));
       return true;
     });
@@ -120,36 +145,41 @@ export class ReaderTable implements Readers {
     return changed;
   }
 
-  async #create(name: string): Promise<Row> {
-    const { sessions } = this.#context;
+  async #create(kind: ReaderKind, name: string): Promise<Row> {
+    const { sessions, clock } = this.#context;
+    const key = `${kind}/${name}`;
     const durability = this.#context.durability!;
-    await durability.engine.useFormat?.(readersFormat);
-    const stream = await this.#backlogOf(name);
+    await durability.engine.useFormat?.(kind === 'flow' ? readersFormat : settingsFormat);
+    const stream = await this.#backlogOf(key);
+    // The time tells a stream or queue from an earlier one of the same name.
+    const base = kind === 'flow' ? `$${key}` : `$${key}/${clock.calendarMs()}`;
     // A client that already has the identifier keeps its session, and does not block the reader.
-    let clientId = sessionPrefix + name;
+    let clientId = base;
     for (let suffix = 2; sessions.get(clientId) !== undefined; suffix += 1) {
-      clientId = `${sessionPrefix}${name}/${suffix}`;
+      clientId = `${base}/${suffix}`;
     }
     const session = sessions.create(clientId, neverExpires);
     sessions.give(session, readerOwner);
     sessions.reserve(session);
     durability.begin(session);
     await durability.save(session);
-    if (durableOf(session)!.isRecorded) return this.#add(name, session, stream);
+    if (durableOf(session)!.isRecorded) return this.#add(key, session, stream);
     this.#end(session);
     throw new EngineError('full', `the reader ${name} could not be stored`);
   }
 
-  #backlogOf(name: string): Promise<Stream> {
-    return this.#context.durability!.engine.streams!.open(`flow-${name}`, backlogFileBytes);
+  #backlogOf(key: string): Promise<Stream> {
+    return this.#context.durability!.engine.streams!.open(key.replace('/', '-'), backlogFileBytes);
   }
 
-  #add(name: string, session: Session, stream: Stream): Row {
+  #add(key: string, session: Session, stream: Stream): Row {
     const { clock, durability } = this.#context;
-    const parts = { clock, durability: durability!, durable: durableOf(session)!, stream };
+    // A flow reads in order, so it needs only the chunk that it read last.
+    const cache = key.startsWith('flow/') ? new ChunkCache(0) : this.#cache;
+    const parts = { clock, durability: durability!, durable: durableOf(session)!, stream, cache };
     const reader = new QueueReader({ ...parts, clientId: session.clientId, share: this.#share });
     const row = { session, reader, subscriptions: [] };
-    this.#rows.set(name, row);
+    this.#rows.set(key, row);
     Object.assign(this.#share, shareAmong(this.#rows.size));
     return row;
   }
@@ -162,6 +192,7 @@ export class ReaderTable implements Readers {
   #subscribe(row: Row, filters: readonly string[]): void {
     const { router, queueGate } = this.#context;
     for (const subscription of row.subscriptions) router.remove(subscription);
+    row.reader.filters = filters;
     row.subscriptions = [...new Set(filters)].map(
       filter => new Subscription(row.reader, filter, asPublished, null),
     );
@@ -178,7 +209,7 @@ export class ReaderTable implements Readers {
     if (this.#context.durability?.engine.streams === undefined) {
       fail('readers need a storage engine that has streams');
     }
-    if (!/^[a-z][a-z0-9_-]{0,31}$/.test(name)) fail('the name must match [a-z][a-z0-9_-]{0,31}');
+    if (!readerNameForm.test(name)) fail('the name must match [a-z][a-z0-9_-]{0,31}');
     const bad = filters.find(filter => parseTopicFilter(filter)?.share !== null);
     if (bad !== undefined) fail(`${JSON.stringify(bad)} is shared or is not a topic filter`);
     if (!(bytesMax >= 1)) fail(`bytesMax is ${bytesMax}; expected 1 or more`);

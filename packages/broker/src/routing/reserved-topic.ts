@@ -15,6 +15,11 @@ export const presenceMarker = '$SYS/presence';
 /** Changes of presence appear below this prefix, as in EMQX. Unlike other `$SYS` topics, they reach all homes. */
 export const clientEventsPrefix = '$SYS/brokers/';
 
+/** Whether a topic or filter lies below `$stream/` or `$queue/`. See `Router.hasFeeds`. */
+export function isFeedTopic(topic: string): boolean {
+  return topic.startsWith('$stream/') || topic.startsWith('$queue/');
+}
+
 /** Whether `topic` is closed to all publishing clients, regardless of their permissions. */
 export function isReserved(topic: string): boolean {
   if (!topic.startsWith('$SYS')) return false;

@@ -27,7 +27,7 @@ export class Route {
   /** The number of topic levels. */
   readonly levels: number;
   /** Only the broker may publish to this topic. */
-  readonly isReserved: boolean;
+  isReserved: boolean;
   /** The topic has a control character, so its messages never take the fast lane. */
   readonly hasControl: boolean;
   /** The rule that stamps the topic's messages, which then never take the fast lane. */

@@ -12,7 +12,7 @@ import { hashBytes } from './hash-bytes.ts';
 import { Interest } from './interest.ts';
 import { joinSubscriptions } from './join-subscriptions.ts';
 import type { Receiver } from './receiver.ts';
-import { delayedPrefix, presencePrefix } from './reserved-topic.ts';
+import { delayedPrefix, isFeedTopic, presencePrefix } from './reserved-topic.ts';
 import { Route } from './route.ts';
 import { RouteCache, type RouteCacheLimits } from './route-cache.ts';
 import type { SharedGroup } from './shared-group.ts';
@@ -35,6 +35,10 @@ export interface RouterObserver {
 
 export class Router {
   observer: RouterObserver | null = null;
+  /** Filters of other homes that are not in the tree. Their owner calls {@link noteChange}. */
+  otherFilters: { match(topic: string, out: Interest[]): void } | null = null;
+  /** Random, so that no client can choose topics or filters that collide. */
+  readonly hashSeed: number;
   /** Grows with every subscription change. A route of an older generation needs {@link refresh}. */
   generation: number;
   /** The shared subscriptions that have members, by filter with `$share/name/`. */
@@ -47,6 +51,9 @@ export class Router {
   stampRules: readonly StampRule[] = [];
   /** Called when a shared subscription loses a message. */
   onSharedDrop?: (cause: 'no_member' | 'expired', shareName: string, topic: string) => void;
+  #hasFeeds = false;
+  /** The generation at which {@link hasFeeds} changed last. */
+  #feedsChangedAt = -1;
   readonly #filters: FilterTree<Interest>;
   readonly #changes: FilterChanges;
   readonly #routes: RouteCache;
@@ -69,6 +76,7 @@ export class Router {
     ackLevelOf: (topic: string) => AckLevel | null = () => null,
   ) {
     this.generation = 0;
+    this.hashSeed = hashSeed;
     this.groups = new Map();
     this.#filters = new FilterTree<Interest>(hashSeed);
     this.#changes = new FilterChanges();
@@ -90,7 +98,7 @@ export class Router {
     interest.add(subscription, share, this.#newStrategy);
     this.observer?.count(subscription, 1);
     if (share !== null) this.groups.set(subscription.filter, interest.groups!.get(share)!);
-    this.#changed(filter);
+    this.noteChange(filter);
   }
 
   remove(subscription: Subscription): void {
@@ -101,7 +109,7 @@ export class Router {
     interest.remove(subscription, share);
     if (share !== null && !interest.groups?.has(share)) this.groups.delete(subscription.filter);
     if (interest.isEmpty) this.#filters.delete(filter);
-    this.#changed(filter);
+    this.noteChange(filter);
   }
 
   /** Changes a subscription's options without interrupting its messages. [MQTT-3.8.4-3] */
@@ -116,7 +124,19 @@ export class Router {
     subscription.replace(options);
     interest?.add(subscription, null);
     this.observer?.count(subscription, 1);
-    this.#changed(filter);
+    this.noteChange(filter);
+  }
+
+  /** There are streams or work queues, so clients may not publish below their prefixes. */
+  get hasFeeds(): boolean {
+    return this.#hasFeeds;
+  }
+
+  set hasFeeds(hasFeeds: boolean) {
+    if (hasFeeds === this.#hasFeeds) return;
+    this.#hasFeeds = hasFeeds;
+    this.#feedsChangedAt = this.generation;
+    this.generation += 1;
   }
 
   /** Whether clients may neither publish nor subscribe to this topic or filter. */
@@ -126,10 +146,12 @@ export class Router {
 
   /** Whether a feature of the broker keeps clients from publishing to this topic. */
   isClosed(topic: string): boolean {
+    if (this.#hasFeeds && isFeedTopic(topic)) return true;
     return this.isPrivate(topic) || (this.hasPresence && topic.startsWith(presencePrefix));
   }
 
-  #changed(filter: string): void {
+  /** Makes the routes that `filter` may match stale; with `#`, all routes. */
+  noteChange(filter: string): void {
     this.#changes.note(filter);
     this.generation += 1;
   }
@@ -157,6 +179,9 @@ export class Router {
   /** Updates a route after subscriptions have changed. */
   refresh(route: Route): void {
     if (route.generation === this.generation) return;
+    if (route.generation <= this.#feedsChangedAt && isFeedTopic(route.topic)) {
+      route.isReserved = this.#hasFeeds;
+    }
     const changes = this.#changes.countOf(route.places);
     if (changes !== route.changes) {
       this.#resolve(route);
@@ -223,6 +248,7 @@ export class Router {
     const found = this.#found;
     this.#metrics.topicsResolved += 1;
     this.#filters.match(route.topic, found);
+    this.otherFilters?.match(route.topic, found);
     this.#metrics.routesResolved += 1;
     route.plainQoS = route.hasControl || route.stamp !== null ? -1 : 2;
     route.groups = none;

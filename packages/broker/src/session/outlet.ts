@@ -9,6 +9,8 @@ export interface Outlet {
   readonly client?: RefusedClient;
   /** The client speaks MQTT 5.0. */
   readonly withProperties: boolean;
+  /** The client's Maximum Packet Size. */
+  readonly peerPacketBytesMax?: number;
   /** Too much is unsent. The outlet calls `Session.pump` when it has room again. */
   readonly isFull: boolean;
   /**

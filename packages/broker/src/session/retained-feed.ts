@@ -46,7 +46,7 @@ interface FeedOwner {
   readonly durable: SessionStore | null;
   readonly subscriptions: SubscriptionSet;
   readonly takesMore: boolean;
-  takeRetained(message: Message, qos: QoS, subscription: Subscription): Outcome;
+  takeFed(message: Message, qos: QoS, retain: boolean, subscription: Subscription): Outcome;
   dropped(message: Message, outcome: Outcome): void;
   advanceRetained(): void;
 }
@@ -184,7 +184,7 @@ export class RetainedFeed {
     if (session.context.refusesControlCharacters && hasControlCharacter(message.topic)) return true;
     const isStored = qos > 0 && subscription.isStored;
     if (isStored && !session.queue.hasRoomFor(message.size)) return false;
-    const outcome = session.takeRetained(message, qos, subscription);
+    const outcome = session.takeFed(message, qos, true, subscription);
     if (outcome === Outcome.storageFull) {
       void durability!.room(this).then(() => session.advanceRetained());
       return false;

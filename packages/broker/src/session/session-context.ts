@@ -7,6 +7,7 @@ import type { AsyncHooks } from '../hooks/hooks.ts';
 import type { RefusalLog } from '../refusals/refusal-log.ts';
 import type { QueueFullPolicy } from '../settings/queue-full-policy.ts';
 import type { FeedContext, FeedStorage } from './retained-feed.ts';
+import type { FeedSource } from './session-feeds.ts';
 import type { QueueContext } from './session-queue.ts';
 import type { PendingWill, WillContext, WillStorage } from './will.ts';
 import type { QueuedWills } from './will-order.ts';
@@ -34,6 +35,8 @@ export interface SessionContext<Session> extends QueueContext, FeedContext, Will
   readonly queueFullPolicy: QueueFullPolicy;
   readonly queueQos0: boolean;
   readonly sessions: { readonly queuedWills: QueuedWills; end(session: Session): void };
+  /** Streams and work queues; null without a storage engine. */
+  readonly feeds: FeedSource<Session> | null;
   /** Null without a storage engine. */
   readonly durability: SessionStorage<Session> | null;
 }

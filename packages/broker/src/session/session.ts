@@ -28,6 +28,7 @@ import { countDrop, Outcome } from './outcome.ts';
 import type { Outlet } from './outlet.ts';
 import { RetainedFeed } from './retained-feed.ts';
 import type { SessionContext } from './session-context.ts';
+import type { SessionFeeds } from './session-feeds.ts';
 import type { QueueOwner, SessionQueue } from './session-queue.ts';
 import { type SessionStore, storedInflightMax } from './session-store.ts';
 import { SubscriptionSet } from './subscription-set.ts';
@@ -76,6 +77,8 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   ownLimits: OwnLimits | null;
   /** The receive filter from `authorizeReceive`; null allows every topic. */
   receives: ((topic: string) => boolean) | null;
+  /** Null until the session subscribes to a stream or a work queue. */
+  feeds: SessionFeeds | null;
   /** Subscriptions that were revoked while messages were queued; null if there are none. */
   #withdrawn: Withdrawn | null;
   /** Both windows are created at their first QoS 1 or 2 message. */
@@ -110,6 +113,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.will = null;
     this.ownLimits = null;
     this.receives = null;
+    this.feeds = null;
     this.#withdrawn = null;
     this.#outbound = null;
     this.#inbound = null;
@@ -194,6 +198,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.subscriptions.delete(subscription);
     if (hasWildcard(subscription)) this.wildcards -= 1;
     this.context.router.remove(subscription);
+    this.feeds?.remove(subscription);
     this.context.metrics.subscriptions -= 1;
     return true;
   }
@@ -293,9 +298,9 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     return member.identifiers === null && this.offerRun(packet, member);
   }
 
-  /** Offers a retained message to a new subscription. The caller counts a drop. */
-  takeRetained(message: Message, qos: QoS, { identifiers }: Subscription): Outcome {
-    return this.#take(message, qos, true, identifiers, null);
+  /** Offers a retained message, or one from a feed, to a subscription. The caller counts a drop. */
+  takeFed(message: Message, qos: QoS, retain: boolean, { identifiers }: Subscription): Outcome {
+    return this.#take(message, qos, retain, identifiers, null);
   }
 
   #take(
@@ -438,6 +443,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     if (outlet === null || this.#holds > 0) return;
     this.queue.pump(outlet);
     if (this.#retained !== null) this.advanceRetained();
+    if (this.feeds !== null) this.feeds.advance();
   }
 
   /**
@@ -450,6 +456,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     if (this.#withdrawn !== null && this.load === 0) this.#forgetWithdrawn(this.#withdrawn);
     const ours = durable === null ? limits.inflightMax : storedInflightMax;
     this.inflightMax = Math.min(receiveMaximum, limits.inflightMax, ours);
+    if (this.outlet !== null) this.feeds?.detach();
     this.outlet = outlet;
     this.#isCatchingUp = this.context.queueQos0;
     this.#outbound?.reset(this.inflightMax);
@@ -480,7 +487,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   }
 
   /** Handles PUBACK. */
-  acknowledged(packetId: number): void {
+  acknowledged(packetId: number, reasonCode = 0): void {
     const { outbound, durable } = this;
     const delivery = outbound.messageOf(packetId);
     if (!outbound.acknowledge(packetId)) return;
@@ -488,6 +495,10 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     else if (delivery !== undefined) {
       const { message, groupFilter } = delivery as Delivery;
       if (groupFilter !== null) this.context.homes?.acknowledged(message, groupFilter);
+    }
+    if (this.feeds !== null) {
+      const key = durable === null ? packetId : (delivery as StoredDelivery).number;
+      this.feeds.acknowledged(key, reasonCode);
     }
     this.advance();
   }
@@ -536,6 +547,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   clear(): Delivery[] {
     const shared = this.queue instanceof MemoryQueue ? this.queue.clear() : [];
     this.#retained?.clear();
+    this.feeds?.clear();
     this.subscriptions.clear();
     this.#outbound = null;
     this.#inbound = null;

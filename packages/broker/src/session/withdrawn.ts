@@ -3,6 +3,7 @@
  * subscription of the session matches them too.
  */
 import { FilterTree, parseTopicFilter } from '@godwit/protocol';
+import { isFeedTopic } from '../routing/reserved-topic.ts';
 import type { SubscriptionSet } from './subscription-set.ts';
 
 export class Withdrawn {
@@ -30,23 +31,34 @@ export class Withdrawn {
   add(filter: string): void {
     this.filters.add(filter);
     put(this.#gone, filter);
+    if (isFeedTopic(filter)) put(this.#gone, fedTopics(filter));
     this.#kept = null;
   }
 
   /** The session has subscribed to `filter`. */
   subscribed(filter: string): void {
     this.filters.delete(filter);
-    if (this.#kept !== null) put(this.#kept, filter);
+    if (this.#kept !== null) keep(this.#kept, filter);
   }
 
   allows(topic: string): boolean {
     if (!isMatched(this.#gone, topic)) return true;
     if (this.#kept === null) {
       this.#kept = new FilterTree(this.#hashSeed);
-      for (const { filter } of this.#subscriptions.values()) put(this.#kept, filter);
+      for (const { filter } of this.#subscriptions.values()) keep(this.#kept, filter);
     }
     return isMatched(this.#kept, topic);
   }
+}
+
+/** The topics that a subscription to a stream or work queue can bring, as far as its filter tells. */
+function fedTopics(filter: string): string {
+  return filter.split('/').slice(2).join('/') || '#';
+}
+
+function keep(tree: FilterTree<string>, filter: string): void {
+  put(tree, filter);
+  if (isFeedTopic(filter)) put(tree, fedTopics(filter));
 }
 
 function put(tree: FilterTree<string>, filter: string): void {

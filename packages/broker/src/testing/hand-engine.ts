@@ -10,6 +10,9 @@ import {
   EngineError,
   type EngineHealth,
   type HealthListener,
+  type Stream,
+  type StreamChunk,
+  type Streams,
   type Table,
   type TableEntry,
 } from '@godwit/storage';
@@ -19,7 +22,27 @@ interface Medium {
   entries: Map<number, Uint8Array>;
   marks: Map<number, Uint8Array>;
   tables: Map<string, Uint8Array>[];
+  streams: Map<string, HandChunk[]>;
   lastAt: number;
+}
+
+interface HandChunk extends StreamChunk {
+  readonly bytes: Uint8Array;
+}
+
+/** The chunks of a stream are durable at once. */
+function handStream(chunks: HandChunk[]): Stream {
+  return {
+    chunks,
+    async append(first, count, bytes) {
+      chunks.push({ first, count, byteLength: bytes.length, bytes });
+      return chunks.at(-1)!;
+    },
+    read: async chunk => (chunk as HandChunk).bytes,
+    async trim(upTo) {
+      while (chunks.length > 0 && chunks[0].first + chunks[0].count - 1 <= upTo) chunks.shift();
+    },
+  };
 }
 
 type Settled = (error: EngineError | null) => void;
@@ -177,6 +200,13 @@ export class HandEngine implements Engine {
   readonly wills: HandTable;
   readonly bans: HandTable;
   readonly users: HandTable;
+  readonly streams: Streams = {
+    names: async () => [...this.#medium.streams.keys()],
+    open: async name => {
+      const { streams } = this.#medium;
+      return handStream(streams.get(name) ?? streams.set(name, []).get(name)!);
+    },
+  };
   isFull = false;
   readonly #medium: Medium;
   readonly #onHealth: HealthListener[] = [];
@@ -188,6 +218,7 @@ export class HandEngine implements Engine {
   constructor(isAutomatic = false, medium?: Medium) {
     this.isAutomatic = isAutomatic;
     this.#medium = medium ?? {
+      streams: new Map(),
       entries: new Map(),
       marks: new Map(),
       tables: Array.from({ length: 6 }, () => new Map()),
@@ -227,6 +258,7 @@ export class HandEngine implements Engine {
       entries: new Map(this.#medium.entries),
       marks: new Map(this.#medium.marks),
       tables: this.#medium.tables.map(table => new Map(table)),
+      streams: new Map(this.#medium.streams.entries().map(([name, all]) => [name, [...all]])),
       lastAt: this.#medium.lastAt,
     });
   }

@@ -75,6 +75,7 @@ const recordSchema: z.ZodType<LineRecord> = z.discriminatedUnion('kind', [
     retainAsPublished: z.boolean().default(false),
     identifier: z.int().default(0),
     withdrawn: z.boolean().optional(),
+    feed: z.string().optional(),
   }),
   z.strictObject({
     kind: z.literal('message'),

@@ -1,0 +1,133 @@
+/**
+ * The subscriptions of one session to streams and work queues. The router brings them nothing: each
+ * has a feed, which fetches messages and hands the session only those that fit its window.
+ */
+import type { Message } from '../message/message.ts';
+import { publishHeader } from '../message/publish-header.ts';
+import type { Subscription } from '../routing/subscription.ts';
+import { Delivery } from './delivery.ts';
+import { Outcome } from './outcome.ts';
+import type { QueueOwner, SessionQueue } from './session-queue.ts';
+import type { SessionStore } from './session-store.ts';
+
+/** Upper bound on the subscriptions of one session to streams and queues. */
+export const feedsPerSessionMax = 16;
+
+/** Reported in place of a PUBACK's reason code for a job that the session's queue has dropped. */
+export const neverAnswered = -1;
+
+export interface Feed {
+  /** The filters that the client must be allowed to subscribe to. */
+  readonly permissionFilters: readonly string[];
+  /** Goes into the subscription's record, from which {@link FeedSource.restore} continues. */
+  readonly state: string;
+  /** Like {@link state}, but it may count on queued messages that are not durable yet. */
+  readonly newestState: string;
+  /** Sends as many messages as the session takes now. The session has an outlet. */
+  advance(): void;
+  /** The session's connection has ended. */
+  detach(): void;
+  /** The subscription has ended. The feed calls {@link SessionFeeds.forget} when it is finished. */
+  close(): void;
+}
+
+export interface FeedSource<Session> {
+  /** Gives a stored subscription its feed again. */
+  restore(session: Session, subscription: Subscription, state: string): void;
+}
+
+/** A session as its feeds see it. */
+interface FeedsOwner extends QueueOwner {
+  readonly queue: SessionQueue;
+  readonly durable: SessionStore | null;
+}
+
+export class SessionFeeds {
+  readonly #session: FeedsOwner;
+  readonly #bySubscription = new Map<Subscription, Feed>();
+  /** All feeds, including those of ended subscriptions that still expect answers. */
+  readonly #all = new Set<Feed>();
+  /** Callbacks of unanswered jobs: by delivery number in a stored session, else by packet identifier. */
+  readonly #answers = new Map<number, (reasonCode: number) => void>();
+
+  constructor(session: FeedsOwner) {
+    this.#session = session;
+  }
+
+  get size(): number {
+    return this.#bySubscription.size;
+  }
+
+  /** Whether a message of `qos` would be sent at once, or as soon as it is durable. */
+  takes(qos: number): boolean {
+    const { outlet, queue, outbound, durable, takesMore } = this.#session;
+    if (outlet === null || outlet.isFull) return false;
+    if (qos === 0 || durable === null) return qos === 0 ? queue.length === 0 : takesMore;
+    return queue.length < outbound.room && queue.hasRoomFor(0);
+  }
+
+  of(subscription: Subscription): Feed | undefined {
+    return this.#bySubscription.get(subscription);
+  }
+
+  add(subscription: Subscription, feed: Feed): void {
+    this.#bySubscription.set(subscription, feed);
+    this.#all.add(feed);
+  }
+
+  remove(subscription: Subscription): void {
+    const feed = this.#bySubscription.get(subscription);
+    this.#bySubscription.delete(subscription);
+    feed?.close();
+  }
+
+  forget(feed: Feed): void {
+    this.#all.delete(feed);
+  }
+
+  /** Sends a job with QoS 1, for which {@link takes} must hold. `onAnswer` gets PUBACK's code. */
+  sendJob(
+    message: Message,
+    identifiers: Uint8Array | null,
+    onAnswer: (reasonCode: number) => void,
+  ): Outcome {
+    const { durable, queue, outbound, outlet } = this.#session;
+    if (durable !== null) {
+      const number = queue.added;
+      const outcome = queue.take(message, 1, false, identifiers, null);
+      if (outcome === Outcome.accepted) this.#answers.set(number, onAnswer);
+      return outcome;
+    }
+    const packetId = outbound.send(1, new Delivery(message, 1, false, identifiers));
+    if (!outlet!.publish(message, publishHeader(1, false, false), packetId, identifiers)) {
+      outbound.release(packetId);
+      return Outcome.tooLarge;
+    }
+    this.#answers.set(packetId, onAnswer);
+    return Outcome.accepted;
+  }
+
+  /** @param key the delivery's number in a stored session, else its packet identifier */
+  acknowledged(key: number, reasonCode: number): void {
+    const onAnswer = this.#answers.get(key);
+    this.#answers.delete(key);
+    onAnswer?.(reasonCode);
+  }
+
+  advance(): void {
+    if (this.#answers.size > 0 && this.#session.load === 0) {
+      for (const key of [...this.#answers.keys()]) this.acknowledged(key, neverAnswered);
+    }
+    for (const feed of this.#all) if (this.#session.outlet !== null) feed.advance();
+  }
+
+  detach(): void {
+    for (const feed of this.#all) feed.detach();
+  }
+
+  /** Ends all feeds of a session that has ended. */
+  clear(): void {
+    for (const subscription of this.#bySubscription.keys()) this.remove(subscription);
+    this.detach();
+  }
+}

@@ -1,0 +1,132 @@
+/**
+ * One stream on the home that keeps it. Its reader has the messages, and only retention releases
+ * them. Their times never fall, so a time is found by binary search.
+ */
+import type { QueueReader, ReaderOwner } from '../reader/queue-reader.ts';
+import type { Page, Position } from './keeper-port.ts';
+import { OldestTime } from './oldest-time.ts';
+import type { StreamOptions } from './stream-options.ts';
+import type { StreamInfo } from './stream-types.ts';
+import { Wakeup } from './wakeup.ts';
+
+/** Upper bounds on a page. Each connected subscriber holds one page. */
+const pageMessagesMax = 1024;
+const pageBytesMax = 128 * 1024;
+
+/** The creation time in the name of a reader's session, which no later namesake shares. */
+export function idOf({ clientId }: QueueReader): number {
+  return Number(clientId.split('/')[2]) + 1;
+}
+
+export class KeptStream implements ReaderOwner {
+  readonly name: string;
+  readonly reader: QueueReader;
+  /** Null while the stream is gone. */
+  options: StreamOptions | null = null;
+  /** Wakes the reads that wait for a new message. */
+  readonly arrivals: Wakeup = new Wakeup();
+  readonly #id: number;
+  readonly #oldest: OldestTime;
+  #newestMs = 0;
+
+  constructor(name: string, reader: QueueReader) {
+    this.name = name;
+    this.reader = reader;
+    this.#id = idOf(reader);
+    this.#oldest = new OldestTime(reader);
+    reader.owner = this;
+  }
+
+  /** Reads the times of the messages that an earlier run left. */
+  async restore(): Promise<void> {
+    const newestMs = await this.timeOf(this.reader.lastNumber);
+    this.#newestMs = Math.max(this.#newestMs, newestMs ?? 0);
+    await this.#oldest.refresh();
+  }
+
+  /** Times hold still while the clock is behind the newest message. */
+  arrived(timeMs: number): number {
+    if (timeMs > this.#newestMs) this.#newestMs = timeMs;
+    this.arrivals.wake();
+    return this.#newestMs;
+  }
+
+  get latest(): Position {
+    return { streamId: this.#id, after: this.reader.lastNumber, fromMs: 0 };
+  }
+
+  /** The time of a message, or of the oldest one if it is deleted; null beyond the newest. */
+  async timeOf(offset: number): Promise<number | null> {
+    return (await this.reader.peek(offset - 1, 1, 0))?.timesMs[0] ?? null;
+  }
+
+  /**
+   * The offset of the first message at or after a time; the next offset if there is none.
+   * @param isNearOldest the message is probably among the oldest, so the search widens from there
+   */
+  async seek(timeMs: number, isNearOldest = false): Promise<number> {
+    let [low, high] = [this.reader.doneUpTo + 1, this.reader.lastNumber + 1];
+    if (timeMs > this.#newestMs) return high;
+    for (let reach = isNearOldest ? 1 : high; low < high; reach *= 2) {
+      const middle = low + Math.min(reach - 1, Math.floor((high - low) / 2));
+      if (((await this.timeOf(middle)) ?? timeMs) < timeMs) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  /** The messages after a position. Waits once for an arrival, and is null if there are still none. */
+  async read(position: Position): Promise<Page | null> {
+    const { lastNumber } = this.reader;
+    const page = await this.#page(position);
+    if (page !== null) return page;
+    if (this.reader.lastNumber === lastNumber) await this.arrivals.wait();
+    return await this.#page(position);
+  }
+
+  /** Deletes the messages that are older than `keepSeconds`. */
+  async retain(nowMs: number): Promise<void> {
+    await this.#oldest.refresh();
+    const keepSeconds = this.options?.keepSeconds;
+    if (keepSeconds === undefined) return;
+    const fromMs = nowMs - keepSeconds * 1000;
+    if ((this.#oldest.timeMs ?? fromMs) >= fromMs) return;
+    this.reader.done((await this.seek(fromMs, true)) - 1);
+    await this.#oldest.refresh();
+  }
+
+  /** @param slowest the offset that the slowest of the `readers` has passed */
+  info(readers: number, slowest: number): StreamInfo {
+    const { options, name } = this;
+    const { waitingBytes: bytes, doneUpTo, lastNumber, dropped } = this.reader.stats;
+    const messages = lastNumber - doneUpTo;
+    return {
+      name,
+      state: options === null ? 'gone' : 'active',
+      filter: options?.filter ?? null,
+      keepSeconds: options?.keepSeconds ?? null,
+      bytesMax: options === null ? null : this.reader.bounds.bytesMax,
+      messages,
+      bytes,
+      firstOffset: doneUpTo + 1,
+      lastOffset: lastNumber,
+      oldestAtMs: messages === 0 ? null : (this.#oldest.timeMs ?? this.#newestMs),
+      readers,
+      lagMessages: Math.max(0, lastNumber - Math.max(slowest, doneUpTo)),
+      dropped,
+    };
+  }
+
+  async #page({ streamId, after, fromMs }: Position): Promise<Page | null> {
+    const isKnown = streamId === 0 || streamId === this.#id;
+    const isExact = isKnown && fromMs === 0;
+    if (isKnown && fromMs > this.#newestMs) return null;
+    // A reader of an earlier stream of this name begins with the oldest message.
+    const passed = isExact ? after : (await this.seek(isKnown ? fromMs : 0, fromMs <= 1)) - 1;
+    const batch = await this.reader.peek(passed, pageMessagesMax, pageBytesMax);
+    if (batch === null) return null;
+    const { bytes, ends, timesMs, numbers } = batch;
+    const skipped = isExact ? numbers[0] - 1 - after : 0;
+    return { streamId: this.#id, first: numbers[0], skipped, bytes, ends, timesMs };
+  }
+}

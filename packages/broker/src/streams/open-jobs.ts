@@ -1,0 +1,145 @@
+/**
+ * The jobs of a work queue that were read and are not finished. All other jobs up to the last one
+ * read are finished, and the reader's mark stores their ranges.
+ */
+import type { Timer } from '@godwit/runtime';
+import type { OutboundProgress } from '../format/progress-mark.ts';
+import type { QueueReader } from '../reader/queue-reader.ts';
+import { expirySecondsOf, packetAt, viewAt } from './stored-packet.ts';
+
+/** Upper bound on the jobs from the oldest open one to the newest read, so that the mark fits. */
+const spanMax = 10_000;
+const readMessagesMax = 256;
+const readBytesMax = 256 * 1024;
+
+export interface Job<Worker = unknown> {
+  readonly number: number;
+  readonly arrivedAtMs: number;
+  /** In calendar time; 0 if the job never expires. */
+  readonly expiresAtMs: number;
+  /** Null once the job was sent; a retry reads it again. */
+  packet: Uint8Array | null;
+  failures: number;
+  /** The worker of the running attempt; null between attempts. */
+  holder: Worker | null;
+  /** The worker of the last failed attempt. */
+  failedAt: Worker | null;
+  /** Workers that may not receive the job, and the time until which they are not asked again. */
+  withheld: { readonly from: Set<Worker>; readonly untilMs: number } | null;
+  /** Ends the running attempt, or the pause before the next. */
+  timer: Timer | null;
+}
+
+export class OpenJobs<Worker> {
+  readonly #reader: QueueReader;
+  /** In the order of their numbers. */
+  readonly #jobs = new Map<number, Job<Worker>>();
+  #readUpTo: number;
+  /** Ranges above `#readUpTo` that an earlier run has finished. */
+  #ahead: OutboundProgress['done'];
+
+  constructor(reader: QueueReader) {
+    this.#reader = reader;
+    this.#readUpTo = reader.doneUpTo;
+    this.#ahead = reader.finishedAtStart;
+  }
+
+  /** The number of unfinished jobs, whether or not they were read. */
+  get waiting(): number {
+    const finished = this.#ahead.reduce((sum, [from, to]) => sum + to - from + 1, 0);
+    return this.#jobs.size + this.#reader.lastNumber - this.#readUpTo - finished;
+  }
+
+  /** Whether {@link read} has anything to do. */
+  get hasMore(): boolean {
+    const { lastNumber, doneUpTo } = this.#reader;
+    return this.#readUpTo < Math.min(lastNumber, doneUpTo + spanMax);
+  }
+
+  get(number: number): Job<Worker> | undefined {
+    return this.#jobs.get(number);
+  }
+
+  values(): Iterable<Job<Worker>> {
+    return this.#jobs.values();
+  }
+
+  /** Opens the next jobs. One call at a time. */
+  async read(): Promise<Job<Worker>[]> {
+    const reader = this.#reader;
+    const count = Math.min(readMessagesMax, reader.doneUpTo + spanMax - this.#readUpTo);
+    const batch = await reader.peek(this.#readUpTo, count, readBytesMax);
+    const jobs: Job<Worker>[] = [];
+    if (batch === null) this.#passTo(reader.lastNumber);
+    else {
+      for (const [i, number] of batch.numbers.entries()) {
+        const isFinished = this.#ahead.some(([from, to]) => number >= from && number <= to);
+        if (number <= this.#readUpTo || isFinished) continue;
+        const seconds = expirySecondsOf(viewAt(batch, i));
+        jobs.push(newJob(number, batch.timesMs[i], seconds, packetAt(batch, i)));
+      }
+      for (const job of jobs) this.#jobs.set(job.number, job);
+      this.#passTo(batch.numbers.at(-1)!);
+    }
+    this.#release();
+    return jobs;
+  }
+
+  finish({ number }: Job<Worker>): void {
+    this.#jobs.delete(number);
+    if (number === this.#reader.doneUpTo + 1) this.#release();
+    else this.#reader.progressed();
+  }
+
+  /** Forgets the jobs that the reader has dropped at its bound or in a purge, and returns them. */
+  takeDropped(): Job<Worker>[] {
+    const { doneUpTo } = this.#reader;
+    const dropped: Job<Worker>[] = [];
+    for (const job of this.#jobs.values()) {
+      if (job.number > doneUpTo) break;
+      this.#jobs.delete(job.number);
+      dropped.push(job);
+    }
+    this.#passTo(doneUpTo);
+    this.#release();
+    return dropped;
+  }
+
+  /** The ranges of finished jobs above the oldest open one. */
+  finished(): OutboundProgress['done'] {
+    const { doneUpTo } = this.#reader;
+    const ranges: (readonly [number, number])[] = [];
+    let next = doneUpTo + 1;
+    for (const number of this.#jobs.keys()) {
+      if (number > next) ranges.push([next, number - 1]);
+      next = Math.max(next, number + 1);
+    }
+    if (next <= this.#readUpTo) ranges.push([next, this.#readUpTo]);
+    return [...ranges, ...this.#ahead.filter(([from]) => from > doneUpTo)];
+  }
+
+  #passTo(number: number): void {
+    if (number <= this.#readUpTo) return;
+    this.#readUpTo = number;
+    if (this.#ahead.length === 0) return;
+    this.#ahead = this.#ahead
+      .filter(([, to]) => to > number)
+      .map(([from, to]) => [Math.max(from, number + 1), to]);
+  }
+
+  #release(): void {
+    const [oldest = this.#readUpTo + 1] = this.#jobs.keys();
+    this.#reader.done(oldest - 1);
+  }
+}
+
+function newJob<Worker>(
+  number: number,
+  arrivedAtMs: number,
+  expirySeconds: number | null,
+  packet: Uint8Array,
+): Job<Worker> {
+  const expiresAtMs = expirySeconds === null ? 0 : arrivedAtMs + expirySeconds * 1000;
+  const fresh = { failures: 0, holder: null, failedAt: null, withheld: null, timer: null };
+  return { number, arrivedAtMs, expiresAtMs, packet, ...fresh };
+}

@@ -1,0 +1,58 @@
+/** Fetches pages of streams for the subscribers of one home. Those at the same place share a fetch. */
+import type { UserProperty } from '@godwit/protocol';
+import type { Message } from '../message/message.ts';
+import type { KeeperPort, Page, Position } from './keeper-port.ts';
+import { viewAt, withProperties } from './stored-packet.ts';
+
+/** A page whose messages are built once for all its subscribers. */
+export class SharedPage {
+  readonly page: Page;
+  readonly #messages: (Message | undefined)[];
+
+  constructor(page: Page) {
+    this.page = page;
+    this.#messages = new Array(page.ends.length);
+  }
+
+  /** @param skipped the messages that retention has taken from this subscriber */
+  message(i: number, skipped: number): Message {
+    if (skipped > 0) return this.#build(i, [['skipped', `${skipped}`]]);
+    this.#messages[i] ??= this.#build(i, []);
+    return this.#messages[i];
+  }
+
+  #build(i: number, added: UserProperty[]): Message {
+    const { page } = this;
+    added.push(['ts', `${page.timesMs[i]}000`], ['offset', `${page.first + i}`]);
+    return withProperties(viewAt(page, i), added, null);
+  }
+}
+
+export class PageSource {
+  readonly #port: KeeperPort;
+  readonly #pause: () => Promise<void>;
+  readonly #fetches = new Map<string, Promise<SharedPage | null>>();
+
+  /** @param pause resolves when a failed call should be tried again */
+  constructor(port: KeeperPort, pause: () => Promise<void>) {
+    this.#port = port;
+    this.#pause = pause;
+  }
+
+  /** Never rejects. Null: there is nothing yet, and the caller asks again. */
+  fetch(name: string, position: Position): Promise<SharedPage | null> {
+    const key = `${name}/${position.streamId}/${position.after}/${position.fromMs}`;
+    let fetched = this.#fetches.get(key);
+    if (fetched === undefined) {
+      fetched = this.#port
+        .read(name, position)
+        .catch(() => this.#pause())
+        .then(page => {
+          this.#fetches.delete(key);
+          return page ? new SharedPage(page) : null;
+        });
+      this.#fetches.set(key, fetched);
+    }
+    return fetched;
+  }
+}

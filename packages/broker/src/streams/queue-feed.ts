@@ -1,0 +1,173 @@
+/** One subscription to a work queue. It sends the worker its jobs, and the keeper their results. */
+import { PacketType, publishFrameSize, reasonCodeName } from '@godwit/protocol';
+import type { Message } from '../message/message.ts';
+import type { Subscription } from '../routing/subscription.ts';
+import { Outcome } from '../session/outcome.ts';
+import type { Session } from '../session/session.ts';
+import { type Feed, neverAnswered } from '../session/session-feeds.ts';
+import type { Attempt, Offer, Result, WorkerEvent } from './keeper-port.ts';
+import { viewOf, withProperties } from './stored-packet.ts';
+import type { LinkedWorker, WorkerLink } from './worker-link.ts';
+
+const tooLarge = { failure: "the job exceeds the worker's Maximum Packet Size" };
+
+export interface QueueFeedHost {
+  readonly link: WorkerLink;
+  /** The filter of a queue; undefined if there is no such queue. */
+  filterOf(queue: string): string | undefined;
+}
+
+export class QueueFeed implements Feed, LinkedWorker {
+  readonly state = '{}';
+  readonly newestState = '{}';
+  readonly #host: QueueFeedHost;
+  readonly #queue: string;
+  readonly #subscription: Subscription<Session>;
+  /** The worker's number while its client is connected; else 0. */
+  #worker = 0;
+  /** Jobs that wait for room in the session's window. */
+  #unsent: Offer[] = [];
+  /** Unanswered jobs. A stored session sends them again, so they outlast a connection. */
+  readonly #sent = new Set<Attempt>();
+  #waitsForSuback = false;
+  /** The subscription has ended. The worker gets no more jobs, but may answer those that it has. */
+  #isClosed = false;
+
+  constructor(host: QueueFeedHost, queue: string, subscription: Subscription<Session>) {
+    this.#host = host;
+    this.#queue = queue;
+    this.#subscription = subscription;
+  }
+
+  get permissionFilters(): readonly string[] {
+    const filter = this.#host.filterOf(this.#queue);
+    return [`$queue/${this.#queue}`, ...(filter === undefined ? [] : [filter])];
+  }
+
+  /** Pauses until {@link begin}. */
+  subscribed(): void {
+    this.#waitsForSuback = true;
+  }
+
+  begin(): void {
+    this.#waitsForSuback = false;
+    this.#subscription.receiver.pump();
+  }
+
+  joining(): WorkerEvent {
+    this.#unsent = [];
+    const window = this.#isClosed ? 0 : this.#subscription.receiver.inflightMax;
+    return {
+      kind: 'join',
+      worker: this.#worker,
+      queue: this.#queue,
+      window,
+      load: this.#sent.size,
+    };
+  }
+
+  offered(offer: Offer): void {
+    if (this.#isClosed) this.#answer(offer, 'returned');
+    else this.#unsent.push(offer);
+    this.#subscription.receiver.pump();
+  }
+
+  retry(): void {
+    if (this.#unsent.length > 0) this.#subscription.receiver.pump();
+  }
+
+  advance(): void {
+    if (this.#waitsForSuback || this.#isClosed) return;
+    const { link } = this.#host;
+    if (this.#worker === 0) {
+      this.#worker = link.add(this);
+      link.tell(this.joining());
+    }
+    const { receiver: session, qos } = this.#subscription;
+    while (this.#unsent.length > 0 && session.feeds!.takes(qos)) {
+      const unsent = this.#unsent;
+      if (!this.#send(unsent[0])) return;
+      unsent.shift();
+    }
+  }
+
+  detach(): void {
+    const { link } = this.#host;
+    if (link.workers.delete(this.#worker)) {
+      const sent = Array.from(this.#sent, ({ number }) => number);
+      link.tell({ kind: 'leave', worker: this.#worker, sent });
+    }
+    this.#worker = 0;
+    this.#unsent = [];
+    this.#waitsForSuback = false;
+    if (this.#isClosed) this.#subscription.receiver.feeds!.forget(this);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    if (this.#worker === 0 || this.#sent.size === 0) this.detach();
+    else {
+      const unsent = this.#unsent;
+      this.#host.link.tell(this.joining());
+      for (const offer of unsent) this.#answer(offer, 'returned');
+    }
+  }
+
+  /** @returns false if the job has to wait for room in the session's queue or on the disk */
+  #send({ packet, expirySeconds, ...attempt }: Offer): boolean {
+    const subscription = this.#subscription;
+    const { receiver: session, qos, identifiers } = subscription;
+    const added = [['attempt', `${attempt.attempt}`] as const];
+    const message = withProperties(viewOf(packet), added, expirySeconds);
+    let outcome = this.#obstacle(message);
+    if (outcome === Outcome.accepted) {
+      const onAnswer = (code: number): void => this.#answer(attempt, resultOf(code));
+      // The job counts as sent first, because sending can end the connection.
+      this.#sent.add(attempt);
+      outcome =
+        qos === 0
+          ? session.takeFed(message, 0, false, subscription)
+          : session.feeds!.sendJob(message, identifiers, onAnswer);
+    }
+    if (outcome === Outcome.unauthorized) this.#answer(attempt, 'withheld');
+    else if (outcome === Outcome.tooLarge) this.#answer(attempt, tooLarge);
+    else if (outcome !== Outcome.accepted) {
+      this.#sent.delete(attempt);
+      return false;
+    } else if (qos === 0) this.#answer(attempt, 'done');
+    return true;
+  }
+
+  /** A stored session would find these out only later, and drop the job without a word. */
+  #obstacle(message: Message): Outcome {
+    const { receiver: session, identifiers, qos } = this.#subscription;
+    if (!session.mayReceive(message)) return Outcome.unauthorized;
+    const { withProperties: is5, peerPacketBytesMax = Number.POSITIVE_INFINITY } = session.outlet!;
+    const size = publishFrameSize(message, is5, qos > 0, is5 ? (identifiers?.length ?? 0) : 0);
+    if (size > peerPacketBytesMax) return Outcome.tooLarge;
+    const mustWait = session.queue.length > 0 && !session.hasRoomFor(message.size);
+    return mustWait ? Outcome.queueFull : Outcome.accepted;
+  }
+
+  #answer(attempt: Attempt, result: Result): void {
+    const { queueId, number } = attempt;
+    this.#sent.delete(attempt);
+    // The present worker took over the slots of the jobs that an earlier connection left.
+    const from = { worker: this.#worker, queue: this.#queue };
+    this.#host.link.tell({
+      kind: 'answer',
+      ...from,
+      queueId,
+      number,
+      attempt: attempt.attempt,
+      result,
+    });
+    if (this.#isClosed && this.#sent.size === 0) this.detach();
+  }
+}
+
+function resultOf(reasonCode: number): Result {
+  if (reasonCode === neverAnswered) return { failure: "the worker's session dropped the job" };
+  if (reasonCode < 0x80) return 'done';
+  return { failure: `refused by the worker: ${reasonCodeName(reasonCode, PacketType.puback)}` };
+}

@@ -1,0 +1,32 @@
+/** Reads the place in a stream that a subscriber or an operator names. */
+
+export type Start = 'earliest' | 'latest' | { offset: number } | { timeMs: number };
+
+export const startForms: string =
+  'earliest, latest, offset:N, a time ago such as -90s, -15m, -2h or -7d, ' +
+  'an ISO time such as 2026-05-01T15:00:00Z, or microseconds since 1970';
+
+const unitMs: Readonly<Record<string, number>> = {
+  s: 1000,
+  m: 60_000,
+  h: 3_600_000,
+  d: 86_400_000,
+};
+
+const isoTime = /^(\d{4}-\d\d-\d\d)(?:T(\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?)(Z|[+-]\d\d:\d\d)?)?$/;
+
+/** An ISO time without a zone is in UTC. @returns null if `text` names no place */
+export function parseStart(text: string, nowMs: number): Start | null {
+  if (text === 'earliest' || text === 'latest') return text;
+  const offset = /^offset:(\d{1,15})$/.exec(text);
+  if (offset !== null) return { offset: Number(offset[1]) };
+  const ago = /^-(\d{1,9})([smhd])$/.exec(text);
+  if (ago !== null) return { timeMs: nowMs - Number(ago[1]) * unitMs[ago[2]] };
+  // Microseconds are rounded down, so that a reader may see repeats but no gap.
+  if (/^\d{1,18}$/.test(text)) return { timeMs: Number(text.slice(0, -3)) };
+  const [, day, time = '00:00', zone = 'Z'] = isoTime.exec(text) ?? [];
+  const timeMs = Date.parse(`${day}T${time}${zone}`);
+  // `Date.parse` turns 30 February into a day in March.
+  const isReal = !Number.isNaN(timeMs) && new Date(day).toISOString().startsWith(day);
+  return isReal ? { timeMs } : null;
+}

@@ -1,0 +1,212 @@
+/**
+ * One subscription to a stream. Old and live messages come the same way, page by page, so there is
+ * no seam between them. A slow client only falls behind.
+ */
+import type { QoS } from '@godwit/protocol';
+import { Work } from '../load/turns.ts';
+import type { Subscription } from '../routing/subscription.ts';
+import { hasControlCharacter } from '../routing/topic-text.ts';
+import { Outcome } from '../session/outcome.ts';
+import type { Session } from '../session/session.ts';
+import type { Feed } from '../session/session-feeds.ts';
+import type { Position } from './keeper-port.ts';
+import type { PageSource, SharedPage } from './page-source.ts';
+import { matches, viewAt } from './stored-packet.ts';
+
+/** Messages that are sent before other clients get their turn. One that is left out counts 1/8. */
+const stepsAtOnce = 256;
+
+/** What a subscription's record keeps of its feed. */
+export interface StreamState extends Position {
+  /** The filter of the messages, as it was authorized. */
+  readonly topics: string;
+  /** The start that the client has named last. */
+  readonly start?: string | undefined;
+}
+
+export interface StreamFeedHost {
+  readonly pages: PageSource;
+  /** The feeds whose clients are connected. */
+  readonly reading: Set<StreamFeed>;
+  /** Stores the position of a stored session's feed. */
+  save(feed: StreamFeed): void;
+}
+
+export class StreamFeed implements Feed {
+  readonly name: string;
+  readonly subscription: Subscription<Session>;
+  /** The state in the subscription's record. It lags behind until the sent messages are durable. */
+  stored: StreamState;
+  /** Counts the times that a SUBSCRIBE has moved the reader. */
+  moves = 0;
+  readonly #host: StreamFeedHost;
+  #topics: Uint8Array;
+  #streamId: number;
+  #after: number;
+  #fromMs: number;
+  #page: SharedPage | null = null;
+  /** Messages that retention took, for the next message that is sent. */
+  #skipped = 0;
+  /** Identifies the fetch whose page is wanted; null while none is. */
+  #fetch: object | null = null;
+  /** The feed waits for SUBACK, or for its next turn. */
+  #waitsFor: 'suback' | 'turn' | null = null;
+  /** The present connection has not subscribed to this feed itself. */
+  #isInherited = true;
+
+  constructor(
+    host: StreamFeedHost,
+    name: string,
+    subscription: Subscription<Session>,
+    state: StreamState,
+  ) {
+    this.name = name;
+    this.subscription = subscription;
+    this.stored = state;
+    this.#host = host;
+    this.#topics = Buffer.from(state.topics);
+    this.#streamId = state.streamId;
+    this.#after = state.after;
+    this.#fromMs = state.fromMs;
+  }
+
+  get permissionFilters(): readonly string[] {
+    return [`$stream/${this.name}`, this.stored.topics];
+  }
+
+  get state(): string {
+    return JSON.stringify(this.stored);
+  }
+
+  get newestState(): string {
+    return JSON.stringify({ ...this.stored, ...this.position });
+  }
+
+  get position(): Position {
+    return { streamId: this.#streamId, after: this.#after, fromMs: this.#fromMs };
+  }
+
+  /**
+   * Applies a SUBSCRIBE, and pauses until {@link begin}. A start moves the reader, unless a resumed
+   * session only repeats it: most clients send their subscriptions again after each reconnect.
+   */
+  subscribed(wanted: StreamState): void {
+    const { start, topics } = wanted;
+    const isRepeated = this.#isInherited && start === this.stored.start;
+    this.#isInherited = false;
+    this.#waitsFor = 'suback';
+    this.#topics = Buffer.from(topics);
+    if (start === undefined || isRepeated) {
+      this.stored = { ...this.stored, topics };
+      return;
+    }
+    this.stored = wanted;
+    this.moves += 1;
+    this.#streamId = wanted.streamId;
+    this.#after = wanted.after;
+    this.#fromMs = wanted.fromMs;
+    this.#skipped = 0;
+    this.#dropPage();
+  }
+
+  begin(): void {
+    this.#waitsFor = null;
+    this.subscription.receiver.pump();
+  }
+
+  advance(): void {
+    const { receiver: session, qos } = this.subscription;
+    this.#host.reading.add(this);
+    for (let steps = 0; this.#waitsFor === null && session.feeds!.takes(qos); ) {
+      if (this.#page === null) {
+        this.#fetchPage();
+        return;
+      }
+      const work = this.#step(this.#page, qos);
+      if (work === 0) return;
+      steps += work;
+      if (steps >= stepsAtOnce || this.#page === null) this.#rest(steps);
+    }
+  }
+
+  detach(): void {
+    this.#isInherited = true;
+    this.#waitsFor = null;
+    this.#dropPage();
+    if (this.#host.reading.delete(this)) this.#host.save(this);
+  }
+
+  close(): void {
+    this.#waitsFor = 'suback';
+    this.#dropPage();
+    this.#host.reading.delete(this);
+    this.subscription.receiver.feeds!.forget(this);
+  }
+
+  /** Passes the next message of the page. @returns the work done; 0 if it has to wait for room */
+  #step(shared: SharedPage, qos: QoS): number {
+    const { page } = shared;
+    const i = this.#after + 1 - page.first;
+    const isWanted = matches(this.#topics, viewAt(page, i));
+    if (isWanted && !this.#send(shared, i, qos)) return 0;
+    // Sending can end the connection, which drops the page.
+    this.#after = page.first + i;
+    if (i + 1 === page.ends.length) this.#page = null;
+    return isWanted ? 1 : 1 / 8;
+  }
+
+  /** @returns false if the message has to wait for room in the session's queue or on the disk */
+  #send(page: SharedPage, i: number, qos: QoS): boolean {
+    const { subscription } = this;
+    const { receiver: session, retainAsPublished } = subscription;
+    const message = page.message(i, this.#skipped);
+    if (session.context.refusesControlCharacters && hasControlCharacter(message.topic)) return true;
+    // An empty queue that is too small for the message would never get room.
+    if (session.queue.length > 0 && !session.hasRoomFor(message.size)) return false;
+    const outcome = session.takeFed(
+      message,
+      qos,
+      retainAsPublished && message.retain,
+      subscription,
+    );
+    if (outcome === Outcome.accepted) this.#skipped = 0;
+    else if (outcome === Outcome.tooLarge || outcome === Outcome.unauthorized) {
+      session.dropped(message, outcome);
+    } else return false;
+    return true;
+  }
+
+  #fetchPage(): void {
+    if (this.#fetch !== null) return;
+    const fetch = {};
+    this.#fetch = fetch;
+    void this.#host.pages.fetch(this.name, this.position).then(shared => {
+      if (this.#fetch !== fetch) return;
+      this.#fetch = null;
+      this.#page = shared;
+      if (shared !== null) {
+        const { streamId, first, skipped } = shared.page;
+        this.#streamId = streamId;
+        this.#after = first - 1;
+        this.#fromMs = 0;
+        this.#skipped += skipped;
+      }
+      this.subscription.receiver.pump();
+    });
+  }
+
+  #dropPage(): void {
+    this.#page = null;
+    this.#fetch = null;
+  }
+
+  #rest(steps: number): void {
+    const { receiver: session } = this.subscription;
+    const { turns } = session.context;
+    this.#waitsFor = 'turn';
+    turns.add(steps * Work.retained);
+    turns.wait(() => {
+      if (this.#waitsFor === 'turn') this.begin();
+    });
+  }
+}

@@ -1,0 +1,186 @@
+/**
+ * One broker's part in streams and work queues. Every home feeds its own subscribers, and one home
+ * also keeps the messages. A broker without streams and queues runs no timer for them.
+ */
+import type { Timer } from '@godwit/runtime';
+import { settingsFormat } from '../format/session-record.ts';
+import type { ReaderTable } from '../reader/reader-table.ts';
+import type { Mesh } from '../shares/mesh-types.ts';
+import { Feeds, type FeedsContext } from './feeds.ts';
+import { history, replay } from './history.ts';
+import { Keeper } from './keeper.ts';
+import { remoteKeeper, serveKeeper } from './remote-keeper.ts';
+import { series } from './series.ts';
+import { type StreamDefinitions, streamFaults } from './stream-options.ts';
+import type { Queues, Streams } from './stream-types.ts';
+
+export class StreamsHome {
+  readonly streams: Streams;
+  readonly queues: Queues;
+  /** Null without a storage engine. */
+  readonly feeds: Feeds | null;
+  readonly #context: FeedsContext;
+  readonly #mesh: Mesh | undefined;
+  /** Stays empty on all homes but one. */
+  readonly #keeper: Keeper;
+  readonly #isKeeper: boolean;
+  readonly #initial: StreamDefinitions;
+  readonly #reauthorize: () => Promise<unknown>;
+  /** The latest change. Changes run one at a time. */
+  #latest: Promise<unknown> = Promise.resolve();
+  #timer: Timer | null = null;
+  #isStopped = false;
+
+  /**
+   * @param reauthorize checks the permissions of all connected clients again
+   * @throws RangeError for a bad definition
+   */
+  constructor(
+    context: FeedsContext,
+    readers: ReaderTable,
+    mesh: Mesh | undefined,
+    options: StreamDefinitions & { readonly streamsHome?: string | undefined },
+    reauthorize: () => Promise<unknown>,
+  ) {
+    const { streams, queues, streamsHome = '0' } = options;
+    const keeper = new Keeper(context.clock, readers);
+    this.#context = context;
+    this.#mesh = mesh;
+    this.#keeper = keeper;
+    this.#isKeeper = mesh === undefined || mesh.self === streamsHome;
+    this.#initial = { streams, queues };
+    this.#reauthorize = reauthorize;
+    this.#check(this.#initial);
+    if (mesh?.self === streamsHome) serveKeeper(mesh, home => keeper.portFor(home));
+    const port = this.#isKeeper ? keeper.portFor('') : remoteKeeper(mesh!, streamsHome);
+    this.feeds = context.durability === null ? null : new Feeds(context, port);
+    this.streams = this.#streamCalls(readers);
+    this.queues = this.#queueCalls();
+  }
+
+  /** Whether there has been a stream or queue in this run. */
+  get isInUse(): boolean {
+    return this.#timer !== null;
+  }
+
+  /** Runs after the readers are restored, and before the first will or client. */
+  restore(): Promise<void> {
+    return this.#inTurn(() => this.#apply(this.#initial));
+  }
+
+  /** Resolves when the positions and answers of the clients that have left are passed on. */
+  flush(): Promise<unknown> {
+    return this.feeds!.flush();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+    this.feeds?.stop();
+    this.#keeper.stop();
+  }
+
+  #check(definitions: StreamDefinitions): void {
+    const [fault] = streamFaults(definitions);
+    if (fault !== undefined) throw new RangeError(`${fault.path}: ${fault.message}`);
+    if (hasAny(definitions) && this.#context.durability?.engine.streams === undefined) {
+      throw new RangeError('streams and queues need a storage engine that has streams');
+    }
+  }
+
+  async #configure(definitions: StreamDefinitions): Promise<void> {
+    this.#check(definitions);
+    await this.#inTurn(async () => {
+      const before = this.feeds?.definitions ?? {};
+      await this.#apply(definitions);
+      // Cached permissions to publish, and those of workers, rest on the old definitions.
+      const isStale = definitions.queues?.some(
+        ({ name, filter }) => before.queues?.find(one => one.name === name)?.filter !== filter,
+      );
+      if (isStale || hasAny(before) !== hasAny(definitions)) await this.#reauthorize();
+    });
+  }
+
+  async #apply(definitions: StreamDefinitions): Promise<void> {
+    const { durability, router } = this.#context;
+    const keeper = this.#keeper;
+    if (this.feeds === null) return;
+    // Any home may now store a subscription that an older version would misread.
+    if (hasAny(definitions)) await durability!.engine.useFormat?.(settingsFormat);
+    if (this.#isKeeper) await keeper.configure(definitions);
+    this.feeds.definitions = definitions;
+    router.hasFeeds = hasAny(definitions);
+    const isNeeded = router.hasFeeds || keeper.streams.size + keeper.queues.size > 0;
+    if (isNeeded && this.#timer === null) this.#keepTicking();
+  }
+
+  #keepTicking(): void {
+    if (this.#isStopped) return;
+    this.#timer = this.#context.clock.after(1000, () => {
+      this.#keepTicking();
+      this.feeds!.tick();
+      this.#keeper.tick(home => home === '' || this.#isLinked(home));
+    });
+  }
+
+  #isLinked(home: string): boolean {
+    return this.#mesh!.status().peers.some(({ name, isLinked }) => name === home && isLinked);
+  }
+
+  #inTurn<T>(change: () => Promise<T>): Promise<T> {
+    const changed = this.#latest.then(change);
+    this.#latest = changed.catch(() => {});
+    return changed;
+  }
+
+  #streamCalls(readers: ReaderTable): Streams {
+    const { clock } = this.#context;
+    const keeper = this.#keeper;
+    const named = (name: string) => found(keeper.streams, 'stream', name);
+    return {
+      configure: definitions => this.#configure(definitions),
+      list: () => keeper.listStreams(),
+      history: async (name, query = {}) => history(named(name), clock, query),
+      series: async (name, query) => series(named(name), clock, query),
+      replay: async (name, reader, range) => replay(named(name), clock, readers.get(reader), range),
+      remove: name => this.#inTurn(async () => this.#remove('stream', name, named(name).options)),
+    };
+  }
+
+  #queueCalls(): Queues {
+    const keeper = this.#keeper;
+    const named = (name: string) => found(keeper.queues, 'queue', name);
+    return {
+      list: () => Array.from(keeper.queues.values(), queue => queue.info()),
+      deadLetters: async (name, query = {}) => named(name).dead.page(query),
+      retry: name => this.#durably(() => named(name).dead.retry()),
+      purge: name => this.#durably(() => named(name).purge()),
+      clearDeadLetters: name => this.#durably(() => named(name).dead.clear()),
+      remove: name => this.#inTurn(async () => this.#remove('queue', name, named(name).settings)),
+    };
+  }
+
+  /** Runs an operator's change, and resolves when no crash can undo it. */
+  #durably(change: () => number | Promise<number>): Promise<number> {
+    return this.#inTurn(async () => {
+      const count = await change();
+      await new Promise<void>(go => this.#context.durability!.engine.accepts.settle(go));
+      return count;
+    });
+  }
+
+  #remove(kind: 'stream' | 'queue', name: string, definition: object | null): Promise<void> {
+    if (definition === null) return this.#keeper.remove(kind, name);
+    throw new RangeError(`the ${kind} ${name} is still defined; remove its definition first`);
+  }
+}
+
+function hasAny({ streams = [], queues = [] }: StreamDefinitions): boolean {
+  return streams.length + queues.length > 0;
+}
+
+function found<T>(all: ReadonlyMap<string, T>, kind: string, name: string): T {
+  const one = all.get(name);
+  if (one === undefined) throw new RangeError(`there is no ${kind} ${JSON.stringify(name)}`);
+  return one;
+}

@@ -1,0 +1,279 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { PacketType, ReasonCode } from '@godwit/protocol';
+import { RawClient } from '@godwit/testkit';
+import type { BrokerOptions } from '../options/broker-options.ts';
+import { type DurableWorld, durableWorld } from '../testing/durable-world.ts';
+import { answer, asked, fedAt } from '../testing/feed-clients.ts';
+import { numbers, published, textsAt } from '../testing/mesh-clients.ts';
+
+const readings = { name: 'readings', filter: 'site/#' };
+
+function start(options: BrokerOptions = {}): Promise<DurableWorld> {
+  return durableWorld({ streams: [readings], ...options }, true);
+}
+
+async function publish(world: DurableWorld, texts: string[], topic = 'site/a'): Promise<void> {
+  for (const text of texts) world.broker.publish(topic, text);
+  await world.settle();
+}
+
+/** Runs a call that needs turns of the virtual clock. */
+async function result<T>(world: DurableWorld, call: Promise<T>): Promise<T> {
+  return (await Promise.all([call, world.settle()]))[0];
+}
+
+for (const protocolVersion of [3, 4, 5] as const) {
+  for (const qos of [0, 1] as const) {
+    test(`version ${protocolVersion} reads from the past into the present with QoS ${qos}`, async () => {
+      const world = await start();
+      await publish(world, ['too old']);
+      await world.clock.advance(120_000);
+      await publish(world, numbers(2000));
+      const reader = world.client(protocolVersion);
+      await reader.connect({ clientId: 'reader' });
+      assert.equal(await asked(reader, '$stream/readings@-1m', { qos }), qos);
+      for (const text of numbers(3000).slice(2000)) world.broker.publish('site/a', text);
+      assert.deepEqual(await textsAt(reader), numbers(3000));
+      await publish(world, ['live']);
+      assert.deepEqual(await textsAt(reader), ['live']);
+    });
+  }
+}
+
+test('a message keeps its topic and properties, gains ts and offset, and loses its expiry', async () => {
+  const world = await start();
+  const userProperties = [['unit', '°C']] as const;
+  const properties = { messageExpiryInterval: 1, contentType: 'text/plain', userProperties };
+  const ts = `${world.clock.wallMs()}000`;
+  world.broker.publish('site/a', '21', { properties, retain: true });
+  await world.clock.advance(5000);
+  const reader = await world.connected();
+  assert.equal(await asked(reader, '$stream/readings', { qos: 2, start: 'earliest' }), 1);
+  const [{ packet }, ...others] = await fedAt(reader);
+  assert.deepEqual([packet.topic, packet.qos, packet.retain, others], ['site/a', 1, false, []]);
+  assert.deepEqual(packet.properties, {
+    contentType: 'text/plain',
+    userProperties: [...userProperties, ['ts', ts], ['offset', '1']],
+  });
+});
+
+test('starts and filters choose the messages; subscribing with a start moves the reader', async () => {
+  const world = await start();
+  await publish(world, ['1', '2']);
+  await publish(world, ['3'], 'site/b');
+  const reader = await world.connected();
+  await asked(reader, '$stream/readings');
+  assert.deepEqual(await textsAt(reader), []);
+  await asked(reader, '$stream/readings@offset:2', { start: 'earliest' });
+  assert.deepEqual(await textsAt(reader), ['2', '3']);
+  await asked(reader, '$stream/readings');
+  await publish(world, ['4']);
+  assert.deepEqual(await textsAt(reader), ['4']);
+  reader.send({
+    type: PacketType.unsubscribe,
+    packetId: 2,
+    filters: ['$stream/readings@offset:2'],
+  });
+  await reader.expect({ type: PacketType.unsuback, reasonCodes: [0] });
+  await asked(reader, '$stream/readings@earliest/+/b');
+  await publish(world, ['5']);
+  assert.deepEqual(await textsAt(reader), ['3']);
+});
+
+test('bad names, starts and shares are refused, and so is a 17th subscription', async () => {
+  const world = await start({ queues: [{ name: 'jobs', filter: 'jobs/#' }] });
+  const client = await world.connected();
+  const bad = ['$stream/other', '$stream/readings@soon', '$stream/#', '$stream/readings/'];
+  for (const filter of [
+    ...bad,
+    '$share/g/$stream/readings',
+    '$queue/jobs/a',
+    '$queue/jobs@latest',
+  ]) {
+    assert.equal(await asked(client, filter), ReasonCode.topicFilterInvalid, filter);
+  }
+  for (const i of numbers(16)) assert.equal(await asked(client, `$stream/readings/site/${i}`), 1);
+  assert.equal(await asked(client, '$queue/jobs'), ReasonCode.quotaExceeded);
+});
+
+test('the prefixes are ordinary topics only while there is no stream or queue', async () => {
+  const world = await start({ streams: [] });
+  const [reader, writer] = [await world.connected({ clientId: 'r' }), await world.connected()];
+  await asked(reader, '$stream/readings');
+  assert.equal(await published(writer, '$stream/readings', 'plain'), 0);
+  assert.deepEqual(await textsAt(reader), ['plain']);
+  await result(world, world.broker.streams.configure({ streams: [readings] }));
+  assert.equal(await published(writer, '$stream/readings', ''), ReasonCode.notAuthorized);
+  assert.equal(await published(writer, '$queue/any', ''), ReasonCode.notAuthorized);
+  await result(world, world.broker.streams.configure({}));
+  assert.equal(await published(writer, '$stream/readings', 'again'), 0);
+});
+
+test('a stored session continues where it stopped, even if it repeats its start', async () => {
+  let world = await start();
+  await publish(world, ['1', '2']);
+  let reader = await world.lasting();
+  await asked(reader, '$stream/readings@earliest');
+  const [first] = await fedAt(reader);
+  answer(reader, first);
+  reader.send({ type: PacketType.disconnect, reasonCode: 0 });
+  await publish(world, ['3']);
+  world = await world.crash();
+  reader = await world.lasting();
+  assert.deepEqual(await textsAt(reader), ['2', '3']);
+  await asked(reader, '$stream/readings@earliest');
+  await publish(world, ['4']);
+  assert.deepEqual(await textsAt(reader), ['4']);
+  await world.clock.advance(1000);
+  world = await world.crash();
+  reader = await world.lasting();
+  assert.deepEqual(await textsAt(reader), []);
+  await asked(reader, '$stream/readings@offset:4');
+  assert.deepEqual(await textsAt(reader), ['4']);
+});
+
+test('retention deletes by age and size, and an overtaken reader is told', async () => {
+  const world = await start({ streams: [{ ...readings, keepSeconds: 60, bytesMax: 1000 }] });
+  const away = await world.lasting();
+  await asked(away, '$stream/readings');
+  away.send({ type: PacketType.disconnect, reasonCode: 0 });
+  await world.settle();
+  await publish(world, ['1', '2', '3']);
+  await world.clock.advance(30_000);
+  await publish(world, ['4', '5']);
+  await world.clock.advance(32_000);
+  const fed = await fedAt(await world.lasting());
+  assert.deepEqual(
+    fed.map(one => [one.text, one.skipped]),
+    [
+      ['4', '3'],
+      ['5', undefined],
+    ],
+  );
+  await publish(world, numbers(100));
+  const [{ bytes, messages, lastOffset, dropped }] = world.broker.streams.list();
+  assert.deepEqual([bytes <= 1000, lastOffset, messages + dropped], [true, 105, 102]);
+});
+
+test('times hold still when the clock goes back', async () => {
+  const world = await start();
+  await publish(world, ['1']);
+  world.clock.setWallMs(world.clock.wallMs() - 3_600_000);
+  await publish(world, ['2']);
+  const { items } = await result(world, world.broker.streams.history('readings'));
+  assert.equal(items[1].atMs, items[0].atMs);
+});
+
+test('a reader needs the stream and its topics, and loses them with the rules', async () => {
+  const allowed = new Set(['$stream/readings', 'site/a/#']);
+  const world = await start({
+    hooks: {
+      authorizeSubscribe: (_, { filter }) => allowed.has(filter),
+      authorizeReceive: () => topic => topic !== 'site/a/secret',
+    },
+  });
+  for (const topic of ['site/a/1', 'site/a/secret', 'site/b']) await publish(world, [topic], topic);
+  const reader = await world.connected();
+  assert.equal(await asked(reader, '$stream/readings@earliest'), ReasonCode.notAuthorized);
+  assert.equal(await asked(reader, '$stream/unknown'), ReasonCode.notAuthorized);
+  assert.equal(await asked(reader, '$stream/readings@earliest/site/a/#'), 1);
+  assert.deepEqual(await textsAt(reader), ['site/a/1']);
+  assert.equal(await result(world, world.broker.reauthorize()), 0);
+  allowed.delete('site/a/#');
+  assert.equal(await result(world, world.broker.reauthorize()), 1);
+});
+
+test('a mount point confines history, and a queue must lie below it', async () => {
+  const queues = [
+    { name: 'own', filter: 'site/a/jobs' },
+    { name: 'all', filter: 'site/#' },
+  ];
+  const world = await start({ queues });
+  for (const topic of ['site/a/x', 'site/b/x', 'site/a/y']) await publish(world, [topic], topic);
+  world.network.listen('mounted', world.broker.entrance({ mountPoint: 'site/a/' }));
+  const client = new RawClient(world.network.connect('mounted'), { clock: world.clock });
+  await client.connect();
+  const topics = async (): Promise<string[]> => (await fedAt(client)).map(one => one.packet.topic);
+  await asked(client, '$stream/readings@earliest');
+  assert.deepEqual(await topics(), ['x', 'y']);
+  await asked(client, '$stream/readings@earliest/x');
+  assert.deepEqual(await topics(), ['x']);
+  assert.equal(await asked(client, '$queue/all'), ReasonCode.topicFilterInvalid);
+  assert.equal(await asked(client, '$queue/own/jobs'), 1);
+});
+
+test('a removed stream stays gone with its data; a namesake is read from its beginning', async () => {
+  const world = await start();
+  const { streams } = world.broker;
+  const reader = await world.connected();
+  await asked(reader, '$stream/readings');
+  await publish(world, ['1', '2']);
+  assert.deepEqual(await textsAt(reader), ['1', '2']);
+  await assert.rejects(streams.remove('readings'), /still defined/);
+  await result(world, streams.configure({}));
+  await publish(world, ['missed']);
+  assert.deepEqual(
+    streams.list().map(one => [one.state, one.messages]),
+    [['gone', 2]],
+  );
+  assert.deepEqual(world.broker.readers.names, []);
+  await result(world, streams.remove('readings'));
+  await world.clock.advance(1000);
+  await result(world, streams.configure({ streams: [readings] }));
+  await publish(world, ['new']);
+  await world.clock.advance(1000);
+  assert.deepEqual(await textsAt(reader), ['new']);
+});
+
+test('history pages both ways through backlog and log, and replays with the old times', async () => {
+  const world = await start({ readers: { late: { filters: [] } } });
+  const { streams, readers } = world.broker;
+  const beganMs = world.clock.wallMs();
+  for (const i of numbers(120)) {
+    await publish(world, [i.padEnd(300_000)], `site/${Number(i) % 2}`);
+    await world.clock.advance(1000);
+  }
+  for (const order of ['oldest', 'newest'] as const) {
+    const offsets: number[] = [];
+    for (let cursor: string | null | undefined; cursor !== null; ) {
+      const query = { filter: 'site/1', from: '-100s', to: 'offset:118', order, limit: 7, cursor };
+      const page = await result(world, streams.history('readings', query));
+      offsets.push(...page.items.map(({ offset }) => offset));
+      cursor = page.next;
+    }
+    const expected = Array.from({ length: 49 }, (_, i) => 22 + 2 * i);
+    assert.deepEqual(offsets, order === 'oldest' ? expected : expected.reverse());
+  }
+  await assert.rejects(streams.history('readings', { from: 'noon' }), /from: "noon" is not/);
+  const late = await result(world, readers.set('late', { filters: ['site/0'], bytesMax: 700_000 }));
+  const replayed = await result(world, streams.replay('readings', 'late', {}));
+  assert.deepEqual(replayed, { count: 2, next: '5.120', isFull: true });
+  assert.deepEqual([...(await late.read(9, 1e6))!.timesMs], [beganMs, beganMs + 2000]);
+});
+
+test('a series keeps the extremes of each step', async () => {
+  const world = await start();
+  const fromMs = world.clock.wallMs();
+  for (const value of [20, 95, 21, -40, 22, 23]) {
+    await publish(world, [JSON.stringify({ name: 'a', in: { temp: value }, door: true }), '{']);
+    await publish(world, [value > 50 ? 'ON' : 'off'], 'site/b');
+    await world.clock.advance(1000);
+  }
+  const series = (topic: string) =>
+    result(world, world.broker.streams.series('readings', { topic, from: '-6s', points: 2 }));
+  const { points, ...rest } = await series('site/a');
+  const found = { field: 'in.temp', fields: ['in.temp', 'door'], messages: 12, next: null };
+  assert.deepEqual(rest, { fromMs, toMs: fromMs + 6000, stepMs: 3000, ...found });
+  assert.deepEqual(
+    points.map(({ min, max, last, count, maxAtMs }) => [min, max, last, count, maxAtMs - fromMs]),
+    [
+      [20, 95, 21, 3, 1000],
+      [-40, 23, 23, 3, 5000],
+    ],
+  );
+  assert.deepEqual(
+    (await series('site/b')).points.map(({ max }) => max),
+    [1, 0],
+  );
+});

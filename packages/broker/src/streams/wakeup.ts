@@ -1,0 +1,15 @@
+/** Lets any number of callers wait for the next change of something. */
+export class Wakeup {
+  /** Null while nobody waits. */
+  #next: PromiseWithResolvers<void> | null = null;
+
+  wait(): Promise<void> {
+    this.#next ??= Promise.withResolvers();
+    return this.#next.promise;
+  }
+
+  wake(): void {
+    this.#next?.resolve();
+    this.#next = null;
+  }
+}

@@ -1,0 +1,127 @@
+/**
+ * The workers of all homes, as the keeper sees them. Each home tells it what its workers did, and
+ * pulls their jobs. When a home's link ends, its workers count as lost.
+ */
+import type { Offer, WorkerEvent } from './keeper-port.ts';
+import { Wakeup } from './wakeup.ts';
+import type { Worker, WorkQueue } from './work-queue.ts';
+
+/** A home that has not pulled for this many seconds is lost. */
+const silentSecondsMax = 15;
+/** An answer to a pull ends once its jobs have this size. */
+const pulledBytesMax = 1024 * 1024;
+
+interface Home {
+  readonly link: number;
+  readonly workers: Map<number, Worker>;
+  /** Jobs that the home has yet to pull. The workers' windows bound them. */
+  readonly offers: Offer[];
+  readonly offered: Wakeup;
+  silentSeconds: number;
+}
+
+const nobody: ReadonlySet<Worker> = new Set();
+
+export class WorkerTable {
+  readonly #queues: ReadonlyMap<string, WorkQueue>;
+  readonly #homes = new Map<string, Home>();
+  /** By the name of a queue, which need not exist here yet. The longest idle worker comes first. */
+  readonly #byQueue = new Map<string, Set<Worker>>();
+
+  constructor(queues: ReadonlyMap<string, WorkQueue>) {
+    this.#queues = queues;
+  }
+
+  of(queue: string): ReadonlySet<Worker> {
+    return this.#byQueue.get(queue) ?? nobody;
+  }
+
+  tell(name: string, link: number, isFirst: boolean, events: readonly WorkerEvent[]): void {
+    if (isFirst) {
+      this.#drop(name);
+      const workers = new Map<number, Worker>();
+      this.#homes.set(name, { link, workers, offers: [], offered: new Wakeup(), silentSeconds: 0 });
+    }
+    const home = this.#home(name, link);
+    for (const event of events) {
+      const worker = home.workers.get(event.worker);
+      if (event.kind === 'answer') {
+        if (worker !== undefined) worker.load -= 1;
+        this.#queues.get(event.queue)?.answered(worker, event, event.result);
+      } else if (event.kind === 'leave') this.#leave(home, event.worker, new Set(event.sent));
+      else if (worker === undefined) this.#join(home, event);
+      else worker.window = event.window;
+    }
+    for (const queue of this.#queues.values()) queue.dispatch();
+  }
+
+  async pull(name: string, link: number): Promise<Offer[]> {
+    const home = this.#home(name, link);
+    home.silentSeconds = 0;
+    if (home.offers.length === 0) await home.offered.wait();
+    const { offers } = this.#home(name, link);
+    let count = 0;
+    for (let bytes = 0; count < offers.length && bytes < pulledBytesMax; count += 1) {
+      bytes += offers[count].packet.length;
+    }
+    return offers.splice(0, count);
+  }
+
+  /** Runs once a second, and drops the homes that are silent or not linked. */
+  tick(isLinked: (home: string) => boolean): void {
+    for (const [name, home] of this.#homes) {
+      home.silentSeconds += 1;
+      if (home.silentSeconds > silentSecondsMax || !isLinked(name)) this.#drop(name);
+    }
+  }
+
+  /** Answers the pulls that wait. */
+  wake(): void {
+    for (const { offered } of this.#homes.values()) offered.wake();
+  }
+
+  #home(name: string, link: number): Home {
+    const home = this.#homes.get(name);
+    if (home?.link !== link) throw new Error('the workers of this home must join again');
+    return home;
+  }
+
+  #join(home: Home, event: WorkerEvent & { kind: 'join' }): void {
+    const { worker: number, queue, window, load } = event;
+    const peers = this.#byQueue.get(queue) ?? new Set();
+    const worker: Worker = {
+      number,
+      queue,
+      window,
+      load,
+      jobs: new Set(),
+      send(offer) {
+        peers.delete(worker);
+        peers.add(worker);
+        home.offers.push(offer);
+        home.offered.wake();
+      },
+    };
+    home.workers.set(number, worker);
+    this.#byQueue.set(queue, peers.add(worker));
+  }
+
+  /** @param sent the jobs that the worker has seen; null if that is not known */
+  #leave(home: Home, number: number, sent: ReadonlySet<number> | null): void {
+    const worker = home.workers.get(number);
+    if (worker === undefined) return;
+    const peers = this.#byQueue.get(worker.queue)!;
+    home.workers.delete(number);
+    peers.delete(worker);
+    if (peers.size === 0) this.#byQueue.delete(worker.queue);
+    this.#queues.get(worker.queue)?.lost(worker, sent);
+  }
+
+  #drop(name: string): void {
+    const home = this.#homes.get(name);
+    if (home === undefined) return;
+    this.#homes.delete(name);
+    for (const number of home.workers.keys()) this.#leave(home, number, null);
+    home.offered.wake();
+  }
+}
