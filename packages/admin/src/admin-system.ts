@@ -7,6 +7,7 @@ import type { ClusterView } from './cluster-view.ts';
 import type { Configuration } from './configuration.ts';
 import type { Explanation, Question } from './explanation.ts';
 import type { FlowControl } from './flow-control.ts';
+import type { SettingStore } from './setting-store.ts';
 import type { SharedTable } from './shared-table.ts';
 
 /** The broker hooks that report client activity. */
@@ -21,9 +22,12 @@ export interface UserDirectory {
   /**
    * Adds or changes a user. Resolves once stored, with true if the user is new.
    *
+   * @param check called with whether the user exists, when no other change runs; may throw
    * @throws RangeError for an invalid name or field
    */
-  put(name: string, change: UserChange): Promise<boolean>;
+  put(name: string, change: UserChange, check?: (exists: boolean) => void): Promise<boolean>;
+  /** Adds or replaces users with ready hashes. One invalid user refuses all. */
+  putAll?(users: readonly (UserChange & { readonly name: string })[]): Promise<void>;
   /** Resolves with false if the user does not exist. */
   remove(name: string): Promise<boolean>;
 }
@@ -31,12 +35,28 @@ export interface UserDirectory {
 export interface UserInfo {
   readonly name: string;
   readonly groups: readonly string[];
+  /** The password file that has this user; absent for a stored user. */
+  readonly file?: string;
 }
 
-/** Omitted fields stay unchanged. */
+/** The users of an authenticator `password`. */
+export interface PasswordFileUsers {
+  readonly file: string;
+  /** A client can reach this file and the user store through the same listener. */
+  readonly sharesListener: boolean;
+  has(name: string): boolean;
+  names(): Iterable<string>;
+}
+
+/** Omitted fields stay unchanged, and null clears a field. */
 export interface UserChange {
   readonly password?: string | undefined;
+  readonly hash?: string | undefined;
   readonly groups?: readonly string[] | undefined;
+  readonly rules?: readonly object[] | null | undefined;
+  readonly attributes?: Readonly<Record<string, string>> | null | undefined;
+  readonly clientId?: string | null | undefined;
+  readonly disabled?: boolean | undefined;
 }
 
 export interface AccessRule {
@@ -67,6 +87,9 @@ export interface AdminSystem {
   readonly configuration: Configuration;
   /** Null if no authenticator uses the user store. */
   readonly users: UserDirectory | null;
+  passwordFiles?(): readonly PasswordFileUsers[];
+  /** Null without a data directory, and until it is read. */
+  readonly settings?: SettingStore | null;
   /** The access rules in evaluation order; null if everything is allowed. */
   rules(): readonly AccessRule[] | null;
   /** Reports the answer that a client would get now. */

@@ -1,6 +1,7 @@
 /** Types for asking whether a client would be allowed, and which authenticator or rule decides. */
 import type { ConnectRequest } from '@godwit/broker';
 import type { QoS } from '@godwit/protocol';
+import type { SettingDocument } from './setting-store.ts';
 
 export const questionKinds = ['connect', 'publish', 'subscribe', 'receive'] as const;
 export type QuestionKind = (typeof questionKinds)[number];
@@ -19,6 +20,8 @@ export interface Question {
   /** Groups and attributes to assume for a trusted name, as if from a token or service. */
   readonly groups?: readonly string[] | undefined;
   readonly attributes?: Readonly<Record<string, string>> | undefined;
+  /** A valid rule set to assume in place of the stored one of its name. */
+  readonly ruleSet?: { readonly name: string; readonly document: SettingDocument } | undefined;
 }
 
 /** One authenticator's verdict. */

@@ -5,6 +5,7 @@ export const flowStates = ['starting', 'flowing', 'waiting', 'failed', 'paused',
 
 export interface FlowInfo {
   readonly name: string;
+  readonly from?: string | null;
   readonly state: (typeof flowStates)[number];
   readonly waitingMessages: number;
   readonly waitingBytes: number;
@@ -19,7 +20,7 @@ export interface FlowInfo {
   readonly retryInSeconds: number | null;
 }
 
-interface FlowMessage {
+export interface FlowMessage {
   readonly topic: string;
   readonly payload: Uint8Array;
   readonly qos: QoS;

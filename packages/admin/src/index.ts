@@ -1,5 +1,5 @@
 export { type AdminAccess, AdminHandler, type AdminOptions, AdminServer } from './admin-server.ts';
-export type { AccessRule, AdminSystem, Observer } from './admin-system.ts';
+export type { AccessRule, AdminSystem, Observer, PasswordFileUsers } from './admin-system.ts';
 export { type CertificateInfo, certificateAlarms } from './certificates.ts';
 export type {
   ClusterControl,
@@ -23,7 +23,17 @@ export { HomeAdmin } from './homes/home-admin.ts';
 export type { AdminToken } from './http/access.ts';
 export type { AuditEntry } from './http/audit-log.ts';
 export type { AdminUser } from './http/logins.ts';
+export type { FieldIssue } from './http/problem.ts';
 export type { Scope } from './http/scope.ts';
+export type {
+  RuleImpact,
+  SettingChange,
+  SettingDocument,
+  SettingName,
+  SettingOutcome,
+  SettingStore,
+  StoredSetting,
+} from './setting-store.ts';
 export type { Alarm } from './stats/alarms.ts';
 export type { LimitUse } from './stats/limit-uses.ts';
 export type { Sample } from './stats/sampler.ts';

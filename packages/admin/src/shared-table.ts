@@ -3,6 +3,8 @@
 export type TableEntry<T = unknown> = readonly [key: string, value: T | null];
 
 export interface SharedTable<T = unknown> {
+  /** A partial copy would be wrong, so all entries are written in one call. */
+  readonly isAtomic?: boolean;
   keys(): Iterable<string>;
   read(key: string): T | null;
   /** Stores the entries that differ. Null removes a key. */

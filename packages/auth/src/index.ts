@@ -42,8 +42,8 @@ export {
   withUser,
 } from './password/user-file.ts';
 export type { UserList } from './password/user-list.ts';
+export { checkUser, type UserChange, type UserFields } from './password/user-record.ts';
 export {
-  type UserChange,
   type UserInfo,
   UserStore,
   type UserTable,

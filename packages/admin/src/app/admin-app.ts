@@ -16,6 +16,8 @@ import { openApi } from './open-api.ts';
 import type { View } from './view.ts';
 
 const bodyBytesMax = 1024 * 1024;
+const bulkBytesMax = 40 * 1024 * 1024;
+const issuesMax = 100;
 const exposed = 'text/plain; version=0.0.4; charset=utf-8';
 
 type Parts = AppParts & { readonly view: View };
@@ -53,7 +55,7 @@ export function adminApp(parts: Parts): AdminApp {
     app.on(route.method.toUpperCase(), path, async call => {
       const caller = access.admit(call.env.incoming, route.scope);
       return route.method === 'get'
-        ? answer(parts, route, call, caller, () => {})
+        ? answer(parts, route, call, caller, { note() {}, skipAudit() {} })
         : audited(parts, route, call, caller);
     });
   }
@@ -89,13 +91,22 @@ function addHealth(app: AdminApp, { broker, cluster, isListening }: AdminSystem,
 /** What may change something is on record, whoever did it and however it went. */
 async function audited(parts: Parts, route: Route, call: Call, caller: Caller): Promise<Response> {
   const details: Record<string, unknown> = { ...call.req.query() };
+  let isAudited = true;
+  let status = 500;
   try {
-    const response = await answer(parts, route, call, caller, more => Object.assign(details, more));
-    record(parts, call, caller, response.status, details);
+    const response = await answer(parts, route, call, caller, {
+      note: more => void Object.assign(details, more),
+      skipAudit() {
+        isAudited = false;
+      },
+    });
+    status = response.status;
     return response;
   } catch (error) {
-    record(parts, call, caller, error instanceof Problem ? error.status : 500, details);
+    if (error instanceof Problem) status = error.status;
     throw error;
+  } finally {
+    if (isAudited) record(parts, call, caller, status, details);
   }
 }
 
@@ -115,16 +126,16 @@ async function answer(
   route: Route,
   call: Call,
   caller: Caller,
-  note: RouteInput['note'],
+  audit: Pick<RouteInput, 'note' | 'skipAudit'>,
 ): Promise<Response> {
   const { system } = parts;
   // What is stored is not there yet: it would come on top of the change, or be missed by it.
-  if (route.scope === 'write' && system.broker.inspector.phase === 'starting') {
+  if (route.scope.startsWith('write') && system.broker.inspector.phase === 'starting') {
     throw new Problem(503, 'the server is starting');
   }
   const query = checked(route.query, tables(call.req.query()), 'query');
-  const body = route.body === undefined ? undefined : checked(route.body, await json(call), 'body');
-  const input = { params: paramsOf(call), query, body, caller, call, note };
+  const body = route.body && checked(route.body, await json(call, route), 'body');
+  const input = { params: paramsOf(call), query, body, caller, call, ...audit };
   const result = await parts.view.answer(route, input, parts);
   return route.answer === undefined ? call.body(null, 204) : call.json(result as object);
 }
@@ -151,25 +162,33 @@ function tables(query: Readonly<Record<string, string>>): Readonly<Record<string
 }
 
 /** Only what says that it is JSON: a page in a browser cannot send that here unasked. */
-async function json(call: Call): Promise<unknown> {
+async function json(call: Call, { bulk }: Route): Promise<unknown> {
   const type = call.req.header('content-type') ?? '';
-  if (!/^application\/json\b/i.test(type)) {
-    throw new Problem(415, 'expected Content-Type: application/json');
+  const isLines = bulk === 'lines' && /^application\/x-ndjson\b/i.test(type);
+  if (!isLines && !/^application\/json\b/i.test(type)) {
+    const expected = bulk === 'lines' ? 'x-ndjson' : 'json';
+    throw new Problem(415, `expected Content-Type: application/${expected}`);
   }
-  const text = await bodyOf(call.req.raw);
+  const text = await bodyOf(call.req.raw, bulk === undefined ? bodyBytesMax : bulkBytesMax);
+  if (!isLines) return parsed(text, 'body');
+  const lines = text.replace(/^\uFEFF/, '').split('\n');
+  return lines.flatMap((line, at) => (line.trim() === '' ? [] : [parsed(line, `line ${at + 1}`)]));
+}
+
+function parsed(text: string, where: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    throw new Problem(400, 'body: expected JSON');
+    throw new Problem(400, `${where}: expected JSON`);
   }
 }
 
-async function bodyOf({ body }: Request): Promise<string> {
+async function bodyOf({ body }: Request, bytesMax: number): Promise<string> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   for await (const chunk of body ?? []) {
     bytes += chunk.length;
-    if (bytes > bodyBytesMax) throw new Problem(413, `at most ${bodyBytesMax} bytes`);
+    if (bytes > bytesMax) throw new Problem(413, `at most ${bytesMax} bytes`);
     chunks.push(chunk);
   }
   return Buffer.concat(chunks).toString('utf8');
@@ -179,8 +198,8 @@ function checked(schema: z.ZodType | undefined, value: unknown, where: string): 
   if (schema === undefined) return undefined;
   const { success, data, error } = schema.safeParse(value);
   if (success) return data;
-  const faults = error.issues.map(
-    ({ path, message }) => `${[where, ...path].join('.')}: ${message}`,
-  );
-  throw new Problem(400, faults.join('; '));
+  const found = error.issues.slice(0, issuesMax);
+  const faults = found.map(({ path, message }) => `${[where, ...path].join('.')}: ${message}`);
+  const issues = found.map(({ path, message }) => ({ field: path.join('.'), message }));
+  throw Problem.invalid(faults.join('; '), where === 'body' ? issues : undefined);
 }

@@ -1,7 +1,7 @@
 /** The API described for programs: OpenAPI 3.1, made from the routes themselves. */
 import { z } from 'zod';
-import type { Permission } from '../http/access.ts';
 import { apiPrefix, type Route } from '../http/route.ts';
+import { type Permission, scopesFor } from '../http/scope.ts';
 import { apiRoutes } from '../routes/api-routes.ts';
 
 const problem = {
@@ -33,6 +33,7 @@ export function openApi(version: string): object {
             title: { type: 'string' },
             status: { type: 'integer' },
             detail: { type: 'string' },
+            issues: { type: 'array', description: 'The invalid fields: `field` and `message`.' },
           },
         },
       },
@@ -43,23 +44,25 @@ export function openApi(version: string): object {
 /** Describes a route's required permission in one sentence. */
 export function permissionText(permission: Permission): string {
   if (permission === 'none') return 'For everybody.';
-  return permission === 'known' ? 'For any authenticated caller.' : `Scope: \`${permission}\`.`;
+  if (permission === 'known') return 'For any authenticated caller.';
+  return `Scope: \`${scopesFor(permission).join('` or `')}\`.`;
 }
 
-function operation({ path, summary, scope, query, body, answer }: Route): object {
+function operation({ path, summary, scope, query, body, bulk, answer }: Route): object {
   const inPath = Array.from(path.matchAll(/\{(\w+)\}/g), ([, name]) => ({
     name,
     in: 'path',
     required: true,
     schema: { type: 'string' },
   }));
+  const type = bulk === 'lines' ? 'application/x-ndjson' : 'application/json';
   return {
     summary,
     description: permissionText(scope),
     security: scope === 'none' ? [] : [{ token: [] }, { login: [] }, {}],
     parameters: [...inPath, ...queryParameters(query)],
     ...(body !== undefined && {
-      requestBody: { required: true, content: { 'application/json': { schema: schemaOf(body) } } },
+      requestBody: { required: true, content: { [type]: { schema: schemaOf(body) } } },
     }),
     responses: { ...success(answer), default: problem },
   };

@@ -1,5 +1,5 @@
 /**
- * The first home's record of changed bans and users. Another home reads the changes since its last
+ * The first home's record of changed bans, users and stored settings. Another home reads the changes since its last
  * visit, or all entries if the record does not reach back so far.
  */
 import { hash } from 'node:crypto';
@@ -11,6 +11,8 @@ import { sharedTables } from './shared-tables.ts';
 
 /** Upper bound on remembered changes, and on the entries of one answer. */
 const entriesMax = 1_000;
+/** An answer ends with the entry that takes it over this many characters of JSON. */
+const lengthMax = 4 * 1024 * 1024;
 
 export type Entry = readonly [table: string, key: string, value: unknown];
 
@@ -62,26 +64,26 @@ export class ChangeLog {
     const settings = settingsOf(this.#system);
     const settingsHash = hash('sha256', JSON.stringify(settings));
     const start = from?.epoch === epoch ? this.#recent.length - (this.#changes - from.changes) : -1;
+    const changed = (start < 0 ? [] : this.#recent.slice(start))
+      .values()
+      .map(([name, key]): Entry => [name, key, tables.get(name)?.read(key)]);
+    const [entries = [], more] = batchesOf(changed);
     return {
       position: { epoch, changes: this.#changes, settingsHash },
       tables: [...tables.keys()],
-      entries:
-        start < 0
-          ? null
-          : this.#recent
-              .slice(start)
-              .map(([name, key]) => [name, key, tables.get(name)?.read(key)]),
+      entries: start < 0 || more !== undefined ? null : entries,
       settings: settingsHash === from?.settingsHash ? null : settings,
       reload: this.#reload,
     };
   }
 
   /** One page of all entries. */
-  page(cursor: string): Promise<Page<Entry>> {
-    return this.#pager.page(
-      { name: 'entries', items: () => this.#entries() },
-      { cursor, offset: 0, limit: entriesMax },
+  async page(cursor: string): Promise<Page<Entry>> {
+    const page = await this.#pager.page(
+      { name: 'entries', items: () => batchesOf(this.#entries()) },
+      { cursor, offset: 0, limit: 1 },
     );
+    return { ...page, items: page.items.flat() };
   }
 
   close(): void {
@@ -90,7 +92,8 @@ export class ChangeLog {
 
   *#entries(): Generator<Entry> {
     for (const [name, table] of sharedTables(this.#system)) {
-      for (const key of table.keys()) yield [name, key, table.read(key)];
+      const entries = Iterator.from(table.keys()).map((key): Entry => [name, key, table.read(key)]);
+      yield* table.isAtomic ? entries.toArray() : entries;
     }
   }
 
@@ -98,6 +101,19 @@ export class ChangeLog {
     this.#changes += 1;
     if (this.#recent.push([table, key]) > entriesMax) this.#recent.shift();
   }
+}
+
+/** Groups entries into batches that each fit one answer. */
+function* batchesOf(entries: Iterable<Entry>): Generator<Entry[]> {
+  let batch: Entry[] = [];
+  let length = 0;
+  for (const entry of entries) {
+    length += JSON.stringify(entry).length;
+    if (batch.push(entry) < entriesMax && length < lengthMax) continue;
+    yield batch;
+    [batch, length] = [[], 0];
+  }
+  if (batch.length > 0) yield batch;
 }
 
 function randomId(): string {

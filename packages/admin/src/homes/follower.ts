@@ -131,18 +131,24 @@ export class Follower {
 
   async #copyAll(tables: Tables): Promise<void> {
     const stale = new Map([...tables].map(([name, table]) => [name, new Set(table.keys())]));
+    const isAtomic = ([name]: Entry): boolean => tables.get(name)?.isAtomic === true;
+    const last: Entry[] = [];
     let failure: Error | undefined;
     for (let cursor: Page<Entry>['cursor'] = 'start'; cursor; ) {
       const page: Page<Entry> = await this.#source.page(cursor);
       for (const [name, key] of page.items) stale.get(name)?.delete(key);
+      last.push(...page.items.filter(isAtomic));
       // A full table must not prevent the removals, which make room for the next attempt.
-      await write(tables, page.items).catch(error => {
+      await write(
+        tables,
+        page.items.filter(entry => !isAtomic(entry)),
+      ).catch(error => {
         failure = error;
       });
       cursor = page.cursor;
     }
-    for (const [name, keys] of stale)
-      await tables.get(name)?.write([...keys].map(key => [key, null]));
+    for (const [name, keys] of stale) for (const key of keys) last.push([name, key, null]);
+    await write(tables, last);
     if (failure !== undefined) throw failure;
   }
 

@@ -12,6 +12,8 @@ import type { RouteInput } from '../http/route.ts';
 import { measuredHome } from '../metrics/home-metrics.ts';
 import { measure } from '../metrics/measure.ts';
 import { ProcessWatch } from '../metrics/process-watch.ts';
+import { settingsOf } from '../routes/setting-routes.ts';
+import type { RuleImpact, SettingChange } from '../setting-store.ts';
 import { AlarmPublisher } from '../stats/alarm-publisher.ts';
 import { type Alarm, alarmsOf } from '../stats/alarms.ts';
 import { type Sample, Sampler } from '../stats/sampler.ts';
@@ -66,6 +68,7 @@ export class HomeAdmin {
   readonly routeAt: Procedure<RouteCall, Outcome & { readonly notes: Record<string, unknown> }>;
   readonly reportAt: Procedure<ReportRequest, HomeReport>;
   readonly metricsAt: Procedure<null, HomeMetrics>;
+  readonly impactAt: Procedure<readonly SettingChange[], RuleImpact>;
   /** The admin listener replaces this with its own system, which also knows the cluster. */
   system: AdminSystem;
   readonly #mesh: Mesh;
@@ -94,6 +97,9 @@ export class HomeAdmin {
     });
     this.reportAt = calls.define('report', (request: ReportRequest) => this.#report(request));
     this.metricsAt = calls.define('metrics', () => this.metrics());
+    this.impactAt = calls.define('impact', (changes: readonly SettingChange[]) =>
+      settingsOf(this.system).impactOf(changes),
+    );
   }
 
   /** False while this is the only home. */
@@ -151,7 +157,7 @@ export class HomeAdmin {
       alarms.push({
         name: 'home',
         severity: 'warning',
-        message: `bans, users or limits may be out of date: ${fault}`,
+        message: `bans, users, rules or limits may be out of date: ${fault}`,
       });
     const peerBacklog = peers.reduce((sum, peer) => sum + peer.queuedMessages, 0);
     return { node: this.#node, shares, peerBacklog, alarms, sample: await sampler.take(hasTotals) };

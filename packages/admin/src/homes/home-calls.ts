@@ -26,19 +26,21 @@ export interface HomeAnswer<T> {
 export interface Outcome {
   readonly value?: unknown;
   readonly problem?: readonly [ProblemStatus, string];
+  readonly issues?: Problem['issues'];
 }
 
 export async function outcomeOf(run: () => unknown): Promise<Outcome> {
   try {
     return { value: await run() };
   } catch (error) {
-    return { problem: [error instanceof Problem ? error.status : 500, (error as Error).message] };
+    if (!(error instanceof Problem)) return { problem: [500, (error as Error).message] };
+    return { problem: [error.status, error.message], issues: error.issues };
   }
 }
 
 /** @throws Problem if the call has failed */
-export function resultOf<T>({ value, problem }: Outcome): T {
-  if (problem !== undefined) throw new Problem(...problem);
+export function resultOf<T>({ value, problem, issues }: Outcome): T {
+  if (problem !== undefined) throw Object.assign(new Problem(...problem), { issues });
   return value as T;
 }
 

@@ -1,6 +1,9 @@
 /** The changes that concern every home. Each is made on the first home and then copied. */
 import type { BanRequest } from '@godwit/broker';
 import type { ConfigReport } from '../configuration.ts';
+import type { RouteInput } from '../http/route.ts';
+import { isDry, ruleSetKind } from '../routes/setting-routes.ts';
+import type { RuleImpact, SettingChange, SettingDocument } from '../setting-store.ts';
 import { firstHome, type HomeAnswer } from './home-calls.ts';
 import { distinct, type HomeRequest, isNotFound, sumOf } from './home-request.ts';
 
@@ -8,6 +11,27 @@ export async function replicated(request: HomeRequest): Promise<unknown> {
   const answer = await request.here();
   await request.replicate();
   return answer;
+}
+
+/** Copies a change of stored settings to all homes, or adds their clients to a dry run's impact. */
+export async function storedSettings(request: HomeRequest): Promise<unknown> {
+  if (!isDry(request.input)) return replicated(request);
+  const answer = await request.here<{ impact?: RuleImpact }>();
+  if (answer.impact === undefined) return answer;
+  const { params, body } = request.input as RouteInput<object, SettingDocument | undefined>;
+  const changes =
+    params.name === undefined
+      ? (body!.items as SettingChange[]).filter(({ kind }) => kind === ruleSetKind)
+      : [{ kind: ruleSetKind, name: params.name, document: body ?? null }];
+  const all = await request.gather(async home =>
+    home === firstHome ? answer.impact! : request.admin.impactAt(home, changes),
+  );
+  const impact = {
+    disconnected: sumOf(all, ({ value }) => value.disconnected),
+    affected: sumOf(all, ({ value }) => value.affected),
+    clients: all.flatMap(({ value }) => value.clients).slice(0, 100),
+  };
+  return { ...answer, impact };
 }
 
 export async function ban(request: HomeRequest<object, BanRequest>): Promise<object> {

@@ -15,6 +15,7 @@ import {
   reload,
   replicated,
   spread,
+  storedSettings,
   unban,
 } from './merged-changes.ts';
 import { bans, clients, groups, refusals, topicTree, traffic } from './merged-lists.ts';
@@ -46,6 +47,9 @@ const answers: Readonly<Record<string, Answer>> = {
 
   'get /retained/message': atHomeOfTopic,
   'delete /retained/message': atHomeOfTopic,
+  'delete /retained': async request => ({
+    removed: sumOf(await request.all<{ removed: number }>(), ({ value }) => value.removed),
+  }),
   'post /messages': publish,
   'post /explain': (request: HomeRequest<object, { clientId: string }>) =>
     atHomeOf(request, request.input.body.clientId),
@@ -55,6 +59,12 @@ const answers: Readonly<Record<string, Answer>> = {
   'post /users': replicated,
   'patch /users/{name}': replicated,
   'delete /users/{name}': replicated,
+  'post /users/import': replicated,
+  'post /settings': storedSettings,
+  'put /rule-sets/{name}': storedSettings,
+  'delete /rule-sets/{name}': storedSettings,
+  'put /flows/{name}': storedSettings,
+  'delete /flows/{name}': storedSettings,
   'patch /limits': replicated,
   'put /client-limits': replicated,
   'post /config/reload': reload,

@@ -1,4 +1,4 @@
-/** Bans and users as key-value tables, which every home copies from the first. */
+/** Bans, users and stored settings as key-value tables, which every home copies from the first. */
 import { isDeepStrictEqual } from 'node:util';
 import type { BanRequest, Broker } from '@godwit/broker';
 import type { AdminSystem } from '../admin-system.ts';
@@ -13,8 +13,9 @@ const toleranceSeconds = 2;
 /** The tables of a home, by name. There are users only with an authenticator `store`. */
 export function sharedTables(system: AdminSystem, onBan?: OnBan): ReadonlyMap<string, SharedTable> {
   const tables = new Map<string, SharedTable>([['bans', banTable(system.broker, onBan)]]);
-  const users = system.users?.records;
-  return users === undefined ? tables : tables.set('users', users);
+  if (system.users?.records) tables.set('users', system.users.records);
+  if (system.settings) tables.set('settings', system.settings.records);
+  return tables;
 }
 
 function banTable(broker: Broker, onBan?: OnBan): SharedTable<BanRequest> {

@@ -7,10 +7,7 @@ import { parse } from 'hono/utils/cookie';
 import type { AdminUser, Login, Logins } from './logins.ts';
 import { Problem } from './problem.ts';
 import { RateWindow } from './rate-window.ts';
-import { type Scope, scopes } from './scope.ts';
-
-/** What a route requires: a scope, any authenticated caller, or nothing. */
-export type Permission = Scope | 'known' | 'none';
+import { type Permission, type Scope, scopesFor } from './scope.ts';
 
 export interface AdminToken {
   readonly name: string;
@@ -62,7 +59,7 @@ export class Access {
     }
     const caller = this.#caller(request, address);
     this.#rate.count(caller.name);
-    if (permission !== 'known' && !caller.scopes.includes(permission)) {
+    if (permission !== 'known' && !scopesFor(permission).some(one => caller.scopes.includes(one))) {
       throw new Problem(403, `${caller.name} lacks the scope ${permission}`);
     }
     return caller;
@@ -79,7 +76,7 @@ export class Access {
         throw new Problem(403, 'a request from another machine needs admin.tokens or admin.users');
       }
       if (request.headers.origin !== undefined) requireOwnPage(request);
-      return { name: address, scopes, login: null };
+      return { name: address, scopes: ['metrics', 'read', 'write'], login: null };
     }
     const secrets = secretsOf(request);
     if (authorization === undefined && secrets.length > 0) {

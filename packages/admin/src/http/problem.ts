@@ -1,6 +1,6 @@
 /** HTTP error responses in the format `application/problem+json` (RFC 9457). */
 
-export type ProblemStatus = 400 | 401 | 403 | 404 | 409 | 413 | 415 | 421 | 429 | 500 | 503;
+export type ProblemStatus = 400 | 401 | 403 | 404 | 409 | 412 | 413 | 415 | 421 | 429 | 500 | 503;
 
 const titles: Readonly<Record<ProblemStatus, string>> = {
   400: 'The request is not valid',
@@ -8,6 +8,7 @@ const titles: Readonly<Record<ProblemStatus, string>> = {
   403: 'This is not allowed',
   404: 'There is no such thing',
   409: 'This is not possible now',
+  412: 'It has changed meanwhile',
   413: 'The request is too large',
   415: 'The body is not JSON',
   421: 'The request is for another host',
@@ -16,9 +17,20 @@ const titles: Readonly<Record<ProblemStatus, string>> = {
   503: 'The server cannot do this now',
 };
 
+/** A fault in one field of a request's body. */
+export interface FieldIssue {
+  /** The field's path, such as `rules.0.topics`; '' for the whole body. */
+  readonly field: string;
+  readonly message: string;
+  /** The place of the fault in the field's text, counted from 0. */
+  readonly offset?: number;
+}
+
 /** Thrown by a route; becomes the answer. */
 export class Problem extends Error {
   readonly status: ProblemStatus;
+  /** The invalid fields, for a form. */
+  issues: readonly FieldIssue[] | undefined;
   /** The value of the Retry-After header. */
   readonly #retryAfterSeconds: number | undefined;
 
@@ -30,10 +42,15 @@ export class Problem extends Error {
     this.#retryAfterSeconds = retryAfterSeconds;
   }
 
+  /** A 400 that names its fields. */
+  static invalid(detail: string, issues: readonly FieldIssue[] | undefined): Problem {
+    return Object.assign(new Problem(400, detail), { issues });
+  }
+
   response(): Response {
-    const { status, message } = this;
+    const { status, message, issues } = this;
     const retryAfter = this.#retryAfterSeconds;
-    const body = { type: 'about:blank', title: titles[status], status, detail: message };
+    const body = { type: 'about:blank', title: titles[status], status, detail: message, issues };
     const headers = {
       'content-type': 'application/problem+json',
       ...(status === 401 && { 'www-authenticate': 'Bearer' }),

@@ -1,8 +1,9 @@
 /** An API route: its path, its input and output schemas, and its required permission. */
 import type { z } from 'zod';
 import type { AdminSystem } from '../admin-system.ts';
-import type { Caller, Permission } from './access.ts';
+import type { Caller } from './access.ts';
 import type { AppParts, Call } from './app-parts.ts';
+import type { Permission } from './scope.ts';
 
 /** The path prefix of all API routes. */
 export const apiPrefix = '/api/v1';
@@ -17,6 +18,8 @@ export interface Route {
   readonly scope: Permission;
   readonly query: Shape | undefined;
   readonly body: Shape | undefined;
+  /** The body may be large. With `lines` it is a list with one JSON value on each line. */
+  readonly bulk?: 'json' | 'lines';
   /** The response schema; undefined for 204, no content. */
   readonly answer: z.ZodType | undefined;
   readonly run: (input: RouteInput, system: AdminSystem, parts: AppParts) => unknown;
@@ -32,6 +35,8 @@ export interface RouteInput<Q = unknown, B = unknown> {
   readonly call: Call;
   /** Adds details to the request's audit entry. Never pass a secret. */
   note(details: Readonly<Record<string, unknown>>): void;
+  /** Keeps the request out of the audit log, because it only tries something. */
+  skipAudit(): void;
 }
 
 interface RouteInit<Q extends Shape, B extends Shape> {
@@ -41,6 +46,7 @@ interface RouteInit<Q extends Shape, B extends Shape> {
   readonly scope: Permission;
   readonly query?: Q;
   readonly body?: B;
+  readonly bulk?: 'json' | 'lines';
   readonly answer?: z.ZodType;
   run(input: RouteInput<z.infer<Q>, z.infer<B>>, system: AdminSystem, parts: AppParts): unknown;
 }

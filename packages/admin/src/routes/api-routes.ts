@@ -12,7 +12,9 @@ import { groupRoutes } from './group-routes.ts';
 import { loginRoutes } from './login-routes.ts';
 import { maintenanceRoutes } from './maintenance-routes.ts';
 import { messageRoutes } from './message-routes.ts';
+import { ruleSetRoutes } from './rule-set-routes.ts';
 import { serverRoutes } from './server-routes.ts';
+import { settingRoutes } from './setting-routes.ts';
 import { statsRoutes } from './stats-routes.ts';
 import { userRoutes } from './user-routes.ts';
 
@@ -28,7 +30,9 @@ export const apiRoutes: readonly Route[] = [
   ...messageRoutes,
   ...flowRoutes,
   ...userRoutes,
+  ...ruleSetRoutes,
   ...banRoutes,
   ...explainRoutes,
+  ...settingRoutes,
   ...configRoutes,
 ];

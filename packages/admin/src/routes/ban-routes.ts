@@ -28,7 +28,7 @@ export const banRoutes: readonly Route[] = [
     method: 'get',
     path: '/bans',
     summary: 'Bans that are in force, the oldest first.',
-    scope: 'read',
+    scope: 'read or access',
     query: z.strictObject({
       ...pageQuery,
       search: z.string().optional().describe('Part of the value or the reason.'),
@@ -48,7 +48,7 @@ export const banRoutes: readonly Route[] = [
     method: 'post',
     path: '/bans',
     summary: 'Adds or replaces a ban, and disconnects the matching clients (0x98).',
-    scope: 'write',
+    scope: 'write or access',
     body: z.strictObject({
       ...banned,
       seconds: z.int().min(1).max(0xffffffff).optional().describe('For ever if not given.'),
@@ -64,7 +64,7 @@ export const banRoutes: readonly Route[] = [
     method: 'delete',
     path: '/bans',
     summary: 'Removes a ban.',
-    scope: 'write',
+    scope: 'write or access',
     query: z.strictObject(banned),
     async run({ query }, { broker }) {
       if (!(await done(broker.unban(query.kind, query.value)))) {

@@ -1,5 +1,7 @@
 /** Routes that find and contain trouble: refusals, busy clients and their limits, certificates. */
+import { isDeepStrictEqual } from 'node:util';
 import {
+  type ClientLimitRule,
   clientLimitKinds,
   clientLimitNames,
   limitRanges,
@@ -10,8 +12,10 @@ import { z } from 'zod';
 import { certificateState, certificateStates } from '../certificates.ts';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
+import type { SettingName } from '../setting-store.ts';
 import { home } from './home-field.ts';
 import { pageOf, pageQuery } from './paging.ts';
+import { changeSettings } from './setting-routes.ts';
 
 const name = z.string().max(65_535);
 const client = { home, clientId: z.string(), username: z.string().nullable(), address: z.string() };
@@ -19,12 +23,18 @@ const counts = z.object(Object.fromEntries(trafficCounters.map(key => [key, z.nu
 const rule = z.strictObject({
   kind: z.enum(clientLimitKinds),
   value: name.min(1),
+  stored: z.boolean().optional().describe('Without it, a change lasts until a reload or restart.'),
   ...Object.fromEntries(
     clientLimitNames.map(key => [
       key,
       z.int().min(limitRanges[key][0]).max(limitRanges[key][1]).optional(),
     ]),
   ),
+});
+
+const settingOf = ({ kind, value }: ClientLimitRule): SettingName => ({
+  kind: 'client-limits',
+  name: `${kind}:${value}`,
 });
 
 export const diagnosisRoutes: readonly Route[] = [
@@ -83,22 +93,32 @@ export const diagnosisRoutes: readonly Route[] = [
     summary: 'The limits of single clients, users and groups.',
     scope: 'read',
     answer: z.object({ items: z.array(rule) }),
-    run: (_, { broker }) => ({ items: broker.clientLimits }),
+    run: (_, { broker, settings }) => ({
+      items: broker.clientLimits.map(one => {
+        const isStored = isDeepStrictEqual(settings?.get(settingOf(one))?.document, { ...one });
+        return isStored ? { ...one, stored: true } : one;
+      }),
+    }),
   }),
   route({
     method: 'put',
     path: '/client-limits',
-    summary:
-      'Replaces one rule until the next reload or restart. A rule without limits is removed.',
+    summary: 'Replaces one rule. A rule without limits is removed.',
     scope: 'write',
     body: rule,
-    run(input, { broker }) {
-      const { body } = input;
-      input.note(body);
+    async run(input, system) {
+      const { broker } = system;
+      const { stored, ...body } = input.body;
+      input.note(input.body);
+      const hasLimits = clientLimitNames.some(key => key in body);
+      if (stored) {
+        const change = { ...settingOf(body), document: hasLimits ? body : null };
+        await changeSettings(input, system, [change]);
+      }
       const rules = broker.clientLimits.filter(
         one => one.kind !== body.kind || one.value !== body.value,
       );
-      if (clientLimitNames.some(key => key in body)) rules.push(body);
+      if (hasLimits) rules.push(body);
       try {
         broker.setClientLimits(rules);
       } catch (error) {

@@ -9,6 +9,10 @@ export async function done<T>(change: Promise<T>): Promise<T> {
   try {
     return await change;
   } catch (error) {
-    throw new Problem(error instanceof RangeError ? 400 : 503, (error as Error).message);
+    if (error instanceof Problem) throw error;
+    const { message, issues } = error as Error & Pick<Problem, 'issues'>;
+    throw error instanceof RangeError
+      ? Problem.invalid(message, issues)
+      : new Problem(503, message);
   }
 }

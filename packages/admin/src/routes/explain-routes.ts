@@ -7,6 +7,7 @@ import { questionKinds } from '../explanation.ts';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
 import { pageOf, pageQuery } from './paging.ts';
+import { refusable, ruleSetKind, settingDocument, settingsOf } from './setting-routes.ts';
 
 const text = z.string().max(65_535);
 
@@ -33,6 +34,10 @@ const body = z.strictObject({
   listener: text.optional().describe('Name of the listener that it connects to.'),
   groups: z.array(text).max(1000).optional().describe('That a token or a service says it is in.'),
   attributes: z.record(z.string(), text).optional().describe('That a token or a service gives.'),
+  ruleSet: z
+    .strictObject({ name: z.string(), document: settingDocument })
+    .optional()
+    .describe('A draft to assume in place of the stored rule set of its name.'),
 });
 
 type Asked = z.infer<typeof body>;
@@ -80,7 +85,7 @@ export const explainRoutes: readonly Route[] = [
         .array(z.object({ authenticator: z.string(), verdict: z.string(), why: z.string() }))
         .describe('Who was asked who the client is, in order.'),
     }),
-    run({ body, caller, note }, system) {
+    async run({ body, caller, note }, system) {
       const { question, topic = '', qos, retain, groups, attributes, clientId, username } = body;
       note({ question, topic, clientId, username });
       if (question !== 'connect' && topic === '')
@@ -91,6 +96,9 @@ export const explainRoutes: readonly Route[] = [
           `${caller.name} lacks the scope write, which checking a password requires`,
         );
       }
+      if (body.ruleSet !== undefined) {
+        await refusable(settingsOf(system).change([{ kind: ruleSetKind, ...body.ruleSet }], true));
+      }
       const client = clientOf(body, system);
       return system.explain({
         question,
@@ -100,6 +108,7 @@ export const explainRoutes: readonly Route[] = [
         client,
         groups,
         attributes,
+        ruleSet: body.ruleSet,
       });
     },
   }),

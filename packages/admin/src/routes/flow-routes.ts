@@ -1,10 +1,21 @@
-/** Watching and steering flows. Only the configuration creates or changes one. */
+/** Watching and steering flows, and storing those that are not in the configuration. */
+import { parseTopicFilter } from '@godwit/protocol';
 import { z } from 'zod';
 import type { AdminSystem } from '../admin-system.ts';
-import { type FlowControl, type FlowInfo, flowStates } from '../flow-control.ts';
+import { type FlowControl, type FlowInfo, type FlowMessage, flowStates } from '../flow-control.ts';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
 import { done } from './done.ts';
+import {
+  changeSetting,
+  dryRunQuery,
+  putSetting,
+  refusable,
+  settingDocument,
+  settingsOf,
+  storedFields,
+  storedShape,
+} from './setting-routes.ts';
 
 const shownPayloadBytesMax = 1024;
 const text = z.string().nullable();
@@ -29,6 +40,7 @@ const flow = z.object({
   payload: text,
   key: text,
   changed: text,
+  isStored: z.boolean().describe('False for a flow of the configuration, which is read-only.'),
   state: z.enum(flowStates),
   waitingMessages: z.int(),
   waitingBytes: z.int(),
@@ -44,6 +56,48 @@ const flow = z.object({
   lastError: z.object({ message: z.string(), atMs: z.int() }).nullable(),
   retryInSeconds: z.int().nullable(),
 });
+
+const trial = z.object({
+  message,
+  result: z.enum(['sent', 'filtered', 'dead']),
+  to: text,
+  key: text,
+  payload: text,
+  reason: text,
+  records: z
+    .array(z.object({ to: z.string(), key: z.string(), payload: z.string() }))
+    .optional()
+    .describe('All records, if the rule has `each`.'),
+});
+
+function sampleOf(
+  { clock }: AdminSystem,
+  { topic, payload }: { topic: string; payload: string | Uint8Array },
+): FlowMessage {
+  const plain = { qos: 1, retain: false, properties: {}, timeMs: clock.wallMs() } as const;
+  return { ...plain, topic, payload: Buffer.from(payload) };
+}
+
+function shownSample({ topic, payload }: FlowMessage): object {
+  return { topic, payload: new TextDecoder().decode(payload) };
+}
+
+/** The last message that the flow `name` has read from the source `from`, else a retained one. */
+function latestMessage(system: AdminSystem, name: string, from: string): FlowMessage {
+  const flows = flowsOf(system);
+  const isSame = flows?.list().some(one => one.name === name && one.from === from);
+  const latest = isSame ? flows!.latestMessage(name) : null;
+  if (latest !== null) return latest;
+  const filter = from.replace(/^local:/, '');
+  const [retained] = parseTopicFilter(filter) ? system.broker.inspector.retained(filter) : [];
+  if (retained !== undefined) return sampleOf(system, retained);
+  throw new Problem(409, `no message of ${from} is at hand; give one`);
+}
+
+function isStored({ settings }: AdminSystem, name: string): boolean {
+  const setting = { kind: 'flows', name };
+  return settings?.get(setting) !== undefined && settings.placeInFile(setting) === null;
+}
 
 function flowsOf(system: AdminSystem): FlowControl | null {
   if (system.areFlowsLoading?.()) throw new Problem(503, 'the flows are still being loaded', 1);
@@ -85,9 +139,39 @@ export const flowRoutes: readonly Route[] = [
     }),
     run(_, system) {
       const flows = flowsOf(system);
-      return { isCopy: flows?.isCopy ?? false, items: flows?.list() ?? [] };
+      const items = flows?.list().map(one => ({ ...one, isStored: isStored(system, one.name) }));
+      return { isCopy: flows?.isCopy ?? false, items: items ?? [] };
     },
   }),
+  route({
+    method: 'get',
+    path: '/remotes',
+    summary: 'The names of the remotes that flows can use. Only the configuration defines them.',
+    scope: 'read',
+    answer: z.object({ items: z.array(z.object({ name: z.string(), scheme: z.string() })) }),
+    run: (_, { settings }) => ({ items: settings?.remotes() ?? [] }),
+  }),
+  route({
+    method: 'post',
+    path: '/flows/try',
+    summary: 'Checks a flow that need not exist, and shows what it makes of a message.',
+    scope: 'write',
+    body: z.strictObject({
+      flow: settingDocument,
+      name: z.string().optional(),
+      message: message
+        .optional()
+        .describe('By default, the last that flow `name` read, or a retained one.'),
+    }),
+    answer: trial,
+    async run({ body: { flow, name = 'trial', message: given }, skipAudit }, system) {
+      skipAudit();
+      const run = await refusable(settingsOf(system).flowTrial(name, flow));
+      const sample = given ? sampleOf(system, given) : latestMessage(system, name, `${flow.from}`);
+      return { message: shownSample(sample), ...(await done(Promise.resolve(sample).then(run))) };
+    },
+  }),
+  putSetting('flows', 'Stores a flow and starts it. A changed flow keeps its waiting messages.'),
   route({
     method: 'post',
     path: '/flows/copy',
@@ -114,26 +198,41 @@ export const flowRoutes: readonly Route[] = [
     summary: 'Shows one flow, with a sample for each second of the last ten minutes.',
     scope: 'read',
     answer: flow.extend({
+      ...storedShape,
       samples: z.array(z.object({ atMs: z.int(), perSecond: z.int(), waitingMessages: z.int() })),
     }),
-    run({ params }, system) {
-      const [flows, found] = find(system, params.name);
-      return { ...found, samples: flows.samples(found.name) };
+    async run(input, system) {
+      const { name } = input.params;
+      const [flows, found] = find(system, name);
+      const shown = { ...found, isStored: isStored(system, name), samples: flows.samples(name) };
+      return { ...shown, ...(await storedFields(input, system, 'flows')) };
     },
   }),
   route({
     method: 'delete',
     path: '/flows/{name}',
     summary:
-      'Deletes a flow that has left the configuration, with its messages and its remote session.',
+      'Makes a stored flow `gone`. Deletes a flow that is gone, with its messages and remote session.',
     scope: 'write',
     answer: z.object({
       warning: text.describe('Why the session at the remote could not be ended.'),
     }),
-    async run({ params }, system) {
-      const [flows, { name, state }] = find(system, params.name);
-      if (state !== 'gone')
-        throw new Problem(409, `take the flow ${name} out of the configuration and reload first`);
+    query: dryRunQuery,
+    async run(input, system) {
+      const { name } = input.params;
+      const setting = { kind: 'flows', name };
+      if (system.settings?.get(setting) !== undefined) {
+        return { warning: null, ...(await changeSetting(input, system, 'flows', null)) };
+      }
+      const [flows, { state }] = find(system, name);
+      if (state !== 'gone') {
+        const place = system.settings?.placeInFile(setting) ?? 'the configuration';
+        const advice = `take the flow ${name} out of the configuration and reload first`;
+        throw new Problem(409, `${advice}; it stands in ${place}`);
+      }
+      if (input.query.dryRun) return { warning: null };
+      // The flow was stored when the caller read it, so the caller does not mean its messages.
+      if (input.call.req.header('if-match')) throw new Problem(412, `the flow ${name} is gone`);
       return { warning: await done(flows.remove(name)) };
     },
   }),
@@ -179,38 +278,15 @@ export const flowRoutes: readonly Route[] = [
         .describe('Keys to try in place of the configured ones; an empty text removes a key.'),
       message: message.optional().describe('By default, the last message that the flow has read.'),
     }),
-    answer: z.object({
-      message,
-      result: z.enum(['sent', 'filtered', 'dead']),
-      to: text,
-      key: text,
-      payload: text,
-      reason: text,
-      records: z
-        .array(z.object({ to: z.string(), key: z.string(), payload: z.string() }))
-        .optional()
-        .describe('All records, if the rule has `each`.'),
-    }),
+    answer: trial,
     async run({ params, body }, system) {
       const [flows, { name }] = find(system, params.name);
-      const plain = {
-        qos: 1,
-        retain: false,
-        properties: {},
-        timeMs: system.clock.wallMs(),
-      } as const;
-      const given = body.message;
-      const sample = given
-        ? { ...plain, topic: given.topic, payload: Buffer.from(given.payload) }
-        : flows.latestMessage(name);
+      const sample = body.message ? sampleOf(system, body.message) : flows.latestMessage(name);
       if (sample === null) throw new Problem(409, 'the flow has not read a message yet; give one');
-      const trial = await done(
+      const result = await done(
         Promise.resolve().then(() => flows.test(name, body.rule ?? {}, sample)),
       );
-      return {
-        message: { topic: sample.topic, payload: new TextDecoder().decode(sample.payload) },
-        ...trial,
-      };
+      return { message: shownSample(sample), ...result };
     },
   }),
   route({

@@ -21,16 +21,21 @@ export interface AclOptions {
    * client with `+` or `#` in a name gets only the first list, and subscribing needs no rule.
    */
   readonly isMosquitto?: boolean;
+  /** The rules bind only the clients whose identity has this source. Default: all clients. */
+  readonly source?: string | undefined;
 }
 
 export class Acl {
   /** The rules are from Mosquitto; see {@link AclOptions.isMosquitto}. */
   readonly isMosquitto: boolean;
+  readonly #options: AclOptions;
   readonly #rules: readonly AclRule[];
   readonly #stages: readonly RuleIndex[];
   readonly #groupsByUser = new Map<string, string[]>();
 
-  constructor({ stages, groups = new Map(), isMosquitto = false }: AclOptions) {
+  constructor(options: AclOptions) {
+    const { stages, groups = new Map(), isMosquitto = false } = options;
+    this.#options = options;
     this.isMosquitto = isMosquitto;
     this.#rules = stages.flat();
     this.#stages = stages.map(rules => new RuleIndex(rules));
@@ -42,6 +47,18 @@ export class Acl {
   /** All rules in evaluation order, without those supplied for a single client. */
   get rules(): readonly AclRule[] {
     return this.#rules;
+  }
+
+  /** Returns a copy whose first list also has `rules`. */
+  with(rules: readonly AclRule[]): Acl {
+    const [first = [], ...others] = this.#options.stages;
+    return new Acl({ ...this.#options, stages: [first.concat(rules), ...others] });
+  }
+
+  /** Whether the rules bind this client; see {@link AclOptions.source}. */
+  binds(client: ClientInfo): boolean {
+    const { source } = this.#options;
+    return source === undefined || identityOf(client)?.source === source;
   }
 
   /** Selects the rules for one client. The client's own rules join the first stage. */

@@ -13,7 +13,7 @@ import type {
 import { type QoS, ReasonCode } from '@godwit/protocol';
 import { Acl } from './acl.ts';
 import type { AclAction, AclRule } from './acl-rule.ts';
-import type { ClientAcl } from './client-acl.ts';
+import { ClientAcl } from './client-acl.ts';
 import { identityOf } from './identity.ts';
 
 /**
@@ -21,6 +21,14 @@ import { identityOf } from './identity.ts';
  * may do everything.
  */
 const ownRulesOnly = new Acl({ stages: [[]] });
+
+const revoked = new ClientAcl([], () => undefined);
+
+/** A client's permissions, with the revision of the identity that they were resolved for. */
+interface Resolved {
+  readonly acl: ClientAcl | null;
+  readonly revision: unknown;
+}
 
 /** Mosquitto serves a client whose will is not allowed, and never publishes that will. */
 const mosquittoRefusal: Refusal = { reasonCode: ReasonCode.notAuthorized, dropsWill: true };
@@ -41,7 +49,7 @@ export interface AclRefusal {
 export class Authorizer {
   /** The server's rules; null if it has none and only clients' own rules apply. */
   #acl: Acl | null;
-  #clients: WeakMap<ClientInfo, ClientAcl | null>;
+  #clients: WeakMap<ClientInfo, Resolved>;
   readonly #onRefusal: ((refusal: AclRefusal) => void) | undefined;
 
   constructor(acl: Acl | null, onRefusal?: (refusal: AclRefusal) => void) {
@@ -68,13 +76,19 @@ export class Authorizer {
 
   /** Returns the client's permissions; null if it is unrestricted. */
   of(client: ClientInfo): ClientAcl | null {
-    let found = this.#clients.get(client);
-    if (found === undefined) {
-      const hasRules = this.#acl !== null || identityOf(client)?.rules !== undefined;
-      found = hasRules ? (this.#acl ?? ownRulesOnly).of(client) : null;
-      this.#clients.set(client, found);
-    }
-    return found;
+    // A delayed will is checked after its client has left, when nothing reauthorizes that client.
+    const revision = identityOf(client)?.revision?.();
+    const found = this.#clients.get(client);
+    if (found !== undefined && found.revision === revision) return found.acl;
+    const acl = revision === null ? revoked : this.resolve(client);
+    this.#clients.set(client, { acl, revision });
+    return acl;
+  }
+
+  /** Like {@link of}, but caches nothing. */
+  resolve(client: ClientInfo): ClientAcl | null {
+    if (this.#acl?.binds(client)) return this.#acl.of(client);
+    return identityOf(client)?.rules === undefined ? null : ownRulesOnly.of(client);
   }
 
   get hooks(): Required<

@@ -3,6 +3,7 @@
  * returns each decision with the rule that made it. Caches answers, since clients repeat topics.
  */
 
+import type { PublishRequest } from '@godwit/broker';
 import { parseTopicFilter, type QoS } from '@godwit/protocol';
 import { type AclAction, type AclRule, placeholders } from './acl-rule.ts';
 import { covers, isTopicFilter, type Levels, overlaps } from './filter-relations.ts';
@@ -59,6 +60,14 @@ export class ClientAcl {
     const decision = this.#publish(levelsOf(topic), qos, retain);
     remember(this.#published, key, decision);
     return decision;
+  }
+
+  /** The publishes that the client was allowed lately. */
+  *recentPublishes(): Generator<PublishRequest, void, undefined> {
+    for (const [key, { isAllowed }] of this.#published) {
+      if (!isAllowed) continue;
+      yield { topic: key.slice(2), qos: Number(key[0]) as QoS, retain: key[1] === 'r' };
+    }
   }
 
   /**

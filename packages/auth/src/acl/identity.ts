@@ -16,6 +16,11 @@ export interface IdentityOptions {
   readonly attributes?: Readonly<Record<string, string>>;
   /** The client's own rules, in addition to the server's; undefined if none were supplied. */
   readonly rules?: readonly AclRule[] | undefined;
+  /**
+   * Returns the record of a user whose rights may change: a new object after each change, and null
+   * while the user is revoked. Its rules take the place of `rules`.
+   */
+  readonly revision?: (() => Pick<IdentityOptions, 'rules'> | null) | undefined;
   /** Whether the client would still be accepted now. Default: always true. */
   readonly stillHolds?: () => boolean;
 }
@@ -24,9 +29,10 @@ export class Identity {
   readonly source: string;
   readonly isAnonymous: boolean;
   readonly attributes: Readonly<Record<string, string>>;
-  readonly rules: readonly AclRule[] | undefined;
+  readonly revision: IdentityOptions['revision'];
   readonly stillHolds: () => boolean;
   readonly #groups: () => readonly string[];
+  readonly #rules: IdentityOptions['rules'];
 
   constructor(options: IdentityOptions) {
     this.source = options.source;
@@ -34,12 +40,17 @@ export class Identity {
     const { groups = [] } = options;
     this.#groups = typeof groups === 'function' ? groups : () => groups;
     this.attributes = options.attributes ?? {};
-    this.rules = options.rules;
+    this.#rules = options.rules;
+    this.revision = options.revision;
     this.stillHolds = options.stillHolds ?? (() => true);
   }
 
   get groups(): readonly string[] {
     return this.#groups();
+  }
+
+  get rules(): readonly AclRule[] | undefined {
+    return this.revision === undefined ? this.#rules : this.revision()?.rules;
   }
 }
 

@@ -3,7 +3,9 @@
  * checked against a decoy, so that it takes as long as a known name.
  */
 import { createHash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { type AuthMethod, type ConnectRequest, customerOf } from '@godwit/broker';
+import { ReasonCode } from '@godwit/protocol';
 import { type Random, systemRandom } from '@godwit/runtime';
 import { Identity } from '../acl/identity.ts';
 import type { Allowed, Authenticator, Verdict } from '../chain/authenticator.ts';
@@ -20,8 +22,8 @@ const wrong: Verdict = { verdict: 'deny', why: 'wrong password' };
 export class PasswordAuthenticator implements Authenticator {
   readonly name: string;
   readonly authMethods: readonly AuthMethod[];
+  readonly users: UserList;
   readonly #gate: Gate;
-  readonly #users: UserList;
 
   /**
    * Creates an authenticator for a password file.
@@ -42,22 +44,22 @@ export class PasswordAuthenticator implements Authenticator {
   constructor(users: UserList, gate: Gate, random: Random = systemRandom) {
     this.name = users.name;
     this.#gate = gate;
-    this.#users = users;
+    this.users = users;
     const names = Object.keys(scramHashes) as ScramHash[];
     this.authMethods = names.map(hash => this.#scram(hash, random));
   }
 
   async reload(): Promise<void> {
-    await this.#users.reload?.();
+    await this.users.reload?.();
   }
 
   async authenticate(
-    { username, password, remoteAddress }: ConnectRequest,
+    { username, password, remoteAddress, clientId }: ConnectRequest,
     attempt?: GateAttempt,
   ): Promise<Verdict> {
     if (username === undefined || password === undefined) return noPassword;
-    const user = this.#users.find(username);
-    const checked = user ?? this.#users.decoy(username);
+    const user = this.users.find(username);
+    const checked = user ?? this.users.decoy(username);
     if (checked === undefined) return unknown;
     const isRight = await this.#gate.run(
       () => checked.check(password),
@@ -65,15 +67,34 @@ export class PasswordAuthenticator implements Authenticator {
       attempt,
     );
     if (user === undefined) return unknown;
-    return isRight ? { verdict: 'allow', ...this.#known(username, user.hash) } : wrong;
+    if (!isRight) return wrong;
+    const why = whyRefused(user, clientId);
+    if (why !== null) return { verdict: 'deny', reasonCode: ReasonCode.notAuthorized, why };
+    return { verdict: 'allow', ...this.#known(username, user, clientId) };
   }
 
-  /** Live views of the user's groups and validity, which follow later changes to the list. */
-  #known(username: string, hash: string | undefined): Pick<Allowed, 'groups' | 'stillHolds'> {
-    return {
-      groups: () => this.#users.find(username)?.groups ?? [],
-      stillHolds: () => hash !== undefined && this.#users.find(username)?.hash === hash,
+  /** Live views of the user's rights and validity, which follow later changes to the list. */
+  #known(username: string, user: User | undefined, clientId: string): Omit<Allowed, 'verdict'> {
+    const now = (): User | undefined => this.users.find(username);
+    const { hash, attributes } = user ?? {};
+    const live = {
+      groups: () => now()?.groups ?? [],
+      stillHolds: () => {
+        const current = now();
+        if (current === undefined || current.hash !== hash) return false;
+        // Sessions and mount points hold copies of the attributes, which only a new login renews.
+        return (
+          whyRefused(current, clientId) === null &&
+          isDeepStrictEqual(current.attributes, attributes)
+        );
+      },
     };
+    if (!this.users.hasRights) return live;
+    const revision = (): User | null => {
+      const current = now();
+      return current === undefined || current.disabled ? null : current;
+    };
+    return { ...live, ...(attributes && { attributes }), revision };
   }
 
   /**
@@ -81,7 +102,7 @@ export class PasswordAuthenticator implements Authenticator {
    * is as secret as that hash and, like real salts, survives a restart.
    */
   #decoyOptions(random: Random): ScramOptions {
-    const one = this.#users.decoy('');
+    const one = this.users.decoy('');
     if (one === undefined) return { random };
     const secret = createHash('sha256').update(one.hash).digest();
     const iterations = one.scram?.credential.iterations;
@@ -90,7 +111,7 @@ export class PasswordAuthenticator implements Authenticator {
 
   #scram(hash: ScramHash, random: Random): AuthMethod {
     const userOf = (username: string): User | undefined => {
-      const user = this.#users.find(username);
+      const user = this.users.find(username);
       return user?.scram?.hash === hash ? user : undefined;
     };
     const lookup = (username: string): ScramCredential | undefined =>
@@ -103,11 +124,18 @@ export class PasswordAuthenticator implements Authenticator {
           next: async data => {
             const step = await exchange.next(data);
             if (step.reasonCode !== 0) return step;
-            const known = this.#known(step.username, userOf(step.username)?.hash);
+            const known = this.#known(step.username, userOf(step.username), request.clientId);
             return { ...step, identity: new Identity({ source: this.name, ...known }) };
           },
         };
       },
     };
   }
+}
+
+/** Why a user with the right password is refused; null if the user may connect. */
+function whyRefused(user: User, clientId: string): string | null {
+  if (user.disabled) return 'the user is disabled';
+  if ((user.clientId ?? clientId) === clientId) return null;
+  return `the user may use only the client identifier ${JSON.stringify(user.clientId)}`;
 }

@@ -2,6 +2,7 @@
  * Parses and edits the text of a password file: one `name:hash` line for each user. The caller does
  * the file I/O, and other modules implement the hashes.
  */
+import type { AclRule } from '../acl/acl-rule.ts';
 import { FileFaultError, type LineFault } from '../file-fault-error.ts';
 import { argon2Check } from './argon2-hash.ts';
 import { mosquittoCheck } from './mosquitto-hash.ts';
@@ -14,6 +15,12 @@ export interface User {
   /** The credential for enhanced authentication; null unless the hash is a SCRAM hash. */
   readonly scram: StoredScram | null;
   readonly groups: readonly string[];
+  /** The user's own access rules. Only a stored user has this field and the next three. */
+  readonly rules?: readonly AclRule[] | undefined;
+  readonly attributes?: Readonly<Record<string, string>>;
+  /** The only client identifier that the user may use. */
+  readonly clientId?: string;
+  readonly disabled?: boolean;
   /** Verifies a password. Slow hashes run off the main thread. */
   check(password: Uint8Array): Promise<boolean>;
 }

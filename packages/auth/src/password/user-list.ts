@@ -7,6 +7,10 @@ import { parseUsers, type User } from './user-file.ts';
 export interface UserList {
   /** The name in logs, such as `password /etc/godwit/users`. */
   readonly name: string;
+  /** The users may have rules and attributes, and may be disabled. */
+  readonly hasRights?: boolean;
+  /** The users' names, if they come from a file. */
+  names?(): Iterable<string>;
   find(username: string): User | undefined;
   /**
    * The user whose hash an unknown name is checked against, so that the check takes the usual time.
@@ -42,6 +46,10 @@ export class PasswordFile implements UserList {
     this.#file = file;
     this.#users = new Map();
     this.#decoys = [];
+  }
+
+  names(): Iterable<string> {
+    return this.#users.keys();
   }
 
   find(username: string): User | undefined {

@@ -1,5 +1,5 @@
 /**
- * Users that are managed while the broker runs, with their password hashes and groups. All are held
+ * Users that are managed while the broker runs, with their password hashes and rights. All are held
  * in memory and stored in a durable table.
  */
 
@@ -7,23 +7,23 @@ import { isDeepStrictEqual } from 'node:util';
 import { Serializer } from '@godwit/runtime';
 import type { Gate } from '../chain/gate.ts';
 import { argon2Hash } from './argon2-hash.ts';
-import { nameBytesMax, type User, userOf } from './user-file.ts';
+import type { User } from './user-file.ts';
 import { decoyOf, decoysOf, type UserList } from './user-list.ts';
+import {
+  changedUser,
+  checkUser,
+  hasNewerFields,
+  type StoredUser,
+  storedUser,
+  type UserChange,
+  UserFieldError,
+  type UserFields,
+  type UserRecord,
+} from './user-record.ts';
 
 /** The public fields of a user. */
-export interface UserInfo {
+export interface UserInfo extends UserFields {
   readonly name: string;
-  readonly groups: readonly string[];
-}
-
-/** Omitted fields stay unchanged. A new user needs `password` or `hash`. */
-export interface UserChange {
-  /** 1 to 65,535 bytes; stored as argon2id. */
-  readonly password?: string | undefined;
-  /** Instead of `password`: a hash as password files have it. */
-  readonly hash?: string | undefined;
-  /** Groups for access rules; at most 1,000. */
-  readonly groups?: readonly string[] | undefined;
 }
 
 /** A key-value table, such as a storage engine's. */
@@ -31,15 +31,12 @@ export interface UserTable {
   /** Stores a value, or removes it with null. Resolves when the change is durable. */
   put(key: string, bytes: Uint8Array | null): Promise<void>;
   load(): AsyncIterable<{ readonly key: string; readonly bytes: Uint8Array }>;
-}
-
-/** A user's stored JSON record. */
-interface UserRecord {
-  readonly hash: string;
-  readonly groups: readonly string[];
+  /** Called before a user is stored with more than a hash and groups. */
+  raiseFormat?(): Promise<void> | undefined;
 }
 
 type RecordChange = readonly [name: string, record: UserRecord | null];
+type Write = readonly [name: string, user: StoredUser | null];
 
 /** The stored records by user name, for keeping one store equal to another. */
 interface UserRecords {
@@ -47,36 +44,33 @@ interface UserRecords {
   read(name: string): UserRecord | null;
   /** Stores the records that differ, in one batch. Null removes a user. */
   write(changes: readonly RecordChange[]): Promise<void>;
-  /** Calls `listener` after each `put` and `remove`. */
+  /** Calls `listener` for each user who is added, changed or removed. */
   watch(listener: (name: string) => void): void;
 }
 
 const usersMax = 1_000_000;
-const groupsMax = 1000;
-const groupLengthMax = 1024;
 
 export class UserStore implements UserList {
   readonly name: string;
+  readonly hasRights: boolean = true;
   readonly #gate: Gate;
-  readonly #users: Map<string, User>;
+  readonly #users: Map<string, StoredUser>;
   #table: UserTable | null;
   #decoys: readonly User[];
   /** Changes run one at a time, so none builds on stale data. */
   readonly #changes = new Serializer();
-  #onChange: (username: string) => void;
+  #onChange: (usernames: readonly string[]) => unknown;
   readonly #watchers: ((name: string) => void)[] = [];
 
   readonly records: UserRecords = {
     keys: () => this.#users.keys(),
-    read: name => {
-      const user = this.find(name);
-      return user === undefined ? null : { hash: user.hash, groups: user.groups };
-    },
+    read: name => this.find(name)?.record ?? null,
     write: changes =>
-      this.#inTurn(async table => {
-        await Promise.all(changes.map(change => this.#copy(table, change)));
-        this.#decoys = decoysOf(this.#users);
-      }),
+      this.#change(() =>
+        changes
+          .filter(([name, record]) => !isDeepStrictEqual(this.records.read(name), record))
+          .map(([name, record]) => [name, record && readUser(name, record)]),
+      ),
     watch: listener => void this.#watchers.push(listener),
   };
 
@@ -90,20 +84,20 @@ export class UserStore implements UserList {
     this.#onChange = () => {};
   }
 
-  /**
-   * Calls `listener` for each changed or removed user, whose clients' permissions may differ now.
-   */
-  onChange(listener: (username: string) => void): void {
+  /** Calls `listener` for each changed or removed user, whose clients' permissions may differ now. */
+  onChange(listener: (username: string) => unknown): void {
+    this.onChanges(usernames => Promise.all(usernames.map(name => listener(name))));
+  }
+
+  /** Like {@link onChange}, with one call for each batch. A change resolves after the call has. */
+  onChanges(listener: (usernames: readonly string[]) => unknown): void {
     this.#onChange = listener;
   }
 
   /** Loads the users from a table. Call it once, before use. Rejects if the table does. */
   async open(table: UserTable): Promise<void> {
     for await (const { key, bytes } of table.load()) {
-      const { hash, groups } = JSON.parse(new TextDecoder().decode(bytes)) as UserRecord;
-      const user = userOf(hash, groups);
-      if (user === null) throw unknownHash(key);
-      this.#users.set(key, user);
+      this.#users.set(key, readUser(key, JSON.parse(new TextDecoder().decode(bytes))));
     }
     this.#table = table;
     this.#decoys = decoysOf(this.#users);
@@ -111,62 +105,73 @@ export class UserStore implements UserList {
 
   /** Yields the users in the order in which they were first added. */
   *list(): Generator<UserInfo, void, undefined> {
-    for (const [name, { groups }] of this.#users) yield { name, groups };
+    for (const name of this.#users.keys()) yield this.get(name)!;
   }
 
   get(name: string): UserInfo | undefined {
     const user = this.#users.get(name);
-    return user && { name, groups: user.groups };
+    if (user === undefined) return undefined;
+    const { hash: _, ...fields } = user.record;
+    return { name, ...fields };
   }
 
   /**
    * Adds or changes a user. The change takes effect once it is stored.
    *
+   * @param check called with whether the user exists, when no other change runs; may throw
    * @returns whether the user is new
    * @throws RangeError for an invalid name or field; GateFullError during too many password checks;
    * any error of the table
    */
-  async put(name: string, change: UserChange): Promise<boolean> {
-    checkName(name);
-    const { password, hash: givenHash, groups: givenGroups } = change;
-    if (givenGroups !== undefined) checkGroups(givenGroups);
-    if (password !== undefined && givenHash !== undefined) {
-      throw new RangeError('hash: stands beside password, expected one of them');
-    }
-    if (password !== undefined) checkPassword(password);
-    const newHash =
-      password === undefined ? givenHash : await this.#gate.run(() => argon2Hash(password));
-    return this.#inTurn(async table => {
-      const known = this.#users.get(name);
-      const hash = newHash ?? known?.hash;
-      const groups = [...(givenGroups ?? known?.groups ?? [])];
-      if (hash === undefined) throw new RangeError('password: a new user needs one');
-      if (known === undefined && this.#users.size >= usersMax) {
-        throw new RangeError(`there are ${usersMax} users already`);
-      }
-      const user = userOf(hash, groups);
-      if (user === null) throw new RangeError('hash: expected one as password files have it');
-      const record: UserRecord = { hash, groups };
-      await table.put(name, new TextEncoder().encode(JSON.stringify(record)));
-      this.#users.set(name, user);
-      this.#changed(name);
-      return known === undefined;
+  async put(name: string, change: UserChange, check?: (exists: boolean) => void): Promise<boolean> {
+    checkUser(name, change);
+    const { password } = change;
+    const hash =
+      password === undefined ? change.hash : await this.#gate.run(() => argon2Hash(password));
+    let isNew = false;
+    await this.#change(() => {
+      isNew = !this.#users.has(name);
+      check?.(!isNew);
+      return [[name, changedUser(name, this.records.read(name), { ...change, hash })]];
     });
+    if (isNew) await this.#onChange([name]);
+    return isNew;
+  }
+
+  /**
+   * Adds or replaces many users, whose passwords are hashed already. One invalid user refuses all.
+   * @throws RangeError whose field begins with the user's position, as in `3.hash`
+   */
+  async putAll(users: readonly (UserChange & { readonly name: string })[]): Promise<void> {
+    const writes = users.map(({ name, ...fields }, at): Write => {
+      try {
+        checkUser(name, fields);
+        return [name, changedUser(name, null, fields)];
+      } catch (error) {
+        if (!(error instanceof UserFieldError)) throw error;
+        const [{ field, message }] = error.issues;
+        throw new UserFieldError(`${at}.${field}`, message);
+      }
+    });
+    await this.#change(() =>
+      [...new Map(writes)].filter(
+        ([name, user]) => !isDeepStrictEqual(this.records.read(name), user!.record),
+      ),
+    );
   }
 
   /** Resolves when the removal is durable, or with false if the user does not exist. */
-  remove(name: string): Promise<boolean> {
-    return this.#inTurn(async table => {
-      if (!this.#users.has(name)) return false;
-      await table.put(name, null);
-      this.#users.delete(name);
-      this.#changed(name);
-      return true;
+  async remove(name: string): Promise<boolean> {
+    let exists = false;
+    await this.#change(() => {
+      exists = this.#users.has(name);
+      return exists ? [[name, null]] : [];
     });
+    return exists;
   }
 
   /** @throws Error before {@link open} */
-  find(username: string): User | undefined {
+  find(username: string): StoredUser | undefined {
     this.#opened();
     return this.#users.get(username);
   }
@@ -175,26 +180,36 @@ export class UserStore implements UserList {
     return decoyOf(this.#decoys, username);
   }
 
-  async #copy(table: UserTable, [name, record]: RecordChange): Promise<void> {
-    const old = this.records.read(name);
-    if (isDeepStrictEqual(old, record)) return;
-    const user = record && userOf(record.hash, record.groups);
-    if (record !== null && user === null) throw unknownHash(name);
-    await table.put(name, record && new TextEncoder().encode(JSON.stringify(record)));
-    if (user === null) this.#users.delete(name);
-    else this.#users.set(name, user);
-    // A new user has no clients to check again.
-    if (old !== null) this.#onChange(name);
+  /** Stores the writes of `plan` in its turn, then has the clients of those users checked again. */
+  async #change(plan: () => readonly Write[]): Promise<void> {
+    const changed: string[] = [];
+    try {
+      await this.#changes.run(() => this.#store(this.#opened(), plan(), changed));
+    } finally {
+      if (changed.length > 0) await this.#onChange(changed);
+    }
   }
 
-  #changed(name: string): void {
-    for (const watcher of this.#watchers) watcher(name);
+  async #store(table: UserTable, writes: readonly Write[], changed: string[]): Promise<void> {
+    const growth = writes.reduce(
+      (sum, [name, user]) => sum + Number(user !== null) - Number(this.#users.has(name)),
+      0,
+    );
+    if (this.#users.size + growth > usersMax) {
+      throw new RangeError(`there are ${this.#users.size} users already; the most is ${usersMax}`);
+    }
+    if (writes.some(([, user]) => user && hasNewerFields(user.record))) await table.raiseFormat?.();
+    const results = await Promise.allSettled(
+      writes.map(async ([name, user]) => {
+        await table.put(name, user && new TextEncoder().encode(JSON.stringify(user.record)));
+        if (this.#users.has(name)) changed.push(name);
+        if (user === null) this.#users.delete(name);
+        else this.#users.set(name, user);
+        for (const watcher of this.#watchers) watcher(name);
+      }),
+    );
     this.#decoys = decoysOf(this.#users);
-    this.#onChange(name);
-  }
-
-  #inTurn<Result>(change: (table: UserTable) => Promise<Result>): Promise<Result> {
-    return this.#changes.run(() => change(this.#opened()));
+    for (const result of results) if (result.status === 'rejected') throw result.reason;
   }
 
   #opened(): UserTable {
@@ -203,25 +218,8 @@ export class UserStore implements UserList {
   }
 }
 
-function unknownHash(name: string): Error {
-  return new Error(`user ${JSON.stringify(name)}: a hash of an unknown kind`);
-}
-
-function checkName(name: string): void {
-  if (name !== '' && name.isWellFormed() && Buffer.byteLength(name) <= nameBytesMax) return;
-  throw new RangeError(`name: expected 1 to ${nameBytesMax} bytes of UTF-8`);
-}
-
-function checkPassword(password: string): void {
-  if (password !== '' && Buffer.byteLength(password) <= nameBytesMax) return;
-  throw new RangeError(`password: expected 1 to ${nameBytesMax} bytes`);
-}
-
-function checkGroups(groups: readonly string[]): void {
-  const isGroup = (one: unknown): boolean =>
-    typeof one === 'string' && one !== '' && one.length <= groupLengthMax;
-  if (Array.isArray(groups) && groups.length <= groupsMax && groups.every(isGroup)) return;
-  throw new RangeError(
-    `groups: expected at most ${groupsMax} names of 1 to ${groupLengthMax} characters`,
-  );
+function readUser(name: string, record: UserRecord): StoredUser {
+  const user = storedUser(name, record);
+  if (user !== null) return user;
+  throw new Error(`user ${JSON.stringify(name)}: a hash of an unknown kind`);
 }

@@ -51,6 +51,8 @@ export class Entrance {
   readonly mountPoint: string;
   readonly ack: AckLevel;
   readonly access: AccessHooks;
+  /** `access` is the listener's own, not the broker's. */
+  readonly hasOwnAccess: boolean;
   readonly connectionsMax: number;
   /** Null if the connection rate is unlimited. */
   readonly rate: TokenBucket | null;
@@ -71,6 +73,7 @@ export class Entrance {
     this.rules = options;
     this.ack = options.ack ?? defaults.ack;
     this.access = options.access ?? defaults.access;
+    this.hasOwnAccess = options.access !== undefined;
     this.connectionsMax = connectionsMax;
     this.rate = bucketOf(connectsPerSecond ?? 0, defaults.burstMs, clock.monotonicMs());
     this.connections = 0;

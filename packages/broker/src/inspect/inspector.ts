@@ -7,7 +7,8 @@ import type { StoredBans } from '../admission/bans.ts';
 import { Attributes } from '../attributes/attributes.ts';
 import type { Connection } from '../connection/connection.ts';
 import { connectionOf } from '../connection/connection.ts';
-import type { ClientInfo } from '../hooks/hook-types.ts';
+import { hookClient } from '../hooks/hook-arguments.ts';
+import type { ClientInfo, PublishRequest } from '../hooks/hook-types.ts';
 import type { BrokerPhase } from '../lifecycle/lifecycle.ts';
 import { type GroupInfo, groupInfo, type MemberInfo, membersOf } from './group-info.ts';
 import type { InspectContext } from './inspect-context.ts';
@@ -93,6 +94,18 @@ export class Inspector {
   /** A connected client as hooks see it; undefined if it is not connected. */
   client(clientId: string): ClientInfo | undefined {
     return connectionOf(this.#context.sessions.get(clientId))?.client;
+  }
+
+  /** Yields the connected clients that the broker's own hooks decide about, as those see them. */
+  *connected(): Generator<
+    { client: ClientInfo; will: PublishRequest | undefined },
+    void,
+    undefined
+  > {
+    for (const { client, session, ticket } of this.#inspected.connections) {
+      if (!session?.isConnected || ticket.entrance.hasOwnAccess) continue;
+      yield { client: hookClient(client), will: session.will?.will };
+    }
   }
 
   /** A client's attributes; undefined if it has no session. */

@@ -28,6 +28,8 @@ export interface FlowSettings extends RuleSettings, TargetOptions, Partial<Reade
 export interface FlowsSettings {
   readonly remotes?: Readonly<Record<string, RemoteSettings>> | undefined;
   readonly flows?: readonly FlowSettings[] | undefined;
+  /** Flows that cannot run, each with the reason. Their messages wait. */
+  readonly failedFlows?: readonly (readonly [FlowSettings, string])[] | undefined;
 }
 
 export const defaultBytesMax: number = 1024 ** 3;
@@ -44,12 +46,17 @@ export function remoteOf(
 
 /** The flow's `to` for display: without the keys that the path of an HTTP service may contain. */
 export function shownToOf(to: string, target: RemoteSettings | null | undefined): string {
-  return /^\s*https?:/i.test(target?.url ?? '') ? shownTo(to) : to;
+  return target === undefined || /^\s*https?:/i.test(target?.url ?? '') ? shownTo(to) : to;
 }
 
 /** The value of `BrokerOptions.readers` for these flows. */
-export function readersOf({ flows = [] }: FlowsSettings): Record<string, ReaderOptions> {
-  return Object.fromEntries(flows.map(flow => [flow.name, readerOf(flow)]));
+export function readersOf(settings: FlowsSettings): Record<string, ReaderOptions> {
+  return Object.fromEntries(allFlows(settings).map(flow => [flow.name, readerOf(flow)]));
+}
+
+/** The flows that run, and those that have failed. */
+export function allFlows({ flows = [], failedFlows = [] }: FlowsSettings): FlowSettings[] {
+  return [...flows, ...failedFlows.map(([flow]) => flow)];
 }
 
 /** A flow from a remote has no filter, and stops reading there when it is full. */

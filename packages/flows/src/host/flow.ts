@@ -53,6 +53,8 @@ export class Flow {
   readonly parts: FlowParts;
   /** Null once the flow has left the configuration. */
   settings: FlowSettings | null = null;
+  /** Why the flow cannot run with the configuration in use; null if it can. */
+  fault: string | null = null;
   readonly #saved: SavedFlow;
   readonly #runner: FlowRunner;
   readonly #turns = new Serializer();
@@ -172,7 +174,7 @@ export class Flow {
       deadBytes: dead.bytes,
       stuck: monitor.stuck && shown(monitor.stuck),
       counts: monitor.counts,
-      error: this.#saved.pauseReason ?? outage?.message ?? null,
+      error: this.fault ?? this.#saved.pauseReason ?? outage?.message ?? null,
       lastError: monitor.lastError,
       retryInSeconds: outage
         ? Math.max(0, Math.ceil((outage.retryAtMs - clock.monotonicMs()) / 1000))
@@ -182,6 +184,7 @@ export class Flow {
 
   #state(outage: Outage | null | undefined): FlowStatus['state'] {
     if (this.settings === null) return 'gone';
+    if (this.fault !== null) return 'failed';
     if (this.#saved.isPaused || outage?.isPaused) return 'paused';
     if (outage) return outage.isFailure ? 'failed' : 'waiting';
     return this.parts.monitor.ends.size === (this.#job?.source ? 2 : 1) ? 'flowing' : 'starting';

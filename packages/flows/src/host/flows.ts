@@ -14,7 +14,7 @@ import { idConflictsOf } from '../config/id-conflicts.ts';
 import { hideSecret, readRemote } from '../config/read-remote.ts';
 import { parseRemoteUrl } from '../config/remote-address.ts';
 import {
-  type FlowSettings,
+  allFlows,
   type FlowsSettings,
   type RemoteSettings,
   readerOf,
@@ -105,7 +105,7 @@ export class Flows {
   apply(settings: FlowsSettings): Promise<void> {
     return this.#turns.run(async () => {
       const { broker, engine, runner = this.#thread.run } = this.#options;
-      const wanted = new Map(settings.flows?.map(flow => [flow.name, flow]));
+      const wanted = new Map(allFlows(settings).map(flow => [flow.name, flow]));
       const flows: Flow[] = [];
       for (const name of new Set([...wanted.keys(), ...broker.readers.names])) {
         const flow = wanted.get(name);
@@ -129,6 +129,7 @@ export class Flows {
       this.#flows.clear();
       for (const flow of flows) {
         flow.settings = wanted.get(flow.name) ?? null;
+        flow.fault = settings.failedFlows?.find(([{ name }]) => name === flow.name)?.[1] ?? null;
         this.#flows.set(flow.name, flow);
       }
       // On a full disk each flow reports the error and tries again.
@@ -265,11 +266,11 @@ export class Flows {
   }
 
   async #assignJobs(): Promise<void> {
-    await Promise.all(this.#flows.values().map(flow => flow.assign(this.#jobOf(flow.settings))));
+    await Promise.all(this.#flows.values().map(flow => flow.assign(this.#jobOf(flow))));
   }
 
-  #jobOf(flow: FlowSettings | null): FlowJob | null {
-    if (flow === null || this.#isClosed || this.isCopy) return null;
+  #jobOf({ settings: flow, fault }: Flow): FlowJob | null {
+    if (flow === null || fault !== null || this.#isClosed || this.isCopy) return null;
     const settings = this.#settings;
     const source = remoteOf(settings, flow.from) ?? null;
     const target = remoteOf(settings, flow.to) ?? null;

@@ -2,8 +2,8 @@
  * Keeps a running broker's authenticators and rules up to date with the configuration and their
  * files, and disconnects the clients that a change shuts out.
  */
-import type { Explanation, Question } from '@godwit/admin';
-import type { UserTable } from '@godwit/auth';
+import type { Explanation, Question, RuleImpact } from '@godwit/admin';
+import type { AclRule, UserTable } from '@godwit/auth';
 import type { Broker, Hooks, RefusalLog } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
 import type { Config } from '../config/config.ts';
@@ -25,6 +25,7 @@ export class AccessKeeper {
   #security: Security | null = null;
   /** The stored users; null without a data directory, and until it is read. */
   #userTable: UserTable | null = null;
+  #storedRules: readonly AclRule[] = [];
   #watch: FileWatch | null = null;
 
   /** @param security null where there are neither authenticators nor rules */
@@ -46,6 +47,24 @@ export class AccessKeeper {
     await this.#security?.openUsers(table);
   }
 
+  /** Replaces the rules of the rule sets, and disconnects the clients that are shut out now. */
+  async useStoredRules(rules: readonly AclRule[]): Promise<void> {
+    const old = this.#storedRules;
+    if (rules.length === old.length && rules.every((rule, at) => rule === old[at])) return;
+    this.#storedRules = rules;
+    this.#security?.useStoredRules(rules);
+    const disconnected = await this.#broker().reauthorize();
+    this.#front.log.info('rule sets are in force', { rules: rules.length, disconnected });
+  }
+
+  /** What the connected clients would lose if the rule sets had `rules`. */
+  async impactOf(rules: readonly AclRule[]): Promise<RuleImpact> {
+    const security = this.#security;
+    if (security === null) return { disconnected: 0, affected: 0, clients: [] };
+    const { ruleImpact } = await import('./rule-impact.ts');
+    return ruleImpact(this.#broker(), security, security.draft(rules));
+  }
+
   /** Starts to watch the password and rule files. */
   watch(): void {
     this.close();
@@ -61,6 +80,9 @@ export class AccessKeeper {
       const hasStore = config.authenticators.some(({ type }) => type === 'store');
       if (hasStore && config.storage.dataDir === undefined) {
         throw new Error('type "store" needs storage.dataDir, which takes a restart');
+      }
+      if (config.acl.store && config.storage.dataDir === undefined) {
+        throw new Error('acl.store needs storage.dataDir, which takes a restart');
       }
       if (this.#security !== null) await this.#security.use(config);
       else if (hasSecurity(config)) this.#adopt(await this.#firstSecurity(inUse, config));
@@ -84,7 +106,11 @@ export class AccessKeeper {
   }
 
   /** Reports the answer that a client would get now, and the deciding authenticator or rule. */
-  async explain(question: Question, config: Config): Promise<Explanation> {
+  async explain(
+    question: Question,
+    config: Config,
+    storedRules?: readonly AclRule[],
+  ): Promise<Explanation> {
     const [{ banned, explain }, { Security }] = await Promise.all([
       import('./explain.ts'),
       import('./security.ts'),
@@ -95,7 +121,7 @@ export class AccessKeeper {
     const security = this.#security ?? (await Security.open(config));
     const isOpen = config.auth.sessionTakeover === 'any-user';
     const session = isOpen ? undefined : this.#broker().inspector.session(client.clientId);
-    return explain(security, question, session?.owner);
+    return explain(security, question, session?.owner, storedRules && security.draft(storedRules));
   }
 
   close(): void {
@@ -106,13 +132,14 @@ export class AccessKeeper {
   async #firstSecurity(inUse: Config, config: Config): Promise<Security> {
     const security = await (await import('./security.ts')).Security.open(inUse);
     if (this.#userTable !== null) await security.openUsers(this.#userTable);
+    security.useStoredRules(this.#storedRules);
     await security.use(config);
     return security;
   }
 
   #adopt(security: Security | null): void {
     this.#security = security;
-    security?.onUserChange(name => void this.#reauthorize(name));
+    security?.onUserChange(names => this.#reauthorize(names));
   }
 
   async #readFiles(): Promise<readonly string[]> {
@@ -128,12 +155,16 @@ export class AccessKeeper {
     return errors;
   }
 
-  /** Rechecks a user's connections after the user's record has changed. */
-  async #reauthorize(username: string): Promise<void> {
-    const disconnected = await this.#broker().reauthorize(client => client.username === username);
-    if (this.#security?.users?.get(username) === undefined)
-      this.#broker().forgetPresenceOf(username);
-    this.#front.log.info('a user was changed', { username, disconnected });
+  /** Rechecks the connections of users whose records have changed. */
+  async #reauthorize(usernames: readonly string[]): Promise<void> {
+    const names = new Set<string | undefined>(usernames);
+    const disconnected = await this.#broker().reauthorize(client => names.has(client.username));
+    for (const name of usernames) {
+      if (this.#security?.users?.get(name) === undefined) this.#broker().forgetPresenceOf(name);
+    }
+    const { log } = this.#front;
+    if (names.size === 1) log.info('a user was changed', { username: usernames[0], disconnected });
+    else log.info('users were changed', { count: names.size, disconnected });
   }
 }
 

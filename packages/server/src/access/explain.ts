@@ -1,6 +1,13 @@
 /** Dry-runs a client's request and reports the answer and the deciding authenticator or rule. */
 import type { Explanation, Question } from '@godwit/admin';
-import { type AclDecision, type ClientAcl, Identity, identityOf } from '@godwit/auth';
+import {
+  type AclDecision,
+  type Authorizer,
+  type ClientAcl,
+  Identity,
+  identityOf,
+  type User,
+} from '@godwit/auth';
 import { type ClientInfo, type ConnectRequest, isReserved } from '@godwit/broker';
 import { ReasonCode, reasonCodeText } from '@godwit/protocol';
 import type { Security } from './security.ts';
@@ -8,11 +15,15 @@ import type { Security } from './security.ts';
 /** An authenticated client, or the explanation of its refusal. */
 type Judged = { readonly client: ClientInfo } | { readonly refusal: Explanation };
 
-/** @param owner the user who owns the client identifier's session; null: no owner */
+/**
+ * @param owner the user who owns the client identifier's session; null: no owner
+ * @param draft takes the place of the rules of `[acl]`
+ */
 export async function explain(
   security: Security,
   asked: Question,
   owner: string | null = null,
+  draft: Authorizer = security.authorizer,
 ): Promise<Explanation> {
   const { question, client, topic, qos, retain } = asked;
   if (question === 'connect') return explainConnect(security, client, owner);
@@ -21,8 +32,11 @@ export async function explain(
   if (question === 'publish' && isReserved(topic)) {
     return refused(ReasonCode.notAuthorized, 'only the broker may publish below $SYS');
   }
-  const acl = security.authorizerOf(client).of(judged.client);
-  if (acl === null) return allowed('there are no rules', 2);
+  const inUse = security.authorizerOf(client);
+  const acl = (inUse === security.authorizer ? draft : inUse).resolve(judged.client);
+  if (acl === null) {
+    return allowed(inUse.rules ? 'the rules bind only stored users' : 'there are no rules', 2);
+  }
   const decide: Readonly<Record<typeof question, (acl: ClientAcl) => AclDecision>> = {
     publish: acl => acl.publish(topic, qos, retain),
     subscribe: acl => acl.subscribe(topic),
@@ -71,14 +85,22 @@ async function judge(security: Security, asked: Question): Promise<Judged> {
   }
   if (identityOf(client) !== undefined) return { client };
   const { username } = client;
-  const known = username === undefined ? undefined : security.users?.get(username);
+  const known = username === undefined ? undefined : storedUser(security, username);
+  if (known?.disabled)
+    return { refusal: refused(ReasonCode.notAuthorized, 'the user is disabled') };
   const identity = new Identity({
-    source: 'explain',
+    source: known === undefined ? 'explain' : 'store',
+    rules: known?.rules,
     isAnonymous: username === undefined,
     groups: asked.groups ?? known?.groups ?? [],
-    attributes: asked.attributes ?? {},
+    attributes: asked.attributes ?? known?.attributes ?? {},
   });
   return { client: { ...client, identity } };
+}
+
+/** Undefined also outside a running server, where the store is not open. */
+function storedUser({ users }: Security, name: string): User | undefined {
+  return users?.get(name) && users.find(name);
 }
 
 function byRule({ isAllowed, rule, qosMax }: AclDecision): Explanation {

@@ -4,9 +4,11 @@
  */
 import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
+import type { PasswordFileUsers } from '@godwit/admin';
 import {
   Acl,
   type AclRefusal,
+  type AclRule,
   type Authenticator,
   AuthenticatorChain,
   Authorizer,
@@ -14,6 +16,7 @@ import {
   Gate,
   identityOf,
   joinedMethod,
+  PasswordAuthenticator,
   UserStore,
   type UserTable,
 } from '@godwit/auth';
@@ -71,6 +74,9 @@ export class Security {
   /** The user store's table, from when storage is open until it is loaded; otherwise null. */
   #table: UserTable | null;
   #access: Access;
+  /** The rules of `[acl]` without the stored ones. */
+  #fileRules: Acl | null;
+  #storedRules: readonly AclRule[] = [];
   /** The open authenticators, in the order of `#access`. */
   #opened: readonly Opened[] = [];
   /** By the listener's name; undefined stands for all listeners without a name. */
@@ -92,7 +98,8 @@ export class Security {
 
   private constructor({ auth, acl }: Config) {
     const { checksMax, checksWaitingMax, timeoutMs } = auth;
-    this.authorizer = this.#newAuthorizer(acl);
+    this.#fileRules = readAcl(acl);
+    this.authorizer = this.#newAuthorizer(this.#fileRules);
     this.#auth = auth;
     // Each request to another service listens to the signal.
     setMaxListeners(0, this.#closing.signal);
@@ -128,15 +135,24 @@ export class Security {
     const opened = await Promise.all(access.authenticators.map(one => this.#open(one)));
     const rules = listeners
       .filter(one => one.aclFile ?? one.mosquittoAclFile)
-      .map(one => [one, this.#newAuthorizer(aclOf(one))] as const);
+      .map(one => [one, this.#newAuthorizer(readAcl(aclOf(one)))] as const);
     await this.#readUsers(access);
-    if (!isDeepStrictEqual(access.acl, this.#access.acl)) {
-      this.authorizer.replace(readAcl(access.acl));
-    }
+    if (!isDeepStrictEqual(access.acl, this.#access.acl)) this.#readRules(access.acl);
     this.#access = { ...access, listeners };
     this.#auth = access.auth ?? this.#auth;
     this.#listenerRules = new Map(rules);
     this.#install(opened);
+  }
+
+  /** Replaces the rules of the rule sets. They count only while `acl.store` is set. */
+  useStoredRules(rules: readonly AclRule[]): void {
+    this.#storedRules = rules;
+    this.authorizer.replace(this.#joined(rules));
+  }
+
+  /** The rules of `[acl]` as they would be with other stored rules. */
+  draft(stored: readonly AclRule[]): Authorizer {
+    return new Authorizer(this.#joined(stored));
   }
 
   /** Authenticates `request` and reports which authenticator decided. */
@@ -192,9 +208,21 @@ export class Security {
     return hasStore(this.#access) ? this.#store : null;
   }
 
-  /** Calls `listener` for each user of the store who is changed or removed. */
-  onUserChange(listener: (username: string) => void): void {
-    this.#store.onChange(listener);
+  /** The users of each authenticator `password`. */
+  get passwordFiles(): readonly PasswordFileUsers[] {
+    const storeAt = this.#access.authenticators.find(({ type }) => type === 'store')?.listeners;
+    return this.#opened.flatMap(({ config: { file, listeners }, authenticator }) => {
+      if (file === undefined || !(authenticator instanceof PasswordAuthenticator)) return [];
+      const { users } = authenticator;
+      const sharesListener = listeners?.some(name => storeAt?.includes(name) ?? true) ?? true;
+      const has = (name: string): boolean => users.find(name) !== undefined;
+      return [{ file, sharesListener, has, names: () => users.names!() }];
+    });
+  }
+
+  /** Calls `listener` with the users of the store who are changed or removed, and awaits it. */
+  onUserChange(listener: (usernames: readonly string[]) => unknown): void {
+    this.#store.onChanges(listener);
   }
 
   /** Sets the user store's table. Rejects if the users cannot be read. */
@@ -274,7 +302,7 @@ export class Security {
         else this.#install(this.#opened.map(one => (one === old ? fresh : one)));
       });
     }
-    await attempt(() => this.authorizer.replace(readAcl(this.#access.acl)));
+    await attempt(() => this.#readRules(this.#access.acl));
     for (const [listener, authorizer] of this.#listenerRules) {
       await attempt(() => authorizer.replace(readAcl(aclOf(listener))));
     }
@@ -285,8 +313,17 @@ export class Security {
     return this.#policies.get(listener) ?? closed;
   }
 
-  #newAuthorizer(acl: AclConfig): Authorizer {
-    return new Authorizer(readAcl(acl), refusal => this.onRefusal?.(refusal));
+  #newAuthorizer(acl: Acl | null): Authorizer {
+    return new Authorizer(acl, refusal => this.onRefusal?.(refusal));
+  }
+
+  #readRules(acl: AclConfig): void {
+    this.#fileRules = readAcl(acl);
+    this.authorizer.replace(this.#joined(this.#storedRules, acl));
+  }
+
+  #joined(stored: readonly AclRule[], { store }: AclConfig = this.#access.acl): Acl | null {
+    return store && stored.length > 0 ? this.#fileRules!.with(stored) : this.#fileRules;
   }
 
   /** Reuses an open authenticator if its settings and secrets are unchanged. */

@@ -6,6 +6,7 @@ import type {
   Configuration,
   FlowControl,
   HomeAdmin,
+  PasswordFileUsers,
 } from '@godwit/admin';
 import type { AclRule } from '@godwit/auth';
 import type { Limits } from '@godwit/broker';
@@ -23,11 +24,13 @@ import { version } from '../version.ts';
 const apiSource = 'the HTTP API';
 
 /** The members of `HomeServer` that the admin listener uses. */
-export interface Administered extends Pick<AdminSystem, 'broker' | 'users' | 'explain'> {
+export interface Administered
+  extends Pick<AdminSystem, 'broker' | 'users' | 'explain' | 'settings'> {
   readonly log: Log;
   /** Undefined unless the broker is part of a mesh. */
   readonly homeAdmin?: HomeAdmin | undefined;
   readonly flows: FlowControl | null;
+  readonly passwordFiles?: readonly PasswordFileUsers[];
   readonly observers: Observers;
   readonly metrics: ServerMetrics;
   readonly urls: readonly string[];
@@ -62,6 +65,10 @@ export function adminSystem(server: Administered): AdminSystem {
     configuration: configurationOf(server),
     get users() {
       return server.users;
+    },
+    passwordFiles: () => server.passwordFiles ?? [],
+    get settings() {
+      return server.settings ?? null;
     },
     rules: () => server.rules?.map(shownRule) ?? null,
     explain: question => server.explain(question),

@@ -26,7 +26,7 @@ const token: z.ZodType<AdminTokenConfig> = z.strictObject({
     .meta({ secret: true })
     .describe('SHA-256 of the token, in hexadecimal digits.'),
   file: z.string().min(1).max(pathLengthMax).optional().describe('File that the token is in.'),
-  scopes: z.array(z.enum(adminScopes)).min(1).max(3).describe('What its owner may do.'),
+  scopes: z.array(z.enum(adminScopes)).min(1).max(4).describe('What its owner may do.'),
   expires: z.string().min(1).max(textLengthMax).optional().describe('Expiry, such as 2027-01-31.'),
 });
 
@@ -40,7 +40,7 @@ const user: z.ZodType<AdminUserConfig> = z.strictObject({
     .meta({ secret: true })
     .describe('The hash from `godwit passwd`, without the name and colon.'),
   file: z.string().min(1).max(pathLengthMax).optional().describe('File that this hash is in.'),
-  scopes: z.array(z.enum(adminScopes)).min(1).max(3).describe('What the user may do.'),
+  scopes: z.array(z.enum(adminScopes)).min(1).max(4).describe('What the user may do.'),
 });
 
 export const admin: z.ZodType<AdminConfig> = z
@@ -64,7 +64,7 @@ export const admin: z.ZodType<AdminConfig> = z
       .max(tokensMax)
       .default([])
       .describe(
-        'API tokens: tables of `name`, `scopes` (of `metrics`, `read` and `write`), `expires` (a ' +
+        'API tokens: tables of `name`, `scopes` (of `metrics`, `read`, `write`, `access`), `expires` (a ' +
           'time, as `2027-01-31`) and either `sha256` (of the token, in hexadecimal) or `file` ' +
           '(containing the token). A token is 16 characters or longer and goes into ' +
           '`Authorization: Bearer`. Without any, and without users, everybody on this machine may ask ' +

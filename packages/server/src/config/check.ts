@@ -25,7 +25,9 @@ const listedMax = 24;
 export async function checkConfig(layers: Layers): Promise<Config> {
   expandHomePaths(layers.value);
   const { success, data, error } = configSchema.safeParse(layers.value);
-  const faults = error?.issues.flatMap(issue => faultsOf(issue, layers)) ?? [];
+  const faults = (error?.issues ?? [])
+    .flatMap(issue => faultsOf(issue, layers.value))
+    .map(({ path, message }) => ({ place: layers.placeOf(path), message }));
   if (success) {
     faults.push(...listenerIssues(data, layers), ...securityIssues(data, layers));
     faults.push(...clusterIssues(data, layers));
@@ -50,6 +52,20 @@ export async function checkConfig(layers: Layers): Promise<Config> {
   const issues = [...layers.issues, ...faults];
   if (!success || issues.length > 0) throw new ConfigError(issues);
   return data;
+}
+
+/** A fault whose message contains its path. */
+interface SchemaFault {
+  readonly path: Path;
+  readonly message: string;
+}
+
+/** Checks one table of a list such as `[[flows]]` against the schema, and adds its defaults. */
+export function checkTable(list: string, table: object): { value?: object; faults: SchemaFault[] } {
+  const given = { [list]: [table] };
+  const { data, error } = configSchema.safeParse(given);
+  if (error === undefined) return { value: valueAt(data, [list, '0']) as object, faults: [] };
+  return { faults: error.issues.flatMap(issue => faultsOf(issue, given)) };
 }
 
 /** The error message for an unknown key. */
@@ -95,19 +111,19 @@ function adminIssues({ admin }: Config, layers: Layers): ConfigIssue[] {
   });
 }
 
-function faultsOf(issue: z.core.$ZodIssue, layers: Layers): ConfigIssue[] {
+function faultsOf(issue: z.core.$ZodIssue, given: object): SchemaFault[] {
   const path = issue.path.map(String);
   if (issue.code === 'unrecognized_keys') {
     return issue.keys.map(key => ({
-      place: layers.placeOf([...path, key]),
+      path: [...path, key],
       message: unknownKey([...path, key]),
     }));
   }
   const node = nodeAt(path);
   const expected = node === undefined ? issue.message : `expected ${expectation(node)}`;
-  const found = node?.secret === true ? hidden : shown(valueAt(layers.value, path));
+  const found = node?.secret === true ? hidden : shown(valueAt(given, path));
   const message = `${path.join('.')} is ${found}; ${expected}`;
-  return [{ place: layers.placeOf(path), message }];
+  return [{ path, message }];
 }
 
 function valueAt(value: unknown, path: Path): unknown {
@@ -116,7 +132,7 @@ function valueAt(value: unknown, path: Path): unknown {
 
 function shown(value: unknown): string {
   if (Array.isArray(value)) return `a list of ${value.length}`;
-  if (typeof value === 'object' && !(value instanceof Date)) return 'a table';
+  if (typeof value === 'object' && value !== null && !(value instanceof Date)) return 'a table';
   const text =
     JSON.stringify(typeof value === 'string' ? shownValue(value, '') : value) ?? String(value);
   return text.length > shownLengthMax ? `${text.slice(0, shownLengthMax)}…` : text;

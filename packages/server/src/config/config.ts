@@ -147,6 +147,8 @@ export interface AttributeConfig {
 export interface AclConfig {
   readonly file?: string | undefined;
   readonly mosquittoFile?: string | undefined;
+  /** Whom the stored rule sets bind: true for all clients, 'users' for the stored users only. */
+  readonly store?: boolean | 'users' | undefined;
 }
 
 export interface DeliveryConfig {
@@ -175,7 +177,7 @@ export interface ThreadsConfig {
   readonly doors: number | 'auto';
 }
 
-export const adminScopes = ['metrics', 'read', 'write'] as const;
+export const adminScopes = ['metrics', 'read', 'write', 'access'] as const;
 export type AdminScope = (typeof adminScopes)[number];
 
 /** Either `sha256` or `file` is given. */
@@ -222,7 +224,7 @@ export interface ShutdownConfig {
 }
 
 /** The configuration reference describes every key. */
-export interface Config extends FlowsSettings {
+export interface Config extends Omit<FlowsSettings, 'failedFlows'> {
   readonly listeners: readonly ListenerConfig[];
   readonly bans: readonly BanRequest[];
   readonly auth: AuthConfig;

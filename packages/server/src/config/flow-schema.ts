@@ -3,7 +3,7 @@ import type { FlowsSettings } from '@godwit/flows';
 import { z } from 'zod';
 import { pathLengthMax } from './config.ts';
 
-const flowsMax = 64;
+export const flowsMax = 64;
 const text = z.string().min(1).max(8192);
 const file = z.string().min(1).max(pathLengthMax).optional();
 

@@ -48,7 +48,7 @@ export function hasOwnAccess(listener: ListenerConfig): boolean {
 
 /** Whether there are authenticators or rules. */
 export function hasSecurity({ acl, authenticators, listeners = [] }: Access): boolean {
-  const hasRules = acl.file !== undefined || acl.mosquittoFile !== undefined;
+  const hasRules = acl.file !== undefined || acl.mosquittoFile !== undefined || !!acl.store;
   return authenticators.length > 0 || hasRules || listeners.some(hasOwnAccess);
 }
 

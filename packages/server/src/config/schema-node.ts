@@ -77,7 +77,8 @@ export function expectation(node: SchemaNode): string {
 
 /** Converts a string to the node's type, or returns it unchanged if that is impossible. */
 export function valueOfText(node: SchemaNode, text: string): unknown {
-  if (node.type === 'boolean') return text === 'true' ? true : text === 'false' ? false : text;
+  if ((node.anyOf ?? [node]).some(({ type }) => type === 'boolean'))
+    return text === 'true' ? true : text === 'false' ? false : text;
   return (node.anyOf ?? [node]).some(({ type }) => type === 'integer') &&
     /^[+-]?\d[\d_]*$/.test(text)
     ? Number(text.replaceAll('_', ''))

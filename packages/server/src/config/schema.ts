@@ -106,10 +106,17 @@ const acl = z
     mosquittoFile: file
       .optional()
       .describe('Instead of `file`: an `acl_file` in Mosquitto’s format.'),
+    store: z
+      .union([z.boolean(), z.enum(['users'])])
+      .optional()
+      .describe(
+        'Uses the stored rule sets beside `file`, and refuses all that no rule allows. With ' +
+          '`"users"` that holds only for stored users, and other clients may do everything.',
+      ),
   })
   .prefault({})
   .describe(
-    'What clients may do. Without a file they may do everything; with one, what its rules allow.',
+    'What clients may do. Without rules they may do everything; with some, what those allow.',
   );
 
 const attribute: z.ZodType<AttributeConfig> = z.strictObject({

@@ -25,11 +25,12 @@ export function readUsers(file: string): void {
 }
 
 /** The rules; null where there are none. @throws as {@link readUsers} */
-export function readAcl({ file, mosquittoFile }: AclConfig): Acl | null {
+export function readAcl({ file, mosquittoFile, store }: AclConfig): Acl | null {
   if (mosquittoFile !== undefined) {
     return explained(() => parseMosquittoAcl(mosquittoFile, textOf(mosquittoFile)));
   }
-  return file === undefined ? null : aclOf(file, textOf(file));
+  if (file !== undefined) return aclOf(file, textOf(file));
+  return store ? new Acl({ stages: [[]], source: store === 'users' ? 'store' : undefined }) : null;
 }
 
 /** @throws Error whose message is meant to follow the name of a configuration key */

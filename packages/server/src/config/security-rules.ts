@@ -85,7 +85,7 @@ export function securityIssues(config: Config, layers: Layers): ConfigIssue[] {
     authenticatorIssues(one, ['authenticators', `${at}`], layers),
   );
   issues.push(...storeIssues(config, layers), ...telemetryIssues(config, layers));
-  issues.push(...listenerAccessIssues(config, layers));
+  issues.push(...listenerAccessIssues(config, layers), ...ruleStoreIssues(config, layers));
   const { file, mosquittoFile } = config.acl;
   if (file !== undefined && mosquittoFile !== undefined) {
     const place = layers.placeOf(['acl', 'mosquittoFile']);
@@ -126,6 +126,19 @@ function listenerAccessIssues(
     );
   }
   return issues;
+}
+
+function ruleStoreIssues({ acl, storage }: Config, layers: Layers): ConfigIssue[] {
+  if (!acl.store) return [];
+  const faults = [
+    storage.dataDir === undefined && 'needs storage.dataDir',
+    acl.mosquittoFile !== undefined && 'cannot be used with acl.mosquittoFile; remove one',
+    acl.store === 'users' &&
+      acl.file !== undefined &&
+      'is "users", which lets other clients do everything; beside acl.file expected true',
+  ];
+  const place = layers.placeOf(['acl', 'store']);
+  return faults.flatMap(fault => (fault ? [{ place, message: `acl.store ${fault}` }] : []));
 }
 
 /** There is one store of users, in the data directory. */

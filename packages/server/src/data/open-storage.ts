@@ -24,6 +24,8 @@ export interface OpenStorage {
   readonly engine: Engine;
   /** The engine's counters, by name. */
   readonly stats: Readonly<Record<string, number>>;
+  /** Has the engine's `start` end with `step`, which so runs before the broker's recovery. */
+  onStarted(step: () => Promise<void>): void;
   /** To be called when the engine has stopped. */
   close(): void;
 }
@@ -53,7 +55,11 @@ export async function openStorage(
   const syncIntervalMs = disk ? 0 : (config.syncIntervalMs ?? defaultSyncIntervalMs);
   const engine = new LocalEngine({ clock: systemClock, data, limits, syncIntervalMs });
   const stats = engine.stats as unknown as Readonly<Record<string, number>>;
-  return { engine, stats, close: () => data.close() };
+  const onStarted: OpenStorage['onStarted'] = step => {
+    const start = engine.start.bind(engine);
+    engine.start = () => start().then(step);
+  };
+  return { engine, stats, onStarted, close: () => data.close() };
 }
 
 /** Opens a folder that reports one of `count` equal parts of the free space. */

@@ -3,11 +3,18 @@
  * server, a thread or a cluster node, owns the log and the ports.
  */
 import { resolve as absolutePath } from 'node:path';
-import type { CertificateInfo, Explanation, HomeAdmin, Question } from '@godwit/admin';
-import type { AclRule, UserStore } from '@godwit/auth';
-import { Broker, type BrokerOptions, type Limits } from '@godwit/broker';
+import type {
+  CertificateInfo,
+  Explanation,
+  HomeAdmin,
+  PasswordFileUsers,
+  Question,
+} from '@godwit/admin';
+import type { AclRule, UserStore, UserTable } from '@godwit/auth';
+import { Broker, type BrokerOptions, type Limits, settingsFormat } from '@godwit/broker';
 import type { Flows } from '@godwit/flows';
 import { type Clock, Serializer } from '@godwit/runtime';
+import type { Engine } from '@godwit/storage';
 import type { ByteStream } from '@godwit/transport';
 import { AccessKeeper, securityOf, warnOfClosedListeners } from '../access/access-keeper.ts';
 import { changeBans } from '../access/change-bans.ts';
@@ -28,7 +35,10 @@ import type { ServerMetrics } from '../listeners/server-metrics.ts';
 import { ConnectionLog } from '../log/connection-log.ts';
 import type { Log } from '../log/log.ts';
 import { fixedProtections } from '../reload/fixed-protections.ts';
-import { checkedReaders, openFlows } from './open-flows.ts';
+import type { MergedConfig } from '../settings/merge-settings.ts';
+import { StoredSettings } from '../settings/stored-settings.ts';
+import { changedLimits } from './changed-limits.ts';
+import { checkedReaders, flowReaders, hasSameFlows, openFlows } from './open-flows.ts';
 import { withoutQueueDefaults } from './queue-limits.ts';
 import type { HomeRole, ServerHost } from './server-host.ts';
 import { SysTopics } from './sys-topics.ts';
@@ -90,6 +100,14 @@ export class HomeServer {
   readonly #connectionLog: ConnectionLog;
   readonly #reloads = new Serializer();
   #config: Config;
+  /** The configuration with the stored settings that are in force. */
+  #merged: MergedConfig;
+  #settings: StoredSettings | null = null;
+  /** The run of {@link #applySettings} that waits for its turn; null if none waits. */
+  #nextApply: Promise<void> | null = null;
+  /** Why some stored settings are not in force; null if all are. */
+  #settingsFault: string | null = null;
+  #hasBegun = false;
   #loaded: LoadedConfig | null;
   #places: ReadonlyMap<string, string>;
   #isClosing = false;
@@ -112,6 +130,7 @@ export class HomeServer {
     this.#front = host.front;
     this.#storage = storage;
     this.#config = config;
+    this.#merged = config;
     this.#loaded = loaded;
     this.#places = loaded?.places ?? new Map();
     this.#access = new AccessKeeper(config, security, host.front, () => this.broker);
@@ -130,6 +149,15 @@ export class HomeServer {
   /** The users of the `store` authenticator; null if none is configured. */
   get users(): UserStore | null {
     return this.#access.security?.users ?? null;
+  }
+
+  get passwordFiles(): readonly PasswordFileUsers[] {
+    return this.#access.security?.passwordFiles ?? [];
+  }
+
+  /** The stored settings; null without a data directory, and until it is read. */
+  get settings(): StoredSettings | null {
+    return this.#settings;
   }
 
   /** The certificates that the listeners use. */
@@ -169,7 +197,7 @@ export class HomeServer {
 
   /** Messages about problems that the operator must fix, such as an unreadable certificate. */
   get faults(): readonly string[] {
-    return [...this.#front.faults.values()];
+    return [...this.#front.faults.values(), this.#settingsFault ?? []].flat();
   }
 
   /** Whether any listener uses the native driver. */
@@ -193,8 +221,10 @@ export class HomeServer {
   }
 
   /** Reports the answer that a client would get now, and the deciding authenticator or rule. */
-  explain(question: Question): Promise<Explanation> {
-    return this.#access.explain(question, this.#config);
+  async explain(question: Question): Promise<Explanation> {
+    const draft = question.ruleSet && [{ kind: 'rule-sets', ...question.ruleSet }];
+    const storedRules = draft && (await this.#settings?.rulesAfter(draft));
+    return this.#access.explain(question, this.#config, storedRules);
   }
 
   /** Reads the stored data and starts the home's work. Call it once. A failure closes the home. */
@@ -205,11 +235,14 @@ export class HomeServer {
       await this.#role.onCreated?.(this);
       await this.#trace();
       await this.#recover();
-      this.broker.setClientLimits(this.#config.clientLimits ?? []);
+      this.broker.setClientLimits(this.#merged.clientLimits ?? []);
       this.#homeAdmin?.start();
       await this.#role.onRecovered?.(this);
       await this.#homeAdmin?.caughtUp();
-      await this.#applyFirstHomeWork();
+      await this.#reloads.run(() => {
+        this.#hasBegun = true;
+        return this.#applyFirstHomeWork();
+      });
     } catch (error) {
       await this.close();
       throw error;
@@ -305,7 +338,12 @@ export class HomeServer {
   }
 
   #newBroker(opened: OpenedHome, onFailure: (error: Error) => void): Broker {
-    const { config, clock, host, role, readers, storage } = opened;
+    const { config, clock, host, role, storage } = opened;
+    const readers = { ...opened.readers };
+    storage?.onStarted(async () => {
+      await this.#openSettings(storage.engine);
+      if (role.isFirst) Object.assign(readers, await flowReaders(this.#merged));
+    });
     return new Broker({
       limits: this.#ownPart(config.limits),
       bans: config.bans,
@@ -346,7 +384,8 @@ export class HomeServer {
     const config = this.#config;
     const issues: ConfigIssue[] = [];
     this.#applyLimits();
-    this.broker.setClientLimits(config.clientLimits ?? []);
+    await this.#mergeSettings();
+    this.broker.setClientLimits(this.#merged.clientLimits ?? []);
     await this.log.setLevel(config.log.level);
     this.#observe();
     await changeBans(this.broker, before.bans, config.bans).catch(({ message }: Error) => {
@@ -363,6 +402,45 @@ export class HomeServer {
     if (ignored.length > 0) this.log.warn('these changes need a restart', { keys: ignored });
     if (issues.length > 0) throw new ConfigError(issues);
     return ignored;
+  }
+
+  /** Runs before the broker's recovery, so that a stored flow misses no will. */
+  async #openSettings(engine: Engine): Promise<void> {
+    this.#settings = await StoredSettings.open(engine, {
+      inUse: () => this,
+      apply: () => this.#applySettings(),
+      impactOf: rules => this.#access.impactOf(rules),
+    });
+    await this.#mergeSettings();
+  }
+
+  /** Puts the stored settings into force. Changes that arrive together share one run. */
+  #applySettings(): Promise<void> {
+    this.#nextApply ??= this.#reloads.run(async () => {
+      this.#nextApply = null;
+      if (this.#isClosing) return;
+      const before = this.#merged;
+      await this.#mergeSettings();
+      const { clientLimits } = this.broker;
+      const limits = changedLimits(clientLimits, before.clientLimits, this.#merged.clientLimits);
+      if (limits !== null) this.broker.setClientLimits(limits);
+      // Applying flows ends their waits for a remote, so only their own change does it.
+      if (this.#hasBegun && !hasSameFlows(before, this.#merged)) await this.#applyFlows();
+    });
+    return this.#nextApply;
+  }
+
+  /** Joins the configuration with the stored settings, and puts the rule sets into force. */
+  async #mergeSettings(): Promise<void> {
+    const { config = this.#config, faults = [] } = (await this.#settings?.merge()) ?? {};
+    this.#merged = config;
+    const fault = faults.slice(0, 10).join('; ');
+    if (fault === '') this.#settingsFault = null;
+    else if (fault !== this.#settingsFault) {
+      this.#settingsFault = fault;
+      this.log.warn('stored settings are not in force', { error: fault });
+    }
+    await this.#access.useStoredRules(this.#settings?.rules ?? []);
   }
 
   /** @returns the errors of the unusable files of users and rules */
@@ -393,9 +471,13 @@ export class HomeServer {
   /** Starts or updates the `$SYS` topics and the flows, which only one of several homes runs. */
   async #applyFirstHomeWork(): Promise<void> {
     if (!this.#role.isFirst) return;
-    const config = this.#config;
-    this.#sys.start(config.sys.intervalSeconds);
-    if (this.#storage === null) return;
+    this.#sys.start(this.#config.sys.intervalSeconds);
+    await this.#applyFlows();
+  }
+
+  async #applyFlows(): Promise<void> {
+    if (!this.#role.isFirst || this.#storage === null) return;
+    const config = this.#merged;
     const { engine } = this.#storage;
     this.#flows ??= await openFlows(config, this.broker, engine, this.log, this.#host.dataId);
     await this.#flows?.apply(config);
@@ -413,7 +495,7 @@ export class HomeServer {
     if (dataDir === undefined) return this.broker.mesh && this.broker.start();
     try {
       await this.broker.start();
-      await this.#access.openUsers(this.#storage!.engine.users);
+      await this.#access.openUsers(userTable(this.#storage!.engine));
     } catch (error) {
       throw new StorageError(dataDir, error as Error);
     }
@@ -433,6 +515,14 @@ export class HomeServer {
       this.#stopLogging = null;
     }
   }
+}
+
+function userTable(engine: Engine): UserTable {
+  return {
+    put: (key, bytes) => engine.users.put(key, bytes),
+    load: () => engine.users.load(),
+    raiseFormat: () => engine.useFormat?.(settingsFormat),
+  };
 }
 
 /** Imports the storage code lazily, so that an in-memory server does not load it. */

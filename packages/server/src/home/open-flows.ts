@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import type { Broker, BrokerOptions } from '@godwit/broker';
 import type { Flows } from '@godwit/flows';
 import type { Engine } from '@godwit/storage';
@@ -10,6 +11,7 @@ import { ConfigError } from '../config/config-error.ts';
 import { identityName } from '../data/home-folders.ts';
 import { FrequentLog } from '../log/frequent-log.ts';
 import type { Log } from '../log/log.ts';
+import type { MergedConfig } from '../settings/merge-settings.ts';
 
 /**
  * Checks the flows of a configuration, which a program may have made, and returns their readers.
@@ -19,18 +21,31 @@ export async function checkedReaders(config: Config): Promise<BrokerOptions['rea
   if (!config.flows?.length) return {};
   const issues = (await import('../config/flow-issues.ts')).flowIssues(config);
   if (issues.length > 0) throw new ConfigError(issues);
-  return (await import('@godwit/flows')).readersOf(config);
+  return flowReaders(config);
+}
+
+/** The readers of flows that are checked already. */
+export async function flowReaders(config: MergedConfig): Promise<BrokerOptions['readers']> {
+  return hasFlows(config) ? (await import('@godwit/flows')).readersOf(config) : {};
+}
+
+export function hasSameFlows(one: MergedConfig, other: MergedConfig): boolean {
+  return isDeepStrictEqual([one.flows, one.failedFlows], [other.flows, other.failedFlows]);
+}
+
+function hasFlows({ flows, failedFlows }: MergedConfig): boolean {
+  return Boolean(flows?.length || failedFlows?.length);
 }
 
 /** Returns null if there is no flow, neither in the configuration nor in the data. */
 export async function openFlows(
-  config: Config,
+  config: MergedConfig,
   broker: Broker,
   engine: Engine,
   log: Log,
   clusterDataId: string | undefined,
 ): Promise<Flows | null> {
-  if (!config.flows?.length && broker.readers.names.length === 0) return null;
+  if (!hasFlows(config) && broker.readers.names.length === 0) return null;
   const { Flows, readersOf } = await import('@godwit/flows');
   // The first reader raises the data format, which replaces the file that identifies the data.
   for (const reader of Object.entries(readersOf(config))) await broker.readers.set(...reader);

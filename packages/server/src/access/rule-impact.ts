@@ -1,0 +1,66 @@
+/** Finds what the connected clients would lose if other rules were in force. Changes nothing. */
+import type { RuleImpact } from '@godwit/admin';
+import type { Authorizer, ClientAcl } from '@godwit/auth';
+import type { Broker } from '@godwit/broker';
+import { parseTopicFilter } from '@godwit/protocol';
+import { systemClock } from '@godwit/runtime';
+import type { Security } from './security.ts';
+
+type Loss = RuleImpact['clients'][number]['lost'][number];
+
+const clientsMax = 100;
+const lossesMax = 10;
+/** Clients that are checked before the event loop gets a turn. */
+const clientsAtOnce = 256;
+
+/** @param draft takes the place of the rules of `[acl]` */
+export async function ruleImpact(
+  { inspector }: Broker,
+  security: Security,
+  draft: Authorizer,
+): Promise<RuleImpact> {
+  const impact = { disconnected: 0, affected: 0, clients: [] as RuleImpact['clients'][number][] };
+  let seen = 0;
+  for (const { client, will } of inspector.connected()) {
+    seen += 1;
+    if (seen % clientsAtOnce === 0) await new Promise<void>(next => systemClock.defer(next));
+    if (security.authorizerOf(client) !== security.authorizer) continue;
+    const after = draft.resolve(client);
+    if (after === null) continue;
+    const before = security.authorizer.of(client);
+    const filters = Array.from(inspector.subscriptions(client.clientId) ?? [], one => one.filter);
+    const ending: Loss[] = filters
+      .filter(filter => !after.subscribe(filter).isAllowed)
+      .map(topic => ({ action: 'subscribe', topic }));
+    if (will !== undefined && !after.publish(will.topic, will.qos, will.retain).isAllowed) {
+      ending.push({ action: 'will', topic: will.topic });
+    }
+    const lost = [...ending, ...quietLosses(before, after, filters)].slice(0, lossesMax);
+    if (lost.length === 0) continue;
+    const isDisconnected = ending.length > 0;
+    impact.affected += 1;
+    impact.disconnected += Number(isDisconnected);
+    if (impact.clients.length === clientsMax) continue;
+    const { clientId, username = null } = client;
+    impact.clients.push({ clientId, username, isDisconnected, lost });
+  }
+  return impact;
+}
+
+/** The losses that leave a client connected: topics that it has published to, and deliveries. */
+function* quietLosses(
+  before: ClientAcl | null,
+  after: ClientAcl,
+  filters: readonly string[],
+): Generator<Loss> {
+  const topics = new Set<string>();
+  for (const { topic, qos, retain } of before?.recentPublishes() ?? []) {
+    if (!after.publish(topic, qos, retain).isAllowed) topics.add(topic);
+  }
+  for (const topic of topics) yield { action: 'publish', topic };
+  for (const topic of filters) {
+    const { filter } = parseTopicFilter(topic)!;
+    const gets = (acl: ClientAcl | null): boolean => acl?.receiveDecision(filter).isAllowed ?? true;
+    if (gets(before) && !gets(after)) yield { action: 'receive', topic };
+  }
+}

@@ -1,0 +1,122 @@
+/**
+ * The kinds of stored settings. A document has the keys of the matching TOML table and passes the
+ * same checks. This file is loaded with the first setting, because the schema is slow to load.
+ */
+import type { FieldIssue, SettingDocument } from '@godwit/admin';
+import { type AclRule, AclRuleError, aclRule } from '@godwit/auth';
+import { type ClientLimitRule, clientLimitRulesMax } from '@godwit/broker';
+import type { FlowSettings } from '@godwit/flows';
+import { checkTable } from '../config/check.ts';
+import type { Config } from '../config/config.ts';
+import { flowsMax } from '../config/flow-schema.ts';
+import { invalid } from './setting-error.ts';
+
+export interface SettingKind<Value = unknown> {
+  /** The word for one setting in messages. */
+  readonly noun: string;
+  /** The list in the configuration that the values join, and the list's name in an export. */
+  readonly list: string;
+  /** Upper bound on the settings, with those of the file, or on the sum of their `size`. */
+  readonly countMax: number;
+  /** Checks a document by itself. @throws SettingError */
+  parse(name: string, document: SettingDocument): Value;
+  /** The name of a table of `list`. Default: its key `name`. */
+  nameOf?(table: Value): string;
+  size?(value: Value): number;
+  /** Why `config` leaves no use for any setting of this kind; null if there is one. */
+  whyUnused?(config: Config): string | null;
+  /** The faults of a configuration whose `list` has stored values. Paths begin with the list. */
+  faults?(config: Config): Promise<readonly ConfigFault[]>;
+}
+
+export interface ConfigFault {
+  readonly path: readonly string[];
+  readonly message: string;
+  readonly offset?: number;
+}
+
+const ruleSets: SettingKind<readonly AclRule[]> = {
+  noun: 'rule set',
+  list: 'ruleSets',
+  countMax: 100_000,
+  parse: parseRuleSet,
+  size: rules => rules.length,
+  whyUnused: ({ acl }) => (acl.store ? null : 'rule sets need acl.store = true'),
+};
+
+const flows: SettingKind<FlowSettings> = {
+  noun: 'flow',
+  list: 'flows',
+  countMax: flowsMax,
+  parse: (name, document) => parseTable('flows', withName(name, document)),
+  faults: async config => (await import('@godwit/flows')).checkFlows(config),
+};
+
+const clientLimits: SettingKind<ClientLimitRule> = {
+  noun: 'client limit',
+  list: 'clientLimits',
+  countMax: clientLimitRulesMax,
+  nameOf: ({ kind, value }) => `${kind}:${value}`,
+  parse(name, document) {
+    const rule = parseTable<ClientLimitRule>('clientLimits', document);
+    const expected = clientLimits.nameOf!(rule);
+    if (name === expected) return rule;
+    throw invalid([{ field: 'name', message: `expected the name ${expected}` }]);
+  },
+};
+
+/** By the kind's path below `/api/v1`, which is also the start of its stored keys. */
+export const settingKinds: ReadonlyMap<string, SettingKind> = new Map<string, SettingKind>([
+  ['rule-sets', ruleSets],
+  ['flows', flows],
+  ['client-limits', clientLimits],
+]);
+
+/** Checks a table of `list` against the configuration's schema. @throws SettingError */
+function parseTable<Value>(list: string, table: object): Value {
+  const { value, faults } = checkTable(list, table);
+  if (value !== undefined) return value as Value;
+  throw invalid(
+    faults.map(({ path, message }) => ({
+      field: path.slice(2).join('.'),
+      message: message.replace(`${list}.0.`, ''),
+    })),
+  );
+}
+
+function withName(name: string, document: SettingDocument): object {
+  if (!('name' in document)) return { name, ...document };
+  throw invalid([{ field: 'name', message: 'name belongs in the path, not in the document' }]);
+}
+
+function parseRuleSet(name: string, document: SettingDocument): readonly AclRule[] {
+  const { rules, description = '', ...others } = document;
+  const issues: FieldIssue[] = Object.keys(others).map(field => ({
+    field,
+    message: `there is no ${field}; expected rules, description`,
+  }));
+  if (!/^\P{Cc}{1,255}$/u.test(name) || !name.isWellFormed()) {
+    issues.push({
+      field: 'name',
+      message: 'a name has 1 to 255 characters, and no control characters',
+    });
+  }
+  if (typeof description !== 'string') {
+    issues.push({ field: 'description', message: 'description: expected a text' });
+  }
+  if (!Array.isArray(rules)) {
+    throw invalid([...issues, { field: 'rules', message: 'rules: expected a list of rules' }]);
+  }
+  const parsed = rules.flatMap((rule, at) => {
+    try {
+      return [aclRule(rule, `rule set ${name}, rule ${at + 1}`)];
+    } catch (error) {
+      if (!(error instanceof AclRuleError)) throw error;
+      const field = `rules.${at}${error.key && `.${error.key}`}`;
+      issues.push({ field, message: `rules.${at}: ${error.message}` });
+      return [];
+    }
+  });
+  if (issues.length > 0) throw invalid(issues);
+  return parsed;
+}
