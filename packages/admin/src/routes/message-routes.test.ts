@@ -38,3 +38,20 @@ test('POST /messages with QoS 1 waits for the storage, and reports a refusal', a
   await broker.close();
   equal((await publish('late')).status, 503);
 });
+
+test('retained messages are searched, and removed by a filter', async t => {
+  const { broker, call } = await adminBench(t);
+  const old = Array.from({ length: 1200 }, (_, at) => `old/${at}`);
+  for (const topic of [...old, 'old', 'older/Hall']) broker.publish(topic, 'x', { retain: true });
+  const topics = async (query = ''): Promise<string[]> => {
+    const { items } = await json(await call(`/api/v1/retained?${query}`));
+    return items.map(({ topic }: { topic: string }) => topic);
+  };
+  const remove = (query: string) => call(`/api/v1/retained?${query}`, { method: 'DELETE' });
+  deepEqual(await topics('search=r/hA'), ['older/Hall']);
+  equal((await remove('')).status, 400);
+  equal((await remove('filter=old/%23/1')).status, 400);
+  deepEqual(await json(await remove('filter=old/%23&dryRun=true')), { removed: 1201 });
+  deepEqual(await json(await remove('filter=old/%23')), { removed: 1201 });
+  deepEqual(await topics(), ['older/Hall']);
+});

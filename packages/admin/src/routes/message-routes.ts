@@ -9,6 +9,7 @@ import {
 } from '@godwit/broker';
 import { isValidTopicName, parseTopicFilter } from '@godwit/protocol';
 import { z } from 'zod';
+import type { AdminSystem } from '../admin-system.ts';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
 import { home } from './home-field.ts';
@@ -70,14 +71,33 @@ export const messageRoutes: readonly Route[] = [
     query: z.strictObject({
       ...pageQuery,
       filter: topic.default('#'),
+      search: z.string().max(65_535).optional().describe('Part of the topic, in any case.'),
       payloads: z.stringbool().optional().describe('Adds the payloads of up to 8 KiB.'),
     }),
     answer: pageOf(summary.extend({ payloadBase64: z.base64().optional() })),
     async run({ query }, { broker }, { pager }) {
       const all = broker.inspector.retained(checkedFilter(query.filter));
-      const isWanted = (message: RetainedInfo): boolean => isListedHere(broker, message.topic);
+      const search = query.search?.toLowerCase() ?? '';
+      const isWanted = ({ topic }: RetainedInfo): boolean =>
+        topic.toLowerCase().includes(search) && isListedHere(broker, topic);
       const page = await pager.page({ name: 'retained', items: () => all, isWanted }, query);
       return { ...page, items: page.items.map(query.payloads ? withSmallPayload : summaryOf) };
+    },
+  }),
+  route({
+    method: 'delete',
+    path: '/retained',
+    summary:
+      'Removes the retained messages that match a filter, by publishing an empty one to each topic.',
+    scope: 'write',
+    query: z.strictObject({
+      filter: topic,
+      dryRun: z.stringbool().optional().describe('Only counts them.'),
+    }),
+    answer: z.object({ removed: z.int().min(0) }),
+    async run({ query: { filter, dryRun = false }, note }, system) {
+      note({ filter, ...(dryRun && { dryRun }) });
+      return { removed: await removeRetained(system, checkedFilter(filter), dryRun) };
     },
   }),
   route({
@@ -182,6 +202,32 @@ export const messageRoutes: readonly Route[] = [
     },
   }),
 ];
+
+/** Retained messages removed before other work goes first. */
+const removedAtOnce = 500;
+
+/** @returns how many messages matched, once their removal is durable */
+async function removeRetained(
+  { broker, clock }: AdminSystem,
+  filter: string,
+  isDryRun: boolean,
+): Promise<number> {
+  // List first: a device that answers a removal with a new message must not prolong the walk.
+  const topics: string[] = [];
+  const pause = (): Promise<void> => new Promise(next => clock.defer(next));
+  let seen = 0;
+  for (const message of broker.inspector.retained(filter)) {
+    if (isListedHere(broker, message.topic)) topics.push(message.topic);
+    if (++seen % removedAtOnce === 0) await pause();
+  }
+  if (isDryRun) return topics.length;
+  for (const [at, topic] of topics.entries()) {
+    publishAtOnce(broker, topic, '', { retain: true });
+    if ((at + 1) % removedAtOnce === 0) await pause();
+  }
+  await broker.publishDurably([]);
+  return topics.length;
+}
 
 /** Every home has a copy of the `$SYS` topics, and two homes have a topic that is moving. */
 function isListedHere({ mesh, inspector }: Broker, topic: string): boolean {

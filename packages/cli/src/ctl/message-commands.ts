@@ -19,7 +19,7 @@ export const messageCommands: readonly CtlCommand[] = [
     path: '/retained',
     argument: 'filter',
     columns: ['topic', 'qos', 'payloadBytes'],
-    options: paging,
+    options: [...paging, option('--search <text>', 'part of the topic, in any case')],
   }),
   listing({
     usage: 'tree [prefix]',
