@@ -14,9 +14,11 @@ import { chromiumMissing, type Look, Visitor } from './browser.ts';
 import { testFlowPages } from './flow-pages.ts';
 import { Godwit, reader, root, user } from './godwit.ts';
 import { Plant, staff, staffPassword } from './plant.ts';
+import { testTopicPages } from './topic-pages.ts';
 
 const timeout = 300_000;
-const bytesMax = 100_000;
+const watchingBytesMax = 100_000;
+const managingBytesMax = 25_000;
 
 const desktop = { width: 1360, height: 850 };
 const phone = { width: 390, height: 844 };
@@ -41,7 +43,8 @@ const pages = [
   ['/bans', '198.51.100.0/24'],
   ['/explain', 'May a client do this?'],
   ['/limits', 'connectionsMax'],
-  ['/activity', 'post users'],
+  ['/activity', 'New connections'],
+  ['/audit', 'post users'],
   ['/configuration', 'acl.file'],
 ] as const;
 
@@ -54,16 +57,18 @@ function build(): void {
 
 before(build);
 
-test('the whole dashboard takes less than 100 kB', () => {
+test('watching downloads less than 100 kB, and managing less than 25 kB more', () => {
   const folder = dashboardFolder();
   ok(folder !== undefined);
   const files = readdirSync(folder, { recursive: true, withFileTypes: true });
   const isCompressed = ({ name }: { readonly name: string }): boolean => /\.(gz|woff2)$/.test(name);
-  const sizes = files
-    .filter(isCompressed)
-    .map(({ parentPath, name }) => statSync(join(parentPath, name)).size);
-  const bytes = sizes.reduce((sum, size) => sum + size, 0);
-  ok(bytes < bytesMax, `${bytes} bytes, compressed`);
+  const bytes = { watching: 0, managing: 0 };
+  for (const { parentPath, name } of files.filter(isCompressed)) {
+    bytes[name.startsWith('managing-') ? 'managing' : 'watching'] += statSync(
+      join(parentPath, name),
+    ).size;
+  }
+  ok(bytes.watching < watchingBytesMax && bytes.managing < managingBytesMax, JSON.stringify(bytes));
 });
 
 suite('dashboard', { skip: chromiumMissing }, () => {
@@ -91,7 +96,7 @@ suite('dashboard', { skip: chromiumMissing }, () => {
     const visitor = await Visitor.come(browser, godwit.adminUrl, look);
     await visitor.goTo('/');
     await visitor.signIn(as.name, as.password);
-    await visitor.page.getByRole('navigation').waitFor();
+    await visitor.page.getByRole('navigation', { name: 'Pages' }).waitFor();
     return visitor;
   }
 
@@ -112,6 +117,7 @@ suite('dashboard', { skip: chromiumMissing }, () => {
   }
 
   testFlowPages(() => browser);
+  testTopicPages({ signedIn, mqttUrl: () => godwit.mqttUrl });
 
   test('with two homes, it shows the clients and messages of both', { timeout }, async () => {
     await using threaded = await Godwit.start('[threads]\nhomes = 2');
@@ -123,6 +129,11 @@ suite('dashboard', { skip: chromiumMissing }, () => {
     await page.getByRole('row', { name: /^gauge .* 1$/ }).waitFor();
     await visitor.goTo('/cluster');
     await page.getByRole('row', { name: /^1 thread 512 1 / }).waitFor();
+    for (let n = 0; n < 20; n += 1) await client.publish(`old/${n}`, 'x', { qos: 1, retain: true });
+    await visitor.goTo('/topics');
+    await page.getByRole('button', { name: 'Delete the retained messages of old/#' }).click();
+    await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click();
+    await page.getByText('Deleted 20 retained messages').waitFor();
     await client.publish('tide', 'rising', { qos: 1, retain: true });
     await visitor.goTo('/live?filter=tide');
     await page.getByText('rising').waitFor();

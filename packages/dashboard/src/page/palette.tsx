@@ -3,8 +3,10 @@ import { systemClock, type Timer } from '@godwit/runtime';
 import { signal } from '@preact/signals';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { api } from './api/api.ts';
+import { seenTopics } from './live/seen-topics.ts';
+import { findTopics } from './live/topic-search.ts';
 import './palette.css';
-import { pages } from './pages/pages.ts';
+import { groups, tabsOf } from './pages/pages.ts';
 import { Icon, type IconName } from './parts/icon.tsx';
 import { linkTo } from './router.ts';
 
@@ -15,17 +17,18 @@ interface Hit {
   readonly link: string;
 }
 
-const clientsShown = 6;
+/** Upper bound on the clients found, and on the topics found. */
+const hitsMax = 6;
 const typingMs = 150;
 
 const isOpen = signal(false);
 const text = signal('');
-const clients = signal<readonly Hit[]>([]);
+const matches = signal<readonly Hit[]>([]);
 const chosen = signal(0);
 
 export function openPalette(): void {
   text.value = '';
-  clients.value = [];
+  matches.value = [];
   chosen.value = 0;
   isOpen.value = true;
 }
@@ -47,36 +50,57 @@ function search(typed: string): void {
   text.value = typed;
   chosen.value = 0;
   typing?.cancel();
-  if (typed === '') clients.value = [];
-  else typing = systemClock.after(typingMs, () => void findClients(typed));
+  if (typed === '') matches.value = [];
+  else typing = systemClock.after(typingMs, () => void find(typed));
 }
 
-async function findClients(typed: string): Promise<void> {
-  const { items } = await api
-    .clients({ search: typed, limit: clientsShown })
-    .catch(() => ({ items: [] }));
+async function find(typed: string): Promise<void> {
+  const [{ items }, retained] = await Promise.all([
+    api.clients({ find: typed, limit: hitsMax }).catch(() => ({ items: [] })),
+    api.findRetained(typed, [], hitsMax).catch(() => []),
+  ]);
   if (typed !== text.value) return;
-  clients.value = items.map(({ clientId, isConnected }) => ({
-    icon: 'clients',
-    text: clientId,
-    hint: isConnected ? 'connected' : 'away',
-    link: linkTo('/client', { id: clientId }),
-  }));
+  const clients = items.map(
+    ({ clientId, isConnected, connection }): Hit => ({
+      icon: 'clients',
+      text: clientId,
+      hint: isConnected ? (connection?.username ?? 'connected') : 'away',
+      link: linkTo('/client', { id: clientId }),
+    }),
+  );
+  const topics = findTopics(typed, retained, seenTopics.value.pulse)
+    .slice(0, hitsMax)
+    .map(
+      ({ topic }): Hit => ({
+        icon: 'topics',
+        text: topic,
+        hint: 'topic',
+        link: linkTo('/topic', { name: topic }),
+      }),
+    );
+  matches.value = [...clients, ...topics];
 }
 
 function hits(): readonly Hit[] {
   const typed = text.value;
   const asked = typed.toLowerCase();
-  const ofPages = pages
-    .filter(({ title, within }) => within === undefined && title.toLowerCase().includes(asked))
-    .map(({ icon, title, path }) => ({ icon, text: title, hint: 'page', link: linkTo(path) }));
+  const ofPages = groups.flatMap(group =>
+    tabsOf(group)
+      .filter(({ title }) => title.toLowerCase().includes(asked))
+      .map(({ title, path }) => ({
+        icon: group.icon,
+        text: title,
+        hint: 'page',
+        link: linkTo(path),
+      })),
+  );
   const follow: Hit = {
     icon: 'live',
     text: typed,
     hint: 'follow this topic',
     link: linkTo('/live', { filter: typed }),
   };
-  return [...ofPages, ...clients.value, ...(typed === '' ? [] : [follow])];
+  return [...ofPages, ...matches.value, ...(typed === '' ? [] : [follow])];
 }
 
 export function Palette() {

@@ -1,9 +1,9 @@
 /** The frame around every page: navigation, broker status and the current user. */
 import { signal } from '@preact/signals';
-import { useEffect, useRef } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import { alarms, useAlarms } from './live/alarms.ts';
 import { updates } from './live/updates.ts';
-import { pageAt, pages } from './pages/pages.ts';
+import { groups, type PageGroup, tabsOf } from './pages/pages.ts';
 import { openPalette, Palette } from './palette.tsx';
 import { MissingHomes } from './parts/alarms.tsx';
 import { Godwit, Icon, type IconName } from './parts/icon.tsx';
@@ -15,14 +15,14 @@ import { me, signOut } from './session.ts';
 import './shell.css';
 import { type Theme, theme } from './theme.ts';
 
-const entries = pages.filter(({ within }) => within === undefined);
 /** Number of entries in the navigation bar on a phone. The others are under `More`. */
 const inBar = 4;
 
 export function Shell() {
   useAlarms();
   const { path } = place.value;
-  const page = pageAt(path);
+  const group = groups.find(({ pages }) => pages.some(one => one.path === path));
+  const page = group?.pages.find(one => one.path === path);
   const main = useRef<HTMLElement>(null);
   const isFirst = useRef(true);
   const title = page?.title ?? 'Nothing here';
@@ -30,27 +30,31 @@ export function Shell() {
     document.title = `${title} · Godwit`;
     if (!isFirst.current) main.current?.focus({ preventScroll: true });
     isFirst.current = false;
-    scrollTo(0, 0);
   }, [path]);
+  // Runs before the effects of the page, which may restore its own position.
+  useLayoutEffect(() => void scrollTo(0, 0), [path]);
   return (
     <div class="shell">
       <button type="button" class="skip" onClick={() => main.current?.focus()}>
         Skip to the page
       </button>
-      <Navigation current={page?.within ?? path} />
-      <main id="main" tabIndex={-1} ref={main}>
-        <MissingHomes />
-        {page === undefined ? (
-          <>
-            <h1>{title}</h1>
-            <Empty title="There is no page of this name">
-              <a href={linkTo('/')}>Go to the overview</a>
-            </Empty>
-          </>
-        ) : (
-          <page.Component />
-        )}
-      </main>
+      <Navigation current={group} />
+      <div class="content">
+        {group && <Tabs group={group} current={page?.within ?? path} />}
+        <main id="main" tabIndex={-1} ref={main}>
+          <MissingHomes />
+          {page === undefined ? (
+            <>
+              <h1>{title}</h1>
+              <Empty title="There is no page of this name">
+                <a href={linkTo('/')}>Go to the overview</a>
+              </Empty>
+            </>
+          ) : (
+            <page.Component />
+          )}
+        </main>
+      </div>
       <Palette />
       <QuestionDialog />
       <Notices />
@@ -58,11 +62,28 @@ export function Shell() {
   );
 }
 
+function Tabs({ group, current }: { readonly group: PageGroup; readonly current: string }) {
+  const tabs = useRef<HTMLElement>(null);
+  useEffect(() => {
+    const tab = tabs.current?.querySelector<HTMLElement>('[aria-current]');
+    if (tab) tabs.current?.scrollTo(tab.offsetLeft - innerWidth / 3, 0);
+  }, [current]);
+  return (
+    <nav class="tabs" aria-label={group.question} ref={tabs}>
+      {tabsOf(group).map(({ path, title }) => (
+        <a key={path} href={linkTo(path)} aria-current={path === current ? 'page' : undefined}>
+          {title}
+        </a>
+      ))}
+    </nav>
+  );
+}
+
 const isMoreOpen = signal(false);
 
-function Navigation({ current }: { readonly current: string }) {
+function Navigation({ current }: { readonly current: PageGroup | undefined }) {
   const isMore = isMoreOpen.value;
-  const isBehind = entries.findIndex(({ path }) => path === current) >= inBar;
+  const isBehind = current !== undefined && groups.indexOf(current) >= inBar;
   return (
     <nav class="rail" aria-label="Pages" data-more={isMore}>
       <a class="brand" href={linkTo('/')}>
@@ -75,17 +96,20 @@ function Navigation({ current }: { readonly current: string }) {
         <kbd>{/Mac|iP/.test(navigator.platform) ? '⌘K' : 'Ctrl K'}</kbd>
       </button>
       <ul class="entries">
-        {entries.map(({ path, title, icon, isApart }, at) => (
-          <li key={path} class={`${at < inBar ? '' : 'rest'} ${isApart ? 'apart' : ''}`}>
+        {groups.map(({ pages: [{ path }], title, question, icon }, at) => (
+          <li key={path} class={at < inBar ? undefined : 'rest'}>
             <a
               href={linkTo(path)}
-              aria-current={path === current ? 'page' : undefined}
+              aria-current={title === current?.title ? 'true' : undefined}
               onClick={() => {
                 isMoreOpen.value = false;
               }}
             >
               <Icon name={icon} />
-              <span>{title}</span>
+              <span>
+                {title}
+                <small>{question}</small>
+              </span>
               {path === '/' && alarms.value.length > 0 && (
                 <b class="badge">
                   {alarms.value.length}

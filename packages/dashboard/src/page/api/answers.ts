@@ -28,6 +28,11 @@ export interface RetainedSummary extends Omit<RetainedInfo, 'payload'> {
   readonly payloadBytes: number;
 }
 
+export interface RetainedPreview extends RetainedSummary {
+  /** The beginning of the payload. */
+  readonly previewBase64: string;
+}
+
 export interface Limit extends ConfigValue, LimitUse {
   /** False if the value is 0 and means unlimited. */
   readonly isBound: boolean;
@@ -75,7 +80,7 @@ export interface Attribute {
 export interface TopicLevel {
   readonly name: string;
   /** The retained message of this exact topic. */
-  readonly message: (RetainedSummary & { readonly previewBase64: string }) | null;
+  readonly message: RetainedPreview | null;
   /** Topics further down that have a retained message, counted to 1,000. */
   readonly below: number;
   /** The message further down, if there is exactly one. */

@@ -17,6 +17,7 @@ import type {
   Member,
   Page,
   QueuedMessage,
+  RetainedPreview,
   RetainedSummary,
   Sample,
   Session,
@@ -94,6 +95,27 @@ export const api = {
 
   topics: (query: Query, signal?: AbortSignal) =>
     request<Page<TopicLevel>>('GET', '/retained/tree', { query, signal }),
+  /** @param reserved top levels with a `$` that are searched too */
+  async findRetained(
+    search: string,
+    reserved: readonly string[],
+    limit: number,
+    signal?: AbortSignal,
+  ): Promise<readonly RetainedPreview[]> {
+    const pages = await Promise.all(
+      ['#', ...reserved.map(name => `${name}/#`)].map(filter =>
+        request<Page<RetainedSummary & { payloadBase64?: string }>>('GET', '/retained', {
+          query: { filter, search, limit, payloads: true },
+          signal,
+        }),
+      ),
+    );
+    return pages.flatMap(({ items }) =>
+      items.map(({ payloadBase64 = '', ...rest }) => ({ ...rest, previewBase64: payloadBase64 })),
+    );
+  },
+  clearRetained: (filter: string, dryRun: boolean) =>
+    request<{ removed: number }>('DELETE', '/retained', { query: { filter, dryRun } }),
   /** Null where nothing is retained. */
   retained: (topic: string, signal?: AbortSignal) =>
     request<RetainedSummary>('GET', '/retained/message', { query: { topic }, signal }).catch(

@@ -1,4 +1,5 @@
 /** Formats payloads as text, indented JSON or a hex dump. */
+import { exactJson } from './exact-json.ts';
 
 const bytesShownMax = 64 * 1024;
 const bytesOfLine = 16;
@@ -35,11 +36,8 @@ export function longPayload(payload: Uint8Array): string {
 
 function indented(text: string): string {
   if (!/^\s*[[{]/.test(text)) return text;
-  try {
-    return JSON.stringify(JSON.parse(text), null, 2);
-  } catch {
-    return text;
-  }
+  const json = exactJson(text);
+  return json === undefined ? text : JSON.stringify(json, null, 2);
 }
 
 function hexOf(bytes: Uint8Array): string {

@@ -15,6 +15,13 @@ export function rate(value: number): string {
   return value > 0 && value < 9.95 ? value.toFixed(1) : count(value);
 }
 
+const precise = new Intl.NumberFormat('en', { maximumSignificantDigits: 10 });
+
+/** A number from a payload, as `1,013.25`, without the noise of binary fractions. */
+export function reading(value: number): string {
+  return precise.format(value);
+}
+
 const byteUnits = ['B', 'kB', 'MB', 'GB', 'TB'];
 
 /** As `12.4 kB`; a kilobyte has 1,000 bytes. */

@@ -1,111 +1,160 @@
-/** Tracks the live message rate of each topic and its parent levels, and each last payload. */
+/** Tracks the live message rate of each topic and its parent levels, and each topic's last values. */
+import type { Message } from '@godwit/client';
 import { systemClock, type Timer } from '@godwit/runtime';
 import { type ReadonlySignal, signal } from '@preact/signals';
 import { follow } from './mqtt.ts';
 
-export interface Beat {
-  /** Wall time in seconds of the last message of this very topic; 0 for none. */
-  readonly atSeconds: number;
-  /** Messages per second, averaged over the last few seconds. */
-  readonly rate: number;
-  /** The last payload on this exact topic; undefined if only subtopics had messages. */
-  readonly payload: Uint8Array | undefined;
+export interface Value {
+  readonly atMs: number;
+  readonly payload: Uint8Array;
 }
 
-interface Counted {
+export interface Beat {
+  /** Messages per second, averaged over the last few seconds. */
   rate: number;
+  /** Messages in the current second. */
   count: number;
-  atSeconds: number;
-  payload: Uint8Array | undefined;
+  /** The last two messages of this very topic, the newest first; none if only subtopics had any. */
+  values: readonly (Value & { readonly isCut: boolean })[];
 }
 
 /** Upper bound on tracked topics and levels. Further ones are ignored. */
-const pathsMax = 20_000;
+export const pathsMax = 50_000;
+/** Longer payloads are cut. */
+const payloadBytesMax = 1_024;
 /** Weight of the last second in a rate. */
 const freshness = 0.3;
 const tickMs = 1_000;
 
 export class Pulse {
-  readonly #beats = new Map<string, Counted>();
+  readonly #beats = new Map<string, Beat>();
   /** Child level names by prefix. A prefix ends in `/`, or is empty for the top level. */
-  readonly #names = new Map<string, string[]>();
+  readonly #names = new Map<string, Set<string>>();
   readonly #version = signal(0);
-  readonly #paths = signal(0);
+  /** Publishes {@link #shapeNow} once per second. */
+  readonly #shape = signal(0);
+  /** Changes whenever a topic appears or disappears. */
+  #shapeNow = 0;
   #timer: Timer | undefined;
-  #stop: (() => void) | undefined;
-  #isOver = false;
+  #subscription: Promise<() => void> | undefined;
 
   /** Changes each second. */
   get version(): ReadonlySignal<number> {
     return this.#version;
   }
 
+  get isFull(): boolean {
+    this.#shape.value;
+    return this.#beats.size >= pathsMax;
+  }
+
   /** @param path a topic or a topic prefix */
-  of(path: string): Beat | undefined {
+  of(path: string): Readonly<Beat> | undefined {
     return this.#beats.get(path);
   }
 
   /** The levels below a prefix, such as `site/`, that have seen messages. */
-  after(prefix: string): readonly string[] {
-    this.#paths.value;
-    return this.#names.get(prefix) ?? [];
+  after(prefix: string): ReadonlySet<string> {
+    this.#shape.value;
+    return this.#names.get(prefix) ?? new Set();
   }
 
-  async start(): Promise<void> {
-    const take = ({ topic, payload }: { topic: string; payload: Uint8Array }): void =>
-      this.#take(topic, payload);
-    const stop = await follow('#', take, { retainHandling: 2 });
-    if (this.#isOver) return stop();
-    this.#stop = stop;
-    this.#tick();
+  /** The topics that had a message and contain `text` in any case. */
+  find(text: string): readonly string[] {
+    this.#shape.value;
+    const part = text.toLowerCase();
+    return [...this.#beats]
+      .filter(([path, { values }]) => values.length > 0 && path.toLowerCase().includes(part))
+      .map(([path]) => path);
   }
 
+  /** Subscribes to all topics, unless it has already. */
+  start(): void {
+    if (this.#subscription !== undefined) return;
+    const init = { retainHandling: 2, retainAsPublished: true } as const;
+    const subscription = follow('#', message => this.#take(message), init).catch(() => {
+      if (this.#subscription === subscription) this.stop();
+      return () => {};
+    });
+    this.#subscription = subscription;
+    this.#tick(0);
+  }
+
+  /** Unsubscribes, and keeps the topics and their values. */
   stop(): void {
-    this.#isOver = true;
     this.#timer?.cancel();
-    this.#stop?.();
+    void this.#subscription?.then(unsubscribe => unsubscribe());
+    this.#subscription = undefined;
+    for (const beat of this.#beats.values()) Object.assign(beat, { rate: 0, count: 0 });
   }
 
-  #take(topic: string, payload: Uint8Array): void {
+  #take({ topic, payload, retain }: Message): void {
+    if (retain && payload.length === 0) {
+      this.#forget(topic);
+      return;
+    }
     for (let end = topic.indexOf('/'); end !== -1; end = topic.indexOf('/', end + 1)) {
       this.#count(topic.slice(0, end));
     }
     const beat = this.#count(topic);
     if (beat === undefined) return;
-    beat.payload = payload;
-    beat.atSeconds = systemClock.wallMs() / 1000;
+    if (beat.values.length === 0) this.#shapeNow += 1;
+    const value = {
+      atMs: systemClock.wallMs(),
+      payload: payload.slice(0, payloadBytesMax),
+      isCut: payload.length > payloadBytesMax,
+    };
+    beat.values = [value, ...beat.values.slice(0, 1)];
   }
 
-  #count(path: string): Counted | undefined {
+  #count(path: string): Beat | undefined {
     let beat = this.#beats.get(path);
     if (beat === undefined) {
       if (this.#beats.size >= pathsMax) return undefined;
-      beat = { rate: 0, count: 0, atSeconds: 0, payload: undefined };
+      beat = { rate: 0, count: 0, values: [] };
       this.#beats.set(path, beat);
-      this.#name(path);
+      const [prefix, name] = splitLast(path);
+      this.#names.set(prefix, (this.#names.get(prefix) ?? new Set<string>()).add(name));
+      this.#shapeNow += 1;
     }
     beat.count += 1;
     return beat;
   }
 
-  #name(path: string): void {
-    const start = path.lastIndexOf('/') + 1;
-    const prefix = path.slice(0, start);
-    const names = this.#names.get(prefix);
-    if (names === undefined) this.#names.set(prefix, [path.slice(start)]);
-    else names.push(path.slice(start));
+  /** Removes a topic whose retained message was cleared, and the levels that only led to it. */
+  #forget(path: string): void {
+    const beat = this.#beats.get(path);
+    if (beat === undefined) return;
+    beat.values = [];
+    this.#shapeNow += 1;
+    if (this.#names.has(`${path}/`)) return;
+    this.#beats.delete(path);
+    const [prefix, name] = splitLast(path);
+    const siblings = this.#names.get(prefix)!;
+    siblings.delete(name);
+    if (siblings.size > 0) return;
+    this.#names.delete(prefix);
+    const parent = prefix.slice(0, -1);
+    if (prefix !== '' && this.#beats.get(parent)?.values.length === 0) this.#forget(parent);
   }
 
-  #tick(): void {
+  /** @param seconds since the subscription */
+  #tick(seconds: number): void {
     // The first seconds weigh more, or every rate would start far too low.
-    const weight = Math.max(freshness, 1 / Math.max(1, this.#version.peek()));
+    const weight = Math.max(freshness, 1 / Math.max(1, seconds));
     for (const beat of this.#beats.values()) {
       const rate = beat.rate * (1 - weight) + beat.count * weight;
       beat.rate = rate < 0.01 ? 0 : rate;
       beat.count = 0;
     }
-    this.#version.value += 1;
-    this.#paths.value = this.#beats.size;
-    this.#timer = systemClock.after(tickMs, () => this.#tick());
+    this.#version.value = this.#version.peek() + 1;
+    this.#shape.value = this.#shapeNow;
+    this.#timer = systemClock.after(tickMs, () => this.#tick(seconds + 1));
   }
+}
+
+/** Splits `a/b/c` into `a/b/` and `c`. */
+function splitLast(path: string): readonly [prefix: string, name: string] {
+  const start = path.lastIndexOf('/') + 1;
+  return [path.slice(0, start), path.slice(start)];
 }

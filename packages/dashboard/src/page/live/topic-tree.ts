@@ -7,16 +7,20 @@ import type { TopicLevel } from '../api/answers.ts';
 import { api } from '../api/api.ts';
 import type { Pulse } from './pulse.ts';
 
-/** Page size for fetching a level's names. */
+/** The names of a level that are fetched and shown at once. */
 const namesOfPage = 200;
+/** The most names that the broker returns for one request. */
+const namesMax = 1_000;
 
 /** Sorts `room2` before `room10`. */
-const naturalOrder = new Intl.Collator('en', { numeric: true });
+export const naturalOrder: Intl.Collator = new Intl.Collator('en', { numeric: true });
 
 interface Branch {
   readonly levels: readonly TopicLevel[];
   /** Offset of the next page; null if all pages are loaded. */
   readonly next: number | null;
+  /** Upper bound on the names shown, including those that have only live traffic. */
+  readonly shownMax: number;
 }
 
 export type TreeRow =
@@ -32,7 +36,7 @@ export type TreeRow =
 
 export class TopicTree {
   readonly #branches = signal<ReadonlyMap<string, Branch>>(new Map());
-  readonly #open = signal<ReadonlySet<string>>(new Set(['']));
+  readonly #open = signal<ReadonlySet<string>>(new Set());
   readonly #error = signal<string | undefined>(undefined);
   readonly #pulse: Pulse;
 
@@ -61,49 +65,77 @@ export class TopicTree {
       return;
     }
     this.#open.value = open.add(prefix);
-    await this.load(prefix);
+    const [only, ...others] = await this.#load(prefix, 0, namesOfPage);
+    if (only === undefined || others.length > 0 || only.below === 0) return;
+    const inner = `${prefix}${only.name}/`;
+    if (!this.isOpen(inner)) await this.toggle(inner);
   }
 
-  /** Fetches the first or the next page of names under `prefix`. */
-  async load(prefix: string): Promise<void> {
-    const known = this.#branches.peek().get(prefix);
-    const offset = known?.next ?? 0;
+  /** Shows the next page of names under `prefix`. */
+  async more(prefix: string): Promise<void> {
+    const known = this.#branches.peek().get(prefix)!;
+    const shownMax = known.shownMax + namesOfPage;
+    if (known.next === null) this.#set(prefix, { ...known, shownMax });
+    else await this.#load(prefix, known.next, shownMax);
+  }
+
+  /** Fetches the open branches again. The first call also opens the root's only child. */
+  async refresh(): Promise<void> {
+    if (!this.#open.peek().has('')) return this.toggle('');
+    for (const prefix of this.#open.peek()) {
+      const shownMax = this.#branches.peek().get(prefix)?.shownMax ?? namesOfPage;
+      await this.#load(prefix, 0, Math.min(shownMax, namesMax));
+    }
+  }
+
+  /** The top levels that begin with `$`, which the filter `#` does not match. */
+  reserved(): readonly string[] {
+    const levels = this.#branches.value.get('')?.levels ?? [];
+    return levels.map(({ name }) => name).filter(name => name.startsWith('$'));
+  }
+
+  #set(prefix: string, branch: Branch): void {
+    this.#branches.value = new Map(this.#branches.peek()).set(prefix, branch);
+  }
+
+  /** Fetches the names under `prefix` from `offset` up to `shownMax`. */
+  async #load(prefix: string, offset: number, shownMax: number): Promise<readonly TopicLevel[]> {
+    const known = this.#branches.peek().get(prefix)?.levels.slice(0, offset) ?? [];
     // A topic may begin with `/`: then its first level is empty, and not the top.
     const asked = prefix === '' ? undefined : prefix.slice(0, -1) || null;
     try {
       const { items, next } = await api.topics({
         prefix: asked,
         offset,
-        limit: namesOfPage,
+        limit: shownMax - offset,
         leaves: true,
       });
-      const levels = offset === 0 ? items : [...(known?.levels ?? []), ...items];
-      this.#branches.value = new Map(this.#branches.peek()).set(prefix, { levels, next });
+      this.#set(prefix, { levels: [...known, ...items], next, shownMax });
       this.#error.value = undefined;
-      const [only, ...others] = levels;
-      if (only === undefined || others.length > 0 || only.below === 0) return;
-      const inner = `${prefix}${only.name}/`;
-      if (!this.isOpen(inner)) await this.toggle(inner);
+      return items;
     } catch (error) {
       this.#error.value = (error as Error).message;
+      return [];
     }
   }
 
   #after(prefix: string, depth: number): readonly TreeRow[] {
     const branch = this.#branches.value.get(prefix);
     if (branch === undefined) return [];
-    const rows = this.#levels(prefix, branch.levels).flatMap((level): readonly TreeRow[] => {
+    const levels = this.#levels(prefix, branch.levels);
+    const rows = levels.slice(0, branch.shownMax).flatMap((level): readonly TreeRow[] => {
       const path = prefix + level.name;
       const row = { kind: 'level', path, depth, level } as const;
       return this.isOpen(`${path}/`) ? [row, ...this.#after(`${path}/`, depth + 1)] : [row];
     });
-    return branch.next === null ? rows : [...rows, { kind: 'more', prefix, depth }];
+    const isWhole = branch.next === null && levels.length <= branch.shownMax;
+    return isWhole ? rows : [...rows, { kind: 'more', prefix, depth }];
   }
 
   /** Merges the retained levels with those that have only live traffic, sorted. */
   #levels(prefix: string, retained: readonly TopicLevel[]): readonly TopicLevel[] {
     const known = new Set(retained.map(({ name }) => name));
-    const others = this.#pulse.after(prefix).filter(name => !known.has(name));
+    const others = [...this.#pulse.after(prefix)].filter(name => !known.has(name));
     const passing = others.map(name => ({ name, message: null, below: 0 }));
     return [...retained, ...passing].sort((a, b) => naturalOrder.compare(a.name, b.name));
   }

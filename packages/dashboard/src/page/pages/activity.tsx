@@ -1,69 +1,12 @@
-/** The activity page: recent connects and disconnects, and the audit log. */
-import { systemClock } from '@godwit/runtime';
+/** The activity page: connects, disconnects and subscriptions as they happen. */
 import { useSignal } from '@preact/signals';
-import type { AuditEntry } from '../api/answers.ts';
-import { api } from '../api/api.ts';
 import { apiUrl } from '../api/request.ts';
-import { clockTime, shortTime } from '../format/times.ts';
-import { useResource } from '../live/resource.ts';
+import { clockTime } from '../format/times.ts';
 import { useStream } from '../live/stream.ts';
-import { Listed } from '../parts/listed.tsx';
 import { SimpleTable } from '../parts/simple-table.tsx';
 import { linkTo } from '../router.ts';
 
-const refreshMs = 5_000;
-const entriesMax = 200;
-const eventsShown = 30;
-
-export function Activity() {
-  const changes = useResource(
-    'audit',
-    signal => api.audit({ limit: entriesMax }, signal),
-    refreshMs,
-  );
-  return (
-    <>
-      <header class="head">
-        <h1>Activity</h1>
-      </header>
-      <Events />
-      <section>
-        <h2>Audit log</h2>
-        <Listed list={changes} none="Nobody has changed anything through the admin listener.">
-          {items => (
-            <SimpleTable
-              label="Changes, the newest first"
-              rows={items}
-              keyOf={({ time, path }) => `${time} ${path}`}
-              columns={[
-                {
-                  title: 'Time',
-                  cell: ({ time }) => shortTime(Date.parse(time), systemClock.wallMs()),
-                },
-                { title: 'Who', cell: ({ who }) => who },
-                {
-                  title: 'What',
-                  cell: entry => (
-                    <>
-                      <code>{whatOf(entry)}</code>
-                      {entry.status >= 400 && <b class="refused"> refused, {entry.status}</b>}
-                    </>
-                  ),
-                },
-              ]}
-            />
-          )}
-        </Listed>
-      </section>
-    </>
-  );
-}
-
-function whatOf({ method, path, details }: AuditEntry): string {
-  const about = Object.entries(details).map(([name, value]) => `${name}=${String(value)}`);
-  const [, , , ...place] = path.split('/').map(decodeURIComponent);
-  return [method.toLowerCase(), place.join('/'), ...about].join(' ');
-}
+const eventsShown = 100;
 
 interface ClientEvent {
   readonly number: number;
@@ -75,7 +18,7 @@ interface ClientEvent {
 
 const eventNames = ['connected', 'disconnected', 'subscribed', 'unsubscribed'];
 
-function Events() {
+export function Activity() {
   const events = useSignal<readonly ClientEvent[]>([]);
   const isOver = useSignal(false);
   useStream(
@@ -91,8 +34,10 @@ function Events() {
     },
   );
   return (
-    <section>
-      <h2>Clients</h2>
+    <>
+      <header class="head">
+        <h1>Activity</h1>
+      </header>
       {events.value.length === 0 ? (
         <p class="quiet">
           {isOver.value
@@ -121,6 +66,6 @@ function Events() {
           ]}
         />
       )}
-    </section>
+    </>
   );
 }

@@ -84,9 +84,6 @@ export function ClientLimits() {
   };
   return (
     <>
-      <p class="trail">
-        <a href={linkTo('/limits')}>Limits</a>
-      </p>
       <header class="head">
         <h1>Client limits</h1>
       </header>

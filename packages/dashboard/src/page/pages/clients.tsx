@@ -7,6 +7,7 @@ import { shortTime } from '../format/times.ts';
 import { bytes, count } from '../format/units.ts';
 import { Amount } from '../parts/amount.tsx';
 import { type Column, LongList } from '../parts/long-list.tsx';
+import { SearchField } from '../parts/search-field.tsx';
 import { Empty } from '../parts/states.tsx';
 import { linkTo, place, refine } from '../router.ts';
 import { reasonText } from './client-departure.tsx';
@@ -28,10 +29,9 @@ const columns: readonly Column<Session>[] = [
   },
   {
     title: 'User',
-    width: 'minmax(5rem, 1fr)',
-    isMinor: true,
-    cell: ({ connection, departure }) =>
-      (connection ?? departure)?.username ?? <span class="quiet">–</span>,
+    width: 'minmax(4rem, 1fr)',
+    cell: ({ connection, departure, owner }) =>
+      (connection ?? departure)?.username ?? owner ?? <span class="quiet">–</span>,
   },
   {
     title: 'Address',
@@ -78,6 +78,7 @@ const columns: readonly Column<Session>[] = [
     width: '5rem',
     sort: 'inflightMessages',
     isNumber: true,
+    isMinor: true,
     cell: ({ inflightMessages }) => <Amount value={inflightMessages} format={count} />,
   },
   {
@@ -98,7 +99,7 @@ export function Clients() {
   const isDescending = query.has('descending');
   const [, attribute, value] = /^([\w.-]+)=(.+)$/.exec(search) ?? [];
   const asked = {
-    ...(attribute === undefined ? { search } : { [`attr.${attribute}`]: value }),
+    ...(attribute === undefined ? { find: search } : { [`attr.${attribute}`]: value }),
     connected,
     sort,
     descending: isDescending,
@@ -109,15 +110,7 @@ export function Clients() {
         <h1>Clients</h1>
       </header>
       <search class="filters">
-        <label class="field wide">
-          Client identifier, or attribute=value
-          <input
-            type="search"
-            value={search}
-            placeholder="All"
-            onInput={event => refine({ search: event.currentTarget.value })}
-          />
-        </label>
+        <SearchField label="Identifier, user, address, or attribute=value" />
         <label class="field">
           State
           <select

@@ -10,7 +10,6 @@ import { Listed } from '../parts/listed.tsx';
 import { attempt } from '../parts/notices.tsx';
 import { textOf } from '../parts/side-form.tsx';
 import { SimpleTable } from '../parts/simple-table.tsx';
-import { linkTo } from '../router.ts';
 import { mayWrite } from '../session.ts';
 import './limits.css';
 
@@ -22,11 +21,6 @@ export function Limits() {
     <>
       <header class="head">
         <h1>Limits</h1>
-        <div class="actions">
-          <a class="button" href={linkTo('/client-limits')}>
-            Client limits
-          </a>
-        </div>
       </header>
       <Alarms />
       <Listed list={limits} none="There are none.">
@@ -99,13 +93,20 @@ function Hits({ limits }: { readonly limits: readonly Limit[] }) {
             {
               title: 'By',
               isMinor: true,
-              cell: ([, of]) => <span class="mono small">{of.map(nameOf).join(', ')}</span>,
+              cell: ([, of]) => (
+                <span class="mono small">{inForce(of).map(nameOf).join(', ')}</span>
+              ),
             },
           ]}
         />
       )}
     </section>
   );
+}
+
+/** Leaves out the limits that are switched off, unless all are: then a client's own limit was hit. */
+function inForce(limits: readonly Limit[]): readonly Limit[] {
+  return limits.some(({ isBound }) => isBound) ? limits.filter(({ isBound }) => isBound) : limits;
 }
 
 interface ChangeProps {

@@ -1,20 +1,14 @@
-/** All pages, in the order of the navigation. */
+/** All pages, grouped by the question that they answer. Each group is one entry of the menu. */
 
 import type { ComponentType } from 'preact';
 import type { IconName } from '../parts/icon.tsx';
 import { Activity } from './activity.tsx';
-import { Bans } from './bans.tsx';
 import { ClientPage } from './client.tsx';
-import { ClientLimits } from './client-limits.tsx';
 import { Clients } from './clients.tsx';
 import { Cluster } from './cluster.tsx';
-import { Configuration } from './configuration.tsx';
-import { Explain } from './explain.tsx';
-import { FlowPage } from './flow.tsx';
-import { Flows } from './flows.tsx';
 import { GroupPage } from './group.tsx';
-import { Limits } from './limits.tsx';
 import { Live } from './live.tsx';
+import { onDemand } from './on-demand.tsx';
 import { Overview } from './overview.tsx';
 import { Refused } from './refused.tsx';
 import { SlowClients } from './slow.tsx';
@@ -22,65 +16,96 @@ import { Subscriptions } from './subscriptions.tsx';
 import { Topic } from './topic.tsx';
 import { Topics } from './topics.tsx';
 import { Traffic } from './traffic.tsx';
-import { Users } from './users.tsx';
 
 export interface PageEntry {
   readonly path: string;
   readonly title: string;
-  readonly icon: IconName;
   readonly Component: ComponentType;
-  /** The parent navigation entry of a page that has no entry of its own. */
+  /** The path of the list that leads to this page, if the page has no tab of its own. */
   readonly within?: string;
-  /** The first of a group in the navigation. */
-  readonly isApart?: boolean;
 }
 
-export const pages: readonly PageEntry[] = [
-  { path: '/', title: 'Overview', icon: 'overview', Component: Overview },
-  { path: '/clients', title: 'Clients', icon: 'clients', Component: Clients },
-  { path: '/client', title: 'Client', icon: 'clients', Component: ClientPage, within: '/clients' },
-  { path: '/topics', title: 'Topics', icon: 'topics', Component: Topics },
-  { path: '/topic', title: 'Topic', icon: 'topics', Component: Topic, within: '/topics' },
-  { path: '/live', title: 'Live', icon: 'live', Component: Live },
+export interface PageGroup {
+  readonly title: string;
+  readonly question: string;
+  readonly icon: IconName;
+  /** The menu leads to the first page. */
+  readonly pages: readonly PageEntry[];
+}
+
+export const groups: readonly PageGroup[] = [
   {
-    path: '/subscriptions',
-    title: 'Subscriptions',
-    icon: 'subscriptions',
-    Component: Subscriptions,
+    title: 'Health',
+    question: 'Is all well?',
+    icon: 'overview',
+    pages: [
+      { path: '/', title: 'Overview', Component: Overview },
+      { path: '/cluster', title: 'Cluster', Component: Cluster },
+    ],
   },
   {
-    path: '/group',
-    title: 'Shared subscription',
-    icon: 'subscriptions',
-    Component: GroupPage,
-    within: '/subscriptions',
+    title: 'Clients',
+    question: 'Who is connected?',
+    icon: 'clients',
+    pages: [
+      { path: '/clients', title: 'Clients', Component: Clients },
+      { path: '/client', title: 'Client', Component: ClientPage, within: '/clients' },
+      { path: '/refused', title: 'Refused', Component: Refused },
+      { path: '/slow', title: 'Slow clients', Component: SlowClients },
+      { path: '/traffic', title: 'Traffic', Component: Traffic },
+      { path: '/subscriptions', title: 'Subscriptions', Component: Subscriptions },
+      {
+        path: '/group',
+        title: 'Shared subscription',
+        Component: GroupPage,
+        within: '/subscriptions',
+      },
+      { path: '/activity', title: 'Activity', Component: Activity },
+    ],
   },
-  { path: '/slow', title: 'Slow clients', icon: 'slow', Component: SlowClients },
-  { path: '/flows', title: 'Flows', icon: 'flows', Component: Flows },
-  { path: '/flow', title: 'Flow', icon: 'flows', Component: FlowPage, within: '/flows' },
-  { path: '/traffic', title: 'Traffic', icon: 'traffic', Component: Traffic },
-  { path: '/refused', title: 'Refused', icon: 'warning', Component: Refused },
-  { path: '/users', title: 'Users', icon: 'users', Component: Users, isApart: true },
-  { path: '/bans', title: 'Bans', icon: 'bans', Component: Bans },
-  { path: '/explain', title: 'Permissions', icon: 'access', Component: Explain },
-  { path: '/limits', title: 'Limits', icon: 'limits', Component: Limits, isApart: true },
   {
-    path: '/client-limits',
-    title: 'Client limits',
-    icon: 'limits',
-    Component: ClientLimits,
-    within: '/limits',
+    title: 'Topics',
+    question: 'What is being sent?',
+    icon: 'topics',
+    pages: [
+      { path: '/topics', title: 'Topics', Component: Topics },
+      { path: '/topic', title: 'Topic', Component: Topic, within: '/topics' },
+      { path: '/live', title: 'Live', Component: Live },
+    ],
   },
-  { path: '/cluster', title: 'Cluster', icon: 'cluster', Component: Cluster },
-  { path: '/activity', title: 'Activity', icon: 'activity', Component: Activity },
   {
-    path: '/configuration',
-    title: 'Configuration',
+    title: 'Flows',
+    question: 'Where does it go?',
+    icon: 'flows',
+    pages: [
+      { path: '/flows', title: 'Flows', Component: onDemand('Flows') },
+      { path: '/flow', title: 'Flow', Component: onDemand('FlowPage'), within: '/flows' },
+    ],
+  },
+  {
+    title: 'Access',
+    question: 'Who may do what?',
+    icon: 'access',
+    pages: [
+      { path: '/users', title: 'Users', Component: onDemand('Users') },
+      { path: '/explain', title: 'Permissions', Component: onDemand('Explain') },
+      { path: '/bans', title: 'Bans', Component: onDemand('Bans') },
+    ],
+  },
+  {
+    title: 'Settings',
+    question: 'How is it set up?',
     icon: 'configuration',
-    Component: Configuration,
+    pages: [
+      { path: '/configuration', title: 'Configuration', Component: onDemand('Configuration') },
+      { path: '/limits', title: 'Limits', Component: onDemand('Limits') },
+      { path: '/client-limits', title: 'Client limits', Component: onDemand('ClientLimits') },
+      { path: '/audit', title: 'Audit log', Component: onDemand('Audit') },
+    ],
   },
 ];
 
-export function pageAt(path: string): PageEntry | undefined {
-  return pages.find(page => page.path === path);
+/** The pages of a group that have a tab. */
+export function tabsOf({ pages }: PageGroup): readonly PageEntry[] {
+  return pages.filter(({ within }) => within === undefined);
 }

@@ -3,11 +3,12 @@ import { systemClock } from '@godwit/runtime';
 import { useEffect, useMemo } from 'preact/hooks';
 import type { RetainedSummary } from '../api/answers.ts';
 import { api } from '../api/api.ts';
-import { longPayload } from '../format/payload.ts';
 import { ago, fullTime } from '../format/times.ts';
 import { bytes, counted } from '../format/units.ts';
+import type { Value } from '../live/pulse.ts';
 import { useResource } from '../live/resource.ts';
-import { Tail } from '../live/tail.ts';
+import { seenTopics } from '../live/seen-topics.ts';
+import { type Received, Tail } from '../live/tail.ts';
 import { type Fact, Facts } from '../parts/facts.tsx';
 import { attempt } from '../parts/notices.tsx';
 import { ask } from '../parts/question.tsx';
@@ -16,6 +17,7 @@ import { mayWrite } from '../session.ts';
 import { MessageList } from './message-list.tsx';
 import './topic.css';
 import { TopicNumbers } from './topic-numbers.tsx';
+import { TopicValue } from './topic-value.tsx';
 
 const refreshMs = 5_000;
 
@@ -37,12 +39,17 @@ function Details({ name }: { readonly name: string }) {
     await attempt('The retained message is gone', () => api.deleteRetained(name));
     await retained.reload();
   };
-  const [last] = tail.messages.value;
+  const { pulse, view } = seenTopics.value;
+  const earlier = useMemo(() => {
+    const values = pulse.of(name)?.values ?? [];
+    return values.some(({ isCut }) => isCut) ? [] : values;
+  }, []);
+  const [last, previous] = latestPayloads(tail.messages.value, earlier);
   const message = retained.data;
   return (
     <>
       <p class="trail">
-        <a href={linkTo('/topics')}>Topics</a>
+        <a href={linkTo('/topics', { search: view.search })}>Topics</a>
       </p>
       <header class="head">
         <h1>{name}</h1>
@@ -59,15 +66,24 @@ function Details({ name }: { readonly name: string }) {
           </div>
         )}
       </header>
-      {last !== undefined && <pre class="last-value">{longPayload(last.message.payload)}</pre>}
+      {last !== undefined && <TopicValue payload={last} previous={previous} />}
       <Facts facts={factsOf(message)} />
-      <TopicNumbers tail={tail} />
+      <TopicNumbers tail={tail} earlier={earlier} />
       <section>
         <h2>{counted(tail.count.value, 'message')} since the page was opened</h2>
         <MessageList messages={tail.messages.value} isOfOneTopic />
       </section>
     </>
   );
+}
+
+/** The latest payloads, the newest first, from this page and from the tree. */
+function latestPayloads(received: readonly Received[], earlier: readonly Value[]): Uint8Array[] {
+  // The retained message that a subscription starts with is no news if the tree saw the topic.
+  const fresh = received
+    .slice(0, 2)
+    .filter(({ message }) => !message.retain || earlier.length === 0);
+  return [...fresh.map(({ message }) => message), ...earlier].map(({ payload }) => payload);
 }
 
 function factsOf(message: RetainedSummary | null | undefined): readonly Fact[] {

@@ -3,7 +3,7 @@
  * share the pointer position.
  */
 import { systemClock } from '@godwit/runtime';
-import { type ReadonlySignal, type Signal, signal } from '@preact/signals';
+import { type ReadonlySignal, type Signal, useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
 import { onColours } from '../theme.ts';
@@ -34,6 +34,10 @@ interface Props {
   readonly hasSteps?: boolean;
   /** Whether values between 0 and 1 occur. */
   readonly hasFractions?: boolean;
+  /** Fits the axis to the values instead of starting it at 0, and marks single samples. */
+  readonly isFitted?: boolean;
+  /** Stands below the current values. */
+  readonly note?: string;
   readonly record: Record;
   /** Changes with the record. */
   readonly version: ReadonlySignal<number>;
@@ -46,12 +50,11 @@ interface Props {
 /** The shortest time span shown. */
 const secondsMin = 30;
 
-/** The sample under the mouse pointer. */
-const pointed: Signal<number | null> = signal(null);
-
 export function Strip(props: Props) {
   const { title, lines, format, record, version, isLast } = props;
-  const canvas = useCanvas(props);
+  // The index of the sample under the mouse pointer.
+  const pointed = useSignal<number | null>(null);
+  const canvas = useCanvas(props, pointed);
   version.value;
   const at = pointed.value ?? record.times.length - 1;
   return (
@@ -69,6 +72,7 @@ export function Strip(props: Props) {
             );
           })}
         </dl>
+        {props.note && <p class="quiet small">{props.note}</p>}
       </figcaption>
       <div class="canvas" ref={canvas} aria-hidden="true" />
     </figure>
@@ -81,12 +85,15 @@ function lastOf(series: readonly (number | null)[], at: number): number | undefi
   return recent.findLast(value => value !== null) ?? undefined;
 }
 
-function useCanvas(props: Props): { readonly current: HTMLDivElement | null } {
+function useCanvas(
+  props: Props,
+  pointed: Signal<number | null>,
+): { readonly current: HTMLDivElement | null } {
   const { lines, record, version, span } = props;
   const place = useRef<HTMLDivElement>(null);
   useEffect(() => {
     const element = place.current!;
-    let plot = draw(element, props);
+    let plot = draw(element, props, pointed);
     const fill = (): void => {
       const { times } = record;
       const series = lines.map(line => record.series(line.series));
@@ -103,7 +110,7 @@ function useCanvas(props: Props): { readonly current: HTMLDivElement | null } {
     observer.observe(element);
     const stopColours = onColours(() => {
       plot.destroy();
-      plot = draw(element, props);
+      plot = draw(element, props, pointed);
       fill();
     });
     return () => {
@@ -123,15 +130,30 @@ const increments = Array.from({ length: 12 }, (_, zeros) => 10 ** zeros)
 const steps = [0, 1, 10, 100, 1_000, 10_000, 100_000];
 const axisFont = '11px Figtree, system-ui, sans-serif';
 
-function draw(element: HTMLDivElement, props: Props): uPlot {
-  const { lines, format, isLast, hasSteps, hasFractions } = props;
+/** The time axis shows seconds, minutes or days, depending on the distance between its labels. */
+const timeLabels = [
+  [86_400, '{D} {MMM}'],
+  [6 * 3_600, '{WWW} {HH}:{mm}'],
+  [60, '{HH}:{mm}'],
+  [0.001, '{HH}:{mm}:{ss}'],
+].map(labels => [...labels, null, null, null, null, null, null, 1]);
+
+/** The range of the values with a margin. A constant value lies in the middle. */
+function fitted(min: number | null, max: number | null): [number, number] {
+  if (min === null || max === null) return [0, 1];
+  const margin = (max - min) * 0.1 || Math.abs(max) * 0.05 || 1;
+  return [min - margin, max + margin];
+}
+
+function draw(element: HTMLDivElement, props: Props, pointed: Signal<number | null>): uPlot {
+  const { lines, format, isLast, hasSteps, hasFractions, isFitted } = props;
   const colours = getComputedStyle(element);
   const grid = { stroke: colours.getPropertyValue('--grid'), width: 1 };
   const axis = { stroke: colours.color, font: axisFont, grid, ticks: { show: false } };
   const options: uPlot.Options = {
     width: element.clientWidth,
     height: element.clientHeight,
-    padding: [8, 0, 0, 0],
+    padding: [8, isFitted ? 4 : 0, 0, 0],
     legend: { show: false },
     cursor: {
       y: false,
@@ -141,20 +163,20 @@ function draw(element: HTMLDivElement, props: Props): uPlot {
     },
     scales: {
       y: {
-        range: (_, __, max) => [0, max > 0 ? max * 1.1 : 1],
+        range: (_, min, max) => (isFitted ? fitted(min, max) : [0, max > 0 ? max * 1.1 : 1]),
         // The scale is linear from 0 to 0.1.
         ...(hasSteps && { distr: 4, asinh: 0.1 }),
       },
     },
     axes: [
       isLast
-        ? { ...axis, size: 22, gap: 6, space: 90, values: '{HH}:{mm}:{ss}' }
+        ? { ...axis, size: 22, gap: 6, space: 90, values: timeLabels }
         : { ...axis, size: 4, space: 90, values: () => [] },
       {
         ...axis,
-        size: 62,
+        size: isFitted ? 76 : 62,
         gap: 8,
-        space: 34,
+        space: isFitted ? 20 : 34,
         values: (_, splits) => splits.map(value => format(value)),
         ...(!hasFractions && { incrs: increments }),
         ...(hasSteps && {
@@ -168,8 +190,15 @@ function draw(element: HTMLDivElement, props: Props): uPlot {
       ...lines.map(({ colour, isSparse }, at) => {
         const stroke = colours.getPropertyValue(colour);
         // Fill only the first series: overlapping fills would blend into a meaningless colour.
-        const fill = at === 0 ? `color-mix(in srgb, ${stroke} 9%, transparent)` : undefined;
-        return { stroke, fill, width: 1.5, points: { show: false }, spanGaps: isSparse };
+        const fill =
+          at === 0 && !isFitted ? `color-mix(in srgb, ${stroke} 9%, transparent)` : undefined;
+        return {
+          stroke,
+          fill,
+          width: 1.5,
+          points: isFitted ? { size: 4, fill: stroke } : { show: false },
+          spanGaps: isSparse,
+        };
       }),
     ],
     hooks: {

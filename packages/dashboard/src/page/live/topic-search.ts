@@ -1,0 +1,21 @@
+/** Merges the topics that match a search: those with a retained message, and those seen live. */
+import type { RetainedPreview } from '../api/answers.ts';
+import type { Pulse } from './pulse.ts';
+import { naturalOrder } from './topic-tree.ts';
+
+export interface FoundTopic {
+  readonly topic: string;
+  readonly message: RetainedPreview | null;
+}
+
+/** @param retained the broker's answer to the same search */
+export function findTopics(
+  search: string,
+  retained: readonly RetainedPreview[],
+  pulse: Pulse,
+): readonly FoundTopic[] {
+  const messages = new Map(retained.map(message => [message.topic, message]));
+  return [...new Set([...messages.keys(), ...pulse.find(search)])]
+    .sort(naturalOrder.compare)
+    .map(topic => ({ topic, message: messages.get(topic) ?? null }));
+}

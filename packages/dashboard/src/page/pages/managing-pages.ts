@@ -1,0 +1,10 @@
+/** The pages that change the broker's setup. They are downloaded when the first one is opened. */
+export { Audit } from './audit.tsx';
+export { Bans } from './bans.tsx';
+export { ClientLimits } from './client-limits.tsx';
+export { Configuration } from './configuration.tsx';
+export { Explain } from './explain.tsx';
+export { FlowPage } from './flow.tsx';
+export { Flows } from './flows.tsx';
+export { Limits } from './limits.tsx';
+export { Users } from './users.tsx';
