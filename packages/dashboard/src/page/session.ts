@@ -14,6 +14,11 @@ export const mayWrite: ReadonlySignal<boolean> = computed(
   () => me.value?.scopes.includes('write') ?? false,
 );
 
+/** Whether the user may change users, rule sets and bans. */
+export const mayGrant: ReadonlySignal<boolean> = computed(
+  () => mayWrite.value || (me.value?.scopes.includes('access') ?? false),
+);
+
 onUnauthorized(() => {
   me.value = null;
 });

@@ -50,7 +50,7 @@ export interface Page<T> {
 
 export interface Me {
   readonly name: string;
-  readonly scopes: readonly ('metrics' | 'read' | 'write')[];
+  readonly scopes: readonly ('metrics' | 'read' | 'access' | 'write')[];
   /** Null if there is no expiry. */
   readonly expiresAt: string | null;
   readonly clientIdPrefix: string;
@@ -64,8 +64,6 @@ export interface Status {
   readonly listeners: readonly string[];
   /** The number of homes, if there are several. */
   readonly homes?: number;
-  /** Whether the broker has a user store. */
-  readonly hasUsers: boolean;
 }
 
 /** A named value attached to a client. */
@@ -87,10 +85,17 @@ export interface TopicLevel {
   readonly only?: TopicLevel['message'];
 }
 
-/** A user of the `store` authenticator. */
+/** A stored user, or one from a password file. */
 export interface User {
   readonly name: string;
   readonly groups: readonly string[];
+  readonly rules?: readonly Readonly<Record<string, unknown>>[];
+  readonly attributes?: Readonly<Record<string, string>>;
+  /** The only client identifier that the user may use. */
+  readonly clientId?: string;
+  readonly disabled?: boolean;
+  /** The password file that has the user, who is then read-only. */
+  readonly file?: string;
 }
 
 export const banKinds = {

@@ -29,7 +29,7 @@ import type {
 import { ApiError, request } from './request.ts';
 
 /** A name as a part of a path. URLs drop `.` and `..`, so the API takes them after an `@`. */
-function pathSegment(name: string): string {
+export function pathSegment(name: string): string {
   return name === '.' || name === '..' ? `@${name}` : encodeURIComponent(name);
 }
 
@@ -136,11 +136,11 @@ export const api = {
     request<void>('DELETE', '/retained/message', { query: { topic } }),
 
   users: (query: Query, signal?: AbortSignal) =>
-    request<Page<User>>('GET', '/users', { query, signal }),
-  addUser: (user: User & { password: string }) => request<User>('POST', '/users', { body: user }),
-  /** An undefined password leaves the password unchanged. */
-  changeUser: ({ name, ...change }: User & { password: string | undefined }) =>
-    request<User>('PATCH', `/users/${pathSegment(name)}`, { body: change }),
+    request<Page<User> & { hasStore: boolean }>('GET', '/users', { query, signal }),
+  addUser: (user: object) => request<object>('POST', '/users', { body: user }),
+  /** Fields that `change` lacks stay as they are. */
+  changeUser: (name: string, change: object) =>
+    request<object>('PATCH', `/users/${pathSegment(name)}`, { body: change }),
   removeUser: (name: string) => request<void>('DELETE', `/users/${pathSegment(name)}`),
 
   bans: (query: Query, signal?: AbortSignal) =>

@@ -1,20 +1,32 @@
 /** Sends a request to the HTTP API and handles its errors. */
 import { type Query, queryText } from '../format/query.ts';
 
+/** A fault in one field of a request's body. */
+export interface Issue {
+  /** The path in the body, as `rules.0.topics`; empty for the whole body. */
+  readonly field: string;
+  readonly message: string;
+  /** The position of the fault in the field's text. */
+  readonly offset?: number;
+}
+
 /** The API refused the request or was unreachable (status 0). */
 export class ApiError extends Error {
   readonly status: number;
+  readonly issues: readonly Issue[];
 
-  constructor(status: number, message: string) {
+  constructor(status: number, message: string, issues: readonly Issue[] = []) {
     super(message);
     this.name = 'ApiError';
     this.status = status;
+    this.issues = issues;
   }
 }
 
 interface Init {
   readonly query?: Query | undefined;
   readonly body?: object | undefined;
+  readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -32,24 +44,22 @@ export function apiUrl(path: string, query: Query = {}): string {
 
 /** @throws ApiError with a message suitable for display */
 export async function request<T>(method: string, path: string, init: Init = {}): Promise<T> {
-  const { query, body, signal } = init;
+  const { query, body, headers, signal } = init;
   const response = await fetch(apiUrl(path, query), {
     method,
     ...(signal !== undefined && { signal }),
-    ...(body !== undefined && {
-      body: JSON.stringify(body),
-      headers: { 'content-type': 'application/json' },
-    }),
+    ...(body !== undefined && { body: JSON.stringify(body) }),
+    headers: { ...headers, ...(body !== undefined && { 'content-type': 'application/json' }) },
   }).catch((error: Error) => {
     if (error.name === 'AbortError') throw error;
     throw new ApiError(0, 'The broker cannot be reached.');
   });
   if (response.ok) return (response.status === 204 ? undefined : response.json()) as Promise<T>;
-  const { detail } = await response.json().catch(() => ({ detail: response.statusText }));
+  const { detail, issues } = await response.json().catch(() => ({ detail: response.statusText }));
   if (response.status === 401 && path !== '/login') {
     unauthorized.dispatchEvent(new Event('sign-in'));
   }
-  throw new ApiError(response.status, sentence(String(detail)));
+  throw new ApiError(response.status, sentence(String(detail)), issues);
 }
 
 function sentence(text: string): string {

@@ -10,7 +10,7 @@ import { SideForm, textOf } from '../parts/side-form.tsx';
 import { Empty } from '../parts/states.tsx';
 import { TextField } from '../parts/text-field.tsx';
 import { place } from '../router.ts';
-import { mayWrite } from '../session.ts';
+import { mayGrant } from '../session.ts';
 
 const columns = (lift: (ban: Ban) => Promise<void>): readonly Column<Ban>[] => [
   {
@@ -42,7 +42,7 @@ const columns = (lift: (ban: Ban) => Promise<void>): readonly Column<Ban>[] => [
     title: 'Action',
     width: '3.5rem',
     cell: ban =>
-      mayWrite.value && (
+      mayGrant.value && (
         <button type="button" class="link" onClick={() => void lift(ban)}>
           Lift<span class="hidden"> the ban of {ban.value}</span>
         </button>
@@ -76,7 +76,7 @@ export function Bans() {
             }
           />
         </section>
-        {mayWrite.value && (
+        {mayGrant.value && (
           <BanForm
             key={changes.value}
             changed={() => {

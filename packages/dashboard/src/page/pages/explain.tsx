@@ -1,5 +1,6 @@
 /** Shows whether a client is allowed, and which authenticator or rule decides. */
 import { useSignal } from '@preact/signals';
+import { useEffect } from 'preact/hooks';
 import type { Explanation } from '../api/answers.ts';
 import { api } from '../api/api.ts';
 import { SideForm, textOf } from '../parts/side-form.tsx';
@@ -17,7 +18,8 @@ const questions = {
   connect: 'Connect',
 } as const;
 
-export function Explain() {
+/** @param ruleSet an unsaved rule set that takes the place of the stored one */
+function useExplanation(ruleSet?: object) {
   const answer = useSignal<Explanation | null>(null);
   const error = useSignal<string | null>(null);
   const explain = async (fields: FormData): Promise<void> => {
@@ -25,12 +27,39 @@ export function Explain() {
     const said = [...fields.keys()].filter(name => textOf(fields, name) !== '');
     const question = Object.fromEntries(said.map(name => [name, textOf(fields, name)]));
     try {
-      answer.value = await api.explain({ ...question, qos: Number(question.qos ?? 0) });
+      answer.value = await api.explain({ ...question, qos: Number(question.qos ?? 0), ruleSet });
       error.value = null;
     } catch (failure) {
+      answer.value = null;
       error.value = (failure as Error).message;
     }
   };
+  return { answer, error, explain };
+}
+
+/** Asks what the unsaved rules would decide. */
+export function RuleTest({
+  ruleSet,
+}: {
+  readonly ruleSet: { readonly name: string; readonly document: object };
+}) {
+  const { answer, error, explain } = useExplanation(ruleSet);
+  useEffect(() => {
+    answer.value = null;
+  }, [ruleSet.document]);
+  return (
+    <SideForm title="Test before saving" onSubmit={explain}>
+      <Question />
+      <div aria-live="polite">
+        {error.value !== null && <Failed why={error.value} />}
+        {answer.value !== null && <Answer {...answer.value} />}
+      </div>
+    </SideForm>
+  );
+}
+
+export function Explain() {
+  const { answer, error, explain } = useExplanation();
   return (
     <>
       <header class="head">

@@ -42,7 +42,15 @@ export function FlowRule({ flow }: { readonly flow: Flow }) {
   );
 }
 
-function factsOf({ message, result, to, key, payload, reason, records }: RuleResult): Fact[] {
+export function factsOf({
+  message,
+  result,
+  to,
+  key,
+  payload,
+  reason,
+  records,
+}: RuleResult): Fact[] {
   const input: Fact = ['Message', `${message.topic} ${message.payload}`];
   if (result !== 'sent')
     return [input, [result === 'dead' ? 'Dead letter' : 'Not sent', reason ?? '']];

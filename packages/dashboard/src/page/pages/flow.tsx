@@ -37,7 +37,12 @@ export function FlowPage() {
         {flow && <span class={`flow-state ${flow.state}`}>{flow.state}</span>}
         {flow && <Controls flow={flow} reload={reload} />}
       </header>
-      {flow && <p class="about quiet">{routeOf(flow)}</p>}
+      {flow && (
+        <p class="about quiet">
+          {routeOf(flow)}
+          {flow.place && `, set at ${flow.place}`}
+        </p>
+      )}
       {error ? <Failed why={error} retry={reload} /> : !flow && <Loading />}
       {flow && (
         <div class="beside" key={name}>
@@ -48,7 +53,7 @@ export function FlowPage() {
             <Charts samples={flow.samples} />
             <DeadLetters flow={flow} />
           </div>
-          {mayWrite.value && flow.state !== 'gone' && <FlowRule flow={flow} />}
+          {mayWrite.value && flow.state !== 'gone' && !flow.isStored && <FlowRule flow={flow} />}
         </div>
       )}
     </>
@@ -87,6 +92,19 @@ function Controls({ flow, reload }: { readonly flow: Flow; readonly reload: () =
   }
   return (
     <div class="actions">
+      {flow.isStored && mayWrite.value && (
+        <>
+          <a class="button" href={linkTo('/flow-editor', { name })}>
+            Edit
+          </a>
+          <ActionButton
+            label="Delete"
+            done={`${name} is deleted`}
+            warning="The flow stops. Its waiting messages stay until you remove it."
+            run={() => flowsApi.remove(name).then(() => goTo('/flows'))}
+          />
+        </>
+      )}
       {waitingMessages > 0 && (
         <ActionButton
           label="Skip backlog"

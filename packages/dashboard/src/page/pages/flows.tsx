@@ -7,6 +7,7 @@ import { Amount } from '../parts/amount.tsx';
 import { type SimpleColumn, SimpleTable } from '../parts/simple-table.tsx';
 import { Empty, Failed, Loading } from '../parts/states.tsx';
 import { linkTo } from '../router.ts';
+import { mayWrite } from '../session.ts';
 import './flows.css';
 
 export const roomOf = (flow: Flow): string => `${Math.round(flow.room * 100)}%`;
@@ -68,6 +69,13 @@ export function Flows() {
     <>
       <header class="head">
         <h1>Flows</h1>
+        {mayWrite.value && (
+          <div class="actions">
+            <a class="button" href={linkTo('/flow-editor')}>
+              New flow
+            </a>
+          </div>
+        )}
       </header>
       {error ? <Failed why={error} retry={reload} /> : !data && <Loading />}
       {data?.isCopy && <CopyDecision />}
@@ -81,8 +89,8 @@ export function Flows() {
           />
         ) : (
           <Empty title="No flows">
-            A flow carries messages to or from Kafka, a database or another broker. Add one under{' '}
-            <code>[[flows]]</code> in the configuration.
+            A flow filters and reshapes messages, and carries them to other topics, Kafka, a
+            database or another broker.
           </Empty>
         ))}
     </>

@@ -80,6 +80,12 @@ export const groups: readonly PageGroup[] = [
     pages: [
       { path: '/flows', title: 'Flows', Component: onDemand('Flows') },
       { path: '/flow', title: 'Flow', Component: onDemand('FlowPage'), within: '/flows' },
+      {
+        path: '/flow-editor',
+        title: 'Edit a flow',
+        Component: onDemand('FlowEditor'),
+        within: '/flows',
+      },
     ],
   },
   {
@@ -88,6 +94,13 @@ export const groups: readonly PageGroup[] = [
     icon: 'access',
     pages: [
       { path: '/users', title: 'Users', Component: onDemand('Users') },
+      { path: '/rule-sets', title: 'Rule sets', Component: onDemand('RuleSets') },
+      {
+        path: '/rule-set',
+        title: 'Rule set',
+        Component: onDemand('RuleSetPage'),
+        within: '/rule-sets',
+      },
       { path: '/explain', title: 'Permissions', Component: onDemand('Explain') },
       { path: '/bans', title: 'Bans', Component: onDemand('Bans') },
     ],

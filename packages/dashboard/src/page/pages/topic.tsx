@@ -58,6 +58,9 @@ function Details({ name }: { readonly name: string }) {
             <a class="button" href={linkTo('/live', { filter: name, publish: true })}>
               Publish
             </a>
+            <a class="button" href={linkTo('/flow-editor', { from: name })}>
+              New flow
+            </a>
             {message && (
               <button type="button" class="danger" onClick={() => void remove()}>
                 Delete retained

@@ -1,23 +1,25 @@
-/** Manages the users in the broker's user store. */
+/** Lists the stored users and those of password files, beside the form that adds or changes one. */
 import { useSignal } from '@preact/signals';
 import type { User } from '../api/answers.ts';
 import { api } from '../api/api.ts';
+import { ApiError } from '../api/request.ts';
+import { counted } from '../format/units.ts';
 import { useResource } from '../live/resource.ts';
 import { type Column, LongList } from '../parts/long-list.tsx';
-import { attempt } from '../parts/notices.tsx';
-import { ask } from '../parts/question.tsx';
-import { SideForm, textOf } from '../parts/side-form.tsx';
+import { SearchField } from '../parts/search-field.tsx';
 import { Empty, Failed, Loading } from '../parts/states.tsx';
-import { TextField } from '../parts/text-field.tsx';
-import { linkTo, place, refine } from '../router.ts';
-import { mayWrite } from '../session.ts';
+import { place } from '../router.ts';
+import { mayGrant } from '../session.ts';
+import { UserForm } from './user-form.tsx';
+
+const none = <span class="quiet">none</span>;
 
 const columns = (change: (user: User) => void): readonly Column<User>[] => [
   {
     title: 'Name',
-    width: 'minmax(8rem, 1fr)',
+    width: 'minmax(8rem, 3fr)',
     cell: user =>
-      mayWrite.value ? (
+      mayGrant.value && user.file === undefined ? (
         <button type="button" class="link" onClick={() => change(user)}>
           {user.name}
         </button>
@@ -25,15 +27,46 @@ const columns = (change: (user: User) => void): readonly Column<User>[] => [
         user.name
       ),
   },
+  { title: 'Groups', width: 'minmax(4rem, 2fr)', cell: ({ groups }) => groups.join(', ') || none },
   {
-    title: 'Groups',
-    width: 'minmax(6rem, 2fr)',
-    cell: ({ groups }) => groups.join(', ') || <span class="quiet">none</span>,
+    title: 'Attributes',
+    width: 'minmax(4rem, 2fr)',
+    isMinor: true,
+    cell: ({ attributes = {} }) =>
+      Object.entries(attributes)
+        .map(pair => pair.join('='))
+        .join(', ') || none,
+  },
+  {
+    title: 'Access',
+    width: 'minmax(5rem, 2fr)',
+    cell: ({ file, disabled, rules = [] }) => {
+      if (file !== undefined)
+        return (
+          <span class="quiet" title={file}>
+            read-only, from a file
+          </span>
+        );
+      if (disabled) return <b class="refused">revoked</b>;
+      return rules.length > 0 ? (
+        counted(rules.length, 'own rule')
+      ) : (
+        <span class="quiet">no own rules</span>
+      );
+    },
   },
 ];
 
+/** Resolves with null if the broker has neither a user store nor a password file. */
+function firstPage(signal: AbortSignal): Promise<{ readonly hasStore: boolean } | null> {
+  return api.users({ limit: 1 }, signal).catch(error => {
+    if (error instanceof ApiError && error.status === 409) return null;
+    throw error;
+  });
+}
+
 export function Users() {
-  const { data, error, reload } = useResource('status', api.status);
+  const { data, error, reload } = useResource('users', firstPage);
   return (
     <>
       <header class="head">
@@ -41,17 +74,17 @@ export function Users() {
       </header>
       {data === undefined &&
         (error === undefined ? <Loading /> : <Failed why={error} retry={reload} />)}
-      {data?.hasUsers === false && (
+      {data && <UserList hasStore={data.hasStore} />}
+      {(data === null || data?.hasStore === false) && (
         <Empty title="The broker keeps no users itself">
           It does with an authenticator of the type <code>store</code> in its configuration.
         </Empty>
       )}
-      {data?.hasUsers && <KeptUsers />}
     </>
   );
 }
 
-function KeptUsers() {
+function UserList({ hasStore }: { readonly hasStore: boolean }) {
   const search = place.value.query.get('search') ?? '';
   const changes = useSignal(0);
   const chosen = useSignal<User | null>(null);
@@ -63,15 +96,7 @@ function KeptUsers() {
     <div class="beside">
       <section>
         <search class="filters">
-          <label class="field wide">
-            Name
-            <input
-              type="search"
-              value={search}
-              placeholder="All"
-              onInput={event => refine({ search: event.currentTarget.value })}
-            />
-          </label>
+          <SearchField label="Search" />
         </search>
         <LongList
           label="Users"
@@ -80,88 +105,16 @@ function KeptUsers() {
           columns={columns(user => {
             chosen.value = user;
           })}
-          keyOf={({ name }) => name}
+          keyOf={({ name, file }) => `${file} ${name}`}
           load={(offset, limit, signal, cursor) =>
             api.users({ search, offset, limit, cursor }, signal)
           }
           empty={<Empty title={search === '' ? 'There are no users yet' : 'No matching users'} />}
         />
       </section>
-      {mayWrite.value && (
+      {mayGrant.value && hasStore && (
         <UserForm key={chosen.value?.name ?? changes.value} user={chosen.value} changed={changed} />
       )}
     </div>
-  );
-}
-
-interface FormProps {
-  /** The user to edit; null for a new user. */
-  readonly user: User | null;
-  /** Called after saving or cancelling. */
-  readonly changed: () => void;
-}
-
-function UserForm({ user, changed }: FormProps) {
-  const save = async (fields: FormData): Promise<void> => {
-    const name = user?.name ?? textOf(fields, 'name');
-    const password = textOf(fields, 'password');
-    const groups = textOf(fields, 'groups')
-      .split(/[\s,]+/)
-      .filter(Boolean);
-    const isDone = await attempt(`${name} is ${user === null ? 'added' : 'changed'}`, () =>
-      user === null
-        ? api.addUser({ name, password, groups })
-        : api.changeUser({ name, password: password || undefined, groups }),
-    );
-    if (isDone) changed();
-  };
-  const remove = async ({ name }: User): Promise<void> => {
-    if (!(await ask(`Remove ${name}?`, 'Clients with this name are disconnected.', 'Remove')))
-      return;
-    if (await attempt(`${name} is removed`, () => api.removeUser(name))) changed();
-  };
-  return (
-    <SideForm
-      title={user === null ? 'Add a user' : `Change ${user.name}`}
-      isWanted={user !== null}
-      onSubmit={save}
-    >
-      {user === null && <TextField label="Name" name="name" isRequired />}
-      <label class="field">
-        {user === null ? 'Password' : 'New password, if it is to change'}
-        <input
-          name="password"
-          type="password"
-          required={user === null}
-          autocomplete="new-password"
-        />
-      </label>
-      <TextField
-        label="Groups, for access rules"
-        name="groups"
-        value={user?.groups.join(', ')}
-        placeholder="None"
-      />
-      <div class="actions">
-        {user !== null && (
-          <>
-            <button type="button" class="danger" onClick={() => void remove(user)}>
-              Remove
-            </button>
-            <button type="button" onClick={changed}>
-              Cancel
-            </button>
-          </>
-        )}
-        <button type="submit" class="primary">
-          {user === null ? 'Add' : 'Save'}
-        </button>
-      </div>
-      {user !== null && (
-        <a class="small" href={linkTo('/explain', { username: user.name })}>
-          What may it do?
-        </a>
-      )}
-    </SideForm>
   );
 }

@@ -1,5 +1,5 @@
 /** A form beside the content. On narrow screens it is collapsed above the content. */
-import type { ComponentChildren } from 'preact';
+import type { ComponentChildren, Ref } from 'preact';
 import { useMemo } from 'preact/hooks';
 import './side-form.css';
 
@@ -7,11 +7,13 @@ interface Props {
   readonly title: string;
   /** Opens the form on narrow screens too. */
   readonly isWanted?: boolean;
+  /** Receives the form element. */
+  readonly element?: Ref<HTMLFormElement>;
   readonly onSubmit: (fields: FormData) => Promise<void>;
   readonly children: ComponentChildren;
 }
 
-export function SideForm({ title, isWanted = false, onSubmit, children }: Props) {
+export function SideForm({ title, isWanted = false, element, onSubmit, children }: Props) {
   const hasRoom = useMemo(() => matchMedia('(min-width: 64rem)').matches, []);
   return (
     <details class="side" open={isWanted || hasRoom}>
@@ -19,6 +21,7 @@ export function SideForm({ title, isWanted = false, onSubmit, children }: Props)
         <h2>{title}</h2>
       </summary>
       <form
+        ref={element}
         onSubmit={event => {
           event.preventDefault();
           void onSubmit(new FormData(event.currentTarget));

@@ -1,0 +1,92 @@
+/** Sends a form, and shows each error of the API at the field that it names. */
+import { type ReadonlySignal, signal } from '@preact/signals';
+import { type Context, createContext } from 'preact';
+import { useContext, useMemo } from 'preact/hooks';
+import { ApiError, type Issue } from '../api/request.ts';
+import './form.css';
+import { notify } from './notices.tsx';
+
+type Control = HTMLInputElement | HTMLTextAreaElement | HTMLSelectElement;
+
+export class FormState {
+  /** The element; pass this as the form's `ref`. */
+  readonly element: { current: HTMLFormElement | null } = { current: null };
+  /** Each issue has the name of its control as `field`, or '' if no control matches. */
+  readonly #issues = signal<readonly Issue[]>([]);
+  readonly #isBusy = signal(false);
+
+  get isBusy(): ReadonlySignal<boolean> {
+    return this.#isBusy;
+  }
+
+  /** The messages for a control; for '', those that belong to none. */
+  messagesOf(name: string): readonly string[] {
+    return this.#issues.value.filter(({ field }) => field === name).map(({ message }) => message);
+  }
+
+  /** Replaces the issues shown, without moving the focus. */
+  show(issues: readonly Issue[]): void {
+    this.#issues.value = issues.map(issue => ({
+      ...issue,
+      field: this.#control(issue.field)?.name ?? '',
+    }));
+  }
+
+  /** Runs `work` unless it is running. After an error, the focus goes to the first wrong field. */
+  async run(work: () => Promise<unknown>): Promise<void> {
+    if (this.#isBusy.peek()) return;
+    this.#isBusy.value = true;
+    this.show([]);
+    try {
+      await work();
+    } catch (error) {
+      const given = error instanceof ApiError ? error.issues : [];
+      this.show(given.length > 0 ? given : [{ field: '', message: (error as Error).message }]);
+      this.#focus(this.#issues.peek().find(({ field }) => field !== ''));
+    }
+    this.#isBusy.value = false;
+  }
+
+  #focus(issue: Issue | undefined): void {
+    const control = issue && this.#control(issue.field);
+    if (!control) return;
+    const details = control.closest('details');
+    if (details) details.open = true;
+    control.focus();
+    if (issue.offset !== undefined && 'setSelectionRange' in control) {
+      control.setSelectionRange(issue.offset, issue.offset + 1);
+    }
+  }
+
+  /** The control named `path`, or else the one for the nearest value that contains `path`. */
+  #control(path: string): Control | undefined {
+    const controls = [...(this.element.current?.elements ?? [])] as Control[];
+    return controls
+      .filter(({ name }) => name && `${path}.`.startsWith(`${name}.`))
+      .sort((a, b) => b.name.length - a.name.length)[0];
+  }
+}
+
+export const FormContext: Context<FormState> = createContext(new FormState());
+
+export function useFormState(): FormState {
+  return useMemo(() => new FormState(), []);
+}
+
+/** The errors of the control `name`; without a name, those of the whole form. */
+export function Wrong({ name = '', id }: { readonly name?: string; readonly id?: string }) {
+  const messages = useContext(FormContext).messagesOf(name);
+  if (messages.length === 0) return null;
+  return (
+    <p class="field-error" id={id} role="alert">
+      {messages.join('\n')}
+    </p>
+  );
+}
+
+/** Announces a change. Warns if the API's answer names homes that do not have the change yet. */
+export function announce(done: string, answer: unknown): void {
+  const missing = (answer as { missingHomes?: readonly number[] } | undefined)?.missingHomes ?? [];
+  if (missing.length === 0) notify(done);
+  else notify(`${done}, but not yet at the unreachable homes ${missing.join(', ')}`, true);
+}
