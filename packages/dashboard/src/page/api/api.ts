@@ -35,11 +35,6 @@ export function pathSegment(name: string): string {
 
 const client = (clientId: string): string => `/clients/${pathSegment(clientId)}`;
 
-function nullWhereMissing(error: unknown): null {
-  if (error instanceof ApiError && error.status === 404) return null;
-  throw error;
-}
-
 export const api = {
   me: () => request<Me>('GET', '/me'),
   signIn: (username: string, password: string) =>
@@ -118,8 +113,8 @@ export const api = {
     request<{ removed: number }>('DELETE', '/retained', { query: { filter, dryRun } }),
   /** Null where nothing is retained. */
   retained: (topic: string, signal?: AbortSignal) =>
-    request<RetainedSummary>('GET', '/retained/message', { query: { topic }, signal }).catch(
-      nullWhereMissing,
+    request<Page<RetainedSummary>>('GET', '/retained', { query: { filter: topic }, signal }).then(
+      ({ items }) => items.find(one => one.topic === topic) ?? null,
     ),
   /** Null if the client has no presence record. */
   async presence(id: string, signal?: AbortSignal): Promise<PresenceRecord | null> {

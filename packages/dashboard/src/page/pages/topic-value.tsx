@@ -21,6 +21,7 @@ const columns: readonly SimpleColumn<Change>[] = [
   {
     title: 'By',
     isNumber: true,
+    isMinor: true,
     cell: ({ difference }) =>
       difference ? `${difference > 0 ? '+' : ''}${reading(difference)}` : '',
   },
