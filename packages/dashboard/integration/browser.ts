@@ -1,7 +1,13 @@
 /** Debian's chromium with the dashboard in it, signed in, and everything it complained about. */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { type Browser, type BrowserContext, chromium, type Page } from 'playwright-core';
+import {
+  type Browser,
+  type BrowserContext,
+  chromium,
+  type Locator,
+  type Page,
+} from 'playwright-core';
 
 /** Set by the script of axe-core, which runs in the page. */
 declare const axe: {
@@ -29,6 +35,12 @@ export interface Look {
   readonly width: number;
   readonly height: number;
   readonly colorScheme: 'light' | 'dark';
+}
+
+/** The server that the tests of several files share. */
+export interface Shared {
+  signedIn(): Promise<Visitor>;
+  mqttUrl(): string;
 }
 
 export class Visitor implements AsyncDisposable {
@@ -81,6 +93,24 @@ export class Visitor implements AsyncDisposable {
       Object.defineProperty(document, 'hidden', { value, configurable: true });
       document.dispatchEvent(new Event('visibilitychange', { bubbles: true }));
     }, isHidden);
+  }
+
+  /** Waits for the error of a field, and returns it. The field must be marked as invalid. */
+  async errorAt(field: Locator): Promise<string> {
+    await field.and(this.page.locator('[aria-invalid="true"]')).waitFor();
+    const [id] = (await field.getAttribute('aria-describedby'))!.split(' ');
+    return this.page.locator(`[id="${id}"]`).innerText();
+  }
+
+  /** Clicks a button, and the button of the same name in the question that follows. */
+  async confirm(name: string): Promise<void> {
+    await this.page.getByRole('button', { name, exact: true }).click();
+    await this.page.getByRole('dialog').getByRole('button', { name }).click();
+  }
+
+  /** The complaints, except those about requests that the API refused. */
+  faults(): string[] {
+    return this.complaints.filter(text => !/status of 4(00|09|12)/.test(text));
   }
 
   /** The accessibility violations that axe-core finds. */

@@ -14,6 +14,7 @@ import { chromiumMissing, type Look, Visitor } from './browser.ts';
 import { testFlowPages } from './flow-pages.ts';
 import { Godwit, reader, root, user } from './godwit.ts';
 import { Plant, staff, staffPassword } from './plant.ts';
+import { testSettingPages } from './setting-pages.ts';
 import { testTopicPages } from './topic-pages.ts';
 
 const timeout = 300_000;
@@ -40,6 +41,7 @@ const pages = [
   ['/slow', 'Every client keeps up.'],
   ['/flows', 'No flows'],
   ['/users', 'hall-north'],
+  ['/rule-sets', 'No rule sets'],
   ['/bans', '198.51.100.0/24'],
   ['/explain', 'May a client do this?'],
   ['/limits', 'connectionsMax'],
@@ -117,7 +119,9 @@ suite('dashboard', { skip: chromiumMissing }, () => {
   }
 
   testFlowPages(() => browser);
-  testTopicPages({ signedIn, mqttUrl: () => godwit.mqttUrl });
+  const shared = { signedIn, mqttUrl: () => godwit.mqttUrl };
+  testTopicPages(shared);
+  testSettingPages(shared);
 
   test('with two homes, it shows the clients and messages of both', { timeout }, async () => {
     await using threaded = await Godwit.start('[threads]\nhomes = 2');
@@ -188,6 +192,7 @@ suite('dashboard', { skip: chromiumMissing }, () => {
       ['/client?id=historian', 'plant/#', 'Disconnect'],
       ['/live?filter=plant/%23', 'plant/north/press-1/power', 'Publish'],
       ['/users', 'hall-north', 'Add'],
+      ['/rule-set', 'Test before saving', 'Save'],
       ['/bans', '198.51.100.0/24', 'Ban'],
       ['/configuration', 'acl.file', 'Reload'],
     ] as const) {
@@ -300,29 +305,24 @@ suite('dashboard', { skip: chromiumMissing }, () => {
     deepEqual(visitor.complaints, []);
   });
 
-  test('where the broker keeps no users, it is not asked for them', { timeout }, async () => {
+  test('where the broker keeps no users, it says how to get a store', { timeout }, async () => {
     await using visitor = await signedIn();
     const { page } = visitor;
-    await page.route('**/api/v1/status', async route => {
-      const response = await route.fetch();
-      await route.fulfill({ response, json: { ...(await response.json()), hasUsers: false } });
-    });
-    const asked: string[] = [];
-    page.on('request', request => asked.push(new URL(request.url()).pathname));
+    await page.route('**/api/v1/users?*', route => route.fulfill({ status: 409, json: {} }));
     await visitor.goTo('/users');
     await page.getByRole('heading', { name: 'The broker keeps no users itself' }).waitFor();
-    equal(asked.includes('/api/v1/users'), false);
-    deepEqual(visitor.complaints, []);
+    equal(await page.getByLabel('Password').count(), 0);
+    deepEqual(visitor.faults(), []);
   });
 
   test('a user is added, connects, and is removed', { timeout }, async () => {
     await using visitor = await signedIn();
     const { page } = visitor;
     await visitor.goTo('/users');
-    await page.getByLabel('Name').last().fill('wader');
+    await page.getByLabel('Name', { exact: true }).fill('wader');
     await page.getByLabel('Password').fill('neap tide');
     await page.getByLabel('Groups').fill('birds, guests');
-    await page.getByRole('button', { name: 'Add' }).click();
+    await page.getByRole('button', { name: 'Add', exact: true }).click();
     await page.getByRole('cell', { name: 'birds, guests' }).waitFor();
     const credentials = { username: 'wader', password: 'neap tide' };
     const client = await connect(godwit.mqttUrl, { credentials, reconnect: false });
@@ -359,7 +359,7 @@ suite('dashboard', { skip: chromiumMissing }, () => {
     await page.getByRole('button', { name: 'Ask' }).click();
     await page.getByRole('heading', { name: 'Refused' }).waitFor();
     await page
-      .getByText(/acl\.toml:6/)
+      .getByText(/acl\.toml:7/)
       .first()
       .waitFor();
     deepEqual(await visitor.barriers(), []);

@@ -23,11 +23,16 @@ allowAnonymous = "always"
 [[authenticators]]
 type = "store"
 
+[[authenticators]]
+type = "password"
+file = "${folder}/users"
+
 [storage]
 dataDir = "${folder}/data"
 
 [acl]
 file = "${folder}/acl.toml"
+store = true
 
 [[bans]]
 kind = "address"
@@ -51,10 +56,16 @@ const rules = `
 [[rules]]
 allow = ["publish", "subscribe", "receive"]
 topics = ["#", "$SYS/#"]
+anonymous = true
 
 [[rules]]
 deny = "publish"
 topics = "plant/+/lock"
+
+[[rules]]
+group = ["machines", "office"]
+allow = ["publish", "subscribe"]
+topics = "#"
 `;
 
 export class Godwit implements AsyncDisposable {
@@ -73,6 +84,7 @@ export class Godwit implements AsyncDisposable {
     const file = join(folder, 'godwit.toml');
     await writeFile(file, config(folder) + moreConfig);
     await writeFile(join(folder, 'acl.toml'), rules);
+    await writeFile(join(folder, 'users'), `keeper:${passwordHash}\n`);
     const launcher = join(root, 'packages', 'cli', 'bin', 'godwit.js');
     const options = ['serve', '--config', file, '--port', '0', '--admin', '0'];
     const program = new Program(process.execPath, [launcher, ...options]);
