@@ -36,7 +36,7 @@ async function device({ signedIn, mqttUrl }: Shared): Promise<void> {
   await page.getByText('Tenant and other attributes').click();
   await page.getByLabel('Attributes').fill('site=north');
   await click(page, 'Add a rule');
-  const topics = page.getByLabel('Topics');
+  const topics = page.getByLabel('Topics, one per line');
   await topics.fill('site/#/x');
   await click(page, 'Add');
   match(await visitor.errorAt(topics), /site\/#\/x/);
@@ -85,7 +85,7 @@ async function ruleSet({ signedIn, mqttUrl }: Shared): Promise<void> {
   await field(page, 'Description').fill('<i>wet</i>');
   await field(page, 'Effect').selectOption('deny');
   await field(page, 'subscribe').check();
-  await page.getByLabel('Topics').fill('paint/#');
+  await page.getByLabel('Topics, one per line').fill('paint/#');
   await page.getByText('More conditions').click();
   await field(page, 'Addresses').fill('next door');
   await click(page, 'Save');
@@ -141,8 +141,8 @@ async function flow({ signedIn, mqttUrl }: Shared): Promise<void> {
   await trial.getByText('"by":"<b>"').waitFor();
   deepEqual(await visitor.barriers(), []);
   await click(page, 'Save');
-  match(await visitor.errorAt(field(page, 'Name')), /Twice!/);
-  deepEqual(results, []);
+  match(await visitor.errorAt(field(page, 'Name')), /a lower-case letter/);
+  equal(results.length, 0);
   await field(page, 'Name').fill('twice');
   await click(page, 'Save');
   await page.getByText('twice is saved').waitFor();
