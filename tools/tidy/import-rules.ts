@@ -21,7 +21,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   testkit: ['runtime', 'protocol', 'transport'],
   telemetry: ['runtime', 'protocol', 'broker'],
   flows: ['runtime', 'protocol', 'transport', 'storage', 'broker', 'client'],
-  testing: ['runtime', 'protocol', 'transport', 'broker', 'client', 'testkit'],
+  testing: ['runtime', 'protocol', 'transport', 'storage-local', 'broker', 'client', 'testkit'],
   conformance: ['runtime', 'protocol', 'transport', 'broker', 'auth', 'testkit'],
   // The page takes only types from `admin` and `broker`.
   dashboard: ['runtime', 'client', 'broker', 'admin'],

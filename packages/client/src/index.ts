@@ -57,6 +57,19 @@ export {
   respond,
 } from './request/responder.ts';
 export type { ServerSettings } from './server-settings.ts';
+export {
+  type ReadStreamOptions,
+  readStream,
+  type StreamEntry,
+  type StreamReader,
+  type StreamStart,
+} from './streams/read-stream.ts';
+export {
+  type Job,
+  type QueueWorker,
+  type WorkQueueOptions,
+  workQueue,
+} from './streams/work-queue.ts';
 export type { Subscription } from './subscription.ts';
 export { fromDotted, toDotted } from './topic/dotted.ts';
 export { InvalidPayloadError } from './topic/invalid-payload-error.ts';

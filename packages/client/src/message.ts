@@ -68,8 +68,8 @@ export class Message implements Readonly<PublishInit> {
   }
 
   /**
-   * Refuses the message with a reason code of 0x80 or above. The server will not send it again. In
-   * MQTT 3.x this is the same as `ack`.
+   * Refuses the message with a reason code of 0x80 or above. The server will not send it again,
+   * unless it is a job of a work queue. In MQTT 3.x this is the same as `ack`.
    * @throws RangeError if the code is not valid in PUBACK and PUBREC
    */
   nack(reasonCode: number): void {

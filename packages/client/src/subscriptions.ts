@@ -15,6 +15,7 @@ import type { CallOptions, SubscribeInit } from './call-options.ts';
 import type { Answered, Request, Requests } from './engine/requests.ts';
 import type { Session } from './engine/session.ts';
 import { type MqttError, SubscribeError } from './errors.ts';
+import { FeedRoutes } from './feed-routes.ts';
 import { Inbox } from './inbox.ts';
 import { cachedTopicLengthMax, cachedTopicsMax } from './limits.ts';
 import { Message } from './message.ts';
@@ -46,6 +47,7 @@ export class Subscriptions {
   /** The filters of each subscription, kept until the server has confirmed its end. */
   readonly #routes: Map<Inbox, readonly Route[]> = new Map();
   readonly #tree: RouteTree<Route> = new RouteTree();
+  readonly #feeds: FeedRoutes<Route> = new FeedRoutes();
   /** The matching inboxes by topic. Cleared when a filter is added or removed. */
   readonly #cache: Map<string, ReadonlySet<Inbox>> = new Map();
   #lastId: number;
@@ -88,7 +90,10 @@ export class Subscriptions {
     // Messages may come before SUBACK, and those of a resumed session before SUBSCRIBE.
     this.#routes.set(inbox, routes);
     this.#cache.clear();
-    for (const route of routes) this.#tree.add(route.path, route);
+    for (const route of routes) {
+      this.#tree.add(route.path, route);
+      this.#feeds.add(route);
+    }
     try {
       const answered = await this.#requests.ask(packet, options, () => {
         // If unsubscribing fails too, the messages raise 'unhandled'.
@@ -120,7 +125,9 @@ export class Subscriptions {
     const message = (): Message => new Message(packet, receipt?.share());
     const ids = packet.properties?.subscriptionIdentifiers;
     let inboxes = this.#inboxesFor(packet.topic);
-    if (ids && inboxes.size > 1) inboxes = this.#addressees(packet.topic, ids);
+    const fed = this.#feeds.find(packet, inboxes.size > 0);
+    if (fed) inboxes = new Set(fed.map(route => route.inbox));
+    else if (ids && inboxes.size > 1) inboxes = this.#addressees(packet.topic, ids);
     for (const inbox of inboxes) inbox.push(message());
     if (inboxes.size > 0) return;
     const unhandled = message();
@@ -161,7 +168,7 @@ export class Subscriptions {
       packet: {
         ...routes[0].packet,
         packetId: 0,
-        subscriptions: routes.map(route => route.request),
+        subscriptions: routes.map(route => this.#feeds.renewal(route)),
       },
       resolve: answered => this.#onAnswered(routes, answered),
       reject: error => {
@@ -227,6 +234,7 @@ export class Subscriptions {
   /** Stops routing messages to a filter. */
   #drop(route: Route): void {
     this.#tree.delete(route.path, route);
+    this.#feeds.delete(route);
     this.#cache.clear();
   }
 

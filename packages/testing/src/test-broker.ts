@@ -12,6 +12,8 @@ import {
 } from '@godwit/broker/node';
 import { type Client, type ClientOptions, connect } from '@godwit/client';
 import type { Packet } from '@godwit/protocol';
+import { DataDirectory, LocalEngine } from '@godwit/storage-local';
+import { SimulatedDisk } from '@godwit/storage-local/simulated-disk';
 import { SeededRandom, VirtualClock } from '@godwit/testkit';
 import type { ByteStream } from '@godwit/transport';
 import { linkedDuplexes } from '@godwit/transport/node';
@@ -41,10 +43,27 @@ const patienceDefaultMs = 4_000;
  * ```ts
  * await using broker = await createTestBroker();
  * ```
+ * With `streams` or `queues` and no `engine`, the broker stores its data on a disk in memory.
  * @throws RangeError for an option that is unknown or out of its range
  */
 export function createTestBroker(options: TestBrokerOptions = {}): Promise<TestBroker> {
-  return startBroker(() => new TestBroker(options), options.engine);
+  const needsDisk =
+    options.engine === undefined && (options.streams ?? options.queues) !== undefined;
+  return needsDisk
+    ? onMemoryDisk(options)
+    : startBroker(() => new TestBroker(options), options.engine);
+}
+
+async function onMemoryDisk(options: TestBrokerOptions): Promise<TestBroker> {
+  const clock = liveClock();
+  const random = new SeededRandom(2);
+  const data = await DataDirectory.open(new SimulatedDisk({ random, clock }));
+  const engine = new LocalEngine({ clock, data, random });
+  return await startBroker(() => new TestBroker({ ...options, engine }, clock), engine);
+}
+
+function liveClock(): VirtualClock {
+  return new VirtualClock(undefined, { isLive: true });
 }
 
 /** A wait that times out throws an `AssertionError` containing the recording. */
@@ -58,8 +77,10 @@ export class TestBroker extends EmbeddedBroker {
   readonly #board: Switchboard;
 
   /** Use {@link createTestBroker} to get a started broker. */
-  constructor({ test, patienceMs = patienceDefaultMs, hooks = {}, ...options }: TestBrokerOptions) {
-    const clock = new VirtualClock(undefined, { isLive: true });
+  constructor(
+    { test, patienceMs = patienceDefaultMs, hooks = {}, ...options }: TestBrokerOptions,
+    clock: VirtualClock = liveClock(),
+  ) {
     const witness = new Witness();
     super({ ...options, hooks: witness.around(hooks), clock, random: new SeededRandom(1) });
     this.clock = clock;
@@ -152,8 +173,10 @@ export class TestBroker extends EmbeddedBroker {
 
   /** Resolves when a client has a subscription to exactly this filter, at once if one has. */
   async subscribed(filter: string): Promise<void> {
+    // A session keeps a subscription to a stream without its start.
+    const kept = [filter, filter.replace(/^(\$stream\/[^/@]*)@[^/]*/, '$1')];
     await this.#waits.until(`a subscription to ${filter}`, () =>
-      this.inspector.allSubscriptions().some(subscription => subscription.filter === filter)
+      this.inspector.allSubscriptions().some(subscription => kept.includes(subscription.filter))
         ? true
         : undefined,
     );
