@@ -15,6 +15,8 @@ export { RequestError, ResponseError } from './request/request-error.ts';
 export { Requester, type RequesterOptions } from './request/requester.ts';
 export { type Responder, type RespondFunction, type RespondInit, respond, } from './request/responder.ts';
 export type { ServerSettings } from './server-settings.ts';
+export { type ReadStreamOptions, readStream, type StreamEntry, type StreamReader, type StreamStart, } from './streams/read-stream.ts';
+export { type Job, type QueueWorker, type WorkQueueOptions, workQueue, } from './streams/work-queue.ts';
 export type { Subscription } from './subscription.ts';
 export { fromDotted, toDotted } from './topic/dotted.ts';
 export { InvalidPayloadError } from './topic/invalid-payload-error.ts';
@@ -584,6 +586,54 @@ export declare class Responder implements AsyncDisposable {
     constructor(client: Client, subscription: Subscription, answer: RespondFunction, { concurrency, onError }: RespondInit);
     [Symbol.asyncDispose](): Promise<void>;
 }
+
+// streams/read-stream.d.ts
+import type { CallOptions } from '../call-options.ts';
+import type { Client } from '../client.ts';
+import { type Codec } from '../codec/codec.ts';
+import type { Message } from '../message.ts';
+export type StreamStart = 'earliest' | 'latest' | `-${number}${'s' | 'm' | 'h' | 'd'}` | Date | {
+    readonly offset: number;
+};
+export interface ReadStreamOptions<T> extends CallOptions {
+    from?: StreamStart;
+    filter?: string;
+    codec?: Codec<T>;
+}
+export interface StreamEntry<T> {
+    readonly topic: string;
+    readonly value: T;
+    readonly offset: number;
+    readonly time: Date;
+    readonly skipped: number;
+    readonly message: Message;
+}
+export interface StreamReader<T> extends AsyncIterable<StreamEntry<T>>, AsyncDisposable {
+    unsubscribe(options?: CallOptions): Promise<void>;
+}
+export declare function readStream<T = Uint8Array>(client: Client, name: string, { from, filter, codec, ...call }?: ReadStreamOptions<T>): Promise<StreamReader<T>>;
+
+// streams/work-queue.d.ts
+import type { Awaitable, CallOptions } from '../call-options.ts';
+import type { Client } from '../client.ts';
+import { type Codec } from '../codec/codec.ts';
+import type { Message } from '../message.ts';
+export interface Job<T> {
+    readonly topic: string;
+    readonly value: T;
+    readonly attempt: number;
+    readonly message: Message;
+}
+export interface WorkQueueOptions<T> extends CallOptions {
+    codec?: Codec<T>;
+    concurrency?: number;
+    onError?(error: unknown, message: Message): void;
+}
+export interface QueueWorker extends AsyncDisposable {
+    readonly closed: Promise<unknown>;
+    stop(options?: CallOptions): Promise<void>;
+}
+export declare function workQueue<T = Uint8Array>(client: Client, name: string, handle: (job: Job<T>) => Awaitable<unknown>, { codec, concurrency, onError, ...call }?: WorkQueueOptions<T>): Promise<QueueWorker>;
 
 // topic/dotted.d.ts
 export declare function fromDotted(dotted: string): string;

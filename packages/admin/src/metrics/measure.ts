@@ -15,6 +15,7 @@ import {
 } from './metric.ts';
 import type { ProcessWatch } from './process-watch.ts';
 import { measuredStats, statInfos } from './stat-metrics.ts';
+import { measuredStreams, streamMetrics } from './stream-metrics.ts';
 
 /** The sources of the metrics. */
 interface Measured extends Pick<AdminSystem, 'broker' | 'version'> {
@@ -119,6 +120,7 @@ export function metricInfos(): readonly MetricInfo[] {
     ...totalMetrics.map(([one]) => one),
     ...statInfos,
     ...flowMetrics,
+    ...streamMetrics,
     ...homeMetrics,
     ...processMetrics.map(([one]) => one),
   ];
@@ -127,7 +129,7 @@ export function metricInfos(): readonly MetricInfo[] {
 
 /** Collects the current value of every metric. */
 export async function measure(
-  { broker, certificates, engineStats, flows, serverStats, version }: AdminSystem,
+  { broker, certificates, clock, engineStats, flows, serverStats, version }: AdminSystem,
   process: ProcessWatch,
 ): Promise<readonly Measurement[]> {
   const totals = await broker.inspector.totals();
@@ -149,6 +151,7 @@ export async function measure(
     ...totalMetrics.map(([info, of]) => measurement(info, of(totals))),
     ...measuredStats({ ...engineStats(), ...serverStats() }),
     ...measuredFlows(flows?.()?.list() ?? []),
+    ...measuredStreams(broker, clock.wallMs()),
     ...processMetrics.map(([info, of]) => measurement(info, of({ broker, process, version }))),
   ];
 }

@@ -12,10 +12,12 @@ import { groupRoutes } from './group-routes.ts';
 import { loginRoutes } from './login-routes.ts';
 import { maintenanceRoutes } from './maintenance-routes.ts';
 import { messageRoutes } from './message-routes.ts';
+import { queueRoutes } from './queue-routes.ts';
 import { ruleSetRoutes } from './rule-set-routes.ts';
 import { serverRoutes } from './server-routes.ts';
 import { settingRoutes } from './setting-routes.ts';
 import { statsRoutes } from './stats-routes.ts';
+import { streamRoutes } from './stream-routes.ts';
 import { userRoutes } from './user-routes.ts';
 
 export const apiRoutes: readonly Route[] = [
@@ -29,6 +31,8 @@ export const apiRoutes: readonly Route[] = [
   ...groupRoutes,
   ...messageRoutes,
   ...flowRoutes,
+  ...streamRoutes,
+  ...queueRoutes,
   ...userRoutes,
   ...ruleSetRoutes,
   ...banRoutes,

@@ -1,12 +1,13 @@
 /** Current alarms: limits that were hit, a full disk, an unusable file, overload. */
 
+import type { QueueInfo } from '@godwit/broker';
 import type { AdminSystem } from '../admin-system.ts';
 import { certificateAlarms } from '../certificates.ts';
 import { brokerMetrics } from '../metrics/broker-metrics.ts';
 import type { Stats } from './stats.ts';
 
 export interface Alarm {
-  /** `storage`, `load`, `file`, `flow`, `certificate`, `drain`, `home`, or a limit's counter. */
+  /** `storage`, `load`, `file`, `flow`, `queue`, `certificate`, `drain`, `home`, or a limit's counter. */
   readonly name: string;
   /** `critical`: clients are not served as they should be. */
   readonly severity: 'warning' | 'critical';
@@ -42,12 +43,26 @@ export function alarmsOf(system: AdminSystem, stats: Stats): readonly Alarm[] {
     alarms.push({ name: 'load', severity: 'critical', message });
   }
   for (const alarm of system.flows?.()?.alarms() ?? []) alarms.push({ name: 'flow', ...alarm });
+  alarms.push(...system.broker.queues.list().flatMap(queueAlarms));
   for (const [name, count] of hits(stats)) {
     const { help, labels } = brokerMetrics[name as keyof typeof brokerMetrics];
     const what = labels === undefined ? help : `${help.slice(0, -1)}: ${labels.reason}.`;
     alarms.push({ name, severity: 'warning', message: `${what} ${count} in the last minute.` });
   }
   return alarms;
+}
+
+function queueAlarms({ name, bytes, bytesMax, deadLetters, counts }: QueueInfo): Alarm[] {
+  const messages: string[] = [];
+  if (bytesMax !== null && bytes >= 0.8 * bytesMax) {
+    messages.push(`the queue ${name} is ${Math.floor((100 * bytes) / bytesMax)}% full`);
+  }
+  if (counts.deadDropped > 0 && deadLetters > 0) {
+    messages.push(
+      `the queue ${name} has deleted its oldest ${counts.deadDropped} dead letters to make room`,
+    );
+  }
+  return messages.map(message => ({ name: 'queue', severity: 'warning', message }));
 }
 
 function hits({ samples }: Stats): ReadonlyMap<string, number> {

@@ -60,6 +60,8 @@ export async function replay(
   target: QueueReader,
   range: HistoryRange,
 ): Promise<Replayed> {
+  if (target.filters.length === 0)
+    throw new RangeError("the flow does not read this broker's topics");
   const span = await spanOf(stream, clock, range);
   const source = { reader: stream.reader, clock, span, filters: target.filters };
   const found: StoredMessage[] = [];

@@ -74,10 +74,11 @@ export function streamFaults(definitions: StreamDefinitions): { path: string; me
     for (const [i, options] of list.entries()) {
       const isRepeated = list.findIndex(({ name }) => name === options.name) < i;
       const found = [...faultsOf(options, maxima[kind])];
-      if (isRepeated) found.push(['name', `${JSON.stringify(options.name)} is used twice`]);
+      if (isRepeated)
+        found.push(['name', `is ${JSON.stringify(options.name)} for the second time`]);
       count += 1;
       if (count === definitionsMax + 1) {
-        found.push(['name', `there may be at most ${definitionsMax} streams and queues`]);
+        found.push(['name', `is one too many; there may be ${definitionsMax} streams and queues`]);
       }
       faults.push(...found.map(([key, message]) => ({ path: `${kind}.${i}.${key}`, message })));
     }
@@ -91,12 +92,12 @@ function* faultsOf(
 ): Generator<[key: string, message: string]> {
   const { name, filter, whenFull = 'refuse' } = options;
   if (typeof name !== 'string' || !readerNameForm.test(name)) {
-    yield ['name', `${JSON.stringify(name)} does not match [a-z][a-z0-9_-]{0,31}`];
+    yield ['name', `is ${JSON.stringify(name)}; expected [a-z][a-z0-9_-]{0,31}`];
   }
   if (typeof filter !== 'string' || parseTopicFilter(filter)?.share !== null) {
-    yield ['filter', `${JSON.stringify(filter)} is shared or is not a topic filter`];
+    yield ['filter', `is ${JSON.stringify(filter)}; expected a topic filter without $share/`];
   } else if (isFeedTopic(filter)) {
-    yield ['filter', 'expected the topics that clients publish to, without $stream/ or $queue/'];
+    yield ['filter', `is ${JSON.stringify(filter)}; expected the topics that clients publish to`];
   }
   if (whenFull !== 'refuse' && whenFull !== 'drop-oldest') {
     yield ['whenFull', `is ${JSON.stringify(whenFull)}; expected "refuse" or "drop-oldest"`];

@@ -109,7 +109,8 @@ export interface Replayed {
 /** All calls with a name reject with RangeError if there is no such stream, or for a bad query. */
 export interface Streams {
   /**
-   * Replaces the definitions of all streams and work queues. Call it on each home of a mesh. Rejects
+   * Replaces the definitions of all streams and work queues. Call it on each home of a mesh. Before
+   * `Broker.start`, it takes the place of the broker's options. Rejects
    * with RangeError for a bad definition, and then changes nothing, or with `EngineError`.
    */
   configure(definitions: StreamDefinitions): Promise<void>;

@@ -2,6 +2,7 @@
  * One broker's part in streams and work queues. Every home feeds its own subscribers, and one home
  * also keeps the messages. A broker without streams and queues runs no timer for them.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { Timer } from '@godwit/runtime';
 import { settingsFormat } from '../format/session-record.ts';
 import type { ReaderTable } from '../reader/reader-table.ts';
@@ -24,7 +25,8 @@ export class StreamsHome {
   /** Stays empty on all homes but one. */
   readonly #keeper: Keeper;
   readonly #isKeeper: boolean;
-  readonly #initial: StreamDefinitions;
+  /** The definitions for the start; null once the broker has started. */
+  #initial: StreamDefinitions | null;
   readonly #reauthorize: () => Promise<unknown>;
   /** The latest change. Changes run one at a time. */
   #latest: Promise<unknown> = Promise.resolve();
@@ -65,7 +67,9 @@ export class StreamsHome {
 
   /** Runs after the readers are restored, and before the first will or client. */
   restore(): Promise<void> {
-    return this.#inTurn(() => this.#apply(this.#initial));
+    const definitions = this.#initial ?? {};
+    this.#initial = null;
+    return this.#inTurn(() => this.#apply(definitions));
   }
 
   /** Resolves when the positions and answers of the clients that have left are passed on. */
@@ -82,16 +86,22 @@ export class StreamsHome {
 
   #check(definitions: StreamDefinitions): void {
     const [fault] = streamFaults(definitions);
-    if (fault !== undefined) throw new RangeError(`${fault.path}: ${fault.message}`);
+    if (fault !== undefined) throw new RangeError(`${fault.path} ${fault.message}`);
     if (hasAny(definitions) && this.#context.durability?.engine.streams === undefined) {
       throw new RangeError('streams and queues need a storage engine that has streams');
     }
   }
 
-  async #configure(definitions: StreamDefinitions): Promise<void> {
+  async #configure({ streams, queues }: StreamDefinitions): Promise<void> {
+    const definitions = structuredClone({ streams, queues });
     this.#check(definitions);
+    if (this.#initial !== null) {
+      this.#initial = definitions;
+      return;
+    }
     await this.#inTurn(async () => {
       const before = this.feeds?.definitions ?? {};
+      if (isDeepStrictEqual(before, definitions)) return;
       await this.#apply(definitions);
       // Cached permissions to publish, and those of workers, rest on the old definitions.
       const isStale = definitions.queues?.some(

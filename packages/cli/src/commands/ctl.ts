@@ -13,6 +13,7 @@ import { flowCommands } from '../ctl/flow-commands.ts';
 import { logIn, logOut } from '../ctl/login.ts';
 import { messageCommands } from '../ctl/message-commands.ts';
 import { serverCommands } from '../ctl/server-commands.ts';
+import { streamCommands } from '../ctl/stream-commands.ts';
 import { ExitCode } from '../exit-code.ts';
 
 const groups: Readonly<Record<string, readonly CtlCommand[]>> = {
@@ -21,6 +22,7 @@ const groups: Readonly<Record<string, readonly CtlCommand[]>> = {
   'Troubleshooting:': diagnosisCommands,
   'Messages:': messageCommands,
   'Flows:': flowCommands,
+  'Streams and work queues:': streamCommands,
   'Access:': accessCommands,
   'Maintenance:': drainCommands,
 };

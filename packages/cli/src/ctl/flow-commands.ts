@@ -2,6 +2,7 @@
 import type { FlowInfo } from '@godwit/admin';
 import { UsageError } from '../usage-error.ts';
 import { type CtlCommand, option, print, say } from './ctl-command.ts';
+import { actOnQueue, printDeadJobs, rangeOptions, replayInto } from './stream-commands.ts';
 import { type Row, table } from './table.ts';
 
 /** For each action: its method, its path below the flow, and the words before its count. */
@@ -17,7 +18,9 @@ const actions: ReadonlyMap<string, readonly [string, string, string]> = new Map(
 
 const columns = ['name', 'state', 'waiting', 'behind', 'per second', 'dead', 'room', 'remote'];
 
-const act: CtlCommand['run'] = async (api, [name, action], { json }): Promise<void> => {
+const act: CtlCommand['run'] = async (api, [name, action], values): Promise<void> => {
+  const { json } = values;
+  if (action === 'replay') return await replayInto(api, name, values);
   const flowPath = `/flows/${encodeURIComponent(name)}`;
   if (action === undefined) {
     const answer = (await api.call('GET', flowPath)) as Row;
@@ -26,7 +29,7 @@ const act: CtlCommand['run'] = async (api, [name, action], { json }): Promise<vo
   const found = actions.get(action);
   if (found === undefined) {
     throw new UsageError(
-      `there is no action '${action}'; expected ${[...actions.keys()].join(', ')}`,
+      `there is no action '${action}'; expected ${[...actions.keys(), 'replay'].join(', ')}`,
     );
   }
   const [method, path, words] = found;
@@ -60,14 +63,20 @@ export const flowCommands: readonly CtlCommand[] = [
   {
     usage: 'flow <name> [action]',
     summary:
-      'shows a flow, or acts on it: pause, resume, set-aside (the message it is stuck at), skip (discards all that waits), clear-dead, remove',
+      'shows a flow, or acts on it: pause, resume, set-aside (the message it is stuck at), skip (discards all that waits), clear-dead, replay (from a stream), remove',
+    options: rangeOptions,
     run: act,
   },
   {
     usage: 'dead [flow]',
     summary: 'lists the messages that flows could not deliver, the newest first',
-    options: [option('--limit <count>', 'items at most; 100 by default')],
-    async run(api, [flow], { json, limit = '100' }) {
+    options: [
+      option('--limit <count>', 'items at most; 100 by default'),
+      option('--queue <name>', 'the jobs that a work queue has given up instead'),
+    ],
+    async run(api, [flow], values) {
+      const { json, limit = '100', queue } = values;
+      if (queue !== undefined) return await printDeadJobs(api, String(queue), values);
       const query = { limit: String(limit), ...(flow !== undefined && { flow }) };
       const answer = (await api.call('GET', '/dead-letters', query)) as { items: Row[] };
       const rows = answer.items.map(item => ({
@@ -80,9 +89,17 @@ export const flowCommands: readonly CtlCommand[] = [
     },
   },
   {
-    usage: 'retry <flow>',
+    usage: 'retry [flow]',
     summary: 'queues the dead letters of a flow again',
-    run: (api, [name], values) => act(api, [name, 'retry'], values),
+    options: [option('--queue <name>', 'those of a work queue instead')],
+    run(api, [name], values) {
+      const { queue } = values;
+      if ((name === undefined) === (queue === undefined)) {
+        throw new UsageError('expected either a flow or --queue <name>');
+      }
+      if (queue === undefined) return act(api, [name, 'retry'], values);
+      return actOnQueue(api, String(queue), ['POST', 'retry', 'dead letters queued again'], values);
+    },
   },
 ];
 

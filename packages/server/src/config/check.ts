@@ -1,6 +1,6 @@
 /** Validates the configuration against its schema, and reports where each error is. */
 
-import { topicRuleFaults } from '@godwit/broker';
+import { streamFaults, topicRuleFaults } from '@godwit/broker';
 import { nearest } from '@godwit/runtime';
 import type { z } from 'zod';
 import { adminFaults } from './admin-rules.ts';
@@ -42,7 +42,7 @@ export async function checkConfig(layers: Layers): Promise<Config> {
       });
     }
     faults.push(...threadsIssues(data, layers.placeOf(['threads', 'homes'])));
-    faults.push(...banIssues(data, layers));
+    faults.push(...banIssues(data, layers), ...streamIssues(data, layers));
     faults.push(...adminIssues(data, layers));
     if (data.flows !== undefined || data.remotes !== undefined) {
       const { flowIssues } = await import('./flow-issues.ts');
@@ -102,6 +102,21 @@ function banIssues({ bans, limits }: Config, layers: Layers): ConfigIssue[] {
     const message = `${found}; expected an address or a network as 10.0.0.0/8`;
     return [{ place: layers.placeOf(path), message }];
   });
+}
+
+function streamIssues(config: Config, layers: Layers): ConfigIssue[] {
+  const faults = streamFaults(config);
+  const kind = (['streams', 'queues'] as const).find(one => config[one]?.length);
+  if (kind !== undefined && config.storage.dataDir === undefined) {
+    faults.push({
+      path: `${kind}.0`,
+      message: 'needs storage.dataDir, where its messages are kept',
+    });
+  }
+  return faults.map(({ path, message }) => ({
+    place: layers.placeOf(path.split('.')),
+    message: `${path} ${message}`,
+  }));
 }
 
 function adminIssues({ admin }: Config, layers: Layers): ConfigIssue[] {

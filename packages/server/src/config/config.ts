@@ -19,6 +19,7 @@ import {
   type QueueFullPolicy,
   type SessionTakeover,
   type SharedStrategyName,
+  type StreamDefinitions,
   type TopicRules,
 } from '@godwit/broker';
 import type { FlowsSettings } from '@godwit/flows';
@@ -224,7 +225,7 @@ export interface ShutdownConfig {
 }
 
 /** The configuration reference describes every key. */
-export interface Config extends Omit<FlowsSettings, 'failedFlows'> {
+export interface Config extends Omit<FlowsSettings, 'failedFlows'>, StreamDefinitions {
   readonly listeners: readonly ListenerConfig[];
   readonly bans: readonly BanRequest[];
   readonly auth: AuthConfig;

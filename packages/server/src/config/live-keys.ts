@@ -27,6 +27,8 @@ const sections: Readonly<Record<keyof Config, Section>> = {
   clientLimits: { live: 'all' },
   remotes: { live: 'all' },
   flows: { live: 'all' },
+  streams: { live: 'all' },
+  queues: { live: 'all' },
   sys: { live: 'all' },
   shutdown: { live: 'all' },
   attributes: {},

@@ -30,6 +30,7 @@ import {
 import { flows, remotes } from './flow-schema.ts';
 import { listener } from './listener-schema.ts';
 import { presence } from './presence-schema.ts';
+import { queues, streams } from './stream-schema.ts';
 import { threads } from './threads-schema.ts';
 import { topics } from './topic-schema.ts';
 
@@ -411,6 +412,8 @@ export const configSchema: z.ZodType<Config> = z.strictObject({
   cluster,
   remotes,
   flows,
+  streams,
+  queues,
   admin,
   sys,
   telemetry,

@@ -430,7 +430,7 @@ export class HomeServer {
     return this.#nextApply;
   }
 
-  /** Joins the configuration with the stored settings, and puts the rule sets into force. */
+  /** Joins the configuration with the stored settings, and applies rule sets, streams and queues. */
   async #mergeSettings(): Promise<void> {
     const { config = this.#config, faults = [] } = (await this.#settings?.merge()) ?? {};
     this.#merged = config;
@@ -441,6 +441,7 @@ export class HomeServer {
       this.log.warn('stored settings are not in force', { error: fault });
     }
     await this.#access.useStoredRules(this.#settings?.rules ?? []);
+    await this.broker.streams.configure(config);
   }
 
   /** @returns the errors of the unusable files of users and rules */

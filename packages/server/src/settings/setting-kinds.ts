@@ -4,7 +4,7 @@
  */
 import type { FieldIssue, SettingDocument } from '@godwit/admin';
 import { type AclRule, AclRuleError, aclRule } from '@godwit/auth';
-import { type ClientLimitRule, clientLimitRulesMax } from '@godwit/broker';
+import { type ClientLimitRule, clientLimitRulesMax, streamFaults } from '@godwit/broker';
 import type { FlowSettings } from '@godwit/flows';
 import { checkTable } from '../config/check.ts';
 import type { Config } from '../config/config.ts';
@@ -52,6 +52,18 @@ const flows: SettingKind<FlowSettings> = {
   faults: async config => (await import('@godwit/flows')).checkFlows(config),
 };
 
+function streamKind(noun: 'stream' | 'queue'): SettingKind {
+  const list = `${noun}s`;
+  return {
+    noun,
+    list,
+    countMax: 64,
+    parse: (name, document) => parseTable(list, withName(name, document)),
+    faults: async config =>
+      streamFaults(config).map(one => ({ ...one, path: one.path.split('.') })),
+  };
+}
+
 const clientLimits: SettingKind<ClientLimitRule> = {
   noun: 'client limit',
   list: 'clientLimits',
@@ -69,6 +81,8 @@ const clientLimits: SettingKind<ClientLimitRule> = {
 export const settingKinds: ReadonlyMap<string, SettingKind> = new Map<string, SettingKind>([
   ['rule-sets', ruleSets],
   ['flows', flows],
+  ['streams', streamKind('stream')],
+  ['queues', streamKind('queue')],
   ['client-limits', clientLimits],
 ]);
 

@@ -1,0 +1,134 @@
+/** Listing streams, reading their history, and replaying it into a flow. */
+import type { StreamInfo } from '@godwit/broker';
+import { topicMatchesFilter } from '@godwit/protocol';
+import { z } from 'zod';
+import { Problem } from '../http/problem.ts';
+import { type Route, route } from '../http/route.ts';
+import { definitionRoutes, named, withOrigin } from './definition-routes.ts';
+import { done } from './done.ts';
+import { nextCursor, shownMessage, storedMessageShape } from './stored-message.ts';
+
+const topic = z.string().min(1).max(65_535);
+const place = z.string().max(64).optional();
+const range = {
+  from: place.describe(
+    '`earliest` (the default), `latest`, `offset:N`, a time ago such as `-2h`, an ISO time, or microseconds since 1970.',
+  ),
+  to: place.describe('The last message, written like `from`; `latest` by default.'),
+  cursor: z.string().max(100).optional().describe('The `next` of the previous answer.'),
+};
+
+const stream = z.object({
+  name: z.string(),
+  state: z.enum(['active', 'gone']).describe('`gone`: no longer defined; its messages are kept.'),
+  isStored: z.boolean().describe('It was defined through the API, not in the file.'),
+  filter: z.string().nullable(),
+  keepSeconds: z.int().nullable(),
+  bytesMax: z.int().nullable(),
+  messages: z.int(),
+  bytes: z.int(),
+  firstOffset: z.int(),
+  lastOffset: z.int(),
+  oldestAtMs: z.int().nullable(),
+  readers: z.int().describe('Connected subscribers.'),
+  lagMessages: z.int().describe('The messages that the slowest reader has yet to pass.'),
+  dropped: z
+    .int()
+    .describe('Messages deleted at `bytesMax`, or missed with QoS 0, since the start.'),
+});
+
+const point = z.object({
+  atMs: z.int().describe('The start of the step.'),
+  count: z.int(),
+  min: z.number(),
+  minAtMs: z.int(),
+  max: z.number(),
+  maxAtMs: z.int(),
+  last: z.number(),
+  lastOffset: z.int(),
+});
+
+export const streamRoutes: readonly Route[] = [
+  route({
+    method: 'get',
+    path: '/streams',
+    summary: 'Lists the streams.',
+    scope: 'read',
+    query: z.strictObject({
+      topic: topic.optional().describe('Only the streams that keep this topic.'),
+    }),
+    answer: z.object({ items: z.array(stream) }),
+    run({ query: { topic: wanted } }, system) {
+      const keeps = ({ filter }: StreamInfo): boolean =>
+        wanted === undefined || (filter !== null && topicMatchesFilter(wanted, filter));
+      const found = system.broker.streams.list().filter(keeps);
+      return { items: found.map(one => withOrigin(system, 'stream', one)) };
+    },
+  }),
+  route({
+    method: 'get',
+    path: '/streams/{name}/messages',
+    summary: 'Reads messages of a stream. A request scans at most 64 MiB.',
+    scope: 'read',
+    query: z.strictObject({
+      filter: topic.optional().describe('A topic filter; all messages by default.'),
+      ...range,
+      order: z.enum(['oldest', 'newest']).default('oldest').describe('Which comes first.'),
+      limit: z.coerce.number().int().min(1).max(1000).default(100),
+    }),
+    answer: z.object({ items: z.array(z.object(storedMessageShape)), next: nextCursor }),
+    async run({ params, query }, { broker }) {
+      const { name } = named(broker, 'stream', params.name);
+      const { items, next } = await done(broker.streams.history(name, query));
+      return { items: items.map(shownMessage), next };
+    },
+  }),
+  route({
+    method: 'get',
+    path: '/streams/{name}/series',
+    summary: 'Reduces the numeric values of one topic to the extremes of each step of time.',
+    scope: 'read',
+    query: z.strictObject({
+      topic,
+      ...range,
+      points: z.coerce.number().int().min(1).max(2000).default(300).describe('Steps of time.'),
+      field: z
+        .string()
+        .max(1024)
+        .optional()
+        .describe('A dotted path into JSON; by default the payload, or its first numeric field.'),
+    }),
+    answer: z.object({
+      fromMs: z.int(),
+      toMs: z.int(),
+      stepMs: z.int(),
+      field: z.string().nullable().describe('Pass it on with the cursor.'),
+      fields: z.array(z.string()).describe('Up to 32 numeric fields that the payloads have.'),
+      messages: z.int().describe("The topic's messages, with or without a value."),
+      points: z.array(point).describe('The next page may continue the last step.'),
+      next: nextCursor,
+    }),
+    run: ({ params, query }, { broker }) =>
+      done(broker.streams.series(named(broker, 'stream', params.name).name, query)),
+  }),
+  ...definitionRoutes('stream', stream.shape),
+  route({
+    method: 'post',
+    path: '/flows/{name}/replay',
+    summary: "Queues a page of a stream's messages for a flow, with their original times.",
+    scope: 'write',
+    body: z.strictObject({ stream: z.string().max(64), ...range }),
+    answer: z.object({
+      count: z.int(),
+      next: nextCursor,
+      isFull: z.boolean().describe('The flow has no room for the next message now.'),
+    }),
+    run({ params: { name }, body, note }, { broker }) {
+      if (!broker.readers.names.includes(name)) {
+        throw new Problem(404, `there is no flow ${JSON.stringify(name)}`);
+      }
+      note(body);
+      return done(broker.streams.replay(named(broker, 'stream', body.stream).name, name, body));
+    },
+  }),
+];

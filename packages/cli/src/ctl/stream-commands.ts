@@ -1,0 +1,199 @@
+/** The commands of `godwit ctl` for streams, their history, and work queues. */
+import { once } from 'node:events';
+import type { Replayed, StreamInfo } from '@godwit/broker';
+import { sleep, systemClock } from '@godwit/runtime';
+import { UsageError } from '../usage-error.ts';
+import type { AdminClient, Query } from './admin-client.ts';
+import {
+  type CtlCommand,
+  type CtlOption,
+  type CtlValues,
+  listing,
+  option,
+  print,
+  say,
+} from './ctl-command.ts';
+import { type HistoryItem, historyFormats } from './history-formats.ts';
+import { type Row, table } from './table.ts';
+
+export const rangeOptions: readonly CtlOption[] = [
+  option('--stream <name>', 'the stream to read'),
+  option(
+    '--from <start>',
+    'a time ago (-90s, -2h, -7d), an ISO time or offset:N; earliest by default',
+  ),
+  option('--to <end>', 'written like --from; latest by default'),
+];
+
+const pageMessagesMax = 1000;
+
+const timeOf = (ms: unknown): string | null =>
+  ms === null ? null : new Date(Number(ms)).toISOString();
+
+export const streamCommands: readonly CtlCommand[] = [
+  listing({
+    usage: 'streams',
+    summary: 'lists the streams',
+    path: '/streams',
+    columns: ['name', 'state', 'filter', 'messages', 'bytes', 'oldest', 'readers', 'lag'],
+    row: item => ({ ...item, oldest: timeOf(item.oldestAtMs), lag: item.lagMessages }),
+  }),
+  {
+    usage: 'history <filter>',
+    summary: 'prints the past messages of a topic filter from a stream, the oldest first',
+    options: [
+      ...rangeOptions,
+      option('--limit <count>', 'messages at most; all by default'),
+      option('--newest-first', 'goes back in time; with --limit 1, the value at --to'),
+      option('--format <format>', 'text (the default), ndjson, or csv for spreadsheets'),
+    ],
+    run: (api, [filter], values) => printHistory(api, filter, values),
+  },
+  removal('stream', 'stops a stored stream; deletes the messages of one that is gone'),
+  listing({
+    usage: 'queues',
+    summary: 'lists the work queues',
+    path: '/queues',
+    columns: ['name', 'state', 'filter', 'waiting', 'in flight', 'oldest', 'workers', 'dead'],
+    row: item => ({
+      ...item,
+      waiting: item.waitingMessages,
+      'in flight': item.inflightMessages,
+      oldest: timeOf(item.oldestAtMs),
+      dead: item.deadLetters,
+    }),
+  }),
+  {
+    usage: 'queue-purge <name>',
+    summary: 'deletes the waiting jobs of a queue',
+    options: [option('--dead', 'its dead letters instead')],
+    run: (api, [name], values) =>
+      values.dead === undefined
+        ? actOnQueue(api, name, ['POST', 'purge', 'jobs deleted'], values)
+        : actOnQueue(api, name, ['DELETE', 'dead-letters', 'dead letters deleted'], values),
+  },
+  removal('queue', 'stops a stored queue; deletes the jobs of one that is gone'),
+];
+
+export async function actOnQueue(
+  api: AdminClient,
+  name: string,
+  [method, path, words]: readonly [string, string, string],
+  { json }: CtlValues,
+): Promise<void> {
+  const answer = (await api.call(method, `/queues/${encodeURIComponent(name)}/${path}`)) as Row;
+  if (json === undefined) say(`${words}: ${answer.count}`);
+  else print(answer);
+}
+
+export async function printDeadJobs(
+  api: AdminClient,
+  name: string,
+  values: CtlValues,
+): Promise<void> {
+  const path = `/queues/${encodeURIComponent(name)}/dead-letters`;
+  const answer = (await api.call('GET', path, { limit: String(values.limit ?? 100) })) as {
+    items: Row[];
+  };
+  const rows = answer.items.map(item => ({
+    ...item,
+    time: timeOf(item.atMs),
+    payload: String(item.payload).replace(/^(.{59}).{2,}$/su, '$1…'),
+  }));
+  if (values.json !== undefined) print(answer);
+  else process.stdout.write(table(rows, ['time', 'topic', 'attempts', 'reason', 'payload']));
+}
+
+/** Feeds a flow from a stream, page by page, and waits whenever the flow is full. */
+export async function replayInto(api: AdminClient, flow: string, values: CtlValues): Promise<void> {
+  const { stream, from, to, json } = values;
+  if (stream === undefined) throw new UsageError('replay needs --stream <name>');
+  const path = `/flows/${encodeURIComponent(flow)}/replay`;
+  let count = 0;
+  let hasWaited = false;
+  for (let cursor: string | null | undefined; cursor !== null; ) {
+    const step = (await api.call('POST', path, {}, { stream, from, to, cursor })) as Replayed;
+    count += step.count;
+    cursor = step.next;
+    if (!step.isFull) continue;
+    if (!hasWaited)
+      process.stderr.write(`the flow is full after ${count} messages; waiting for room\n`);
+    hasWaited = true;
+    await sleep(systemClock, 1000);
+  }
+  if (json === undefined) say(`messages queued: ${count}`);
+  else print({ count });
+}
+
+function removal(kind: 'stream' | 'queue', summary: string): CtlCommand {
+  return {
+    usage: `${kind}-remove <name>`,
+    summary,
+    async run(api, [name], { json }) {
+      const answer = (await api.call('DELETE', `/${kind}s/${encodeURIComponent(name)}`)) as Row;
+      if (json !== undefined) print(answer);
+      else if (answer.state === 'deleted') say('deleted');
+      else say('stopped; run this command again to delete its messages');
+    },
+  };
+}
+
+async function printHistory(api: AdminClient, filter: string, values: CtlValues): Promise<void> {
+  const { from, to, json, limit, format: name = json ? 'ndjson' : 'text' } = values;
+  const format = historyFormats.get(String(name));
+  if (format === undefined)
+    throw new UsageError(`--format is '${name}'; expected text, ndjson or csv`);
+  let left = limit === undefined ? Number.POSITIVE_INFINITY : Number(limit);
+  if (limit !== undefined && !/^[1-9]\d*$/.test(String(limit))) {
+    throw new UsageError(`--limit is '${limit}'; expected a whole number from 1`);
+  }
+  const stream = values.stream ?? (await streamOf(api, filter));
+  const path = `/streams/${encodeURIComponent(String(stream))}/messages`;
+  const order = values.newestFirst === undefined ? 'oldest' : 'newest';
+  for (let cursor: string | null | undefined; cursor !== null && left > 0; ) {
+    const query = { filter, from, to, order, cursor, limit: `${Math.min(left, pageMessagesMax)}` };
+    const page = (await api.call('GET', path, query as Query)) as {
+      items: HistoryItem[];
+      next: string | null;
+    };
+    const text =
+      (cursor === undefined ? format.heading : '') + page.items.map(format.line).join('');
+    if (!process.stdout.write(text)) await once(process.stdout, 'drain');
+    left -= page.items.length;
+    cursor = page.next;
+  }
+}
+
+/** The stream that keeps all topics of a filter, or else the only one that keeps some of them. */
+async function streamOf(api: AdminClient, filter: string): Promise<string> {
+  const { items } = (await api.call('GET', '/streams')) as { items: StreamInfo[] };
+  const having = (part: Part): StreamInfo[] =>
+    items.filter(one => one.filter !== null && partKept(one.filter, filter) === part);
+  const [whole] = having('all').sort(
+    (a, b) => (a.oldestAtMs ?? Infinity) - (b.oldestAtMs ?? Infinity),
+  );
+  const partial = having('some');
+  if (whole !== undefined || partial.length === 1) return (whole ?? partial[0]).name;
+  if (partial.length === 0) throw new Error(`no stream keeps ${filter}; see "godwit ctl streams"`);
+  const names = partial.map(({ name }) => name).join(', ');
+  throw new UsageError(`several streams keep parts of ${filter}; choose with --stream: ${names}`);
+}
+
+type Part = 'all' | 'some' | 'none';
+
+/** How many of the topics that `wanted` matches a stream's filter matches too. */
+function partKept(kept: string, wanted: string): Part {
+  const [own, other] = [kept.split('/'), wanted.split('/')];
+  const isHidden = (a: string, b: string): boolean => /^[+#]/.test(a) && b.startsWith('$');
+  if (isHidden(kept, wanted) || isHidden(wanted, kept)) return 'none';
+  let part: Part = 'all';
+  for (let i = 0; i < Math.max(own.length, other.length); i += 1) {
+    if (own[i] === '#') return part;
+    if (other[i] === '#') return 'some';
+    if (own[i] === undefined || other[i] === undefined) return 'none';
+    if (own[i] === '+' || own[i] === other[i]) continue;
+    if (other[i] !== '+') return 'none';
+    part = 'some';
+  }
+  return part;
+}
