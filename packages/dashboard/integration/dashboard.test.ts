@@ -12,7 +12,7 @@ import { until } from '@godwit/testkit';
 import type { Browser } from 'playwright-core';
 import { chromiumMissing, type Look, Visitor } from './browser.ts';
 import { testFlowPages } from './flow-pages.ts';
-import { Godwit, reader, root, user } from './godwit.ts';
+import { doorkeeper, Godwit, reader, root, user } from './godwit.ts';
 import { Plant, staff, staffPassword } from './plant.ts';
 import { testSettingPages } from './setting-pages.ts';
 import { testTopicPages } from './topic-pages.ts';
@@ -93,7 +93,7 @@ suite('dashboard', { skip: chromiumMissing }, () => {
 
   async function signedIn(
     look: Look = looks[0],
-    as: typeof user | typeof reader = user,
+    as: { readonly name: string; readonly password: string } = user,
   ): Promise<Visitor> {
     const visitor = await Visitor.come(browser, godwit.adminUrl, look);
     await visitor.goTo('/');
@@ -200,6 +200,18 @@ suite('dashboard', { skip: chromiumMissing }, () => {
       await page.getByText(expected).first().waitFor();
       equal(await page.getByRole('button', { name: button, exact: true }).count(), 0, path);
     }
+    deepEqual(visitor.complaints, []);
+  });
+
+  test('who only manages access starts at the users, and can change them', {
+    timeout,
+  }, async () => {
+    await using visitor = await signedIn(looks[0], doorkeeper);
+    const { page } = visitor;
+    await page.getByRole('button', { name: 'hall-north' }).click();
+    await page.getByRole('button', { name: 'Save' }).click();
+    await page.getByText('hall-north is changed').waitFor();
+    equal(await page.getByRole('link', { name: /^Topics/ }).count(), 0);
     deepEqual(visitor.complaints, []);
   });
 
@@ -342,13 +354,17 @@ suite('dashboard', { skip: chromiumMissing }, () => {
     const client = await connect(godwit.mqttUrl, options);
     await visitor.goTo('/client?id=knocker');
     await page.getByRole('link', { name: 'Ban', exact: true }).click();
+    await page.getByLabel('Kind').selectOption('address');
+    await page.getByRole('button', { name: 'Ban', exact: true }).click();
+    match(await visitor.errorAt(page.getByLabel('Who', { exact: true })), /knocker/);
+    await page.getByLabel('Kind').selectOption('clientId');
     await page.getByRole('button', { name: 'Ban', exact: true }).click();
     equal((await client.closed)?.reasonCode, 0x98);
     await rejects(connect(godwit.mqttUrl, options), { reasonCode: 0x8a });
     await page.getByRole('button', { name: 'Lift the ban of knocker' }).click();
     await page.getByText('knocker may connect again').waitFor();
     await (await connect(godwit.mqttUrl, options)).close();
-    deepEqual(visitor.complaints, []);
+    deepEqual(visitor.faults(), []);
   });
 
   test('it says which rule decides', { timeout }, async () => {
@@ -386,8 +402,9 @@ suite('dashboard', { skip: chromiumMissing }, () => {
     await visitor.goTo('/client?id=talker');
     await page.getByRole('link', { name: 'Limit', exact: true }).click();
     await page.getByLabel('Payload bytes').fill('4');
+    await page.getByLabel('Keep after').check();
     await page.getByRole('button', { name: 'Save' }).click();
-    await page.getByRole('cell', { name: 'Payload bytes: 4' }).waitFor();
+    await page.getByRole('row', { name: /Payload bytes: 4.* stored/ }).waitFor();
     deepEqual(await visitor.barriers(), []);
     await rejects(client.publish('talk', 'too long', { qos: 1 }), { name: 'PublishError' });
     await page.getByRole('button', { name: 'Remove the limits of talker' }).click();

@@ -9,9 +9,10 @@ import { Program } from '@godwit/testkit/program';
 
 export const root: string = fileURLToPath(new URL('../../..', import.meta.url));
 
-/** The dashboard's test users: one with full access and one read-only. */
+/** The dashboard's test users: one with full access, one read-only, and one who manages access. */
 export const user = { name: 'anna', password: 'low tide' } as const;
 export const reader = { name: 'ben', password: user.password } as const;
+export const doorkeeper = { name: 'cleo', password: user.password } as const;
 
 const passwordHash =
   '$argon2id$v=19$m=19456,t=2,p=1$BLQZ/78w1SZGln8s+pqgmQ$MYwUkVz/9E22+RTkGYCwUXqBR7E0bIJ892PSS/Pc4+I';
@@ -50,6 +51,11 @@ scopes = ["read", "write"]
 name = "${reader.name}"
 passwordHash = "${passwordHash}"
 scopes = ["read"]
+
+[[admin.users]]
+name = "${doorkeeper.name}"
+passwordHash = "${passwordHash}"
+scopes = ["access"]
 `;
 
 const rules = `

@@ -4,12 +4,19 @@ import './design/tokens.css';
 import './design/base.css';
 import './design/layout.css';
 import { Failed } from './parts/states.tsx';
-import { me, recall, unreachable } from './session.ts';
+import { isProxySignedOut, me, recall, unreachable } from './session.ts';
 import { Shell } from './shell.tsx';
 import { SignIn } from './sign-in.tsx';
 
 function App() {
   if (me.value) return <Shell />;
+  if (isProxySignedOut.value) {
+    return (
+      <main>
+        <Failed why="Your sign-in at the proxy has ended." retry={() => location.reload()} />
+      </main>
+    );
+  }
   if (me.value === null) return <SignIn />;
   const why = unreachable.value;
   return why === undefined ? null : (

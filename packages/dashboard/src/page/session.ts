@@ -10,6 +10,10 @@ export const me: Signal<Me | null | undefined> = signal(undefined);
 /** The error, if the current user could not be fetched. */
 export const unreachable: Signal<string | undefined> = signal(undefined);
 
+export const mayRead: ReadonlySignal<boolean> = computed(
+  () => me.value?.scopes.includes('read') ?? false,
+);
+
 export const mayWrite: ReadonlySignal<boolean> = computed(
   () => me.value?.scopes.includes('write') ?? false,
 );
@@ -19,7 +23,11 @@ export const mayGrant: ReadonlySignal<boolean> = computed(
   () => mayWrite.value || (me.value?.scopes.includes('access') ?? false),
 );
 
+/** Whether a proxy's sign-in has ended. Only loading the page again leads to the proxy's form. */
+export const isProxySignedOut: Signal<boolean> = signal(false);
+
 onUnauthorized(() => {
+  if (me.value?.isProxied) isProxySignedOut.value = true;
   me.value = null;
 });
 

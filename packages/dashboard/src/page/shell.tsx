@@ -11,7 +11,7 @@ import { Notices } from './parts/notices.tsx';
 import { QuestionDialog } from './parts/question.tsx';
 import { Empty } from './parts/states.tsx';
 import { linkTo, place } from './router.ts';
-import { me, signOut } from './session.ts';
+import { mayGrant, mayRead, me, signOut } from './session.ts';
 import './shell.css';
 import { type Theme, theme } from './theme.ts';
 
@@ -20,7 +20,9 @@ const inBar = 4;
 
 export function Shell() {
   useAlarms();
-  const { path } = place.value;
+  // A person who only manages access cannot see the overview, and starts at the users.
+  const path =
+    place.value.path === '/' && !mayRead.value && mayGrant.value ? '/users' : place.value.path;
   const group = groups.find(({ pages }) => pages.some(one => one.path === path));
   const page = group?.pages.find(one => one.path === path);
   const main = useRef<HTMLElement>(null);
@@ -83,7 +85,8 @@ const isMoreOpen = signal(false);
 
 function Navigation({ current }: { readonly current: PageGroup | undefined }) {
   const isMore = isMoreOpen.value;
-  const isBehind = current !== undefined && groups.indexOf(current) >= inBar;
+  const entries = groups.filter(({ icon }) => mayRead.value || icon === 'access');
+  const isBehind = current !== undefined && entries.indexOf(current) >= inBar;
   return (
     <nav class="rail" aria-label="Pages" data-more={isMore}>
       <a class="brand" href={linkTo('/')}>
@@ -96,7 +99,7 @@ function Navigation({ current }: { readonly current: PageGroup | undefined }) {
         <kbd>{/Mac|iP/.test(navigator.platform) ? '⌘K' : 'Ctrl K'}</kbd>
       </button>
       <ul class="entries">
-        {groups.map(({ pages: [{ path }], title, question, icon }, at) => (
+        {entries.map(({ pages: [{ path }], title, question, icon }, at) => (
           <li key={path} class={at < inBar ? undefined : 'rest'}>
             <a
               href={linkTo(path)}
@@ -135,7 +138,7 @@ function Navigation({ current }: { readonly current: PageGroup | undefined }) {
         </li>
       </ul>
       <footer>
-        <Connected />
+        {mayRead.value && <Connected />}
         <ThemeSwitch />
         <Account />
       </footer>
@@ -183,13 +186,17 @@ function ThemeSwitch() {
 
 function Account() {
   const user = me.value;
-  if (!user || user.expiresAt === null) return null;
+  if (!user || (user.expiresAt === null && !user.isProxied)) return null;
   return (
     <p class="account">
-      <span class="quiet">{user.name}</span>
-      <button type="button" class="plain" onClick={() => void signOut()}>
-        Sign out
-      </button>
+      <span class="quiet" title={user.name}>
+        {user.name}
+      </span>
+      {!user.isProxied && (
+        <button type="button" class="plain" onClick={() => void signOut()}>
+          Sign out
+        </button>
+      )}
     </p>
   );
 }

@@ -54,6 +54,8 @@ export interface Me {
   /** Null if there is no expiry. */
   readonly expiresAt: string | null;
   readonly clientIdPrefix: string;
+  /** A proxy has signed the user in, so only the proxy can sign them out. */
+  readonly isProxied?: boolean;
 }
 
 export interface Status {

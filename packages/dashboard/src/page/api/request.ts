@@ -47,6 +47,8 @@ export async function request<T>(method: string, path: string, init: Init = {}):
   const { query, body, headers, signal } = init;
   const response = await fetch(apiUrl(path, query), {
     method,
+    // The API never redirects. A proxy does, to its sign-in page, which a script cannot follow.
+    redirect: 'manual',
     ...(signal !== undefined && { signal }),
     ...(body !== undefined && { body: JSON.stringify(body) }),
     headers: { ...headers, ...(body !== undefined && { 'content-type': 'application/json' }) },
@@ -55,6 +57,10 @@ export async function request<T>(method: string, path: string, init: Init = {}):
     throw new ApiError(0, 'The broker cannot be reached.');
   });
   if (response.ok) return (response.status === 204 ? undefined : response.json()) as Promise<T>;
+  if (response.type === 'opaqueredirect') {
+    unauthorized.dispatchEvent(new Event('sign-in'));
+    throw new ApiError(401, 'Reload the page to sign in.');
+  }
   const { detail, issues } = await response.json().catch(() => ({ detail: response.statusText }));
   if (response.status === 401 && path !== '/login') {
     unauthorized.dispatchEvent(new Event('sign-in'));

@@ -2,6 +2,7 @@
 import { type Signal, signal } from '@preact/signals';
 import type { Alarm } from '../api/answers.ts';
 import { api } from '../api/api.ts';
+import { mayRead } from '../session.ts';
 import { useResource } from './resource.ts';
 
 const refreshMs = 5_000;
@@ -13,7 +14,7 @@ export function useAlarms(): void {
   useResource(
     'alarms',
     async aborted => {
-      alarms.value = (await api.alarms(aborted)).items;
+      alarms.value = mayRead.peek() ? (await api.alarms(aborted)).items : [];
     },
     refreshMs,
   );

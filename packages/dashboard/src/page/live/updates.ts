@@ -4,7 +4,7 @@ import { computed, effect, type ReadonlySignal, signal } from '@preact/signals';
 import type { Sample } from '../api/answers.ts';
 import { api } from '../api/api.ts';
 import { apiUrl } from '../api/request.ts';
-import { me } from '../session.ts';
+import { mayRead } from '../session.ts';
 import { History } from './history.ts';
 
 const secondsMax = 3_600;
@@ -70,7 +70,7 @@ addEventListener('visibilitychange', () => {
 });
 
 /** Stream only while the page is visible, to spare the broker and the browser's few connections. */
-const isWanted = computed(() => Boolean(me.value) && isShown.value);
+const isWanted = computed(() => mayRead.value && isShown.value);
 
 /** Streams that were refused. */
 const refusals = signal(0);

@@ -4,6 +4,7 @@ import { useSignal } from '@preact/signals';
 import { type Ban, banKinds } from '../api/answers.ts';
 import { api } from '../api/api.ts';
 import { counted, duration } from '../format/units.ts';
+import { useFormState, Wrong } from '../parts/form-state.tsx';
 import { type Column, LongList } from '../parts/long-list.tsx';
 import { attempt, notify } from '../parts/notices.tsx';
 import { SideForm, textOf } from '../parts/side-form.tsx';
@@ -71,7 +72,7 @@ export function Bans() {
             load={(offset, limit, signal, cursor) => api.bans({ offset, limit, cursor }, signal)}
             empty={
               <Empty title="Nobody is banned">
-                A ban ends the connections it is for, and refuses new ones with 0x8A.
+                A ban ends the connections it is for, and refuses new ones as Banned.
               </Empty>
             }
           />
@@ -99,11 +100,12 @@ const spans = [
 
 function BanForm({ changed }: { readonly changed: () => void }) {
   const asked = place.peek().query;
+  const form = useFormState();
   const save = async (fields: FormData): Promise<void> => {
     const kind = textOf(fields, 'kind') as Ban['kind'];
     const value = textOf(fields, 'value');
     const seconds = Number(textOf(fields, 'seconds')) || undefined;
-    try {
+    await form.run(async () => {
       const { disconnected } = await api.ban({
         kind,
         value,
@@ -112,12 +114,10 @@ function BanForm({ changed }: { readonly changed: () => void }) {
       });
       notify(`${value} is banned, ${counted(disconnected, 'connection')} ended`);
       changed();
-    } catch (error) {
-      notify((error as Error).message, true);
-    }
+    }, 'value');
   };
   return (
-    <SideForm title="Ban" isWanted={asked.has('value')} onSubmit={save}>
+    <SideForm form={form} title="Ban" isWanted={asked.has('value')} onSubmit={save}>
       <label class="field">
         Kind
         <select name="kind">
@@ -147,6 +147,7 @@ function BanForm({ changed }: { readonly changed: () => void }) {
         </select>
       </label>
       <TextField label="Reason (clients do not see it)" name="reason" />
+      <Wrong />
       <div class="actions">
         <button type="submit" class="danger">
           Ban

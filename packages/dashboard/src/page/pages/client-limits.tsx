@@ -2,8 +2,9 @@
 import { request } from '../api/request.ts';
 import { bytes, count } from '../format/units.ts';
 import { useResource } from '../live/resource.ts';
+import { useFormState, Wrong } from '../parts/form-state.tsx';
 import { Listed } from '../parts/listed.tsx';
-import { attempt } from '../parts/notices.tsx';
+import { attempt, notify } from '../parts/notices.tsx';
 import { SideForm, textOf } from '../parts/side-form.tsx';
 import { type SimpleColumn, SimpleTable } from '../parts/simple-table.tsx';
 import { TextField } from '../parts/text-field.tsx';
@@ -27,11 +28,13 @@ const limits = [
 interface Rule extends Partial<Record<(typeof limits)[number][0], number>> {
   readonly kind: string;
   readonly value: string;
+  /** Whether the limits survive a reload and a restart. */
+  readonly stored?: boolean;
 }
 
-type Save = (rule: Rule) => Promise<void>;
+const put = (body: Rule): Promise<unknown> => request('PUT', path, { body });
 
-const columns = (save: Save): readonly SimpleColumn<Rule>[] => [
+const columns = (remove: (rule: Rule) => Promise<void>): readonly SimpleColumn<Rule>[] => [
   {
     title: 'Who',
     cell: ({ kind, value }) => (
@@ -54,14 +57,19 @@ const columns = (save: Save): readonly SimpleColumn<Rule>[] => [
       ),
   },
   {
+    title: 'Kept',
+    isMinor: true,
+    cell: ({ stored }) => (stored ? 'stored' : 'until a reload, or by the file'),
+  },
+  {
     title: 'Action',
-    cell: ({ kind, value }) =>
+    cell: ({ kind, value, stored }) =>
       mayWrite.value && (
         <button
           type="button"
           class="link"
           aria-label={`Remove the limits of ${value}`}
-          onClick={() => void save({ kind, value })}
+          onClick={() => void remove({ kind, value, stored })}
         >
           Remove
         </button>
@@ -78,16 +86,15 @@ export function ClientLimits() {
   const rule =
     list.data?.items.find(({ kind, value }) => kind === asked.kind && value === asked.value) ??
     asked;
-  const save: Save = async body => {
-    if (await attempt(`Changed the limits of ${body.value}`, () => request('PUT', path, { body })))
-      await list.reload();
+  const remove = async (body: Rule): Promise<void> => {
+    if (await attempt(`Removed the limits of ${body.value}`, () => put(body))) await list.reload();
   };
   return (
     <>
       <header class="head">
         <h1>Client limits</h1>
       </header>
-      <p class="about quiet">Changes apply at once and last until the next reload or restart.</p>
+      <p class="about quiet">Changes apply at once.</p>
       <div class="beside">
         <section>
           <Listed list={list} none="No client, user or group has its own limits.">
@@ -96,28 +103,43 @@ export function ClientLimits() {
                 label="Client limits"
                 rows={rows}
                 keyOf={({ kind, value }) => kind + value}
-                columns={columns(save)}
+                columns={columns(remove)}
               />
             )}
           </Listed>
         </section>
         {mayWrite.value && list.data && (
-          <RuleForm key={JSON.stringify(rule)} rule={rule} save={save} />
+          <RuleForm key={JSON.stringify(rule)} rule={rule} saved={list.reload} />
         )}
       </div>
     </>
   );
 }
 
-function RuleForm({ rule, save }: { readonly rule: Rule; readonly save: Save }) {
+function RuleForm({ rule, saved }: { readonly rule: Rule; readonly saved: () => Promise<void> }) {
+  const form = useFormState();
   const submit = (fields: FormData): Promise<void> => {
-    const changed: Rule = { kind: textOf(fields, 'kind'), value: textOf(fields, 'value') };
+    const changed: Rule = {
+      kind: textOf(fields, 'kind'),
+      value: textOf(fields, 'value'),
+      stored: fields.has('stored'),
+    };
     for (const [name] of limits)
       if (textOf(fields, name) !== '') changed[name] = Number(textOf(fields, name));
-    return save(changed);
+    return form.run(async () => {
+      const { kind, value, stored } = changed;
+      await put(changed);
+      if (rule.stored && !stored && kind === rule.kind && value === rule.value) {
+        // Removing the stored limits also ends those in force, which the first request has checked.
+        await put({ kind, value, stored: true });
+        await put(changed);
+      }
+      notify(`Changed the limits of ${value}`);
+      await saved();
+    });
   };
   return (
-    <SideForm title="Set limits" isWanted={rule.value !== ''} onSubmit={submit}>
+    <SideForm form={form} title="Set limits" isWanted={rule.value !== ''} onSubmit={submit}>
       <label class="field">
         Kind
         <select name="kind">
@@ -139,6 +161,11 @@ function RuleForm({ rule, save }: { readonly rule: Rule; readonly save: Save }) 
           pattern={['\\d+', 'A whole number']}
         />
       ))}
+      <label class="inline">
+        <input type="checkbox" name="stored" defaultChecked={rule.stored} />
+        Keep after a reload or restart
+      </label>
+      <Wrong />
       <div class="actions">
         <button type="submit" class="primary">
           Save

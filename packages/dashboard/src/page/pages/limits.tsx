@@ -6,8 +6,9 @@ import { useResource } from '../live/resource.ts';
 import { Alarms } from '../parts/alarms.tsx';
 import { Amount } from '../parts/amount.tsx';
 import { Explained } from '../parts/explained.tsx';
+import { FormContext, useFormState, Wrong } from '../parts/form-state.tsx';
 import { Listed } from '../parts/listed.tsx';
-import { attempt } from '../parts/notices.tsx';
+import { notify } from '../parts/notices.tsx';
 import { textOf } from '../parts/side-form.tsx';
 import { SimpleTable } from '../parts/simple-table.tsx';
 import { mayWrite } from '../session.ts';
@@ -116,19 +117,27 @@ interface ChangeProps {
 
 function Change({ limit, changed }: ChangeProps) {
   const name = nameOf(limit);
+  const form = useFormState();
   const set = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
     const value = Number(textOf(new FormData(event.currentTarget as HTMLFormElement), 'value'));
     const done = `${name} is ${value} until the configuration is read again`;
-    if (await attempt(done, () => api.setLimit(name, value))) await changed();
+    await form.run(async () => {
+      await api.setLimit(name, value);
+      notify(done);
+      await changed();
+    });
   };
   return (
-    <form class="filters" onSubmit={event => void set(event)}>
+    <form class="filters" ref={form.element} onSubmit={event => void set(event)}>
       <label class="field">
         At most
         <input name="value" type="number" min={0} required defaultValue={String(limit.value)} />
       </label>
       <button type="submit">Set</button>
+      <FormContext value={form}>
+        <Wrong />
+      </FormContext>
     </form>
   );
 }

@@ -12,6 +12,7 @@ const topics: SettingSpec = {
   label: 'Topics, one per line',
   kind: 'list',
   placeholder: 'site/%u/#',
+  hint: `%u: user, %c: client, \${name}: attribute`,
   isRequired: true,
 };
 const anyOf = (key: string, label: string): SettingSpec => ({

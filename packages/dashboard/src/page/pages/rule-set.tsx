@@ -8,7 +8,7 @@ import { type Draft, SettingDraft } from '../parts/setting-draft.tsx';
 import { SettingFields } from '../parts/setting-fields.tsx';
 import { type SimpleColumn, SimpleTable } from '../parts/simple-table.tsx';
 import { goTo, linkTo, place } from '../router.ts';
-import { mayGrant } from '../session.ts';
+import { mayGrant, mayRead } from '../session.ts';
 import { RuleTest } from './explain.tsx';
 import { RuleEditor } from './rule-editor.tsx';
 
@@ -21,9 +21,11 @@ export function RuleSetPage() {
       </header>
       <SettingDraft kind="rule-sets" name={name} blank={{ rules: [{ allow: ['publish'] }] }}>
         {draft => (
-          <div class="beside">
+          <div class="beside side-last">
             <Editor {...draft} />
-            <RuleTest ruleSet={{ name: draft.version.name || 'new', document: draft.document }} />
+            {mayRead.value && (
+              <RuleTest ruleSet={{ name: draft.version.name || 'new', document: draft.document }} />
+            )}
           </div>
         )}
       </SettingDraft>

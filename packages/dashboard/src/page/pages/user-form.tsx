@@ -6,13 +6,7 @@ import type { User } from '../api/answers.ts';
 import { api } from '../api/api.ts';
 import { type Document, settingsApi } from '../api/settings.ts';
 import { useResource } from '../live/resource.ts';
-import {
-  announce,
-  FormContext,
-  type FormState,
-  useFormState,
-  Wrong,
-} from '../parts/form-state.tsx';
+import { announce, type FormState, useFormState, Wrong } from '../parts/form-state.tsx';
 import { ask } from '../parts/question.tsx';
 import { MoreFields, SettingFields, type SettingSpec } from '../parts/setting-fields.tsx';
 import { SideForm, textOf } from '../parts/side-form.tsx';
@@ -70,36 +64,34 @@ export function UserForm({ user, changed }: Props) {
       changed();
     });
   return (
-    <FormContext value={form}>
-      <SideForm
-        title={user === null ? 'Add a user or device' : `Change ${user.name}`}
-        isWanted={user !== null}
-        element={form.element}
-        onSubmit={save}
-      >
-        {user === null && <SettingFields {...fields} specs={[name]} />}
-        <Password isNew={user === null} />
-        <SettingFields {...fields} specs={[groups]} />
-        <MoreFields {...fields} title="Tenant and other attributes" specs={identity} />
-        <RuleEditor
-          rules={rules}
-          onChange={next => onChange({ ...draft.value, rules: next.length > 0 ? next : undefined })}
-        />
-        {rules.length === 0 && <WithoutRules />}
-        <Wrong />
-        <div class="actions">
-          {user !== null && (
-            <button type="button" onClick={changed}>
-              Cancel
-            </button>
-          )}
-          <button type="submit" class="primary">
-            {user === null ? 'Add' : 'Save'}
+    <SideForm
+      title={user === null ? 'Add a user or device' : `Change ${user.name}`}
+      isWanted={user !== null}
+      form={form}
+      onSubmit={save}
+    >
+      {user === null && <SettingFields {...fields} specs={[name]} />}
+      <Password isNew={user === null} />
+      <SettingFields {...fields} specs={[groups]} />
+      <MoreFields {...fields} title="Tenant and other attributes" specs={identity} />
+      <RuleEditor
+        rules={rules}
+        onChange={next => onChange({ ...draft.value, rules: next.length > 0 ? next : undefined })}
+      />
+      {rules.length === 0 && <WithoutRules />}
+      <Wrong />
+      <div class="actions">
+        {user !== null && (
+          <button type="button" onClick={changed}>
+            Cancel
           </button>
-        </div>
-        {user !== null && <Revocation user={user} form={form} changed={changed} />}
-      </SideForm>
-    </FormContext>
+        )}
+        <button type="submit" class="primary">
+          {user === null ? 'Add' : 'Save'}
+        </button>
+      </div>
+      {user !== null && <Revocation user={user} form={form} changed={changed} />}
+    </SideForm>
   );
 }
 

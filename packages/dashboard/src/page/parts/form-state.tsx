@@ -32,8 +32,11 @@ export class FormState {
     }));
   }
 
-  /** Runs `work` unless it is running. After an error, the focus goes to the first wrong field. */
-  async run(work: () => Promise<unknown>): Promise<void> {
+  /**
+   * Runs `work` unless it is running. After an error, the focus goes to the first wrong field.
+   * @param suspect the control that gets the error of an invalid request that names no field
+   */
+  async run(work: () => Promise<unknown>, suspect = ''): Promise<void> {
     if (this.#isBusy.peek()) return;
     this.#isBusy.value = true;
     this.show([]);
@@ -41,7 +44,8 @@ export class FormState {
       await work();
     } catch (error) {
       const given = error instanceof ApiError ? error.issues : [];
-      this.show(given.length > 0 ? given : [{ field: '', message: (error as Error).message }]);
+      const field = error instanceof ApiError && error.status === 400 ? suspect : '';
+      this.show(given.length > 0 ? given : [{ field, message: (error as Error).message }]);
       this.#focus(this.#issues.peek().find(({ field }) => field !== ''));
     }
     this.#isBusy.value = false;

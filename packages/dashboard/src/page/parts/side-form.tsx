@@ -1,19 +1,20 @@
 /** A form beside the content. On narrow screens it is collapsed above the content. */
-import type { ComponentChildren, Ref } from 'preact';
+import type { ComponentChildren } from 'preact';
 import { useMemo } from 'preact/hooks';
+import { FormContext, type FormState } from './form-state.tsx';
 import './side-form.css';
 
 interface Props {
   readonly title: string;
   /** Opens the form on narrow screens too. */
   readonly isWanted?: boolean;
-  /** Receives the form element. */
-  readonly element?: Ref<HTMLFormElement>;
+  /** Lets the fields show the errors of this form's requests. */
+  readonly form?: FormState;
   readonly onSubmit: (fields: FormData) => Promise<void>;
   readonly children: ComponentChildren;
 }
 
-export function SideForm({ title, isWanted = false, element, onSubmit, children }: Props) {
+export function SideForm({ title, isWanted = false, form, onSubmit, children }: Props) {
   const hasRoom = useMemo(() => matchMedia('(min-width: 64rem)').matches, []);
   return (
     <details class="side" open={isWanted || hasRoom}>
@@ -21,13 +22,13 @@ export function SideForm({ title, isWanted = false, element, onSubmit, children 
         <h2>{title}</h2>
       </summary>
       <form
-        ref={element}
+        ref={form?.element}
         onSubmit={event => {
           event.preventDefault();
           void onSubmit(new FormData(event.currentTarget));
         }}
       >
-        {children}
+        {form ? <FormContext value={form}>{children}</FormContext> : children}
       </form>
     </details>
   );

@@ -1,4 +1,6 @@
 /** A text field without autocorrection, for names, topics and the like. */
+import { useContext, useId } from 'preact/hooks';
+import { FormContext, Wrong } from './form-state.tsx';
 
 interface Props {
   readonly label: string;
@@ -15,10 +17,14 @@ interface Props {
 
 export function TextField(props: Props) {
   const { label, name, value, placeholder, isRequired, isVerbatim, pattern } = props;
+  const id = useId();
   return (
-    <label class="field">
-      {label}
+    <div class="field">
+      <label for={id}>{label}</label>
       <input
+        id={id}
+        aria-invalid={useContext(FormContext).messagesOf(name).length > 0}
+        aria-describedby={`${id}-error`}
         name={name}
         class={isVerbatim ? 'mono' : undefined}
         required={isRequired}
@@ -30,6 +36,7 @@ export function TextField(props: Props) {
         autocomplete="off"
         spellcheck={false}
       />
-    </label>
+      <Wrong name={name} id={`${id}-error`} />
+    </div>
   );
 }
