@@ -43,6 +43,12 @@ export interface Shared {
   mqttUrl(): string;
 }
 
+export const field = (page: Page, label: string): Locator =>
+  page.getByLabel(label, { exact: true });
+
+export const click = (page: Page, name: string): Promise<void> =>
+  page.getByRole('button', { name, exact: true }).click();
+
 export class Visitor implements AsyncDisposable {
   readonly page: Page;
   /** Console errors and uncaught exceptions. */

@@ -15,6 +15,7 @@ import { testFlowPages } from './flow-pages.ts';
 import { doorkeeper, Godwit, reader, root, user } from './godwit.ts';
 import { Plant, staff, staffPassword } from './plant.ts';
 import { testSettingPages } from './setting-pages.ts';
+import { testStreamPages } from './stream-pages.ts';
 import { testTopicPages } from './topic-pages.ts';
 
 const timeout = 300_000;
@@ -122,6 +123,7 @@ suite('dashboard', { skip: chromiumMissing }, () => {
   const shared = { signedIn, mqttUrl: () => godwit.mqttUrl };
   testTopicPages(shared);
   testSettingPages(shared);
+  testStreamPages(shared);
 
   test('with two homes, it shows the clients and messages of both', { timeout }, async () => {
     await using threaded = await Godwit.start('[threads]\nhomes = 2');

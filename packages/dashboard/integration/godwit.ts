@@ -61,7 +61,7 @@ scopes = ["access"]
 const rules = `
 [[rules]]
 allow = ["publish", "subscribe", "receive"]
-topics = ["#", "$SYS/#"]
+topics = ["#", "$SYS/#", "$queue/#"]
 anonymous = true
 
 [[rules]]

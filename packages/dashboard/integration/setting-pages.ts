@@ -3,12 +3,9 @@ import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect } from '@godwit/client/node';
 import { until } from '@godwit/testkit';
-import type { Page } from 'playwright-core';
-import type { Shared } from './browser.ts';
+import { click, field, type Shared } from './browser.ts';
 
 const notAuthorized = { reasonCode: 0x87 };
-const field = (page: Page, label: string) => page.getByLabel(label, { exact: true });
-const click = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).click();
 
 export function testSettingPages(shared: Shared): void {
   test('a device is added with its rights in one step, and revoked', () => device(shared));

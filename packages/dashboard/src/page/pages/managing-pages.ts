@@ -1,4 +1,4 @@
-/** The pages that change the broker's setup. They are downloaded when the first one is opened. */
+/** The pages that change the broker's setup, and a topic's history. They are downloaded on demand. */
 export { Audit } from './audit.tsx';
 export { Bans } from './bans.tsx';
 export { ClientLimits } from './client-limits.tsx';
@@ -8,6 +8,9 @@ export { FlowPage } from './flow.tsx';
 export { FlowEditor } from './flow-editor.tsx';
 export { Flows } from './flows.tsx';
 export { Limits } from './limits.tsx';
+export { QueuePage, Queues } from './queues.tsx';
 export { RuleSetPage } from './rule-set.tsx';
 export { RuleSets } from './rule-sets.tsx';
+export { StreamPage, Streams } from './streams.tsx';
+export { TopicHistory } from './topic-history.tsx';
 export { Users } from './users.tsx';

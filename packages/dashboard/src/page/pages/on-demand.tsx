@@ -13,15 +13,19 @@ async function load(): Promise<void> {
   loaded.value = await import('./managing-pages.ts').catch(() => null);
 }
 
-export function onDemand(name: keyof Pages): ComponentType {
-  return () => {
+type PropsOf<Name extends keyof Pages> = Pages[Name] extends (props: infer P) => unknown
+  ? P & object
+  : never;
+
+export function onDemand<Name extends keyof Pages>(name: Name): ComponentType<PropsOf<Name>> {
+  return props => {
     useEffect(() => void load(), []);
     if (loaded.value === undefined) return <Loading />;
     if (loaded.value === null) {
       const why = 'The page cannot be loaded. The broker is unreachable, or has been upgraded.';
       return <Failed why={why} retry={() => location.reload()} />;
     }
-    const Page = loaded.value[name];
-    return <Page />;
+    const Page = loaded.value[name] as ComponentType<object>;
+    return <Page {...props} />;
   };
 }

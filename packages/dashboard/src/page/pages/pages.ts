@@ -71,6 +71,8 @@ export const groups: readonly PageGroup[] = [
       { path: '/topics', title: 'Topics', Component: Topics },
       { path: '/topic', title: 'Topic', Component: Topic, within: '/topics' },
       { path: '/live', title: 'Live', Component: Live },
+      { path: '/streams', title: 'Streams', Component: onDemand('Streams') },
+      { path: '/stream', title: 'Stream', Component: onDemand('StreamPage'), within: '/streams' },
     ],
   },
   {
@@ -86,6 +88,8 @@ export const groups: readonly PageGroup[] = [
         Component: onDemand('FlowEditor'),
         within: '/flows',
       },
+      { path: '/queues', title: 'Queues', Component: onDemand('Queues') },
+      { path: '/queue', title: 'Queue', Component: onDemand('QueuePage'), within: '/queues' },
     ],
   },
   {

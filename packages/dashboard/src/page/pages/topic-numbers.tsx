@@ -40,7 +40,7 @@ export function TopicNumbers({ tail, earlier }: Props) {
   const chosen = chosenOf(fields);
   return (
     <section>
-      <h2>Over time</h2>
+      <h2>Live</h2>
       <FieldChoice fields={fields} chosen={chosen} />
       {chosen.map(path => (
         <Strip

@@ -3,6 +3,7 @@ import { systemClock } from '@godwit/runtime';
 import { useEffect, useMemo } from 'preact/hooks';
 import type { RetainedSummary } from '../api/answers.ts';
 import { api } from '../api/api.ts';
+import { streamsApi } from '../api/streams.ts';
 import { ago, fullTime } from '../format/times.ts';
 import { bytes, counted } from '../format/units.ts';
 import type { Value } from '../live/pulse.ts';
@@ -15,9 +16,12 @@ import { ask } from '../parts/question.tsx';
 import { linkTo, place } from '../router.ts';
 import { mayWrite } from '../session.ts';
 import { MessageList } from './message-list.tsx';
+import { onDemand } from './on-demand.tsx';
 import './topic.css';
 import { TopicNumbers } from './topic-numbers.tsx';
 import { TopicValue } from './topic-value.tsx';
+
+const TopicHistory = onDemand('TopicHistory');
 
 const refreshMs = 5_000;
 
@@ -45,6 +49,11 @@ function Details({ name }: { readonly name: string }) {
     return values.some(({ isCut }) => isCut) ? [] : values;
   }, []);
   const [last, previous] = latestPayloads(tail.messages.value, earlier);
+  const streams = useResource(name, signal => streamsApi.streams(signal, name));
+  // Of several streams, the one that reaches back furthest.
+  const [stream] = (streams.data?.items ?? []).toSorted(
+    (a, b) => (a.oldestAtMs ?? Number.MAX_VALUE) - (b.oldestAtMs ?? Number.MAX_VALUE),
+  );
   const message = retained.data;
   return (
     <>
@@ -71,6 +80,7 @@ function Details({ name }: { readonly name: string }) {
       </header>
       {last !== undefined && <TopicValue payload={last} previous={previous} />}
       <Facts facts={factsOf(message)} />
+      {stream && <TopicHistory stream={stream.name} topic={name} />}
       <TopicNumbers tail={tail} earlier={earlier} />
       <section>
         <h2>{counted(tail.count.value, 'message')} since the page was opened</h2>

@@ -38,6 +38,8 @@ interface Props {
   readonly isFitted?: boolean;
   /** Stands below the current values. */
   readonly note?: string;
+  /** Gets the time of the sample that the user clicks on, in seconds. */
+  readonly onPick?: (seconds: number) => void;
   readonly record: Record;
   /** Changes with the record. */
   readonly version: ReadonlySignal<number>;
@@ -74,7 +76,12 @@ export function Strip(props: Props) {
         </dl>
         {props.note && <p class="quiet small">{props.note}</p>}
       </figcaption>
-      <div class="canvas" ref={canvas} aria-hidden="true" />
+      <div
+        class="canvas"
+        ref={canvas}
+        aria-hidden="true"
+        onClick={() => props.onPick?.(record.times[at])}
+      />
     </figure>
   );
 }

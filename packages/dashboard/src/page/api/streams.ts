@@ -1,0 +1,130 @@
+/** The calls of the HTTP API that concern streams and work queues, and their responses. */
+import { fromBase64 } from '../format/payload.ts';
+import type { Query } from '../format/query.ts';
+import { pathSegment } from './api.ts';
+import { request } from './request.ts';
+
+/** What streams and queues have in common. The settings are null once it is `gone`. */
+export interface Backlog {
+  readonly name: string;
+  readonly filter: string | null;
+  readonly state: 'active' | 'gone';
+  readonly bytes: number;
+  readonly bytesMax: number | null;
+  readonly oldestAtMs: number | null;
+}
+
+export interface Stream extends Backlog {
+  readonly messages: number;
+  readonly keepSeconds: number | null;
+  readonly readers: number;
+  readonly lagMessages: number;
+}
+
+export interface Queue extends Backlog {
+  /** Unfinished jobs, including those in flight. */
+  readonly waitingMessages: number;
+  readonly inflightMessages: number;
+  readonly workers: number;
+  readonly deadLetters: number;
+  readonly counts: Readonly<Record<'done' | 'failed' | 'dropped', number>>;
+}
+
+export interface StoredMessage {
+  readonly offset: number;
+  readonly atMs: number;
+  readonly topic: string;
+  readonly payload: string;
+  readonly encoding: 'utf8' | 'base64';
+}
+
+export interface DeadJob extends StoredMessage {
+  readonly attempts: number;
+  readonly reason: string;
+}
+
+/** The values of one step of a series. */
+export type Point = Readonly<Record<'atMs' | 'min' | 'minAtMs' | 'max' | 'maxAtMs', number>>;
+
+interface Continued {
+  /** The cursor of the next request; null after the last. */
+  readonly next: string | null;
+}
+
+export interface Series {
+  /** The field that was read; null if the payloads are plain numbers. */
+  readonly field: string | null;
+  /** The paths of all numbers that were seen. */
+  readonly fields: readonly string[];
+  readonly messages: number;
+  readonly points: readonly Point[];
+}
+
+export function bytesOf({ payload, encoding }: StoredMessage): Uint8Array {
+  return encoding === 'base64' ? fromBase64(payload) : new TextEncoder().encode(payload);
+}
+
+const stream = (name: string): string => `/streams/${pathSegment(name)}`;
+const queue = (name: string): string => `/queues/${pathSegment(name)}`;
+
+export const streamsApi = {
+  /** @param topic selects the streams that keep this topic */
+  streams: (signal: AbortSignal, topic?: string) =>
+    request<{ items: Stream[] }>('GET', '/streams', { query: { topic }, signal }),
+  /** The first `limit` messages. One request scans only a part of a stream, so it may take several. */
+  async messages(
+    name: string,
+    query: Query,
+    limit: number,
+    signal?: AbortSignal,
+  ): Promise<StoredMessage[]> {
+    const found: StoredMessage[] = [];
+    for (let cursor: string | null = ''; cursor !== null && found.length < limit; ) {
+      const page: Continued & { items: StoredMessage[] } = await request(
+        'GET',
+        `${stream(name)}/messages`,
+        {
+          query: { ...query, limit: limit - found.length, cursor },
+          signal,
+        },
+      );
+      found.push(...page.items);
+      cursor = page.next;
+    }
+    return found;
+  },
+  /** A whole series. Where two requests meet, two points may belong to one step. */
+  async series(name: string, query: Query, signal: AbortSignal): Promise<Series> {
+    const read = (more: Query) =>
+      request<Series & Continued>('GET', `${stream(name)}/series`, {
+        query: { ...query, ...more },
+        signal,
+      });
+    let all = await read({});
+    while (all.next !== null) {
+      const page = await read({
+        cursor: all.next,
+        ...(all.field !== null && { field: all.field }),
+      });
+      all = {
+        ...page,
+        fields: [...new Set([...all.fields, ...page.fields])],
+        messages: all.messages + page.messages,
+        points: [...all.points, ...page.points],
+      };
+    }
+    return all;
+  },
+  queues: (signal: AbortSignal) => request<{ items: Queue[] }>('GET', '/queues', { signal }),
+  deadJobs: (name: string, query: Query, signal: AbortSignal) =>
+    request<Continued & { items: DeadJob[] }>('GET', `${queue(name)}/dead-letters`, {
+      query,
+      signal,
+    }),
+  act: (name: string, action: 'retry' | 'purge') =>
+    request<unknown>('POST', `${queue(name)}/${action}`),
+  deleteDeadJobs: (name: string) => request<unknown>('DELETE', `${queue(name)}/dead-letters`),
+  /** Makes a stored stream or queue `gone`; deletes the data of one that is gone. */
+  remove: (kind: 'streams' | 'queues', name: string) =>
+    request<unknown>('DELETE', `/${kind}/${pathSegment(name)}`),
+};
