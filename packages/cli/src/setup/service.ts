@@ -151,6 +151,7 @@ ExecStart=${command('serve', '--config', configFile)}
 ExecReload=/bin/kill -HUP $MAINPID
 ExecReload=${command('config', 'check', configFile)}
 Restart=on-failure
+KillMode=mixed
 WatchdogSec=60
 TimeoutStartSec=300
 User=godwit
