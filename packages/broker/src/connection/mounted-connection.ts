@@ -2,12 +2,34 @@
  * A connection on a listener with a mount point. It removes the prefix from outgoing topics. As a
  * subclass, it costs other connections nothing.
  */
+import type { ClientInfo } from '../hooks/hook-types.ts';
 import { Message } from '../message/message.ts';
 import { sharedPayloadBytes } from '../message/shared-block.ts';
+import { filledMountPoint } from '../routing/mount-point.ts';
 import { Connection } from './connection.ts';
 
 export class MountedConnection extends Connection {
-  readonly #prefixBytes: number = Buffer.byteLength(this.mountPoint);
+  /** The listener's mount point, until {@link mount} fills in its variables. */
+  #mountPoint: string = this.ticket.entrance.mountPoint;
+  #prefixBytes: number = Buffer.byteLength(this.#mountPoint);
+
+  override get mountPoint(): string {
+    return this.#mountPoint;
+  }
+
+  /** Fills in the attributes of the authenticated client. @returns false if one is unusable */
+  mount(): boolean {
+    const filled = mountPointOf(this.ticket.entrance.mountPoint, this.client);
+    if (filled === null) return false;
+    this.#mountPoint = filled;
+    this.#prefixBytes = Buffer.byteLength(filled);
+    return true;
+  }
+
+  /** Whether the client's attributes now lead to another mount point, or to none. */
+  get hasMoved(): boolean {
+    return mountPointOf(this.ticket.entrance.mountPoint, this.client) !== this.#mountPoint;
+  }
 
   /** The session's receive filter ensures that the topic is below the mount point. */
   override publish(
@@ -34,4 +56,17 @@ export class MountedConnection extends Connection {
   override understands(): boolean {
     return false;
   }
+}
+
+/**
+ * A listener's mount point for one client; null if an attribute is unusable. As in access rules, a
+ * value comes from the certificate, the vouched attributes or the object `identity.attributes`.
+ */
+export function mountPointOf(mountPoint: string, client: ClientInfo): string | null {
+  const { attributes } = (client.identity ?? {}) as { attributes?: Record<string, unknown> };
+  return filledMountPoint(mountPoint, name =>
+    name === 'commonName'
+      ? client.peerCertificate?.commonName
+      : (client.attributes?.vouched(name) ?? attributes?.[name]),
+  );
 }

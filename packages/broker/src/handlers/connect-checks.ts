@@ -7,6 +7,7 @@ import { type ConnectPacket, PacketType, ReasonCode } from '@godwit/protocol';
 import type { AttributeTable } from '../attributes/attribute-table.ts';
 import { type Attribute, Attributes } from '../attributes/attributes.ts';
 import type { Connection } from '../connection/connection.ts';
+import type { MountedConnection } from '../connection/mounted-connection.ts';
 import { Phase } from '../connection/phase.ts';
 import { isPending, refusalOf, type TimedOut, timedOut, whenAnswered } from '../hooks/answers.ts';
 import {
@@ -23,12 +24,14 @@ import {
   type ReadPermissions,
 } from '../permissions/read-permissions.ts';
 import { losesSubscriptions } from '../permissions/reauthorize.ts';
+import { hasVariables } from '../routing/mount-point.ts';
 import type { Session } from '../session/session.ts';
 import { mayTakeOver, type SessionTakeover } from '../session/session-owner.ts';
 import type { SessionTable } from '../session/session-table.ts';
 import type { Limits } from '../settings/limits.ts';
+import { mountWill, type WillRules } from './will-refusal.ts';
 
-export interface ChecksContext extends PermissionContext {
+export interface ChecksContext extends PermissionContext, WillRules {
   readonly limits: Limits;
   readonly sessions: SessionTable;
   readonly sessionTakeover: SessionTakeover;
@@ -108,8 +111,19 @@ export class ConnectChecks {
     return this.#await<readonly Attribute[] | undefined>(asked, attributes => {
       if (attributes) this.#newAttributes = Array.from(attributes, one => ({ ...one }));
       this.#setAttributes(this.#attributesOf(this.#sessionToResume()));
-      return next();
+      return hasVariables(this.#connection.mountPoint) ? this.#mount(next) : next();
     });
+  }
+
+  #mount(next: Next): Awaitable<void> {
+    const connection = this.#connection as MountedConnection;
+    if (!connection.mount()) {
+      const why = `it has no usable value for the mount point ${connection.mountPoint}`;
+      connection.explainEnd('not_authorized', why);
+      return connection.refuse(ReasonCode.notAuthorized);
+    }
+    const refusal = mountWill(connection, this.#packet, this.#context);
+    return refusal === 0 ? next() : connection.refuse(refusal);
   }
 
   #askWill(next: Next): Awaitable<void> {

@@ -29,8 +29,8 @@ import {
 import type { AuthenticateAnswer, ConnectRefusal, Welcome } from '../hooks/hook-types.ts';
 import type { Latencies } from '../metrics/latencies.ts';
 import type { Presence } from '../presence/presence.ts';
+import { hasVariables } from '../routing/mount-point.ts';
 import type { OtherHomes } from '../routing/other-homes.ts';
-import { quotedTopic } from '../routing/topic-text.ts';
 import { neverExpires, type Session } from '../session/session.ts';
 import { mayTakeOver, provedName } from '../session/session-owner.ts';
 import { PendingWill } from '../session/will.ts';
@@ -39,9 +39,9 @@ import type { SteadyClock } from '../time/steady-clock.ts';
 import { AuthHandler } from './auth.ts';
 import { type ChecksContext, ConnectChecks } from './connect-checks.ts';
 import { onDisconnect } from './disconnect.ts';
-import { type WillRules, willRefusal } from './will-refusal.ts';
+import { mountWill } from './will-refusal.ts';
 
-export interface ConnectContext extends ChecksContext, WillRules {
+export interface ConnectContext extends ChecksContext {
   readonly clock: SteadyClock;
   readonly random: Random;
   readonly homes: OtherHomes | null;
@@ -119,7 +119,6 @@ export class ConnectHandler {
     }
     const { bytes, header, bodyStart, end } = reader;
     const packet = decodePacket(bytes, header, bodyStart, end, 5) as ConnectPacket;
-    if (packet.will !== undefined) packet.will.topic = connection.mountPoint + packet.will.topic;
     this.#adopt(connection, packet);
     const redirect = this.#context.redirects.get(connection);
     if (redirect !== undefined) {
@@ -169,8 +168,9 @@ export class ConnectHandler {
   }
 
   /** The reason code to refuse this CONNECT with, 0 for none. */
-  #refusal({ client, ticket, context }: Connection, packet: ConnectPacket): number {
-    const { protocolVersion, clientId, cleanStart, will } = packet;
+  #refusal(connection: Connection, packet: ConnectPacket): number {
+    const { client, ticket, context } = connection;
+    const { protocolVersion, clientId, cleanStart } = packet;
     if (this.#context.admission.isBanned(client)) return ReasonCode.banned;
     const broken = brokenConnectRule(ticket.entrance.rules, packet, client.clientId);
     if (broken !== null) {
@@ -183,11 +183,8 @@ export class ConnectHandler {
       if (protocolVersion === 3) return ReasonCode.clientIdentifierNotValid;
       if (protocolVersion === 4 && !cleanStart) return ReasonCode.clientIdentifierNotValid;
     }
-    if (will === undefined) return 0;
-    const refusal = willRefusal(will, client, this.#context);
-    if (refusal !== 0)
-      context.refusals.note(client, { detail: `its will for ${quotedTopic(will.topic)}` });
-    return refusal;
+    // A mount point with variables is known only after authentication.
+    return hasVariables(connection.mountPoint) ? 0 : mountWill(connection, packet, this.#context);
   }
 
   #authenticate(

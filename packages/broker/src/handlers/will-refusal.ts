@@ -1,11 +1,13 @@
 /** Checks a will against the same rules as a PUBLISH. */
 
 import { isUtf8 } from 'node:buffer';
-import { ReasonCode, type Will } from '@godwit/protocol';
+import { type ConnectPacket, ReasonCode, type Will } from '@godwit/protocol';
+import type { Connection } from '../connection/connection.ts';
 import type { ClientInfo } from '../hooks/hook-types.ts';
 import { admitsTopic, type ControlContext } from '../routing/control-characters.ts';
 import { isReserved } from '../routing/reserved-topic.ts';
 import type { Router } from '../routing/router.ts';
+import { quotedTopic } from '../routing/topic-text.ts';
 import type { Features } from '../settings/features.ts';
 import type { Limits } from '../settings/limits.ts';
 
@@ -16,8 +18,23 @@ export interface WillRules extends ControlContext {
   readonly checkPayloadFormat: boolean;
 }
 
+/** Adds the mount point to the will's topic. @returns the reason code that refuses the will, or 0 */
+export function mountWill(
+  connection: Connection,
+  { will }: ConnectPacket,
+  rules: WillRules,
+): number {
+  if (will === undefined) return 0;
+  const { client, context, mountPoint } = connection;
+  will.topic = mountPoint + will.topic;
+  const refusal = willRefusal(will, client, rules);
+  if (refusal !== 0)
+    context.refusals.note(client, { detail: `its will for ${quotedTopic(will.topic)}` });
+  return refusal;
+}
+
 /** The CONNACK reason code that refuses this will; 0 if the will is acceptable. */
-export function willRefusal(will: Will, client: ClientInfo, context: WillRules): number {
+function willRefusal(will: Will, client: ClientInfo, context: WillRules): number {
   const { limits, features, checkPayloadFormat } = context;
   // [MQTT-3.2.2-12]
   if (will.qos > limits.maximumQoS) return ReasonCode.qosNotSupported;

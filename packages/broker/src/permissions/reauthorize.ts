@@ -3,6 +3,7 @@
  * subscriptions and wills end. The caller decides whether to disconnect the client.
  */
 import type { Connection } from '../connection/connection.ts';
+import { MountedConnection } from '../connection/mounted-connection.ts';
 import { Phase } from '../connection/phase.ts';
 import { isPending, timedOut, whenAnswered } from '../hooks/answers.ts';
 import { hookClient, publishRequest } from '../hooks/hook-arguments.ts';
@@ -38,7 +39,8 @@ export function keepsAll(context: PermissionContext, connection: Connection): Aw
 
 /**
  * Renews the client's receive filter and ends the subscriptions that are refused now.
- * @returns true if a subscription ended or a hook failed; the caller then disconnects the client
+ * @returns true if a subscription ended, a hook failed or the client's mount point has changed;
+ *   the caller then disconnects the client
  */
 export function losesSubscriptions(
   context: PermissionContext,
@@ -46,6 +48,7 @@ export function losesSubscriptions(
 ): Awaitable<boolean> {
   const { session, client } = connection;
   if (session === null) return false;
+  if (connection instanceof MountedConnection && connection.hasMoved) return true;
   connection.allowedRoute = null;
   const question = {};
   newestQuestions.set(connection, question);

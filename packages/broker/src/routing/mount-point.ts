@@ -1,16 +1,39 @@
 /**
  * A listener's mount point: a prefix that the broker adds to each topic from its clients, and
- * removes from each topic to them. '' stands for no mount point.
+ * removes from each topic to them. '' stands for no mount point. A level such as `${tenant}` stands
+ * for an attribute of the client.
  */
 import { isValidTopicName, parseTopicFilter } from '@godwit/protocol';
 
 type TopicTest = (topic: string) => boolean;
 
+const variable = /(?<=^|\/)\$\{([^}/+#]+)\}(?=\/)/g;
+
 /** Says what is wrong with a configured mount point; null if it is valid. */
 export function mountPointFault(mountPoint: string): string | null {
-  const isValid =
-    typeof mountPoint === 'string' && isValidTopicName(mountPoint) && !mountPoint.startsWith('$');
-  return isValid ? null : 'must be a topic prefix such as "tenant/", without +, # or a leading $';
+  const fixed = typeof mountPoint === 'string' ? mountPoint.replace(variable, 'x') : '';
+  const isValid = isValidTopicName(fixed) && !fixed.startsWith('$');
+  if (!isValid) return 'must be a topic prefix such as "tenant/", without +, # or a leading $';
+  // Otherwise the tenant `a` could reach the topics of the tenant `ab`.
+  return hasVariables(fixed) ? 'may have a variable only as a whole level, followed by /' : null;
+}
+
+export function hasVariables(mountPoint: string): boolean {
+  return mountPoint.includes('${');
+}
+
+/** The mount point with a client's values; null if a value is missing or is not one plain level. */
+export function filledMountPoint(
+  mountPoint: string,
+  attribute: (name: string) => unknown,
+): string | null {
+  let isUsable = true;
+  const filled = mountPoint.replace(variable, (_, name) => {
+    const value = attribute(name);
+    isUsable &&= typeof value === 'string' && /^(?!\$)[^/+#\p{Cc}]+$/u.test(value);
+    return String(value);
+  });
+  return isUsable && isValidTopicName(filled) ? filled : null;
 }
 
 /** Adds the mount point to a filter, after `$share/NAME/`. An invalid filter stays invalid. */

@@ -74,7 +74,8 @@ const accessKeys = {
     .optional()
     .describe(
       'Confines clients to the topics with this prefix, such as `tenant/`. Clients do not see ' +
-        'the prefix; access rules do.',
+        'the prefix; access rules do. A level may name a verified attribute: `tenants/$' +
+        '{tenant}/`.',
     ),
   usernameAsClientId: z
     .boolean()

@@ -100,7 +100,7 @@ export function securityIssues(config: Config, layers: Layers): ConfigIssue[] {
 
 /** Checks the names of listeners, the references to them, and their own files of rules. */
 function listenerAccessIssues(
-  { listeners, authenticators }: Config,
+  { listeners, authenticators, auth }: Config,
   layers: Layers,
 ): ConfigIssue[] {
   const issues: ConfigIssue[] = [];
@@ -113,6 +113,13 @@ function listenerAccessIssues(
     const path = ['listeners', `${at}`];
     if (name === undefined && hasOwnAccess(listener)) add(path, 'has its own access; needs a name');
     if (name !== undefined && names.indexOf(name) < at) add([...path, 'name'], 'is not unique');
+    if (listener.mountPoint?.includes('${') && auth.sessionTakeover === 'any-user') {
+      const why = 'which would let one tenant end the sessions of another';
+      add(
+        [...path, 'mountPoint'],
+        `has a variable, and auth.sessionTakeover is "any-user", ${why}`,
+      );
+    }
     if (file && mosquittoFile) add(path, 'has aclFile and mosquittoAclFile; expected one');
     const key = mosquittoFile === undefined ? 'aclFile' : 'mosquittoAclFile';
     issues.push(...fileIssues([...path, key], layers, () => readAcl({ file, mosquittoFile })));

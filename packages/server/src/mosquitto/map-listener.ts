@@ -160,6 +160,7 @@ function clientKeys({ own, security, global }: ListenerSections): Keys {
   const mountPoint = own.text('mount_point');
   const fault = mountPoint !== undefined && mountPointFault(mountPoint);
   if (fault) own.reject('mount_point', fault);
+  if (mountPoint?.includes('${')) own.reject('mount_point', 'would name an attribute here');
   return {
     mountPoint,
     connectionsMax: connectionsMax > 0 ? Math.min(connectionsMax, 10_000_000) : undefined,

@@ -1,0 +1,115 @@
+/** Tenants on one listener, whose mount point comes from each user's attribute. */
+import { deepEqual, rejects } from 'node:assert/strict';
+import { test } from 'node:test';
+import { argon2Hash } from '@godwit/auth';
+import { ReasonCode } from '@godwit/protocol';
+import type { IClientOptions, MqttClient } from 'mqtt';
+import { Inbox } from '../../support/inbox.ts';
+import { Site } from '../../support/site.ts';
+
+const mountPoint = `mountPoint = "tenants/\${tenant}/"`;
+const toml = `${mountPoint}
+[[listeners]]
+port = 0
+[[attributes]]
+name = "tenant"
+from = "userProperty"
+[[authenticators]]
+type = "store"
+[topics]
+delayMaxSeconds = 10
+[storage]
+dataDir = "@/data"
+`;
+const hash = await argon2Hash('secret', { memoryKiB: 64, passes: 1 });
+
+async function start(site: Site, tenants: Record<string, string | null>, more = '') {
+  const { urls } = await site.start(toml + more);
+  const users = Object.entries(tenants).map(([name, tenant]) => ({
+    name,
+    hash,
+    attributes: tenant === null ? {} : { tenant },
+  }));
+  await site.api('/api/v1/users/import', 'POST', users);
+  return async (username: string, options: IClientOptions = {}, listener = 0) => {
+    const inbox = new Inbox<string>();
+    const received = Object.assign([], { push: (line: string) => inbox.push(line) }) as string[];
+    const login = { clientId: username, username, password: 'secret', ...options };
+    return Object.assign(await site.connectTo(urls[listener], login, received), { inbox });
+  };
+}
+
+function ending(client: MqttClient): Promise<number | undefined> {
+  return new Promise(resolve => client.once('disconnect', packet => resolve(packet.reasonCode)));
+}
+
+for (const homes of [1, 2]) {
+  test(`no will, retained, shared or delayed message crosses; ${homes} homes`, async () => {
+    await using site = new Site();
+    const tenants = { ann: 'a', al: 'a', bob: 'ab', backend: null };
+    const connect = await start(site, tenants, `[threads]\nhomes = ${homes}\n`);
+    const will = { topic: 'will', payload: Buffer.from('gone'), qos: 1 } as const;
+    const [sender, ann, bob] = [
+      await connect('al', { will }),
+      await connect('ann'),
+      await connect('bob'),
+    ];
+    const backend = await connect('backend', {}, 1);
+    await sender.publishAsync('b/kept', '1', { qos: 1, retain: true });
+    await backend.subscribeAsync('tenants/+/will', { qos: 1 });
+    await ann.subscribeAsync(['b/#', 'will', 'later', '$share/g/job'], { qos: 1 });
+    await bob.subscribeAsync(['#', '$share/g/job', '$SYS/#', 'tenants/a/#', '../a/#'], { qos: 1 });
+    for (const text of ['2', '3']) await sender.publishAsync('job', text, { qos: 1 });
+    await sender.publishAsync('$delayed/1/later', '4', { qos: 1 });
+    sender.stream.destroy();
+    const all = ['b/kept 1', 'job 2', 'job 3', 'later 4', 'will gone'];
+    deepEqual((await ann.inbox.take(5)).sort(), all);
+    deepEqual(await backend.inbox.take(1), ['tenants/a/will gone']);
+    await backend.publishAsync('tenants/ab/first', '5', { qos: 1 });
+    deepEqual(await bob.inbox.take(1), ['first 5']);
+  });
+}
+
+test('a client without one plain, verified value is refused', async () => {
+  await using site = new Site();
+  const tenants = { none: null, empty: '', deep: 'a/b', plus: '+', all: 'a#', sys: '$SYS' };
+  const connect = await start(site, tenants);
+  for (const name of Object.keys(tenants)) {
+    const claim = { properties: { userProperties: { tenant: 'a' } } };
+    await rejects(connect(name, claim), { code: ReasonCode.notAuthorized }, name);
+  }
+});
+
+test('a client that changes its tenant is disconnected, and takes nothing along', async () => {
+  await using site = new Site();
+  const connect = await start(site, { ann: 'a', al: 'a', backend: null });
+  const stored = { clean: false, properties: { sessionExpiryInterval: 60 } };
+  const [ann, al, backend] = [
+    await connect('ann', stored),
+    await connect('al'),
+    await connect('backend', {}, 1),
+  ];
+  await ann.subscribeAsync(['x', '$share/g/job'], { qos: 1 });
+  await al.subscribeAsync('$share/g/job', { qos: 1 });
+  const ended = ending(ann);
+  await site.api('/api/v1/users/ann', 'PATCH', { attributes: { tenant: 'b' } });
+  deepEqual(await ended, ReasonCode.notAuthorized);
+  await backend.publishAsync('tenants/a/x', 'old', { qos: 1 });
+  const moved = await connect('ann', stored);
+  await moved.subscribeAsync('x', { qos: 1 });
+  for (const text of ['1', '2']) await backend.publishAsync('tenants/a/job', text, { qos: 1 });
+  await backend.publishAsync('tenants/b/x', 'new', { qos: 1 });
+  deepEqual([await moved.inbox.take(1), await al.inbox.take(2)], [['x new'], ['job 1', 'job 2']]);
+
+  const endedAgain = ending(moved);
+  await site.api('/api/v1/clients/ann/attributes', 'PATCH', { tenant: 'c' });
+  deepEqual(await endedAgain, ReasonCode.notAuthorized);
+});
+
+test('a mount point that would let tenants meet is refused', async () => {
+  await using site = new Site();
+  for (const text of [`t/\${tenant}`, `t-\${tenant}/`, `t/\${a}\${b}/`]) {
+    await rejects(site.start(`mountPoint = "${text}"`), /only as a whole level/);
+  }
+  await rejects(site.start(`${mountPoint}\n[auth]\nsessionTakeover = "any-user"`), /"any-user"/);
+});
