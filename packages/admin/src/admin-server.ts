@@ -16,6 +16,7 @@ import { listenHttp } from './http/listen-http.ts';
 import { type AdminUser, Logins } from './http/logins.ts';
 import { MqttEndpoint } from './http/mqtt-endpoint.ts';
 import { Pager } from './http/pager.ts';
+import type { AdminProxy } from './http/proxy-sign-in.ts';
 import { StreamServer } from './http/stream-server.ts';
 import { AlarmPublisher } from './stats/alarm-publisher.ts';
 
@@ -34,12 +35,18 @@ export interface AdminOptions {
   readonly tokens: readonly AdminToken[];
   /** People who may sign in; nobody by default. */
   readonly users?: readonly AdminUser[];
+  /** A proxy that signs people in; none by default. */
+  readonly proxy?: AdminProxy | undefined;
   /**
    * Gets a function that replaces the tokens and users; the result is closed with the listener. A
    * login survives a replacement if its user is the same object as before.
    */
   readonly watchCredentials?: (
-    replace: (tokens: readonly AdminToken[], users: readonly AdminUser[]) => void,
+    replace: (
+      tokens: readonly AdminToken[],
+      users: readonly AdminUser[],
+      proxy?: AdminProxy,
+    ) => void,
   ) => Running;
   /** Lifetime of a login; 12 hours by default. */
   readonly loginSeconds?: number;
@@ -117,12 +124,14 @@ function httpServer(options: HandlerOptions): { server: Server; running: readonl
   const { users = [], loginSeconds = loginSecondsDefault } = options;
   const logins = new Logins(users, loginSeconds, system.clock);
   const access = new Access(tokens, logins, requestsPerSecondMax, system.clock);
+  access.trust(options.proxy);
   const events = new EventStreams(system);
   const view = new View(system, options.home);
   const { process, stats } = view;
   const mqtt = new MqttEndpoint(system, access);
-  const credentials = options.watchCredentials?.((newTokens, newUsers) => {
+  const credentials = options.watchCredentials?.((newTokens, newUsers, proxy) => {
     access.replaceCredentials(newTokens, newUsers);
+    access.trust(proxy);
     // Streams outlive the check of their credentials, so their readers have to connect again.
     events.close();
     mqtt.close();

@@ -34,10 +34,12 @@ export class DoorAdmin extends StreamServer {
   constructor(options: DoorAdminOptions) {
     const { tokens, users = [], requestsPerSecondMax, clock } = options;
     const access = new Access(tokens, new Logins(users, 0, clock), requestsPerSecondMax, clock);
+    access.trust(options.proxy);
     super(httpServer(options, access));
-    this.#credentials = options.watchCredentials?.((...fresh) =>
-      access.replaceCredentials(...fresh),
-    );
+    this.#credentials = options.watchCredentials?.((newTokens, newUsers, proxy) => {
+      access.replaceCredentials(newTokens, newUsers);
+      access.trust(proxy);
+    });
   }
 
   override close(): void {

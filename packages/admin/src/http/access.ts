@@ -1,4 +1,4 @@
-/** Authenticates, authorizes and rate-limits API callers, by token or by login. */
+/** Authenticates, authorizes and rate-limits API callers, by token, login or a proxy's header. */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { Clock } from '@godwit/runtime';
@@ -6,6 +6,7 @@ import { claimedRemoteAddress } from '@godwit/transport/node';
 import { parse } from 'hono/utils/cookie';
 import type { AdminUser, Login, Logins } from './logins.ts';
 import { Problem } from './problem.ts';
+import { type AdminProxy, ProxySignIn } from './proxy-sign-in.ts';
 import { RateWindow } from './rate-window.ts';
 import { type Permission, type Scope, scopesFor } from './scope.ts';
 
@@ -27,6 +28,8 @@ export interface Caller {
   readonly expiresAtMs?: number | undefined;
   /** The caller's login; null for a request without a cookie. */
   readonly login: Login | null;
+  /** A proxy has signed the caller in. */
+  readonly isProxied?: boolean;
 }
 
 const local = /^(localhost|127\.\d+\.\d+\.\d+|\[::1\])$/;
@@ -34,6 +37,7 @@ const local = /^(localhost|127\.\d+\.\d+\.\d+|\[::1\])$/;
 export class Access {
   readonly logins: Logins;
   #tokens: readonly AdminToken[];
+  #proxy: ProxySignIn | undefined;
   readonly #clock: Clock;
   readonly #rate: RateWindow;
 
@@ -43,6 +47,11 @@ export class Access {
     this.#tokens = tokens;
     this.#clock = clock;
     this.#rate = new RateWindow({ seconds: 1, countMax: perSecondMax, what: 'requests', clock });
+  }
+
+  /** Trusts a proxy's header from now on. That also ends the full access of local callers. */
+  trust(proxy: AdminProxy | undefined): void {
+    this.#proxy = proxy && new ProxySignIn(proxy);
   }
 
   replaceCredentials(tokens: readonly AdminToken[], users: readonly AdminUser[]): void {
@@ -67,7 +76,13 @@ export class Access {
 
   #caller(request: IncomingMessage, address: string): Caller {
     const { authorization, host = '' } = request.headers;
-    if (this.#tokens.length === 0 && !this.logins.hasUsers) {
+    const person = this.#proxy?.personOf(request);
+    // A proxy may pass on an Authorization header of its own, which is no token of ours.
+    if (person && this.#token(authorization) === undefined) {
+      requireOwnPage(request);
+      return { ...person, login: null, isProxied: true };
+    }
+    if (this.#tokens.length === 0 && !this.logins.hasUsers && this.#proxy === undefined) {
       // Check the Host header, or a web page could reach this server by DNS rebinding.
       if (!local.test(hostnameOf(host))) {
         throw new Problem(421, 'expected the Host localhost, 127.0.0.1 or [::1]');

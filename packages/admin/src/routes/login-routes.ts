@@ -11,14 +11,15 @@ const me = z.object({
   name: z.string(),
   scopes: z.array(z.enum(scopes)),
   expiresAt: z.iso.datetime().nullable().describe('Null: never.'),
+  isProxied: z.boolean().optional().describe('True if a proxy has signed the caller in.'),
   clientIdPrefix: z
     .string()
     .describe('What client identifiers begin with at `/api/v1/mqtt`, MQTT over WebSocket.'),
 });
 
-function described({ name, scopes, expiresAtMs }: Caller): z.infer<typeof me> {
+function described({ name, scopes, expiresAtMs, isProxied }: Caller): z.infer<typeof me> {
   const expiresAt = expiresAtMs === undefined ? null : new Date(expiresAtMs).toISOString();
-  return { name, scopes: [...scopes], expiresAt, clientIdPrefix: clientIdPrefix(name) };
+  return { name, scopes: [...scopes], expiresAt, clientIdPrefix: clientIdPrefix(name), isProxied };
 }
 
 /** Cookie flags: hidden from scripts, and not sent with cross-site requests. */

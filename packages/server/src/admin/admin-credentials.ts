@@ -25,6 +25,10 @@ export class AdminCredentials {
     this.#read((_, hash) => hash());
   }
 
+  get proxy(): AdminConfig['proxy'] {
+    return this.#config.proxy;
+  }
+
   get files(): string[] {
     return [...this.#config.tokens, ...this.#config.users].flatMap(({ file }) => file ?? []);
   }
@@ -32,11 +36,16 @@ export class AdminCredentials {
   /**
    * Applies `config` and reads the files again. A secret whose file cannot be used stops working
    * until it is fixed.
-   * @returns whether a secret has changed
+   * @returns whether a secret or the proxy has changed
    */
   reload(config: AdminConfig, log: Log): boolean {
+    const all = (): object[][] => [
+      [...this.tokens],
+      [...this.users],
+      this.proxy ? [this.proxy] : [],
+    ];
+    const before = all();
     this.#config = config;
-    const before = [this.tokens, this.users];
     this.#read((name, hash) => {
       try {
         return hash();
@@ -48,11 +57,11 @@ export class AdminCredentials {
         return revoked;
       }
     });
-    if (before.flat().length > 0 && this.tokens.length + this.users.length === 0) {
+    if (before.flat().length > 0 && all().flat().length === 0) {
       log.warn('no admin user or token is left; the admin API stays closed until a restart');
       this.tokens = [{ name: '', sha256: revoked, scopes: [] }];
     }
-    return !isDeepStrictEqual(before, [this.tokens, this.users]);
+    return !isDeepStrictEqual(before, all());
   }
 
   #read(attempt: (name: string, hash: () => string) => string): void {

@@ -74,15 +74,15 @@ export function adminAccess(
 ): AdminAccess {
   const { loginSeconds, requestsPerSecondMax } = config;
   const credentials = new AdminCredentials(config);
-  const { tokens, users } = credentials;
+  const { tokens, users, proxy } = credentials;
   const watchCredentials: AdminAccess['watchCredentials'] = replace =>
     reloader.track(
       () => credentials.files,
       () => {
         if (!credentials.reload(current(), log)) return;
-        replace(credentials.tokens, credentials.users);
+        replace(credentials.tokens, credentials.users, credentials.proxy);
         log.info('admin secrets were reloaded');
       },
     );
-  return { tokens, users, watchCredentials, loginSeconds, requestsPerSecondMax };
+  return { tokens, users, proxy, watchCredentials, loginSeconds, requestsPerSecondMax };
 }

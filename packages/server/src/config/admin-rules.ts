@@ -3,7 +3,8 @@ import { createHash } from 'node:crypto';
 import { userOf } from '@godwit/auth';
 import { readTextFile, whyUnreadable } from '@godwit/runtime/text-file';
 import { isLoopback } from '../loopback.ts';
-import type { AdminConfig, AdminTokenConfig, AdminUserConfig } from './config.ts';
+import type { AdminConfig, AdminProxyConfig, AdminTokenConfig, AdminUserConfig } from './config.ts';
+import { isNetwork } from './is-network.ts';
 
 const tokenLengthMin = 16;
 
@@ -13,7 +14,8 @@ interface AdminFault {
   readonly message: string;
 }
 
-export function adminFaults({ host, port, tokens, users }: AdminConfig): readonly AdminFault[] {
+export function adminFaults(admin: AdminConfig): readonly AdminFault[] {
+  const { host, port, tokens, users, proxy } = admin;
   const faults = tokens.flatMap((token, at) =>
     tokenFaults(token).map(({ key, message }) => ({ key: `tokens.${at}${key}`, message })),
   );
@@ -29,12 +31,36 @@ export function adminFaults({ host, port, tokens, users }: AdminConfig): readonl
       faults.push({ key: `users.${at}.name`, message });
     }
   }
-  if (port !== undefined && tokens.length + users.length === 0 && !isLoopback(host)) {
+  if (proxy !== undefined) faults.push(...proxyFaults(proxy));
+  else if (port !== undefined && tokens.length + users.length === 0 && !isLoopback(host)) {
     const found = `is ${JSON.stringify(host)}, which other machines reach`;
     const message = `${found}; expected admin.tokens or admin.users`;
     faults.push({ key: 'host', message });
   }
   return faults;
+}
+
+function* proxyFaults(proxy: AdminProxyConfig): Generator<AdminFault> {
+  for (const [at, address] of proxy.addresses.entries()) {
+    const [key, found] = [`proxy.addresses.${at}`, `is ${JSON.stringify(address)}`];
+    if (!isNetwork(address)) {
+      yield { key, message: `${found}; expected an address or a network as 10.0.0.0/8` };
+    } else if (/\/0+$/.test(address)) {
+      yield { key, message: `${found}, which lets everybody choose a name; expected the proxy` };
+    }
+  }
+  for (const key of ['userHeader', 'groupsHeader'] as const) {
+    if (/^[\w-]+$/.test(proxy[key] ?? 'none')) continue;
+    yield {
+      key: `proxy.${key}`,
+      message: `is ${JSON.stringify(proxy[key])}; expected the name of a header`,
+    };
+  }
+  if ((proxy.groups === undefined) !== (proxy.groupsHeader === undefined)) {
+    yield { key: 'proxy', message: 'needs groups and groupsHeader together' };
+  } else if (proxy.scopes.length === 0 && proxy.groups === undefined) {
+    yield { key: 'proxy', message: 'needs scopes or groups' };
+  }
 }
 
 function tokenFaults(token: AdminTokenConfig): AdminFault[] {

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import {
   type AdminConfig,
+  type AdminProxyConfig,
   type AdminTokenConfig,
   type AdminUserConfig,
   adminScopes,
@@ -43,6 +44,17 @@ const user: z.ZodType<AdminUserConfig> = z.strictObject({
   scopes: z.array(z.enum(adminScopes)).min(1).max(4).describe('What the user may do.'),
 });
 
+const scopes = z.array(z.enum(adminScopes)).min(0).max(4);
+const short = z.string().min(1).max(textLengthMax);
+
+const proxy: z.ZodType<AdminProxyConfig> = z.strictObject({
+  addresses: z.array(short).min(1).max(64).describe('The addresses or networks of the proxy.'),
+  userHeader: short.describe('The header with the person’s name.'),
+  groupsHeader: short.optional().describe('The header with the person’s groups.'),
+  scopes: scopes.default([]).describe('What everybody may do whom the proxy lets through.'),
+  groups: z.record(z.string(), scopes).optional().describe('More scopes, by group.'),
+});
+
 export const admin: z.ZodType<AdminConfig> = z
   .strictObject({
     host: z
@@ -77,6 +89,12 @@ export const admin: z.ZodType<AdminConfig> = z
       .describe(
         'People who may sign in to the dashboard and the API: tables of `name`, `passwordHash` ' +
           '(as `godwit passwd` makes it) or `file` (containing that hash), and `scopes`.',
+      ),
+    proxy: proxy
+      .optional()
+      .describe(
+        'A proxy that signs people in: a table of `addresses`, `userHeader` and `scopes`, and for ' +
+          'scopes by group `groupsHeader` and `groups`. Only those addresses may send the headers.',
       ),
     loginSeconds: z
       .int()

@@ -198,12 +198,22 @@ export interface AdminUserConfig {
   readonly scopes: readonly AdminScope[];
 }
 
+/** A proxy in front of the admin listener that signs people in, and names them in a header. */
+export interface AdminProxyConfig {
+  readonly addresses: readonly string[];
+  readonly userHeader: string;
+  readonly groupsHeader?: string | undefined;
+  readonly scopes: readonly AdminScope[];
+  readonly groups?: Readonly<Record<string, readonly AdminScope[]>> | undefined;
+}
+
 export interface AdminConfig {
   readonly host: string;
   /** If unset, the admin listener is disabled. */
   readonly port?: number | undefined;
   readonly tokens: readonly AdminTokenConfig[];
   readonly users: readonly AdminUserConfig[];
+  readonly proxy?: AdminProxyConfig | undefined;
   readonly loginSeconds: number;
   readonly requestsPerSecondMax: number;
 }
