@@ -22,7 +22,10 @@ async function stream({ signedIn, mqttUrl }: Shared): Promise<void> {
   match(await visitor.errorAt(page.getByLabel('Seconds to keep')), /expected an integer/);
   await page.getByLabel('Seconds to keep').fill('86_400');
   await click(page, 'Add');
+  await page.getByText('levels is saved').waitFor();
+  await gauge.publish('level/pier', '{"count":-1,"tide":{"metres":0}}', { qos: 1 });
   await page.getByRole('link', { name: 'levels' }).click();
+  await page.getByRole('link', { name: 'level/pier' }).waitFor();
 
   const metres = Array.from({ length: 500 }, (_, at) => ({ 123: 99, 321: -7 })[at] ?? at % 5);
   await Promise.all(
@@ -34,17 +37,19 @@ async function stream({ signedIn, mqttUrl }: Shared): Promise<void> {
   await page.getByRole('link', { name: 'level/pier' }).first().click();
   const history = page.getByRole('region', { name: 'History' });
   await history.getByLabel('Number to chart').selectOption('tide.metres');
-  await history.getByText('500 messages, from -7 to 99').waitFor();
+  await history.getByText('501 messages, from -7 to 99').waitFor();
   await history.getByRole('row', { name: 'count 498 499 +1' }).waitFor();
   await click(page, 'Earlier');
   await history.getByRole('row', { name: 'count 497 498 +1' }).waitFor();
   await click(page, 'Later');
   await history.getByRole('row', { name: 'count 498 499 +1' }).waitFor();
   deepEqual(await visitor.barriers(), []);
+  await history.locator('.u-over').click({ position: { x: 1, y: 40 } });
+  await history.getByText('"count": -1').waitFor();
   await history.getByLabel('Value at').fill('2020-01-01T03:00:01');
   await history.getByText('no value up to this time').waitFor();
   await click(page, 'Later');
-  await history.getByText('"count": 0').waitFor();
+  await history.getByText('"count": -1').waitFor();
 
   await history.getByRole('link', { name: 'levels' }).click();
   await page.getByLabel('Seconds to keep').fill('7200');

@@ -52,6 +52,8 @@ interface Continued {
 }
 
 export interface Series {
+  readonly fromMs: number;
+  readonly toMs: number;
   /** The field that was read; null if the payloads are plain numbers. */
   readonly field: string | null;
   /** The paths of all numbers that were seen. */

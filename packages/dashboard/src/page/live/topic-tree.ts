@@ -79,12 +79,16 @@ export class TopicTree {
     else await this.#load(prefix, known.next, shownMax);
   }
 
-  /** Fetches the open branches again. The first call also opens the root's only child. */
-  async refresh(): Promise<void> {
+  /**
+   * Fetches the open branches again. The first call also opens the root's only child.
+   * @param cutsLong whether to include branches that are too long for one request, and so cut them
+   */
+  async refresh(cutsLong = false): Promise<void> {
     if (!this.#open.peek().has('')) return this.toggle('');
     for (const prefix of this.#open.peek()) {
       const shownMax = this.#branches.peek().get(prefix)?.shownMax ?? namesOfPage;
-      await this.#load(prefix, 0, Math.min(shownMax, namesMax));
+      if (cutsLong || shownMax <= namesMax)
+        await this.#load(prefix, 0, Math.min(shownMax, namesMax));
     }
   }
 

@@ -10,16 +10,17 @@ import { type SimpleColumn, SimpleTable } from '../parts/simple-table.tsx';
 import { place } from '../router.ts';
 
 const refreshMs = 5_000;
+const lettersShown = 160;
 const entriesMax = 1_000;
 
 const columns: readonly SimpleColumn<AuditEntry>[] = [
   { title: 'Time', cell: ({ time }) => shortTime(Date.parse(time), systemClock.wallMs()) },
-  { title: 'Who', cell: ({ who }) => <span class="words">{who}</span> },
+  { title: 'Who', cell: ({ who }) => <p class="who">{who}</p> },
   {
     title: 'What',
     cell: entry => (
       <>
-        <code>{whatOf(entry)}</code>
+        <What text={whatOf(entry)} />
         {entry.status >= 400 && <b class="refused"> refused, {entry.status}</b>}
       </>
     ),
@@ -48,6 +49,16 @@ export function Audit() {
         )}
       </Listed>
     </>
+  );
+}
+
+function What({ text }: { readonly text: string }) {
+  if (text.length <= lettersShown) return <code>{text}</code>;
+  return (
+    <details>
+      <summary class="mono">{text.slice(0, lettersShown)}…</summary>
+      <pre>{text}</pre>
+    </details>
   );
 }
 

@@ -101,7 +101,7 @@ const deadColumns: readonly SimpleColumn<DeadJob>[] = [
   {
     title: 'Job',
     cell: job => (
-      <details class="job">
+      <details>
         <summary class="mono">
           {job.topic} <span class="quiet">{shortPayload(bytesOf(job)).slice(0, 60)}</span>
         </summary>

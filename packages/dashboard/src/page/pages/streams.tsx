@@ -67,7 +67,7 @@ export function StreamPage() {
               ],
               ['Readers', count(stream.readers)],
               ['Readers behind by', counted(stream.lagMessages, 'message')],
-              ['Subscribe to', `$stream/${stream.name}@-2h`],
+              ['Subscribe to', `$stream/${stream.name}`],
             ]}
           />
           {stream.state === 'active' && <Latest name={stream.name} />}

@@ -1,8 +1,9 @@
 /** A topic's past, read from a stream: a chart that keeps the extremes, and its values one by one. */
 import { type Signal, signal, useSignal } from '@preact/signals';
-import { useMemo } from 'preact/hooks';
+import { useMemo, useRef } from 'preact/hooks';
 import { bytesOf, type Series, type StoredMessage, streamsApi } from '../api/streams.ts';
 import { extremesOf } from '../format/extremes.ts';
+import type { Query } from '../format/query.ts';
 import { clockTime, fullTime } from '../format/times.ts';
 import { counted, reading } from '../format/units.ts';
 import { useResource } from '../live/resource.ts';
@@ -19,8 +20,20 @@ const spans = [
   ['7d', 'Week'],
 ] as const;
 
+const steps = 400;
+
 /** A loaded series never changes. */
 const unchanging = signal(0);
+
+/** Values that fill only the end of the span are loaded again in finer steps. */
+async function loadSeries(stream: string, query: Query, aborted: AbortSignal): Promise<Series> {
+  const series = await streamsApi.series(stream, query, aborted);
+  const [first] = series.points;
+  const { fromMs, toMs, messages, points } = series;
+  const isCrowded = messages > points.length && first && toMs - first.atMs < (toMs - fromMs) / 4;
+  if (!isCrowded) return series;
+  return streamsApi.series(stream, { ...query, from: new Date(first.atMs).toISOString() }, aborted);
+}
 
 interface Props {
   readonly stream: string;
@@ -31,16 +44,16 @@ export function TopicHistory({ stream, topic }: Props) {
   const { query } = place.value;
   const span = spans.find(([one]) => one === query.get('span'))?.[0] ?? '24h';
   const field = query.get('field') ?? undefined;
-  const asked = { topic, from: `-${span}`, field, points: 400 };
+  const asked = { topic, from: `-${span}`, field, points: steps };
   const { data, error, reload } = useResource(JSON.stringify([stream, asked]), aborted =>
-    streamsApi.series(stream, asked, aborted),
+    loadSeries(stream, asked, aborted),
   );
   // The list of fields stays while another one loads, so that it keeps the focus.
   const fields = useMemo(() => new Set<string>(), []);
   for (const path of [...(data?.fields ?? []), ...(field ? [field] : [])]) fields.add(path);
   const upTo = useSignal('latest');
   return (
-    <section aria-label="History">
+    <section class="history" aria-label="History">
       <div class="head">
         <h2>
           History, from the stream <a href={linkTo('/stream', { name: stream })}>{stream}</a>
@@ -103,7 +116,7 @@ function Chart({
       span={Number.POSITIVE_INFINITY}
       format={reading}
       onPick={onPick}
-      lines={[{ name: 'value', colour: '--outbound', series: '' }]}
+      lines={[{ name: 'at the pointer', colour: '--outbound', series: '' }]}
     />
   );
 }
@@ -114,13 +127,15 @@ function Steps({ stream, topic, upTo }: Props & { readonly upTo: Signal<string> 
   const { data, error, reload } = useResource(`${stream} ${to}`, aborted =>
     streamsApi.messages(stream, { filter: topic, order: 'newest', to }, 2, aborted),
   );
-  const [shown, previous]: readonly (StoredMessage | undefined)[] = data ?? [];
+  // The last value stays in view until the next one has loaded.
+  const loaded = useRef<readonly (StoredMessage | undefined)[]>([]);
+  loaded.current = data ?? loaded.current;
+  const [shown, previous] = loaded.current;
   const show = (message: StoredMessage | undefined, otherwise: string): void => {
-    if (message !== undefined) upTo.value = `offset:${message.offset}`;
-    else if (data !== undefined) notify(otherwise);
+    if (message === undefined) notify(otherwise);
+    else upTo.value = `offset:${message.offset}`;
   };
   const later = async (): Promise<void> => {
-    if (data === undefined) return;
     const from = shown === undefined ? 'earliest' : `offset:${shown.offset + 1}`;
     const [next] = await streamsApi.messages(stream, { filter: topic, from }, 1);
     show(next, 'This is the latest value');

@@ -41,7 +41,7 @@ export function TopicValue({ payload, previous }: Props) {
         {longPayload(payload) || <i class="quiet">empty</i>}
       </pre>
       {previous === undefined ? (
-        <p class="quiet">No earlier message is known.</p>
+        <p class="quiet">There is no earlier message to compare with.</p>
       ) : (
         <Changes payload={payload} previous={previous} />
       )}

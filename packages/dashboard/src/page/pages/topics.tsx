@@ -24,6 +24,7 @@ import './topics.css';
 
 /** The highest message rate per second that a browser keeps up with. */
 const busyRate = 5_000;
+const refreshMs = 15_000;
 const foundMax = 200;
 
 export function Topics() {
@@ -35,8 +36,8 @@ export function Topics() {
     [],
   );
   view.search = typed;
+  useResource('tree', () => tree.refresh().then(() => true), refreshMs);
   useEffect(() => {
-    void tree.refresh();
     if (isBusy) pulse.stop();
     else pulse.start();
     scrollTo(0, view.scrollY);
@@ -174,7 +175,7 @@ async function clear(path: string, tree: TopicTree): Promise<void> {
   } catch (error) {
     notify((error as Error).message, true);
   }
-  await tree.refresh();
+  await tree.refresh(true);
 }
 
 type LevelProps = Extract<TreeRow, { kind: 'level' }> & TreeProps;

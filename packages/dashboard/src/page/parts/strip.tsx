@@ -38,7 +38,7 @@ interface Props {
   readonly isFitted?: boolean;
   /** Stands below the current values. */
   readonly note?: string;
-  /** Gets the time of the sample that the user clicks on, in seconds. */
+  /** Gets the time of a clicked sample, in seconds. Such a chart has no current value. */
   readonly onPick?: (seconds: number) => void;
   readonly record: Record;
   /** Changes with the record. */
@@ -58,7 +58,11 @@ export function Strip(props: Props) {
   const pointed = useSignal<number | null>(null);
   const canvas = useCanvas(props, pointed);
   version.value;
-  const at = pointed.value ?? record.times.length - 1;
+  const at = pointed.value ?? (props.onPick ? -1 : record.times.length - 1);
+  const pick = (): void => {
+    const index = pointed.peek();
+    if (index !== null) props.onPick?.(record.times[index]);
+  };
   return (
     <figure class={isLast ? 'strip last' : 'strip'}>
       <figcaption>
@@ -76,12 +80,7 @@ export function Strip(props: Props) {
         </dl>
         {props.note && <p class="quiet small">{props.note}</p>}
       </figcaption>
-      <div
-        class="canvas"
-        ref={canvas}
-        aria-hidden="true"
-        onClick={() => props.onPick?.(record.times[at])}
-      />
+      <div class="canvas" ref={canvas} aria-hidden="true" onClick={pick} />
     </figure>
   );
 }
@@ -160,7 +159,7 @@ function draw(element: HTMLDivElement, props: Props, pointed: Signal<number | nu
   const options: uPlot.Options = {
     width: element.clientWidth,
     height: element.clientHeight,
-    padding: [8, isFitted ? 4 : 0, 0, 0],
+    padding: [8, isFitted ? 24 : 0, 0, 0],
     legend: { show: false },
     cursor: {
       y: false,
