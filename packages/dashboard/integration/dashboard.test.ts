@@ -15,6 +15,7 @@ import { testFlowPages } from './flow-pages.ts';
 import { doorkeeper, Godwit, reader, root, user } from './godwit.ts';
 import { Plant, staff, staffPassword } from './plant.ts';
 import { testSettingPages } from './setting-pages.ts';
+import { signInProxy } from './sign-in-proxy.ts';
 import { testStreamPages } from './stream-pages.ts';
 import { testTopicPages } from './topic-pages.ts';
 
@@ -215,6 +216,31 @@ suite('dashboard', { skip: chromiumMissing }, () => {
     await page.getByText('hall-north is changed').waitFor();
     equal(await page.getByRole('link', { name: /^Topics/ }).count(), 0);
     deepEqual(visitor.complaints, []);
+  });
+
+  const skip = process.platform !== 'linux' && 'needs a second loopback address';
+  test('a proxy signs a person in, and gets them back when that ends', {
+    timeout,
+    skip,
+  }, async () => {
+    await using proxy = await signInProxy(godwit.adminUrl, 'dora@example.org');
+    await using visitor = await Visitor.come(browser, proxy.url, looks[0]);
+    const { page } = visitor;
+    await visitor.goTo('/live?filter=plant/%23');
+    await page.getByText('plant/north/press-1/power').waitFor();
+    await page.getByRole('navigation').getByText('dora@example.org').waitFor();
+    equal(await page.getByRole('button', { name: 'Sign out' }).count(), 0);
+    await visitor.goTo('/users');
+    await page.getByRole('button', { name: 'hall-east' }).click();
+    await page.getByRole('button', { name: 'Save' }).click();
+    await page.getByText('hall-east is changed').waitFor();
+    await visitor.goTo('/audit');
+    await page.getByRole('row', { name: 'dora@example.org patch users/hall-east' }).waitFor();
+    proxy.signOut();
+    await visitor.goTo('/clients');
+    await page.getByText('Your sign-in at the proxy has ended.').waitFor();
+    await page.getByRole('button', { name: 'Try again' }).click();
+    await page.getByText('The sign-in of the proxy').waitFor();
   });
 
   test('a page in the background costs the broker nothing', { timeout }, async () => {

@@ -42,6 +42,12 @@ value = "198.51.100.0/24"
 [admin]
 requestsPerSecondMax = 1000
 
+[admin.proxy]
+addresses = ["127.0.0.2"]
+userHeader = "Remote-User"
+groupsHeader = "Remote-Groups"
+groups = { ops = ["read", "write"] }
+
 [[admin.users]]
 name = "${user.name}"
 passwordHash = "${passwordHash}"

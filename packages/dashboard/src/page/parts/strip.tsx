@@ -163,7 +163,8 @@ function draw(element: HTMLDivElement, props: Props, pointed: Signal<number | nu
     legend: { show: false },
     cursor: {
       y: false,
-      drag: { x: false, y: false },
+      // By default uPlot takes a click for the end of a drag, and swallows it.
+      drag: { x: false, y: false, click: () => {} },
       sync: { key: 'time' },
       points: { size: 7 },
     },
