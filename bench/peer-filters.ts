@@ -68,8 +68,10 @@ async function costWith(count: number): Promise<{ bytes: number; us: number; hom
   };
 }
 
+// The first run also pays for code and tables that are loaded once.
+const first = await costWith(2);
 const few = await costWith(2);
 const many = await costWith(2 + peers);
 const each = (key: 'bytes' | 'us'): string => ((many[key] - few[key]) / peers).toPrecision(3);
 console.log(`a filter costs each further home ${each('bytes')} bytes and ${each('us')} µs`);
-await Promise.all([...few.homes, ...many.homes].map(home => home.close()));
+await Promise.all([first, few, many].flatMap(({ homes }) => homes).map(home => home.close()));

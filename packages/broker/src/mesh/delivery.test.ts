@@ -49,6 +49,21 @@ test('a filter is withdrawn with its last subscriber', async () => {
   assert.equal(await published(publisher, 't/1', 'x'), 0x10);
 });
 
+test('filters beyond the first 256 of a home are added and withdrawn like those', async () => {
+  const { world, id, publisher, subscriber, peersOfA } = await pair();
+  for (let n = 0; n < 260; n += 1) await subscribe(subscriber, `own/${n}`);
+  // The third message uses a cached route, which the new filter has to make stale.
+  for (const text of numbers(3)) assert.equal(await published(publisher, 'late/1', text), 0x10);
+  await subscribe(subscriber, 'late/#');
+  for (const topic of ['late/1', 'own/259']) await published(publisher, topic, topic);
+  assert.deepEqual(await textsAt(subscriber), ['late/1', 'own/259']);
+  assert.equal(peersOfA()[0].filters, 262);
+  world.brokers.get('b')!.endSession(id);
+  await world.clock.settle();
+  assert.equal(await published(publisher, 'late/1', 'x'), 0x10);
+  assert.equal(peersOfA()[0].filters, 0);
+});
+
 test('a home closes the connection of a foreign client and assigns its own identifiers', async () => {
   const { world, id } = await pair();
   const client = () => new RawClient(world.streamTo('a'), { clock: world.clock });

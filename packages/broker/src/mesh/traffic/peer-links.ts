@@ -22,6 +22,7 @@ import {
   readParcel,
   textOf,
 } from '../wire/frames.ts';
+import { HashedFilters } from './hashed-filters.ts';
 import type { LocalInterest } from './local-interest.ts';
 import { RemoteInterest } from './remote-interest.ts';
 
@@ -51,6 +52,7 @@ export class PeerLinks {
   readonly #jobs: KeptJobs;
   readonly #handlers: LinkHandlers;
   readonly #interests = new Map<Peer, RemoteInterest>();
+  readonly #hashed: HashedFilters;
   /** All open streams, including those that wait for their hello. */
   readonly #streams = new Set<FrameStream>();
   /** The last warning about each home, which is not repeated. */
@@ -69,6 +71,8 @@ export class PeerLinks {
     this.#local = local;
     this.#requests = requests;
     this.#handlers = handlers;
+    this.#hashed = new HashedFilters(table.context.router.hashSeed);
+    table.context.router.otherFilters = this.#hashed;
   }
 
   start(): void {
@@ -82,7 +86,10 @@ export class PeerLinks {
   }
 
   add(peer: Peer): void {
-    this.#interests.set(peer, new RemoteInterest(this.#table.context, peer, this.#jobs));
+    this.#interests.set(
+      peer,
+      new RemoteInterest(this.#table.context, peer, this.#jobs, this.#hashed),
+    );
     void this.#dial(peer, redialMinMs);
   }
 

@@ -9,6 +9,10 @@ import type { MeshContext } from '../peers/mesh-context.ts';
 import type { Peer } from '../peers/peer.ts';
 import { type FilterRow, Flag, type MemberRow } from '../wire/announcements.ts';
 import { demand, isCount } from '../wire/frames.ts';
+import type { HashedFilters } from './hashed-filters.ts';
+
+/** A peer's first filters go into the router's tree, which matches faster but takes 460 B each. */
+const treeFiltersMax = 256;
 
 /** Stands for a full queue on another home. It counts as durable to keep QoS 1 off the fast lane. */
 export const fullQueue: Receiver = {
@@ -92,21 +96,30 @@ export class RemoteInterest {
   /** For each group, the number of the peer's members that have `Flag.inMemory`. */
   readonly #inMemory = new Map<string, number>();
   readonly #jobs: KeptJobs;
+  readonly #hashed: HashedFilters;
 
-  constructor(context: MeshContext, peer: Peer, jobs: KeptJobs) {
+  constructor(context: MeshContext, peer: Peer, jobs: KeptJobs, hashed: HashedFilters) {
+    this.#hashed = hashed;
     this.#jobs = jobs;
     this.#context = context;
     this.#peer = peer;
   }
 
   get size(): number {
-    return this.#filters.size + this.#members.size;
+    return this.#filters.size + this.#hashed.countOf(this.#peer) + this.#members.size;
   }
 
   setFilter([filter, flags]: FilterRow): void {
     demand(typeof filter === 'string' && parseTopicFilter(filter)?.share === null, 'filter');
     const qos = flags & Flag.stored ? 1 : 0;
-    const wanted = flags & Flag.present ? subscriptionOf(this.#peer, filter, qos) : null;
+    const isPresent = (flags & Flag.present) !== 0;
+    const wasHashed = this.#hashed.remove(this.#peer, filter);
+    const isHashed =
+      isPresent &&
+      this.#filters.size >= treeFiltersMax &&
+      this.#hashed.add(this.#peer, filter, qos);
+    if (wasHashed || isHashed) this.#context.router.noteChange(filter);
+    const wanted = isPresent && !isHashed ? subscriptionOf(this.#peer, filter, qos) : null;
     this.#put(this.#filters, filter, wanted);
     this.#put(this.#full, filter, flags & Flag.full ? subscriptionOf(fullQueue, filter, 1) : null);
   }
@@ -138,6 +151,7 @@ export class RemoteInterest {
 
   clear(): void {
     this.#inMemory.clear();
+    if (this.#hashed.clear(this.#peer)) this.#context.router.noteChange('#');
     for (const table of [this.#filters, this.#full, this.#members]) {
       for (const subscription of table.values()) this.#context.router.remove(subscription);
       table.clear();
