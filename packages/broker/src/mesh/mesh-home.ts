@@ -202,6 +202,14 @@ export class MeshHome implements Mesh {
     this.#requests.serve(service, answer);
   }
 
+  /**
+   * Like {@link serve}, for a service of the broker itself. Its name begins with `$`, and its
+   * answers may have any size.
+   */
+  serveOwn(service: string, answer: MeshService): void {
+    this.#requests.serve(service, answer);
+  }
+
   ask(home: string, service: string, body: Uint8Array, timeoutMs = 10_000): Promise<Uint8Array> {
     return this.#requests.ask(home, service, body, timeoutMs);
   }

@@ -23,6 +23,8 @@ export interface MovedSubscription extends SubscriptionOptions {
   readonly filter: string;
   /** The topics of the retained messages that it has had; null if it is owed no more. */
   readonly fedTopics: readonly string[] | null;
+  /** The state of its feed from a stream or work queue; absent for an ordinary subscription. */
+  readonly feed?: string | undefined;
 }
 
 /** The state of a session, apart from its messages. Its block is the will's record, or empty. */
@@ -219,7 +221,8 @@ function subscriptionsOf(session: Session): MovedSubscription[] {
   return Array.from(session.subscriptions.values(), subscription => {
     const { filter, qos, noLocal, retainAsPublished, identifier } = subscription;
     const fedTopics = session.fedTopics(subscription);
-    return { filter, qos, noLocal, retainAsPublished, identifier, fedTopics };
+    const feed = session.feeds?.of(subscription)?.newestState;
+    return { filter, qos, noLocal, retainAsPublished, identifier, fedTopics, feed };
   });
 }
 

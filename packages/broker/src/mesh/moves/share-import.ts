@@ -108,8 +108,9 @@ export class ShareImport {
     durable.restore(moved.mark, moved.lastNumber, []);
     durable.progressed();
     const writes = [records.putSession(session)];
-    for (const { filter, fedTopics, ...options } of moved.subscriptions) {
+    for (const { filter, fedTopics, feed, ...options } of moved.subscriptions) {
       const subscription = session.subscribe(filter, options);
+      if (feed !== undefined) session.context.feeds!.restore(session, subscription, feed);
       if (fedTopics !== null) {
         this.#feeds.set(subscription, fedTopics);
         records.oweFeed(subscription, 0);

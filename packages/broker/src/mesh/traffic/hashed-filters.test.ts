@@ -26,7 +26,8 @@ test('hashed filters match exactly the topics that a filter tree matches', () =>
   const filter = fc.tuple(levels('+'), fc.boolean()).map(([all, hasRest]) => {
     return (hasRest ? all.with(-1, '#') : all).join('/') || 'x';
   });
-  const step = fc.tuple(fc.nat(2), filter, fc.constantFrom(0, 1, 0, 1, 'remove', 'clear'));
+  const actions = [0, 1, 0, 1, 'remove', 'clear'] as const;
+  const step = fc.tuple(fc.nat(2), filter, fc.constantFrom(...actions));
   const topics = fc.array(levels().map(all => all.join('/') || 'x'));
   const property = fc.property(fc.array(step, { minLength: 60 }), topics, (steps, names) => {
     const filters = new HashedFilters(7);
