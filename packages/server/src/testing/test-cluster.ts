@@ -9,6 +9,7 @@ import type { ClusterStatus } from '@godwit/admin';
 import { sleep, systemClock } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import { MemoryLogs } from '@godwit/storage-local/memory-logs';
+import type { ClusterLog, ClusterLogs } from '@godwit/storage-local/replicated';
 import { VirtualClock } from '@godwit/testkit';
 import { freePort } from '@godwit/testkit/free-port';
 import { ClusterNode, type NodeOptions } from '../cluster/cluster-node.ts';
@@ -29,6 +30,8 @@ interface Member {
 export class TestCluster implements AsyncDisposable {
   readonly clock: VirtualClock = new VirtualClock(systemClock.wallMs(), { isLive: true });
   readonly logs: MemoryLogs = new MemoryLogs(512 * 1024);
+  /** For each node, how often it has read a file log from its first record. */
+  readonly readsFromStart: Map<string, number> = new Map();
   readonly #folder = mkdtempSync(join(tmpdir(), 'godwit-cluster-'));
   readonly #members = new Map<string, Member>();
   readonly #clients: TestClient[] = [];
@@ -74,6 +77,10 @@ export class TestCluster implements AsyncDisposable {
     return this.#members.get(name)!.node;
   }
 
+  dataDir(name: string): string {
+    return join(this.#folder, name);
+  }
+
   /** Starts a node, in its earlier folder if it has run before. */
   async add(name: string, options: NodeOptions = {}): Promise<void> {
     const [port, link] = [await freePort(), await freePort()];
@@ -83,9 +90,9 @@ export class TestCluster implements AsyncDisposable {
     const travel = async (): Promise<void> => {
       if (cable.isCut) throw new EngineError('io', 'the node is dead');
     };
-    const config = await readConfig({ file, set: [`storage.dataDir=${join(this.#folder, name)}`] });
+    const config = await readConfig({ file, set: [`storage.dataDir=${this.dataDir(name)}`] });
     const node = await ClusterNode.start(config, process.stdout, this.clock, {
-      connect: inbox => this.logs.connect({ travel }, inbox),
+      connect: inbox => this.#watchReads(name, this.logs.connect({ travel }, inbox)),
       ...options,
     });
     await node.log.open();
@@ -165,6 +172,24 @@ export class TestCluster implements AsyncDisposable {
     for (const client of this.#clients) client.destroy();
     for (const name of this.names) await this.kill(name);
     rmSync(this.#folder, { recursive: true, force: true });
+  }
+
+  #watchReads(name: string, logs: ClusterLogs): ClusterLogs {
+    const { ofHome } = logs;
+    const watched = (log: ClusterLog): ClusterLog => ({
+      ...log,
+      read: from => {
+        // Record 1 is the first home's fence, which no copy needs.
+        if (from <= 2) this.readsFromStart.set(name, (this.readsFromStart.get(name) ?? 0) + 1);
+        return log.read(from);
+      },
+    });
+    return Object.assign(logs, {
+      ofHome: (key: string) => ({
+        ...ofHome(key),
+        of: (prefix: string) => watched(ofHome(key).of(prefix)),
+      }),
+    });
   }
 
   /** Waits until no call of the system has been under way for several turns of the event loop. */

@@ -1,11 +1,13 @@
-/** A node's copy of the cluster's data directory, built from the logs into an empty folder. */
+/** A node's copy of the cluster's data directory, built from the logs and kept up to date. */
 import type { Clock } from '@godwit/runtime';
 import { checkSuperblock } from '../data-directory.ts';
 import type { Disk } from '../disk/disk.ts';
 import { FileLogReader, StaleCopyError } from './file-log-reader.ts';
 import { FileLogWriter } from './file-log-writer.ts';
+import { prefixOf } from './file-record.ts';
 import type { HomeLease } from './home-lease.ts';
 import type { HomeRecord } from './home-record.ts';
+import type { CopyPosition } from './log-position.ts';
 import { ReplicatedDisk } from './replicated-disk.ts';
 import type { Logs } from './replicated-log.ts';
 import { SUPERBLOCK, writeText } from './whole-files.ts';
@@ -29,6 +31,27 @@ export class DiskCopy {
   /** Number of records read from all file logs together, trimmed ones included. */
   get position(): number {
     return this.#readers.values().reduce((sum, { number }) => sum + number, 0);
+  }
+
+  /** What the files hold. Valid only after a successful `catchUp`, until the next call. */
+  get checkpoint(): CopyPosition {
+    const logs = Array.from(this.#readers, ([prefix, { position }]) => [prefix, position]);
+    return { dataId: this.#dataId!, logs: Object.fromEntries(logs) };
+  }
+
+  /**
+   * As the first call: goes on from a checkpoint of these files, so that only later records are
+   * read. Whatever was written after the checkpoint is discarded, since the logs may lack it.
+   */
+  async resume({ dataId, logs }: CopyPosition): Promise<void> {
+    const kept = new Set(Object.values(logs).flatMap(({ files }) => files.map(([name]) => name)));
+    for (const name of await this.files.list()) {
+      if (prefixOf(name) !== undefined && !kept.has(name)) await this.files.remove(name);
+    }
+    for (const [prefix, position] of Object.entries(logs)) {
+      await this.#readerOf(prefix).resume(this.files, position);
+    }
+    this.#dataId = dataId;
   }
 
   /**
@@ -81,7 +104,7 @@ export class DiskCopy {
         // A failed read is harmless once a record is known: the fence fails if others follow it.
         if (error.code !== 'io' || reader.term === 0) throw error;
       });
-      return reader;
+      return reader.position;
     });
   }
 

@@ -1,8 +1,8 @@
 /** Rebuilds the files of one prefix from their log, and keeps them up to date. */
 import { EngineError } from '@godwit/storage';
 import type { Disk } from '../disk/disk.ts';
-import type { LogEnd } from './file-log-writer.ts';
 import { decodeFileRecord, type Operation, OperationKind } from './file-record.ts';
+import { type FileExtent, type LogPosition, noteOperation } from './log-position.ts';
 import { ASKS_MAX, type LogRecord, lastRecord, type ReplicatedLog } from './replicated-log.ts';
 import { withFile } from './whole-files.ts';
 
@@ -19,11 +19,15 @@ interface WriteRun {
   end: number;
 }
 
-export class FileLogReader implements LogEnd {
+export class FileLogReader {
   /** Number of the last record that was applied. */
   number = 0;
   term = 0;
-  readonly createdAt: Map<string, number> = new Map();
+  #files = new Map<string, FileExtent>();
+  /** Files that `resume` did not find whole. That is harmless if a later record removes them. */
+  readonly #lost = new Set<string>();
+  /** True from `resume` until the first successful `catchUp`. */
+  #isResuming = false;
   readonly #log: ReplicatedLog;
   readonly #prefix: string;
   #run: WriteRun | null = null;
@@ -33,6 +37,32 @@ export class FileLogReader implements LogEnd {
     this.#prefix = prefix;
   }
 
+  get position(): LogPosition {
+    return { number: this.number, term: this.term, files: [...this.#files] };
+  }
+
+  /** Goes on from an earlier position, and discards the bytes that the files have beyond it. */
+  async resume(files: Disk, position: LogPosition): Promise<void> {
+    const present = new Set(await files.list());
+    for (const [name, { written, size }] of position.files) {
+      const isWhole =
+        present.has(name) &&
+        (await withFile(files, name, false, async file => {
+          if ((await file.size()) < written) return false;
+          await file.truncate(written);
+          await file.truncate(size);
+          return true;
+        }));
+      if (isWhole) continue;
+      if (present.has(name)) await files.remove(name);
+      this.#lost.add(name);
+    }
+    this.number = position.number;
+    this.term = position.term;
+    this.#files = new Map(position.files);
+    this.#isResuming = true;
+  }
+
   /**
    * Applies the records that the log has now. After `EngineError`, `io`, it may be called again;
    * after any other error the copy is unusable.
@@ -40,13 +70,27 @@ export class FileLogReader implements LogEnd {
    */
   async catchUp(files: Disk, signal?: AbortSignal, isThorough = false): Promise<void> {
     const last = await this.#last(isThorough ? Number.POSITIVE_INFINITY : 1);
-    if (this.term === 0) this.number = decodeFileRecord(last.bytes).keepFrom - 1;
+    if (this.term === 0 || this.#isResuming) {
+      const { keepFrom } = decodeFileRecord(last.bytes);
+      if (this.term === 0 || keepFrom > this.number + 1) await this.#skipTo(files, keepFrom);
+    }
     await this.#read(files, last.number, Number.POSITIVE_INFINITY, signal);
+    const [lost] = this.#lost;
+    if (lost !== undefined) throw new StaleCopyError(`${lost} is missing or too short`);
+    this.#isResuming = false;
   }
 
   /** Applies the records up to number `end`, and no later one. Fails like `catchUp`. */
   advanceTo(files: Disk, end: number): Promise<void> {
     return this.#read(files, end, end);
+  }
+
+  /** Every file that was created before `keepFrom` has been removed since. */
+  async #skipTo(files: Disk, keepFrom: number): Promise<void> {
+    for (const name of this.#files.keys()) if (!this.#lost.has(name)) await files.remove(name);
+    this.#files.clear();
+    this.#lost.clear();
+    this.number = keepFrom - 1;
   }
 
   async #last(numberMin: number): Promise<LogRecord> {
@@ -86,13 +130,16 @@ export class FileLogReader implements LogEnd {
 
   async #applyRecord(files: Disk, { number, bytes }: LogRecord): Promise<void> {
     const { term, keepFrom, operations } = decodeFileRecord(bytes);
-    if (operations.length === 0 && keepFrom === number && this.createdAt.size > 0) {
+    if (operations.length === 0 && keepFrom === number && this.#files.size > 0) {
       throw new StaleCopyError('the data of the cluster was replaced');
     }
     for (const operation of operations) {
-      if (operation.kind === OperationKind.create) this.createdAt.set(operation.name, number);
+      const { kind, name } = operation;
       // A trimmed log begins amid the writes to files that were removed later.
-      if (this.createdAt.has(operation.name)) await this.#apply(files, operation);
+      const exists = this.#files.has(name) && !this.#lost.has(name);
+      if (exists || kind === OperationKind.create) await this.#apply(files, operation);
+      if (kind === OperationKind.remove) this.#lost.delete(name);
+      noteOperation(this.#files, operation, number);
     }
     this.number = number;
     this.term = term;
@@ -105,10 +152,8 @@ export class FileLogReader implements LogEnd {
       this.#run ??= { name, at, parts: [], end: at };
       this.#run.parts.push(bytes);
       this.#run.end += bytes.length;
-    } else if (kind === OperationKind.remove) {
-      this.createdAt.delete(name);
-      await files.remove(name);
-    } else await withFile(files, name, kind === OperationKind.create, file => file.truncate(at));
+    } else if (kind === OperationKind.remove) await files.remove(name);
+    else await withFile(files, name, kind === OperationKind.create, file => file.truncate(at));
   }
 
   async #writeRun(files: Disk): Promise<void> {

@@ -13,6 +13,7 @@ import {
   operationBytes,
 } from './file-record.ts';
 import type { HomeLease } from './home-lease.ts';
+import { type FileExtent, type LogPosition, noteOperation } from './log-position.ts';
 import { isLocked, type ReplicatedLog, replacedError } from './replicated-log.ts';
 
 const NO_BYTES = new Uint8Array(0);
@@ -23,19 +24,12 @@ const APPEND_MS = 400;
 const RECORD_BYTES_MIN = 8 * 1024;
 const RECORD_BYTES_FIRST = 32 * 1024;
 
-/** The end of a log, as far as a reader knows. */
-export interface LogEnd {
-  readonly number: number;
-  readonly term: number;
-  /** For each file, the number of the record that created it. */
-  readonly createdAt: ReadonlyMap<string, number>;
-}
-
 export class FileLogWriter {
   readonly #log: ReplicatedLog;
   readonly #lease: HomeLease;
   readonly #clock: Clock;
-  readonly #createdAt: Map<string, number>;
+  /** The files as of the last confirmed record, oldest first. */
+  readonly #files: Map<string, FileExtent>;
   readonly #pending: Operation[] = [];
   #pendingBytes = 0;
   #number: number;
@@ -55,7 +49,7 @@ export class FileLogWriter {
     log: ReplicatedLog,
     lease: HomeLease,
     clock: Clock,
-    findEnd: () => Promise<LogEnd>,
+    findEnd: () => Promise<LogPosition>,
   ): Promise<FileLogWriter> {
     for (let attempt = 0; attempt < FENCE_ATTEMPTS_MAX; attempt += 1) {
       const end = await findEnd();
@@ -78,22 +72,27 @@ export class FileLogWriter {
     return FileLogWriter.fence(log, lease, clock, async () => {
       const last = await log.last();
       const term = last === null ? 0 : decodeFileRecord(last.bytes).term;
-      return { number: last?.number ?? 0, term, createdAt: new Map() };
+      return { number: last?.number ?? 0, term, files: [] };
     });
   }
 
-  private constructor(log: ReplicatedLog, lease: HomeLease, clock: Clock, end: LogEnd) {
+  private constructor(log: ReplicatedLog, lease: HomeLease, clock: Clock, end: LogPosition) {
     this.#clock = clock;
     this.#recordBytes = Math.min(RECORD_BYTES_FIRST, log.recordBytesMax);
     this.#log = log;
     this.#lease = lease;
     this.#number = end.number;
-    this.#createdAt = new Map(end.createdAt);
+    this.#files = new Map(end.files);
   }
 
   /** Number of the last record that was appended. */
   get number(): number {
     return this.#number;
+  }
+
+  /** The log as of the last confirmed record. */
+  get position(): LogPosition {
+    return { number: this.#number, term: this.#lease.term, files: [...this.#files] };
   }
 
   /** Bytes of written data that wait for `flush`. */
@@ -160,17 +159,17 @@ export class FileLogWriter {
     const { error, term } = this.#lease;
     if (error !== null) throw error;
     const number = this.#number + 1;
-    for (const { kind, name } of operations) {
-      if (kind === OperationKind.create) this.#createdAt.set(name, number);
-      else if (kind === OperationKind.remove) this.#createdAt.delete(name);
-    }
+    const changesFiles = operations.some(({ kind }) => kind !== OperationKind.write);
+    const files = changesFiles ? new Map(this.#files) : this.#files;
+    if (changesFiles) for (const operation of operations) noteOperation(files, operation, number);
     // A map keeps the order of insertion, so the oldest file comes first.
-    const [keepFrom = number] = this.#createdAt.values();
+    const keepFrom = files.values().next().value?.createdAt ?? number;
     const record = encodeFileRecord({ term, keepFrom, operations });
     const sentMs = this.#clock.monotonicMs();
     await this.#log.append(record, this.#number);
     this.#pace(record.length, this.#clock.monotonicMs() - sentMs);
     this.#number = number;
+    for (const operation of operations) noteOperation(this.#files, operation, number);
     this.#keepFrom = keepFrom;
   }
 }

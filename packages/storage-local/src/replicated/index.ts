@@ -25,6 +25,7 @@ export {
   type SeenHome,
 } from './home-record.ts';
 export type { LogHealth, ReplicaHealth } from './kept-log.ts';
+export type { CopyPosition } from './log-position.ts';
 export { ReplicaKeeper } from './replica-keeper.ts';
 export type { ReplicatedDisk } from './replicated-disk.ts';
 export {

@@ -1,6 +1,6 @@
 /**
  * The replicas of one log, as the home that writes it knows them. It finds damaged replicas, and
- * brings the log back to a whole replica on every server, one change at a time.
+ * brings the log back to its full number of whole replicas, one change at a time.
  */
 import type { Clock } from '@godwit/runtime';
 import type { ClusterLog, Replica, ReplicaSet, ServerState } from './cluster-logs.ts';
@@ -37,6 +37,11 @@ export interface LogHealth {
 export interface KeeperParts {
   readonly clock: Clock;
   servers(): readonly ServerState[];
+  /**
+   * The replicas of each log, if the caller chooses their servers and replaces those that are gone.
+   * Default: one on each server.
+   */
+  readonly replicaCount?: number | undefined;
   /** The number of a record that the log is known to have. */
   lastNumber(log: string): number;
   /** Rejects if this node is no longer the home. It is called before each change. */
@@ -121,7 +126,8 @@ export class KeptLog {
     // Members must not change amid other trouble.
     if (set.isChanging || servers.some(({ error }) => error !== null)) return;
     if (this.#since(this.#failedMs) < SETTLE_MS) return;
-    if (set.wanted < servers.length) await this.#change(() => this.log.resize(servers.length));
+    const { replicaCount = servers.length } = this.#parts;
+    if (set.wanted < replicaCount) await this.#change(() => this.log.resize(replicaCount));
     else if (this.#since(this.#changedMs) > SETTLE_MS) await this.#repair(set, servers);
   }
 
@@ -183,7 +189,7 @@ export class KeptLog {
     if (!this.#isWhole(leader)) {
       const isBad = this.#findings.get(leader)?.isDamaged;
       if (isBad && whole.length > 0) await this.#change(() => this.log.moveLeader(whole[0].server));
-    } else if (gone !== undefined && hasSpare) {
+    } else if (gone !== undefined && hasSpare && this.#parts.replicaCount === undefined) {
       this.#parts.onEvent('replacing', this.#label, gone.server);
       await this.#change(() => this.log.replace(gone.server));
     } else if (damaged !== undefined && isSteady)

@@ -9,7 +9,8 @@ const SCAN_MS = 1_000;
 /** A log that cannot be listed or scanned for this long has a fault. */
 const FAULT_MS = 60_000;
 
-export interface ReplicaKeeperOptions extends Pick<KeeperParts, 'onEvent' | 'onRefused'> {
+export interface ReplicaKeeperOptions
+  extends Pick<KeeperParts, 'onEvent' | 'onRefused' | 'replicaCount'> {
   readonly logs: HomeLogs;
   /** The log that says which home has which shares. Only the first home looks after it. */
   readonly shares?: ClusterLog | undefined;

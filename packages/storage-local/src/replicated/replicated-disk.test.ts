@@ -89,6 +89,28 @@ test('removed files are trimmed away, and missing records are never skipped', as
   });
 });
 
+test('a resumed copy drops what the logs lack, and skips a log that was trimmed past it', async () => {
+  const { takeOver, newCopy, clock, logs } = cluster();
+  const { disk, lease } = await takeOver();
+  const old = newCopy();
+  for (const name of ['accept-00000001.log', 'state-00000001.log']) await store(disk, name, 'kept');
+  await old.catchUp(lease.record);
+  const { files, checkpoint } = old;
+  await withFile(files, 'accept-00000001.log', false, file => file.write(Buffer.from('junk'), 4));
+  await store(files, 'accept-00000002.log', 'junk');
+  for (const number of [2, 3]) {
+    await store(disk, `state-0000000${number}.log`, `${number}`);
+    await disk.remove(`state-0000000${number - 1}.log`);
+  }
+  await clock.advance(8_000);
+  const resumed = new DiskCopy(files, logs, clock);
+  await resumed.resume(checkpoint);
+  await resumed.catchUp(lease.record);
+  const texts = await Promise.all((await files.list()).map(name => readText(files, name)));
+  deepEqual(texts.sort(), ['3', 'kept']);
+  deepEqual(resumed.checkpoint, disk.checkpoint);
+});
+
 test('without room on the log servers, only the first file of a term is granted', async () => {
   let roomBytes = 0;
   const { disk } = await cluster().takeOver(undefined, () => roomBytes);

@@ -1,7 +1,7 @@
 /**
  * The disk of a cluster's home. Each change is made to the node's own files and queued for the
  * logs; a sync resolves once a majority of the log servers has it. The node's files are only a
- * cache and are never synced. Segment files and the superblock are replicated, no other file is.
+ * cache, so no call waits for their sync. Segment files and the superblock are replicated, no other file is.
  */
 
 import assert from 'node:assert/strict';
@@ -13,6 +13,7 @@ import { FileLogWriter } from './file-log-writer.ts';
 import { OperationKind, prefixOf } from './file-record.ts';
 import type { HomeLease } from './home-lease.ts';
 import { FIRST_CLUSTER_FORMAT } from './home-record.ts';
+import type { CopyPosition } from './log-position.ts';
 import type { Logs } from './replicated-log.ts';
 import { readText, SUPERBLOCK } from './whole-files.ts';
 
@@ -69,6 +70,17 @@ export class ReplicatedDisk implements Disk {
     return Object.fromEntries(
       Array.from(this.#writers, ([prefix, { number }]) => [prefix, number]),
     );
+  }
+
+  /** The part of the node's files that the logs have confirmed. */
+  get checkpoint(): CopyPosition {
+    const logs = Array.from(this.#writers, ([prefix, { position }]) => [prefix, position]);
+    return { dataId: this.#options.lease.record.dataId, logs: Object.fromEntries(logs) };
+  }
+
+  /** Whether a call of the node's own disk is under way. */
+  get isBusy(): boolean {
+    return this.#calls.size > 0;
   }
 
   checkFormat(format: number): void {

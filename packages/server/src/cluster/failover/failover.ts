@@ -20,6 +20,8 @@ const holdBackMs = 3_000;
 const tooSmallMs = 8_000;
 /** The head start of the preferred node. With one home, that is the node that started last. */
 const headStartMs = 1_500;
+/** The head start for a home that has never run. No client waits for it yet. */
+const firstStartMs = 10_000;
 /** A handover waits this long, so that the last report of a dead node cannot cause one. */
 const handOverMs = silentMs + 1_000;
 /** After a fault of its own, a node is given no running home for this long. */
@@ -163,7 +165,8 @@ export class Failover {
     // In a rolling restart, a node that has had its turn will not hand over again.
     const hasYounger = peers.reports.some(peer => (peer.candidateSinceMs ?? 0) > this.#startedAtMs);
     const yields = this.#duty === null ? reason === 'no home' && hasYounger : !this.#duty.isTarget;
-    const yieldMs = yields ? headStartMs : 0;
+    const isNew = this.#duty !== null && seen.record.superblock === '';
+    const yieldMs = !yields ? 0 : isNew ? firstStartMs : headStartMs;
     const waitMs = this.#isTooSmall ? tooSmallMs : this.holdsBack ? holdBackMs : yieldMs;
     if (clock.monotonicMs() - this.#dueSinceMs < waitMs) return;
     const { node, link } = cluster;
@@ -185,6 +188,7 @@ export class Failover {
     counters.clusterTakeovers += 1;
     this.term = term;
     this.#hasFailed = false;
+    let isDiskSuspect = false;
     try {
       await term.run(copy, isRescue);
       if (!stopping.aborted) {
@@ -201,12 +205,14 @@ export class Failover {
       const isOwnFault = error !== lease.error || lease.record.isIsolated;
       this.distrustedUntilMs = clock.monotonicMs() + (isOwnFault ? distrustMs : 0);
       // A fault of the node itself, such as a missing file, would spoil its next takeover too.
-      if (error !== lease.error) alarms.set('term', `its last term as the home failed: ${message}`);
+      isDiskSuspect = error !== lease.error;
+      if (isDiskSuspect) alarms.set('term', `its last term as the home failed: ${message}`);
     }
     this.term = null;
     this.#copiedMs = clock.monotonicMs();
-    // The files may hold writes that never reached the logs.
-    folder.restart();
+    const { checkpoint } = term;
+    if (checkpoint === null || isDiskSuspect) folder.restart();
+    else folder.resumeFrom(checkpoint);
     folder.updatedAtMs = clock.wallMs();
   }
 }
