@@ -1,8 +1,8 @@
 /**
  * One replicated log as a JetStream stream. Appends name the expected last sequence; reads are
  * direct gets, which need no consumer and no leader. The stream's limits are never changed, since
- * a late change by a replaced home could make the servers discard records; only its number of
- * replicas is.
+ * a late change by a replaced home could make the servers discard records; only the number and
+ * the places of its replicas are.
  */
 import { randomUUID } from 'node:crypto';
 import { type Clock, sleep } from '@godwit/runtime';
@@ -20,7 +20,7 @@ import { headers, type Msg, type NatsConnection } from '@nats-io/transport-node'
 import { freeBuffers } from './free-buffers.ts';
 import { isAbsent, type PeerInfo } from './peer-info.ts';
 import { scanStream } from './scan-stream.ts';
-import type { ServerPool } from './server-pool.ts';
+import type { ServerChoice } from './server-choice.ts';
 import { transferMsMax } from './while-progressing.ts';
 
 export const recordBytesMax: number = 512 * 1024;
@@ -59,7 +59,7 @@ type Request<T> = (connection: NatsConnection, timeoutMs: number) => Promise<T>;
 
 export class NatsLog implements ClusterLog {
   readonly recordBytesMax: number = recordBytesMax;
-  readonly #pool: ServerPool;
+  readonly #servers: ServerChoice;
   readonly #clock: Clock;
   readonly #subject: string;
   readonly #stream: string;
@@ -69,8 +69,8 @@ export class NatsLog implements ClusterLog {
   #batchBytes = batchBytes.max / 8;
 
   /** @param recordsMax how many of the newest records are kept; -1: all */
-  constructor(pool: ServerPool, clock: Clock, subject: string, recordsMax: number) {
-    this.#pool = pool;
+  constructor(servers: ServerChoice, clock: Clock, subject: string, recordsMax: number) {
+    this.#servers = servers;
     this.#clock = clock;
     this.#subject = subject;
     this.#stream = streamOf(subject);
@@ -86,7 +86,6 @@ export class NatsLog implements ClusterLog {
       name: this.#stream,
       subjects: [this.#subject],
       storage: 'file',
-      num_replicas: this.#pool.states.length,
       max_msgs: this.#recordsMax,
       allow_direct: true,
       deny_delete: true,
@@ -101,7 +100,8 @@ export class NatsLog implements ClusterLog {
         () => true,
         () => false,
       );
-      if (!exists) await this.#manage(connection, 'CREATE', config);
+      if (!exists)
+        await this.#manage(connection, 'CREATE', { ...config, ...this.#servers.placement });
     });
   }
 
@@ -186,7 +186,9 @@ export class NatsLog implements ClusterLog {
 
   reportHole(number: number): void {
     const subject = holesSubject(this.#subject.split('.', 2).join('.'));
-    this.#pool.aside(async to => to.publish(subject, `${this.#stream} ${number}`)).catch(() => {});
+    this.#servers
+      .aside(async to => to.publish(subject, `${this.#stream} ${number}`))
+      .catch(() => {});
   }
 
   async replicas(): Promise<ReplicaSet> {
@@ -207,19 +209,19 @@ export class NatsLog implements ClusterLog {
   }
 
   scan(server: string, from: number): AsyncIterable<ScannedRecords> {
-    return scanStream(this.#pool, this.#clock, this.#stream, server, from);
+    return scanStream(this.#servers, this.#clock, this.#stream, server, from);
   }
 
   async resize(count: number): Promise<void> {
     const { config } = await this.#info();
-    await this.#pool.aside(to => this.#manage(to, 'UPDATE', { ...config, num_replicas: count }));
+    await this.#servers.aside(to => this.#manage(to, 'UPDATE', { ...config, num_replicas: count }));
   }
 
   async drop(server: string, wanted: number): Promise<void> {
     const { config } = await this.#info();
     // JetStream removes no member that it cannot replace, and picks any member when a stream
     // shrinks. So the removal follows the shrinking at once, before the servers have picked one.
-    await this.#pool.aside(to =>
+    await this.#servers.aside(to =>
       Promise.all([
         this.#manage(to, 'UPDATE', { ...config, num_replicas: wanted - 1 }),
         this.#manage(to, 'PEER.REMOVE', { peer: server }),
@@ -230,11 +232,11 @@ export class NatsLog implements ClusterLog {
   async replace(server: string): Promise<void> {
     const { cluster } = await this.#info();
     const peer = cluster?.replicas?.find(({ name }) => name === server)?.peer ?? server;
-    await this.#pool.aside(to => this.#manage(to, 'PEER.REMOVE', { peer }));
+    await this.#servers.aside(to => this.#manage(to, 'PEER.REMOVE', { peer }));
   }
 
   #info(): Promise<Answer> {
-    return this.#pool.aside(to => this.#manage(to, 'INFO', {}));
+    return this.#servers.aside(to => this.#manage(to, 'INFO', {}));
   }
 
   #pace(bytes: number, tookMs: number): void {
@@ -277,11 +279,11 @@ export class NatsLog implements ClusterLog {
     // Only the logs of files, which keep all records, have large ones.
     const isBulk = idleMs !== undefined && this.#recordsMax < 0;
     try {
-      if (isBulk) return await this.#pool.transfer(to => request(to, transferMsMax), idleMs);
-      return await this.#pool.use(to => request(to, requestMs));
+      if (isBulk) return await this.#servers.transfer(to => request(to, transferMsMax), idleMs);
+      return await this.#servers.use(to => request(to, requestMs));
     } catch (cause) {
       if (isLocked(cause)) throw cause;
-      const servers = this.#pool.states.map(({ url }) => url).join(', ');
+      const servers = this.#servers.states.map(({ url }) => url).join(', ');
       const message = `the log servers ${servers} do not serve ${this.#stream}`;
       throw new EngineError('io', `${message}: ${(cause as Error).message}`, { cause });
     }
@@ -294,7 +296,7 @@ export class NatsLog implements ClusterLog {
         return await this.#once(request, idleMs);
       } catch (error) {
         const isLate = attempt >= attemptsMin && this.#clock.monotonicMs() > untilMs;
-        if (isLate || isLocked(error) || this.#pool.isClosed) throw error;
+        if (isLate || isLocked(error) || this.#servers.isClosed) throw error;
       }
       await sleep(this.#clock, retryMs);
     }

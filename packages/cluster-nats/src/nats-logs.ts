@@ -1,4 +1,5 @@
 /** The logs of one cluster on NATS JetStream, and the channels on which its nodes talk. */
+import { randomUUID } from 'node:crypto';
 import { EngineError } from '@godwit/storage';
 import {
   type ClusterLogs,
@@ -9,34 +10,64 @@ import {
 import type { NatsConnection } from '@nats-io/transport-node';
 import { HomeLogs } from './home-logs.ts';
 import { holesSubject, NatsLog, streamOf } from './nats-log.ts';
+import { ServerCare } from './server-care.ts';
 import { connectionFaults } from './server-checks.ts';
-import { type PoolOptions, ServerPool } from './server-pool.ts';
+import { ServerChoice } from './server-choice.ts';
+import { type NamedServer, type PoolOptions, ServerPool } from './server-pool.ts';
 
 const requestMs = 3_000;
 /** Older records let a writer whose answer was lost find out whether its append succeeded. */
 const shareRecordsKept = 1_000;
+const memberRecordsKept = 100;
 
 export interface NatsOptions extends PoolOptions, NodeInbox {
   /** Name of the cluster: lower-case letters, digits and hyphens. */
   readonly name: string;
 }
 
+/** The log servers of a cluster that runs its own, and the three that hold each home's logs. */
+export interface ServerLayout {
+  readonly servers: readonly NamedServer[];
+  /** The names of servers, by the number of the home. */
+  readonly holders: Readonly<Record<string, readonly string[]>>;
+}
+
 /** Its inherited members are the logs of the first home. */
 export class NatsLogs extends HomeLogs implements ClusterLogs {
   readonly shares: NatsLog;
+  /** Lists the machines of a cluster that runs its own log servers. */
+  readonly members: NatsLog;
+  readonly care: ServerCare;
   readonly #options: NatsOptions;
   readonly #pool: ServerPool;
+  /** The choice of the first home. Without a layout, all homes share it. */
+  readonly #first: ServerChoice;
+  #holders: ServerLayout['holders'] = {};
   readonly #subject: string;
 
   /** Connects in the background, and reconnects until `close`. */
   constructor(options: NatsOptions) {
     const subject = `godwit.${options.name}`;
-    const pool = new ServerPool(options, connection => listen(connection, subject, options));
-    super(pool, options.clock, subject);
+    const instance = randomUUID();
+    const pool: ServerPool = new ServerPool(options, connection =>
+      // Without a queue group, each report would arrive once from each of up to 64 servers.
+      listen(connection, subject, options, pool.isSpread ? instance : undefined),
+    );
+    const first = new ServerChoice(pool, options.clock, () => this.#holders[firstHomeKey] ?? []);
+    super(first, options.clock, subject);
+    this.#first = first;
     this.#options = options;
     this.#pool = pool;
     this.#subject = subject;
-    this.shares = new NatsLog(pool, options.clock, `${subject}.shares`, shareRecordsKept);
+    this.shares = new NatsLog(first, options.clock, `${subject}.shares`, shareRecordsKept);
+    this.members = new NatsLog(first, options.clock, `${subject}.members`, memberRecordsKept);
+    this.care = new ServerCare(pool, home => this.#choiceOf(home), subject);
+  }
+
+  /** Replaces the servers. New logs are made on their home's holders; `care` moves the others. */
+  setLayout({ servers, holders }: ServerLayout): void {
+    this.#pool.setServers(servers);
+    this.#holders = holders;
   }
 
   get servers(): readonly ServerState[] {
@@ -50,7 +81,11 @@ export class NatsLogs extends HomeLogs implements ClusterLogs {
 
   ofHome(key: string): HomeLogs {
     if (key === firstHomeKey) return this;
-    return new HomeLogs(this.#pool, this.#options.clock, `${this.#subject}.homes.${key}`);
+    return new HomeLogs(
+      this.#choiceOf(key.split('-')[0]),
+      this.#options.clock,
+      `${this.#subject}.homes.${key}`,
+    );
   }
 
   async removeUnusedHomes(keysInUse: () => Promise<readonly string[]>): Promise<void> {
@@ -65,7 +100,7 @@ export class NatsLogs extends HomeLogs implements ClusterLogs {
   }
 
   announce(text: string): void {
-    this.#pool.use(async to => to.publish(`${this.#subject}.nodes`, text)).catch(() => {});
+    this.#first.use(async to => to.publish(`${this.#subject}.nodes`, text)).catch(() => {});
   }
 
   ask(node: string, text: string): Promise<string> {
@@ -78,6 +113,11 @@ export class NatsLogs extends HomeLogs implements ClusterLogs {
     return this.#pool.close();
   }
 
+  #choiceOf(home: string): ServerChoice {
+    if (home === firstHomeKey || !this.#pool.isSpread) return this.#first;
+    return new ServerChoice(this.#pool, this.#options.clock, () => this.#holders[home] ?? []);
+  }
+
   async #manage(action: string, text: string): Promise<{ streams?: string[] | null }> {
     const answer = JSON.parse(await this.#request(`$JS.API.STREAM.${action}`, text));
     if (answer.error !== undefined) throw new Error(answer.error.description);
@@ -85,11 +125,18 @@ export class NatsLogs extends HomeLogs implements ClusterLogs {
   }
 
   async #request(subject: string, text: string): Promise<string> {
-    return (await this.#pool.use(to => to.request(subject, text, { timeout: requestMs }))).string();
+    return (
+      await this.#first.use(to => to.request(subject, text, { timeout: requestMs }))
+    ).string();
   }
 }
 
-function listen(connection: NatsConnection, subject: string, options: NatsOptions): void {
+function listen(
+  connection: NatsConnection,
+  subject: string,
+  options: NatsOptions,
+  queue: string | undefined,
+): void {
   const { onAnnouncement, onHole, responder } = options;
   connection.subscribe(holesSubject(subject), {
     callback: (error, message) => {
@@ -98,6 +145,7 @@ function listen(connection: NatsConnection, subject: string, options: NatsOption
     },
   });
   connection.subscribe(`${subject}.nodes`, {
+    queue,
     callback: (error, message) => {
       if (error === null) onAnnouncement?.(message.string());
     },

@@ -8,7 +8,7 @@ import { randomBytes } from 'node:crypto';
 import { type Clock, sleep } from '@godwit/runtime';
 import type { ScannedRecords } from '@godwit/storage-local/replicated';
 import { createInbox, type Msg, type NatsConnection } from '@nats-io/transport-node';
-import type { ServerPool } from './server-pool.ts';
+import type { ServerChoice } from './server-choice.ts';
 
 const requestMs = 3_000;
 const pullMs = 10_000;
@@ -18,16 +18,16 @@ const batchRecords = { min: 8, max: 1_000 };
 const noResponders = 503;
 
 export async function* scanStream(
-  pool: ServerPool,
+  servers: ServerChoice,
   clock: Clock,
   stream: string,
   server: string,
   from: number,
 ): AsyncGenerator<ScannedRecords> {
-  const consumer = await placeConsumer(pool, stream, server, from);
+  const consumer = await placeConsumer(servers, stream, server, from);
   try {
     for (let batch = batchRecords.min, delivered = 0; ; ) {
-      const messages = await pool.aside(to => pull(to, clock, consumer, batch));
+      const messages = await servers.aside(to => pull(to, clock, consumer, batch));
       if (messages.length === 0) return;
       let bytes = 0;
       const numbers = messages.map(({ reply = '', headers }) => {
@@ -44,13 +44,13 @@ export async function* scanStream(
       batch = Math.max(batchRecords.min, Math.min(batchRecords.max, 4 * batch, fitting));
     }
   } finally {
-    remove(pool, consumer);
+    remove(servers, consumer);
   }
 }
 
 /** @returns the names of stream and consumer, with a dot between them */
 async function placeConsumer(
-  pool: ServerPool,
+  servers: ServerChoice,
   stream: string,
   server: string,
   from: number,
@@ -69,7 +69,7 @@ async function placeConsumer(
       inactive_threshold: 30e9,
     };
     const request = JSON.stringify({ stream_name: stream, config });
-    const answer = await pool.aside(to =>
+    const answer = await servers.aside(to =>
       to.request(`$JS.API.CONSUMER.CREATE.${consumer}`, request, { timeout: requestMs }),
     );
     const { error, cluster } = answer.json<{
@@ -78,7 +78,7 @@ async function placeConsumer(
     }>();
     if (error !== undefined) throw new Error(`${stream}: ${error.description}`);
     if (cluster?.leader === server) return consumer;
-    remove(pool, consumer);
+    remove(servers, consumer);
   }
   throw new Error(`the log server ${server} does not serve ${stream}`);
 }
@@ -114,8 +114,8 @@ async function pull(
 }
 
 /** A consumer that stays behind ends by itself after `inactive_threshold`. */
-function remove(pool: ServerPool, consumer: string): void {
-  pool
+function remove(servers: ServerChoice, consumer: string): void {
+  servers
     .aside(to => to.request(`$JS.API.CONSUMER.DELETE.${consumer}`, '', { timeout: requestMs }))
     .catch(() => {});
 }

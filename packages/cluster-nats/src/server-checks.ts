@@ -95,7 +95,7 @@ function nameOf({ name, peer }: PeerInfo): string {
   return name.startsWith('Server name unknown') ? `the server with peer_id ${peer}` : name;
 }
 
-function isTemporary(folder: string): boolean {
+export function isTemporary(folder: string): boolean {
   const roots = [tmpdir(), '/tmp', '/var/tmp', '/private/tmp', '/dev/shm', '/run'];
   return roots.some(
     root => folder.startsWith(root) && /^([/\\]|$)/.test(folder.slice(root.length)),

@@ -1,5 +1,5 @@
 /** Writes the configuration of a nats-server that is fit to be a log server. */
-import type { PoolOptions } from './server-pool.ts';
+import { type PoolOptions, systemUser } from './server-pool.ts';
 
 export interface ServerConfigOptions {
   readonly cluster: string;
@@ -16,11 +16,18 @@ export interface ServerConfigOptions {
   readonly folder: string;
   readonly bytesMax: number;
   readonly tls?: PoolOptions['tls'];
+  /** Lets the nodes place logs on this server by its name, and remove servers. */
+  readonly systemPassword?: string | undefined;
 }
 
 export function serverConfig(options: ServerConfigOptions): string {
   const quote = JSON.stringify;
-  const { tls } = options;
+  const { tls, systemPassword } = options;
+  const login = `{ user: ${systemUser}, password: ${quote(systemPassword)} }`;
+  const managed = [
+    `server_tags: [${quote(options.node)}]`,
+    `accounts { $SYS { users: [${login}] } }`,
+  ];
   const secure = tls
     ? [
         'tls {',
@@ -35,6 +42,7 @@ export function serverConfig(options: ServerConfigOptions): string {
     `server_name: ${quote(options.node)}`,
     `listen: ${quote(options.listen)}`,
     `http: ${quote(options.monitor)}`,
+    ...(systemPassword === undefined ? [] : managed),
     ...secure,
     'jetstream {',
     `  store_dir: ${quote(options.folder)}`,

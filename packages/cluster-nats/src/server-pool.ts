@@ -1,13 +1,13 @@
 /**
  * Two connections to each log server: one for the records of files, and one for all else, so that
- * a lease never waits behind data. Requests use one server and move to the next when it fails, so a
- * dead or frozen server costs one timeout rather than a reconnect.
+ * a lease never waits behind data.
  */
 import { type Clock, sleep } from '@godwit/runtime';
 import type { ServerState } from '@godwit/storage-local/replicated';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
-import { transferMsMax, whileProgressing } from './while-progressing.ts';
+import { transferMsMax } from './while-progressing.ts';
 
+export const systemUser = 'system';
 const reconnectMs = 500;
 const pingMs = 1_000;
 const pingsKept = 7;
@@ -20,10 +20,26 @@ export interface PoolOptions {
   /** PEM files; they are read again for each connection. */
   readonly tls?: { readonly ca: string; readonly cert: string; readonly key: string } | undefined;
   readonly clock: Clock;
+  /** The password of the servers' system account; only `ServerCare` needs it. */
+  readonly systemPassword?: string | undefined;
+}
+
+export interface NamedServer {
+  readonly url: string;
+  readonly name: string;
+}
+
+export interface OpenServer extends NamedServer {
+  readonly connection: NatsConnection;
+  /** The connection for data. */
+  readonly bulk: NatsConnection;
 }
 
 interface Member {
   readonly url: string;
+  /** The name that the server must have; undefined if it may have any. */
+  readonly name: string | undefined;
+  isRemoved: boolean;
   connection: NatsConnection | null;
   /** The connection for data. It is open whenever `connection` is. */
   bulk: NatsConnection | null;
@@ -33,17 +49,20 @@ interface Member {
 }
 
 export class ServerPool {
+  /** Each log lives on three of the servers, instead of on all. */
+  isSpread = false;
   readonly #options: PoolOptions;
-  readonly #members: readonly Member[];
+  readonly #onConnect: (connection: NatsConnection) => void;
+  #members: readonly Member[];
+  #open: readonly OpenServer[] = [];
   readonly #closing = new AbortController();
-  #preferred = 0;
+  #systemTurn = 0;
 
   /** Connects in the background and never gives up. */
   constructor(options: PoolOptions, onConnect: (connection: NatsConnection) => void) {
     this.#options = options;
-    const fresh = { connection: null, bulk: null, info: undefined, error: 'not connected yet' };
-    this.#members = options.servers.map(url => ({ ...fresh, url, pingsMs: [] }));
-    for (const member of this.#members) void this.#keepConnected(member, onConnect);
+    this.#onConnect = onConnect;
+    this.#members = options.servers.map(url => this.#add(url, undefined));
   }
 
   get isClosed(): boolean {
@@ -55,9 +74,9 @@ export class ServerPool {
       pingsMs.length < pingsKept ? null : pingsMs.toSorted((a, b) => a - b)[pingsKept >> 1],
     );
     const fastestMs = Math.min(...medians.filter(median => median !== null));
-    return this.#members.map(({ url, connection, info, error }, at) => ({
+    return this.#members.map(({ url, name, connection, info, error }, at) => ({
       url,
-      name: info?.server_name ?? '',
+      name: name ?? info?.server_name ?? '',
       id: info?.server_id ?? '',
       version: info?.version ?? '',
       error: connection === null ? error : null,
@@ -67,53 +86,38 @@ export class ServerPool {
     }));
   }
 
-  /** Sends the next requests to the server of this name, if there is one. */
-  prefer(name: string): void {
-    const at = this.#members.findIndex(({ info }) => info?.server_name === name);
-    if (at >= 0) this.#preferred = at;
+  /** The servers that are connected, in the order of the list. */
+  get open(): readonly OpenServer[] {
+    return this.#open;
   }
 
-  /** Runs `request` on a connected server. If it rejects, later requests use the next server. */
-  use<T>(request: (connection: NatsConnection) => Promise<T>): Promise<T> {
-    return this.#onServer(request);
-  }
-
-  /**
-   * Like {@link use}, on the connection for data.
-   * @param idleMs the request fails when it has made no progress for this long
-   */
-  transfer<T>(request: (connection: NatsConnection) => Promise<T>, idleMs: number): Promise<T> {
-    return this.#onServer((connection, bulk) => {
-      const line = { flush: () => bulk.flush(), ping: () => connection.flush() };
-      return whileProgressing(request(bulk), line, this.#options.clock, idleMs);
-    });
-  }
-
-  /** Runs background work on a connected server. Its failure does not move other requests. */
-  async aside<T>(request: (connection: NatsConnection) => Promise<T>): Promise<T> {
-    const members = [this.#members[this.#preferred], ...this.#members];
-    const connection = members.find(member => member.connection !== null)?.connection;
-    if (!connection) throw new Error('no server is reachable');
-    return request(connection);
-  }
-
-  async #onServer<T>(
-    request: (connection: NatsConnection, bulk: NatsConnection) => Promise<T>,
-  ): Promise<T> {
-    const { length } = this.#members;
-    for (let step = 0; step < length; step += 1) {
-      const at = (this.#preferred + step) % length;
-      const { connection, bulk } = this.#members[at];
-      if (connection === null || bulk === null) continue;
-      this.#preferred = at;
-      try {
-        return await request(connection, bulk);
-      } catch (error) {
-        if (this.#preferred === at) this.#preferred = (at + 1) % length;
-        throw error;
-      }
+  /** Replaces the list of servers. From then on each log lives on only three of them. */
+  setServers(servers: readonly NamedServer[]): void {
+    const before = this.#members;
+    this.isSpread = true;
+    this.#members = servers.map(
+      ({ url, name }) =>
+        before.find(one => one.url === url && one.name === name) ?? this.#add(url, name),
+    );
+    for (const member of before.filter(one => !this.#members.includes(one))) {
+      member.isRemoved = true;
+      void disconnect(member);
     }
-    throw new Error('no server is reachable');
+    this.#listOpen();
+  }
+
+  /** Runs `request` on a new connection of the system account. */
+  async asSystem<T>(request: (connection: NatsConnection) => Promise<T>): Promise<T> {
+    this.#systemTurn += 1;
+    const server = this.#open[this.#systemTurn % this.#open.length];
+    if (server === undefined) throw new Error('no server is reachable');
+    const login = { user: systemUser, pass: this.#options.systemPassword };
+    const connection = await this.#connect(new URL(server.url), 2_000, login);
+    try {
+      return await request(connection);
+    } finally {
+      await connection.close();
+    }
   }
 
   async close(): Promise<void> {
@@ -121,17 +125,33 @@ export class ServerPool {
     await Promise.allSettled(this.#members.map(disconnect));
   }
 
-  async #keepConnected(member: Member, onConnect: (to: NatsConnection) => void): Promise<void> {
-    while (!this.isClosed) {
+  #add(url: string, name: string | undefined): Member {
+    const fresh = { connection: null, bulk: null, info: undefined, error: 'not connected yet' };
+    const member = { ...fresh, url, name, isRemoved: false, pingsMs: [] };
+    void this.#keepConnected(member);
+    return member;
+  }
+
+  #listOpen(): void {
+    this.#open = this.#members.flatMap(({ url, info, connection, bulk }) =>
+      connection && bulk ? { url, name: info?.server_name ?? '', connection, bulk } : [],
+    );
+  }
+
+  async #keepConnected(member: Member): Promise<void> {
+    while (!this.isClosed && !member.isRemoved) {
       try {
         // The pings of the other connection tell whether the server lives; these wait behind data.
         const bulk = await this.#connect(new URL(member.url), transferMsMax / 4);
         member.bulk = bulk;
+        const found = bulk.info?.server_name;
+        if ((member.name ?? found) !== found) throw new Error(`the server there is ${found}`);
         const connection = await this.#connect(new URL(member.url), 2_000);
         member.connection = connection;
         member.info = connection.info;
-        onConnect(connection);
-        if (this.isClosed) await disconnect(member);
+        this.#listOpen();
+        this.#onConnect(connection);
+        if (this.isClosed || member.isRemoved) await disconnect(member);
         // A failed ping means that the connection has closed.
         this.#ping(member, connection).catch(() => {});
         member.error =
@@ -144,11 +164,12 @@ export class ServerPool {
       member.connection = null;
       member.bulk = null;
       member.pingsMs = [];
+      this.#listOpen();
       await sleep(this.#options.clock, reconnectMs, this.#closing.signal);
     }
   }
 
-  #connect({ host, hostname }: URL, pingInterval: number): Promise<NatsConnection> {
+  #connect({ host, hostname }: URL, pingInterval: number, login = {}): Promise<NatsConnection> {
     const { tls } = this.#options;
     // Without `host`, Node would check the certificate of an IP address against "localhost".
     const secure = tls && {
@@ -158,6 +179,7 @@ export class ServerPool {
       host: hostname.replace(/^\[|\]$/g, ''),
     };
     return connect({
+      ...login,
       servers: host,
       tls: secure,
       reconnect: false,

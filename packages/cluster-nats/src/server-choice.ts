@@ -1,0 +1,96 @@
+/**
+ * The server to which the requests for some logs go. Requests use one server and move to the next
+ * when it fails, so a dead or frozen server costs one timeout rather than a reconnect.
+ */
+import type { Clock } from '@godwit/runtime';
+import type { ServerState } from '@godwit/storage-local/replicated';
+import type { NatsConnection } from '@nats-io/transport-node';
+import type { OpenServer, ServerPool } from './server-pool.ts';
+import { whileProgressing } from './while-progressing.ts';
+
+/** The replicas of each log, where the logs are spread over the servers. */
+export const spreadReplicas = 3;
+
+export class ServerChoice {
+  /** The names of the servers that should hold the logs, best leader first; empty: any or all. */
+  readonly holders: () => readonly string[];
+  readonly #pool: ServerPool;
+  readonly #clock: Clock;
+  #preferredUrl = '';
+
+  constructor(pool: ServerPool, clock: Clock, holders: () => readonly string[] = () => []) {
+    this.holders = holders;
+    this.#pool = pool;
+    this.#clock = clock;
+  }
+
+  get isClosed(): boolean {
+    return this.#pool.isClosed;
+  }
+
+  get states(): readonly ServerState[] {
+    return this.#pool.states;
+  }
+
+  /** The part of a new stream's configuration that says where it lives. */
+  get placement(): object {
+    const { states, isSpread } = this.#pool;
+    if (!isSpread) return { num_replicas: states.length };
+    const holders = this.holders();
+    if (holders.length === 0) return { num_replicas: spreadReplicas };
+    // A server must have all tags of a placement, so a set can only be named by excluding the rest.
+    const others = states.filter(({ name }) => !holders.includes(name));
+    return { num_replicas: spreadReplicas, placement: { tags: others.map(one => `!${one.name}`) } };
+  }
+
+  /** Sends the next requests to the server of this name, if there is one. */
+  prefer(name: string): void {
+    this.#preferredUrl = this.states.find(one => one.name === name)?.url ?? this.#preferredUrl;
+  }
+
+  /** Runs `request` on a connected server. If it rejects, later requests use the next server. */
+  use<T>(request: (connection: NatsConnection) => Promise<T>): Promise<T> {
+    return this.#onServer(({ connection }) => request(connection));
+  }
+
+  /**
+   * Like {@link use}, on the connection for data.
+   * @param idleMs the request fails when it has made no progress for this long
+   */
+  transfer<T>(request: (connection: NatsConnection) => Promise<T>, idleMs: number): Promise<T> {
+    return this.#onServer(({ connection, bulk }) => {
+      const line = { flush: () => bulk.flush(), ping: () => connection.flush() };
+      return whileProgressing(request(bulk), line, this.#clock, idleMs);
+    });
+  }
+
+  /** Runs background work on a connected server. Its failure does not move other requests. */
+  async aside<T>(request: (connection: NatsConnection) => Promise<T>): Promise<T> {
+    return request(this.#pick().server.connection);
+  }
+
+  async #onServer<T>(request: (server: OpenServer) => Promise<T>): Promise<T> {
+    const { server, next } = this.#pick();
+    this.#preferredUrl = server.url;
+    try {
+      return await request(server);
+    } catch (error) {
+      if (this.#preferredUrl === server.url) this.#preferredUrl = next.url;
+      throw error;
+    }
+  }
+
+  /** A server without a replica would only pass the request on, so the holders go first. */
+  #pick(): { readonly server: OpenServer; readonly next: OpenServer } {
+    const { open } = this.#pool;
+    if (open.length === 0) throw new Error('no server is reachable');
+    const holders = this.holders();
+    const holding = holders.flatMap(name => open.find(one => one.name === name) ?? []);
+    const among = holding.length > 0 ? holding : open;
+    const at = Math.max(
+      0,
+      among.findIndex(({ url }) => url === this.#preferredUrl),
+    );
+    return { server: among[at], next: among[(at + 1) % among.length] };
+  }
+}
