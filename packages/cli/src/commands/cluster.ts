@@ -5,6 +5,7 @@ import type { ClusterConfig } from '@godwit/server/cluster';
 import { Command } from 'commander';
 import { integer } from '../arguments/numbers.ts';
 import type { CliCommand } from '../cli-command.ts';
+import { addMachineCommands } from '../cluster/machine-commands.ts';
 import { addChanges } from '../cluster/running-cluster.ts';
 import { statusText } from '../cluster/status-text.ts';
 import { type AdminAccess, addAccessOptions } from '../ctl/admin-access.ts';
@@ -43,6 +44,10 @@ export function clusterCommand(): CliCommand {
     .action(values => {
       run = async () => (await import('../cluster/try-cluster.ts')).tryCluster(values);
     });
+  const choose = (chosen: typeof run): void => {
+    run = chosen;
+  };
+  addMachineCommands(parser, choose);
   addAccessOptions(
     action('status', 'Shows nodes and log servers; exits with 1 if there is a problem.'),
   )
@@ -50,7 +55,7 @@ export function clusterCommand(): CliCommand {
     .action(values => {
       run = () => status(values);
     });
-  action('nats', "Prints a configuration for this machine's nats-server.")
+  action('nats', 'Prints a configuration for a nats-server of cluster.servers.')
     .requiredOption(...config)
     .option('--store-dir <folder>', 'where the log server keeps its data', '/var/lib/nats')
     .option('--server <url>', 'which of cluster.servers it is (default: by cluster.link)')
@@ -71,9 +76,7 @@ export function clusterCommand(): CliCommand {
     .action((folder, values) => {
       run = () => backup(folder, values);
     });
-  addChanges(parser, chosen => {
-    run = chosen;
-  });
+  addChanges(parser, choose);
   return { parser, run: () => run() };
 }
 
@@ -117,7 +120,8 @@ async function backup(folder: string, { config }: Values): Promise<number> {
 
 async function clusterOf(file: string): Promise<ClusterConfig> {
   const { loadConfig } = await import('@godwit/server');
-  const { cluster } = await loadConfig({ file, environment: process.env });
+  const { MachineFolder } = await import('@godwit/server/cluster');
+  const { cluster, storage } = await loadConfig({ file, environment: process.env });
   if (cluster === undefined) throw new UsageError(`${file} has no table [cluster]`);
-  return cluster;
+  return new MachineFolder(storage.dataDir!).complete(cluster);
 }

@@ -1,8 +1,14 @@
 /** `godwit serve`: runs a server until it is told to stop. */
 import { existsSync } from 'node:fs';
 import { systemClock } from '@godwit/runtime';
-import { type ConfigSources, defaultConfig, portMax, readConfig } from '@godwit/server';
-import { dedicateProcess, startServer } from '@godwit/server/threads';
+import {
+  type ConfigSources,
+  defaultConfig,
+  type LoadedConfig,
+  portMax,
+  readConfig,
+} from '@godwit/server';
+import { dedicateProcess, type RunningServer, startServer } from '@godwit/server/threads';
 import { Command } from 'commander';
 import { append } from '../arguments/append.ts';
 import { integer } from '../arguments/numbers.ts';
@@ -61,7 +67,7 @@ export function serveCommand(): CliCommand {
   return { parser, run: () => serve(parser.opts<Values>()) };
 }
 
-async function serve(values: Values): Promise<number> {
+export async function serve(values: Values): Promise<number> {
   const { host, port, config: file, set = [], dataDir, admin } = values;
   const sources: ConfigSources = {
     file,
@@ -80,9 +86,7 @@ async function serve(values: Values): Promise<number> {
   if (file === undefined && existsSync('godwit.toml')) process.stderr.write(ignoredFileText);
   const loaded = await readConfig(sources);
   using _data = handingOver(loaded.config.storage.dataDir);
-  const server = loaded.config.cluster
-    ? await (await import('@godwit/server/cluster')).ClusterNode.start(loaded, process.stderr)
-    : await startServer(loaded, process.stderr);
+  const server = await start(loaded, file);
   using _heartbeat = reportToContainer(server, loaded);
   const manager = new ServiceManager(process.env, systemClock, error =>
     server.log.warn('cannot tell the service manager', { error: error.message }),
@@ -102,6 +106,7 @@ async function serve(values: Values): Promise<number> {
     exitCode = ExitCode.failure;
     stop();
   });
+  void server.left?.then(stop);
   const onHangup = (): void => void manager.reloading(server.reread());
   process.on('SIGHUP', onHangup);
   for (const url of server.urls) {
@@ -123,6 +128,19 @@ async function serve(values: Values): Promise<number> {
   ignoreSignals();
   process.off('SIGHUP', onHangup);
   return exitCode;
+}
+
+/** Starts a single broker, a cluster's node, or a node with its own log server. */
+async function start(
+  loaded: LoadedConfig,
+  configFile: string | undefined,
+): Promise<RunningServer & { readonly left?: Promise<void> }> {
+  const { cluster } = loaded.config;
+  if (cluster === undefined) return startServer(loaded, process.stderr);
+  const { ClusterNode, Machine } = await import('@godwit/server/cluster');
+  if (cluster.servers.length > 0) return ClusterNode.start(loaded, process.stderr);
+  const program = (await import('../cluster/find-nats-server.ts')).findNatsServer();
+  return Machine.start(loaded, process.stderr, { program, configFile, startAlone: startServer });
 }
 
 /** On disposal, returns the files that a run under sudo has created to the folder's owner. */

@@ -20,7 +20,12 @@ import { Door } from './door/door.ts';
 import { LinkPort } from './door/link-port.ts';
 import { NodeHomes } from './failover/node-homes.ts';
 import type { NodeParts } from './failover/node-parts.ts';
-import { NodeAlarms, type NodeContext, NodeCounters } from './membership/node-context.ts';
+import {
+  type Machines,
+  NodeAlarms,
+  type NodeContext,
+  NodeCounters,
+} from './membership/node-context.ts';
 import { type MemoryReading, NodeMemory, readProcessMemory } from './membership/node-memory.ts';
 import { NodeSettings } from './membership/node-settings.ts';
 import { Peers } from './membership/peers.ts';
@@ -31,6 +36,8 @@ import { Reporter } from './status/reporter.ts';
 export interface NodeOptions {
   /** Connects to the log servers. Default: the NATS servers of `cluster.servers`. */
   readonly connect?: (inbox: NodeInbox) => ClusterLogs;
+  /** Given by the `Machine` that runs this node beside its own log server. */
+  readonly machines?: Machines;
   /** Measures the node's memory. Default: that of this process. */
   readonly readMemory?: () => MemoryReading;
 }
@@ -79,7 +86,8 @@ export class ClusterNode {
   ) {
     const settings = new NodeSettings(source);
     const { config } = settings;
-    const { cluster, storage } = config;
+    const { storage } = config;
+    const cluster = options.machines?.cluster ?? config.cluster;
     if (cluster === undefined || storage.dataDir === undefined) {
       throw new TypeError('a cluster node needs [cluster] and storage.dataDir');
     }
@@ -93,6 +101,7 @@ export class ClusterNode {
     };
     const inbox = { onAnnouncement, onHole, responder };
     const context: NodeContext = {
+      machines: options.machines,
       cluster,
       instance: peers.instance,
       clock,

@@ -39,6 +39,10 @@ test('a bad [cluster] is refused with its line and the cause', async () => {
       /a.toml:7: cluster.servers.1 must be nats:..host:port$/,
     ],
     [/$/, 'ca = "ca.pem"', /ca, cert and key together/],
+    [', "nats://[::1]:3"', '', /3 or 5 different servers/],
+    [/servers.*/, 'ca = "ca.pem"', /a.toml:7: cluster.ca needs cluster.servers/],
+    [/servers.*/s, 'link = "10.0.0.1:1880"', /ports 1880 to 1884, but a listener has 1883/],
+    [/servers.*/s, 'link = "10.0.0.1:65533"', /at most 65531/],
   ];
   for (const [from, to, expected] of cases)
     await rejects(() => read(good.replace(from, to)), expected);

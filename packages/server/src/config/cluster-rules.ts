@@ -1,7 +1,7 @@
 /** The rules for `[cluster]` that the schema cannot express. */
 import { isLoopback } from '../loopback.ts';
 import { type ClusterConfig, parseAddress, parseUrl, pemFiles } from './cluster-config.ts';
-import type { Config } from './config.ts';
+import { type Config, portMax } from './config.ts';
 import { configLeaves } from './config-diff.ts';
 import type { ConfigIssue } from './config-error.ts';
 import type { Layers } from './layers.ts';
@@ -17,7 +17,7 @@ export function clusterIssues(config: Config, layers: Layers): ConfigIssue[] {
   return (config.cluster?.homes ?? 1) > 1 ? [...issues, ...routingIssues(config)] : issues;
 }
 
-function* faultsOf({ cluster, storage, listeners }: Config): Generator<string> {
+function* faultsOf({ cluster, storage, listeners, admin }: Config): Generator<string> {
   if (cluster === undefined) {
     for (const [key, value] of configLeaves({ storage, listeners })) {
       if (key.endsWith('.ack') && value === 'quorum')
@@ -32,11 +32,32 @@ function* faultsOf({ cluster, storage, listeners }: Config): Generator<string> {
     yield `cluster.${key} is ${found}; expected lower-case letters, digits and hyphens`;
   }
   yield* addressFaults(cluster);
-  yield* certificateFaults(cluster);
+  yield* cluster.servers.length === 0
+    ? machineFaults(cluster, [...listeners, admin])
+    : certificateFaults(cluster);
+}
+
+/** The rules for a node that runs its own log server. */
+function* machineFaults(
+  cluster: ClusterConfig,
+  others: readonly { readonly port?: number | undefined }[],
+): Generator<string> {
+  const first = parseAddress(cluster.link)?.port ?? Number.NaN;
+  const taken = others.find(({ port = 0 }) => port >= first && port <= first + 4);
+  if (taken !== undefined) {
+    yield `cluster.link takes the ports ${first} to ${first + 4}, but a listener has ${taken.port}`;
+  }
+  if (first > portMax - 4) {
+    yield `cluster.link needs a port of at most ${portMax - 4}, since the node also uses the next four`;
+  }
+  for (const key of ['ca', 'cert', 'key'] as const) {
+    if (cluster[key] === undefined) continue;
+    yield `cluster.${key} needs cluster.servers; without them, the node issues its own certificate`;
+  }
 }
 
 function* addressFaults({ servers, monitors, link }: ClusterConfig): Generator<string> {
-  if (servers.length === 4 || new Set(servers).size < servers.length) {
+  if (![0, 3, 5].includes(servers.length) || new Set(servers).size < servers.length) {
     yield 'cluster.servers must name 3 or 5 different servers';
   }
   // The values are not repeated, since a wrong URL may hold a password.

@@ -18,16 +18,19 @@ export const cluster: z.ZodOptional<z.ZodType<ClusterConfig>> = z
     node: name.describe('Name of this node, unique in the cluster and the same after a restart.'),
     servers: z
       .array(address)
-      .min(3)
       .max(5)
-      .describe('The 3 or 5 log servers (NATS with JetStream), each as `nats://host:port`.'),
+      .default([])
+      .describe(
+        'Your own 3 or 5 log servers (NATS with JetStream), each as `nats://host:port`. Without ' +
+          'them, the node runs one itself, and `godwit cluster init` or `join` sets it up.',
+      ),
     monitors: z
       .array(address)
       .min(1)
       .max(5)
       .default(['http://127.0.0.1:8222'])
       .describe(
-        'Monitoring ports of the log servers whose settings and free space this node checks. ' +
+        'With `servers`: monitoring ports of the log servers whose settings and free space this node checks. ' +
           'Every log server needs a node that checks it.',
       ),
     trustServers: z
@@ -37,10 +40,12 @@ export const cluster: z.ZodOptional<z.ZodType<ClusterConfig>> = z
         'Skips the checks at `monitors`. You then vouch that the log servers sync before they ' +
           'answer, keep their data, and never run out of space.',
       ),
-    link: address.describe('`host:port` at which this node listens for the other nodes.'),
+    link: address.describe(
+      '`host:port` at which this node listens for the other nodes. Without `servers`, it also uses the next four ports.',
+    ),
     ca: file.describe(
       'PEM file of the authorities that sign nodes and log servers, and nothing else. ' +
-        'Required unless `link` and `servers` are all loopback addresses.',
+        'Required with `servers`, unless those and `link` are all loopback addresses.',
     ),
     cert: file.describe("PEM file of this node's certificate, with `node` as a DNS name."),
     key: file.describe('PEM file of the key of `cert`.'),
@@ -65,7 +70,8 @@ export const cluster: z.ZodOptional<z.ZodType<ClusterConfig>> = z
       .max(clusterHomesMax)
       .optional()
       .describe(
-        'Number of homes (brokers that divide the sessions); a new cluster has 1 by default. ' +
+        'Number of homes (brokers that divide the sessions). Default: one for each node; with ' +
+          '`servers`, 1. ' +
           'A changed value applies once all running nodes have it.',
       ),
     standbys: z

@@ -16,7 +16,8 @@ export function expandHomePaths(parent: object, path: Path = []): void {
   }
 }
 
-function isPath(path: Path): boolean {
+/** Whether the key names a file or a folder. */
+export function isPath(path: Path): boolean {
   const name = path.findLast(step => !/^\d+$/.test(step)) ?? '';
   return pathKey.test(name) && nodeAt(path)?.maxLength === pathLengthMax;
 }

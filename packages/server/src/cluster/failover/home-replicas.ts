@@ -1,4 +1,5 @@
 /** During one term: looks after the replicas and the leaders of the home's logs, and reports on them. */
+import { spreadReplicas } from '@godwit/cluster-nats';
 import { sleep } from '@godwit/runtime';
 import { type HomeLease, ReplicaKeeper } from '@godwit/storage-local/replicated';
 import { FrequentLog } from '../../log/frequent-log.ts';
@@ -35,6 +36,7 @@ export class HomeReplicas {
       lease,
       clock,
       servers: () => logs.servers,
+      replicaCount: parts.machines && spreadReplicas,
       onRefused: (log, { message }) =>
         often.write('warn', `${label}cannot change the replicas of a log`, { log, error: message }),
       onEvent(event, log, server) {
@@ -66,7 +68,7 @@ export class HomeReplicas {
   }
 
   async #placeLeaders(signal: AbortSignal): Promise<void> {
-    const { clock, homeLogs, cluster, log, alarms } = this.#parts;
+    const { clock, homeLogs, cluster, log, alarms, machines } = this.#parts;
     let wereBehind: readonly string[] = [];
     while (!signal.aborted) {
       alarms.set('replicas', this.#keeper.fault);
@@ -74,7 +76,7 @@ export class HomeReplicas {
         // While a replica is damaged, the keeper chooses the leaders.
         const { leaders, behind } = this.#keeper.isDamaged
           ? { leaders: this.leaders, behind: [] }
-          : await homeLogs.placeLeaders(this.#lease.record.logs, cluster.node);
+          : await homeLogs.placeLeaders(this.#lease.record.logs, machines?.server ?? cluster.node);
         this.leaders = leaders;
         this.behind = behind.filter(name => wereBehind.includes(name));
         wereBehind = behind;

@@ -3,6 +3,7 @@
 import type { AdminHandler } from '@godwit/admin';
 import { type Clock, sleep } from '@godwit/runtime';
 import type {
+  CopyPosition,
   DiskCopy,
   HomeLease,
   HomeRecord,
@@ -55,6 +56,11 @@ export class HomeTerm implements HomeRoute {
 
   get position(): number {
     return this.#disk?.position ?? this.#parts.folder.position;
+  }
+
+  /** After the term: what the logs have of the files; null if a write may still change those. */
+  get checkpoint(): CopyPosition | null {
+    return this.#disk === null || this.#disk.isBusy ? null : this.#disk.checkpoint;
   }
 
   /** The home record with the cut of this instant. Rejects if the home has been replaced. */
@@ -144,9 +150,10 @@ export class HomeTerm implements HomeRoute {
     this.#parts.door.routes.setLocal(this.#parts.home, isServing ? this : null);
   }
 
-  /** Each home counts on its part of the free space only, since all fill the same log servers. */
+  /** Each home counts on its part of the free space only, since several fill the same log servers. */
   #roomBytes(): number {
-    return this.#parts.roomBytes() / (this.#member?.mesh?.map.homes.length ?? 1);
+    const homes = this.#member?.mesh?.map.homes.length ?? 1;
+    return this.#parts.roomBytes() / (this.#parts.machines?.homesPerServer(homes) ?? homes);
   }
 
   #newEntrance(settings: string): ((stream: ByteStream, node: string) => void) | null {
@@ -171,9 +178,9 @@ export class HomeTerm implements HomeRoute {
   }
 
   async #startServer(disk: ReplicatedDisk): Promise<HomeServer> {
-    const { door, clock, peers, cluster, settings, home } = this.#parts;
+    const { door, clock, peers, cluster, settings, home, machines } = this.#parts;
     const { dataId, hasShares } = this.#lease.record;
-    if (home !== firstHome || hasShares || cluster.homes !== undefined) {
+    if (home !== firstHome || hasShares || cluster.homes !== undefined || machines) {
       const notifies = (): boolean => this.server?.config.shutdown.notify ?? true;
       this.#member = new MeshMember(this.#parts, this.#lease, notifies);
     }
@@ -214,20 +221,22 @@ export class HomeTerm implements HomeRoute {
 
   /** Keeps the nodes, drains, authorities, cut, memory and isolation flag of the record up to date. */
   async #tendRecord(isRescue: boolean): Promise<void> {
-    const { clock, peers, linkPort, cluster, key, home, memory } = this.#parts;
+    const { clock, peers, linkPort, cluster, key, home, memory, machines } = this.#parts;
     const { signal } = this.#ending;
     // Where no node can link to any other, the home would otherwise move on for ever.
     let unlinkedMs = isRescue ? Number.NEGATIVE_INFINITY : 0;
     while (!signal.aborted) {
       unlinkedMs = linkPort.hasLinks(key) ? 0 : unlinkedMs + tendMs;
       this.#maintenance?.endStaleDrains().catch(() => {});
+      if (this.#disk !== null) this.#parts.folder.note(this.#disk.checkpoint);
       const { record } = this.#lease;
       // A broker that started alone can only get peers by starting again.
       if (record.hasShares && this.#isServing && this.#member === null) this.handOver();
       const joined = peers.reports
         .filter(({ role }) => role !== 'starting')
         .map(({ node }) => node);
-      const nodes = [...new Set([...record.nodes, cluster.node, ...joined])].slice(0, nodesMax);
+      const seen = [...new Set([...record.nodes, cluster.node, ...joined])].slice(0, nodesMax);
+      const nodes = machines?.names ?? seen;
       const dataFormatMax = this.#parts.firstRecord()?.dataFormatMax ?? record.dataFormatMax;
       const changes = {
         ...(home === firstHome ? { nodes } : { dataFormatMax }),

@@ -68,10 +68,13 @@ export class Maintenance implements ClusterControl {
   }
 
   setHomes(count: number): Promise<void> {
-    return this.#resizer.resize(count);
+    return this.#resizer.setHomes(count);
   }
 
   async forget(node: string): Promise<void> {
+    if (this.#parts.machines?.names.includes(node)) {
+      throw new Error(`node ${node} has a log server; run "godwit cluster remove ${node}" instead`);
+    }
     if (this.#statusOf(node).role !== 'down') {
       throw new Error(`node ${node} is running; stop it and wait until it is listed as down`);
     }

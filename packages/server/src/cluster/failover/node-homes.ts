@@ -213,7 +213,7 @@ export class NodeHomes {
 
   /** The nodes that have joined and are up, by name. */
   #nodeFacts(): ReadonlyMap<string, NodeFacts> {
-    const { peers, cluster } = this.#parts;
+    const { peers, cluster, machines } = this.#parts;
     const keys = [...this.#slots.keys()];
     const own = { node: cluster.node, role: 'door', holdings: this.holdings };
     const nodes = new Map<string, NodeFacts>();
@@ -225,7 +225,10 @@ export class NodeHomes {
         // A copy is of no use on a node that could not run the home.
         copies.set(keys.indexOf(key), this.#lacksMemory(holdings.room, key) ? 'failed' : state);
       }
-      nodes.set(node, { ...holdings, name: node, copies });
+      // A leaving node keeps its copies, but they do not count, so that other nodes build theirs.
+      if (machines?.leaving.includes(node)) for (const at of keys.keys()) copies.set(at, 'failed');
+      const isSettled = holdings.isSettled && !machines?.leaving.includes(node);
+      nodes.set(node, { ...holdings, isSettled, name: node, copies });
     }
     return nodes;
   }

@@ -23,6 +23,8 @@ export class Resizer {
   readonly #lease: HomeLease;
   /** Changes run one at a time, or a sweep could delete the logs of a home that is being added. */
   readonly #changes = new Serializer();
+  /** Keeps the number of machines from undoing an operator's number before that is stored. */
+  readonly #wishes = new Serializer();
 
   constructor(parts: HomeParts, lease: HomeLease) {
     this.#parts = parts;
@@ -40,7 +42,7 @@ export class Resizer {
     await this.#lease.update({ hasShares: true, configuredHomes: homes });
   }
 
-  /** Applies a changed `cluster.homes`, and deletes the logs of removed homes. */
+  /** Applies a changed `cluster.homes` or number of machines, and deletes the logs of removed homes. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, alarms, log } = this.#parts;
     let homes = '';
@@ -50,6 +52,12 @@ export class Resizer {
         () => alarms.set('homes', null),
         error => alarms.set('homes', `cannot apply cluster.homes: ${error.message}`),
       );
+      await this.#wishes
+        .run(() => this.#followMachines())
+        .then(
+          () => alarms.set('machines', null),
+          error => alarms.set('machines', `cannot have a home for each machine: ${error.message}`),
+        );
       // The configuration may have been reloaded since the cluster grew.
       alarms.set('routing', this.#layout.map.homes.length > 1 ? this.#routingFault : null);
       const before = homes;
@@ -66,11 +74,19 @@ export class Resizer {
       }
       await sleep(clock, stepMs, signal);
     }
-    for (const source of ['homes', 'routing']) alarms.set(source, null);
+    for (const source of ['homes', 'machines', 'routing']) alarms.set(source, null);
+  }
+
+  /** Carries out an operator's command. Resolves when the share map wants `count` homes. */
+  setHomes(count: number): Promise<void> {
+    return this.#wishes.run(async () => {
+      await this.#resize(count);
+      await this.#parts.machines?.setHomes(count);
+    });
   }
 
   /** Resolves when the share map wants `count` homes. The highest homes leave first. */
-  resize(count: number): Promise<void> {
+  #resize(count: number): Promise<void> {
     return this.#changes.run(async () => {
       const { shares, log } = this.#parts;
       const { dataId, hasShares } = this.#lease.record;
@@ -109,8 +125,14 @@ export class Resizer {
     const { homes } = cluster;
     if (homes === undefined || homes === this.#lease.record.configuredHomes) return;
     if (peers.reports.some(({ holdings }) => holdings?.configuredHomes !== homes)) return;
-    await this.resize(homes);
+    await this.#resize(homes);
     await this.#lease.update({ configuredHomes: homes });
+  }
+
+  async #followMachines(): Promise<void> {
+    const wanted = this.#parts.machines?.wantedHomes ?? null;
+    const { homes, leaving } = this.#layout.map;
+    if (wanted !== null && wanted !== homes.length - leaving.length) await this.#resize(wanted);
   }
 
   /** Why the cluster cannot grow to `count` homes; null if it can. */
@@ -123,7 +145,7 @@ export class Resizer {
     }
     if (this.#routingFault !== null) return this.#routingFault;
     const roomMiB = Math.floor(this.#parts.roomBytes() / 1024 ** 2);
-    const neededMiB = count * roomPerHomeMiB;
+    const neededMiB = (this.#parts.machines?.homesPerServer(count) ?? count) * roomPerHomeMiB;
     if (roomMiB >= neededMiB) return null;
     return `${count} homes need ${neededMiB} MiB free on each log server, but one has ${roomMiB} MiB`;
   }

@@ -48,7 +48,27 @@ export class NodeAlarms {
   }
 }
 
+/** What a node needs to know of a cluster that runs its own log servers. */
+export interface Machines {
+  /** The node's `[cluster]`, completed with its certificates and the port of its log server. */
+  readonly cluster: ClusterConfig;
+  /** The name of this machine's log server. */
+  readonly server: string;
+  /** The names of all nodes. */
+  readonly names: readonly string[];
+  /** The nodes that are leaving, and must not be counted on. */
+  readonly leaving: readonly string[];
+  /** The number of homes that the cluster should have; null: leave it as it is. */
+  readonly wantedHomes: number | null;
+  /** Stores that an operator has set the number of homes. */
+  setHomes(count: number): Promise<void>;
+  /** How many of `homes` have their logs on the busiest log server. */
+  homesPerServer(homes: number): number;
+}
+
 export interface NodeContext {
+  /** Absent if the log servers are those of `cluster.servers`. */
+  readonly machines?: Machines | undefined;
   readonly cluster: ClusterConfig;
   /** Random identity of this process. */
   readonly instance: string;

@@ -12,6 +12,8 @@ export interface StatusFacts extends HomesFacts {
   readonly cluster: Pick<ClusterConfig, 'name' | 'node' | 'trustServers'>;
   readonly record: HomeRecord | undefined;
   readonly hasQuorum: boolean;
+  /** The nodes that are leaving the cluster. */
+  readonly leaving?: readonly string[] | undefined;
   /** Of the nodes that are up, this one included. A later report replaces one of the same name. */
   readonly reports: readonly NodeReport[];
   readonly servers: readonly ServerState[];
@@ -68,7 +70,7 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     nodes,
     servers,
     problems,
-    notes: notesOf(reports),
+    notes: [...notesOf(reports), ...(facts.leaving ?? []).map(one => `node ${one} is leaving`)],
   };
   return several ? { ...status, homes: several.homes, sharesToMove: several.sharesToMove } : status;
 }

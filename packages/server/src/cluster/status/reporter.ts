@@ -52,6 +52,7 @@ export class Reporter {
       cluster,
       record: watch.seen?.record,
       hasQuorum: watch.hasQuorum,
+      leaving: this.#parts.machines?.leaving,
       reports: [...peers.reports, this.#report()],
       servers: logs.servers,
       map: this.#homes.map,
@@ -113,7 +114,8 @@ export class Reporter {
     const { cluster, logs, alarms } = this.#parts;
     const { faults, goneMembers, rooms } = await checkServers(cluster, logs);
     this.#rooms = rooms;
-    alarms.set('members', goneMembers);
+    // A cluster that runs its own log servers removes the ones that are gone.
+    if (this.#parts.machines === undefined) alarms.set('members', goneMembers);
     // A starting node refuses instead.
     if (this.#homes.role !== 'starting') alarms.set('servers', faults.join('; ') || null);
   }

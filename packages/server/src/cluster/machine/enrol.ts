@@ -1,0 +1,113 @@
+/** Prepares a machine's data directory for a cluster: as the first machine, or with a token. */
+import { randomBytes } from 'node:crypto';
+import { lookup } from 'node:dns/promises';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+import { isTemporary } from '@godwit/cluster-nats';
+import { systemClock as clock } from '@godwit/runtime';
+import type { ClusterConfig } from '../../config/cluster-config.ts';
+import { copyName, markerName } from '../../data/copy-marker.ts';
+import { ListenError } from '../../listeners/listen-error.ts';
+import { isLoopback } from '../../loopback.ts';
+import { authorityDigest, type JoinToken, newSecret, tokenText } from './join-token.ts';
+import { checkFormat, type MachineFolder } from './machine-folder.ts';
+import { withToken } from './member-changes.ts';
+import { callMember } from './member-port.ts';
+import { addressOf, addressText, type Members, membersFormat, Port } from './members.ts';
+
+/** @throws Error if the folder or the ports rule out a log server on this machine */
+export async function checkMachine(folder: MachineFolder, link: string): Promise<void> {
+  const { dataDir } = folder;
+  if (isTemporary(dataDir)) {
+    throw new Error(`${dataDir} is a temporary folder, which a reboot may empty; use --data-dir`);
+  }
+  if (existsSync(join(dataDir, copyName, markerName))) {
+    throw new Error(`${dataDir} belongs to a node of another cluster; use an empty --data-dir`);
+  }
+  const { host } = addressOf(link, Port.link);
+  const found = await lookup(host).catch(() => null);
+  // Debian's /etc/hosts gives the machine's own name the address 127.0.1.1.
+  if (found !== null && isLoopback(found.address) && !isLoopback(host)) {
+    throw new Error(
+      `${host} means ${found.address} here, which others cannot reach; use another --address`,
+    );
+  }
+  for (const offset of Object.values(Port)) {
+    const own = addressOf(link, offset);
+    const address = offset === Port.monitor ? { ...own, host: '127.0.0.1' } : own;
+    const server = createServer().listen(address);
+    await once(server, 'listening').catch(cause => {
+      throw new ListenError(address, cause);
+    });
+    await once(server.close(), 'close');
+  }
+}
+
+/** Makes the authority and the first list of machines. @returns the first token */
+export async function foundCluster(
+  folder: MachineFolder,
+  cluster: ClusterConfig,
+  { uses, lifetimeMs }: { readonly uses: number; readonly lifetimeMs: number },
+): Promise<string> {
+  const { name, node, link } = cluster;
+  const server = serverNameOf(node);
+  const members: Members = {
+    format: membersFormat,
+    version: 1,
+    cluster: name,
+    isFormed: false,
+    machines: [{ name: node, link, server, state: 'joining' }],
+    removed: [],
+    holders: {},
+    tokens: [],
+  };
+  const secret = newSecret();
+  await folder.begin(name);
+  await folder.renew(cluster, clock.wallMs());
+  const terms = { usesLeft: uses, expiresAtMs: clock.wallMs() + lifetimeMs };
+  await folder.saveMembers(withToken(members, secret, terms), server);
+  const authority = authorityDigest(folder.authority.cert);
+  return tokenText({ address: addressOf(link, Port.members), authority, secret });
+}
+
+/** Fetches the cluster's authority. @throws Error unless it is the one that the token pins */
+export async function pinnedAuthority({ address, authority }: JoinToken): Promise<string> {
+  const { cert } = await callMember(address, {}, 'authority', {});
+  if (authorityDigest(cert) === authority) return cert;
+  throw new Error(
+    `the token is not for the cluster at ${addressText(address)}, which has another authority`,
+  );
+}
+
+/**
+ * Prepares a join. The function that it returns asks the cluster to admit the machine, and may be
+ * called again after `NotYet`.
+ * @param ca the result of {@link pinnedAuthority}
+ */
+export async function prepareJoin(
+  folder: MachineFolder,
+  cluster: ClusterConfig,
+  { address, secret }: JoinToken,
+  { ca, replaces }: { readonly ca: string; readonly replaces: string | undefined },
+): Promise<() => Promise<void>> {
+  const { name, node, link } = cluster;
+  const request = { name: node, link, server: serverNameOf(node), secret, replaces };
+  // A machine that cannot issue certificates must fail before the cluster counts on it.
+  await folder.begin(name);
+  await folder.renew(cluster, clock.wallMs());
+  await rm(folder.path(''), { recursive: true });
+  return async () => {
+    const { members, authority } = await callMember(address, { ca }, 'join', request);
+    checkFormat(members);
+    await folder.begin(name, authority);
+    await folder.renew(cluster, clock.wallMs());
+    await folder.saveMembers(members, request.server);
+  };
+}
+
+function serverNameOf(node: string): string {
+  return `${node}-${randomBytes(2).toString('hex')}`;
+}

@@ -1,0 +1,145 @@
+/** The machine's own nats-server, as a child process: configured, restarted, and heard in our log. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { statfs } from 'node:fs/promises';
+import { createInterface } from 'node:readline';
+import type { Writable } from 'node:stream';
+import { serverConfig } from '@godwit/cluster-nats';
+import { type Clock, sleep } from '@godwit/runtime';
+import { FrequentLog } from '../../log/frequent-log.ts';
+import type { Log } from '../../log/log.ts';
+import type { MachineFolder } from './machine-folder.ts';
+import { addressOf, addressText, type Member, type Members, Port } from './members.ts';
+
+const restartMs = { min: 1_000, max: 30_000 };
+const stopMs = 10_000;
+const configName = 'nats.conf';
+/** Becomes the server, and stops it if descriptor 3 closes unannounced, as after `kill -9`. */
+const tether = '(read -r line <&3 || kill $$) >/dev/null 2>&1 & exec "$@" 3<&-';
+/** Warnings that are part of every start or move, and one that repeats while a machine is away. */
+const expected = [
+  'Plaintext passwords',
+  'Waiting for routing',
+  'has not established contact with a meta leader',
+  'resetting first sequence',
+  'Error trying to connect to route',
+];
+
+export interface LogServerOptions {
+  /** The path of nats-server. */
+  readonly program: string;
+  readonly folder: MachineFolder;
+  readonly own: Member;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+export class LogServer {
+  readonly #options: LogServerOptions;
+  readonly #often: FrequentLog;
+  readonly #stopping = new AbortController();
+  #running: Promise<void> | null = null;
+  #child: ChildProcess | null = null;
+  /** The child handles SIGHUP. Before that, the signal would end it. */
+  #isReady = false;
+  #isReloadDue = false;
+  #text = '';
+  #bytesMax = 0;
+
+  constructor(options: LogServerOptions) {
+    this.#options = options;
+    this.#often = new FrequentLog(options.log);
+  }
+
+  /** Starts the server with routes to these machines, or has the running server reload them. */
+  async configure({ cluster, machines }: Members): Promise<void> {
+    const { folder, own } = this.#options;
+    const at = (link: string, port: number): string => addressText(addressOf(link, port));
+    // The other half of the disk is for the node's copies.
+    this.#bytesMax ||= await statfs(folder.dataDir).then(disk => (disk.blocks * disk.bsize) / 2);
+    const text = serverConfig({
+      cluster,
+      node: own.server,
+      listen: at(own.link, Port.logs),
+      monitor: `127.0.0.1:${addressOf(own.link, Port.monitor).port}`,
+      route: at(own.link, Port.routes),
+      routes: machines.map(({ link }) => at(link, Port.routes)),
+      folder: folder.path('logs'),
+      bytesMax: this.#bytesMax,
+      tls: folder.tls,
+      systemPassword: folder.systemPassword,
+    });
+    if (text === this.#text) return;
+    await folder.write(configName, text);
+    this.#text = text;
+    this.reload();
+    this.#running ??= this.#supervise();
+  }
+
+  /** Has the server read its configuration and its certificate again. */
+  reload(): void {
+    this.#isReloadDue = !this.#isReady;
+    if (this.#isReady) this.#child?.kill('SIGHUP');
+  }
+
+  /** On SIGTERM the server hands over the logs that it leads, so no client waits for an election. */
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    this.#child?.kill('SIGTERM');
+    const timer = this.#options.clock.after(stopMs, () => this.#child?.kill('SIGKILL'));
+    await this.#running;
+    timer.cancel();
+  }
+
+  async #supervise(): Promise<void> {
+    const { clock, log } = this.#options;
+    const { signal } = this.#stopping;
+    for (let pauseMs = restartMs.min; !signal.aborted; pauseMs *= 2) {
+      const startMs = clock.monotonicMs();
+      const cause = await this.#run();
+      if (signal.aborted) return;
+      const isLasting = clock.monotonicMs() - startMs > 2 * restartMs.max;
+      pauseMs = isLasting ? restartMs.min : Math.min(pauseMs, restartMs.max);
+      log.error('the log server has ended, and starts again', { cause, seconds: pauseMs / 1000 });
+      await sleep(clock, pauseMs, signal);
+    }
+  }
+
+  /** Resolves with the cause of the process's end. */
+  #run(): Promise<string> {
+    const { program, folder, log } = this.#options;
+    const command = [program, '--config', folder.path(configName)];
+    // In a process group of its own, the server outlives Ctrl-C until the node has handed over.
+    const child = spawn('/bin/sh', ['-c', tether, 'godwit-log-server', ...command], {
+      stdio: ['ignore', 'ignore', 'pipe', 'pipe'],
+      detached: true,
+    });
+    const line = (child.stdio[3] as Writable).on('error', () => {});
+    this.#child = child;
+    this.#isReloadDue = false;
+    createInterface({ input: child.stderr! }).on('line', text => this.#hear(text));
+    log.info('starting the log server', { pid: child.pid });
+    child.on('exit', () => line.end('\n'));
+    return new Promise<string>(resolve => {
+      child.on('error', error => resolve(error.message));
+      child.on('close', (code, signal) => resolve(signal ?? `exit code ${code}`));
+    }).finally(() => {
+      this.#child = null;
+      this.#isReady = false;
+    });
+  }
+
+  #hear(line: string): void {
+    const [, level = 'ERR', text = line] = /^\[\d+\] \S+ \S+ \[(\w+)\] (.*)$/.exec(line) ?? [];
+    if (text === 'Server is ready') {
+      this.#isReady = true;
+      if (this.#isReloadDue) this.reload();
+    }
+    // A server whose disk was full keeps JetStream off until its next start.
+    if (/^JetStream out of .* DISABLED/.test(text)) this.#child?.kill('SIGTERM');
+    const isRoutine = level === 'INF' || expected.some(part => text.includes(part));
+    if (isRoutine) this.#options.log.debug('log server', { text });
+    else if (level === 'FTL') this.#options.log.error('the log server has failed', { text });
+    else if (level === 'WRN') this.#often.write('warn', 'the log server warns', { text });
+    else this.#often.write('error', 'the log server reports an error', { text });
+  }
+}

@@ -1,0 +1,102 @@
+import { deepEqual, equal, notEqual, ok, rejects } from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
+import { mkdtempSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { systemClock as clock } from '@godwit/runtime';
+import { MemoryLogs } from '@godwit/storage-local/memory-logs';
+import { freePort } from '@godwit/testkit/free-port';
+import { certificatesMissing } from '@godwit/transport/test-certificates';
+import type { ClusterConfig } from '../../config/cluster-config.ts';
+import { Log } from '../../log/log.ts';
+import { foundCluster, pinnedAuthority, prepareJoin } from './enrol.ts';
+import { parseToken } from './join-token.ts';
+import { MachineFolder } from './machine-folder.ts';
+import { memberCalls } from './member-calls.ts';
+import { MemberList } from './member-list.ts';
+import { callMember, openMemberPort } from './member-port.ts';
+import type { Members } from './members.ts';
+
+const skip = await certificatesMissing();
+const dayMs = 24 * 3600 * 1000;
+
+function newFolder(t: TestContext): MachineFolder {
+  const path = mkdtempSync(join(tmpdir(), 'godwit-machine-'));
+  t.after(() => rmSync(path, { recursive: true }));
+  return new MachineFolder(path);
+}
+
+function settingsOf(node: string, port: number): ClusterConfig {
+  return { name: 'test', node, link: `127.0.0.1:${port}` } as ClusterConfig;
+}
+
+/** Runs the member port of a first machine whose token admits one more. */
+async function firstMachine(t: TestContext) {
+  const folder = newFolder(t);
+  const cluster = settingsOf('a', (await freePort()) - 1);
+  const token = parseToken(await foundCluster(folder, cluster, { uses: 1, lifetimeMs: dayMs }));
+  const { members } = folder.readMembers();
+  const list = new MemberList(members, new MemoryLogs().connect().shares, clock, async () => {});
+  const log = new Log({ level: 'silent', format: 'json' }, process.stdout);
+  const parts = { folder, list, own: members.machines[0], clock, log, configFile: undefined };
+  const calls = memberCalls({ ...parts, logs: { servers: [] }, progress: async () => null });
+  const port = await openMemberPort(token.address, folder.pem, calls);
+  t.after(() => port.close());
+  return { folder, cluster, token, list };
+}
+
+test('a token pins the authority, admits a machine, and opens nothing else', { skip }, async t => {
+  const [{ token, list }, other] = [await firstMachine(t), await firstMachine(t)];
+  const { address } = token;
+  await rejects(pinnedAuthority({ ...other.token, address }), /has another authority/);
+  const ca = await pinnedAuthority(token);
+  const terms = { uses: 1, lifetimeMs: dayMs };
+  for (const pem of [{ ca }, { ...other.folder.pem, ca }]) {
+    await rejects(callMember(address, pem, 'token', terms), /needs the certificate of a machine/);
+  }
+  await rejects(callMember(address, { ca }, 'settings', other.token), /does not know this token/);
+  const bad = { name: 'B!', link: 'b:1', server: 'b', secret: token.secret };
+  await rejects(callMember(address, { ca }, 'join', bad), /invalid name/);
+  const enrol = async (folder: MachineFolder, node: string, port: number): Promise<void> =>
+    (await prepareJoin(folder, settingsOf(node, port), token, { ca, replaces: undefined }))();
+  const [second, third] = [newFolder(t), newFolder(t)];
+  await enrol(second, 'b', 2_000);
+  deepEqual(
+    await callMember(address, second.pem, 'members', {}),
+    JSON.parse(JSON.stringify(list.current)),
+  );
+  equal(statSync(second.path('ca.key')).mode & 0o077, 0);
+  await rejects(enrol(third, 'c', 3_000), /used up/);
+  equal(third.isMember, false);
+});
+
+test('a certificate is renewed after 30 of its 90 days, and when it has expired', {
+  skip,
+}, async t => {
+  const { folder, cluster } = await firstMachine(t);
+  equal(await folder.renew(cluster, clock.wallMs() + 29 * dayMs), false);
+  for (const days of [31, 400]) {
+    const before = folder.pem.cert;
+    equal(await folder.renew(cluster, clock.wallMs() + days * dayMs), true);
+    notEqual(folder.pem.cert, before);
+  }
+  const { cert, ca } = folder.pem;
+  ok(new X509Certificate(cert).verify(new X509Certificate(ca).publicKey));
+  equal(new X509Certificate(cert).subjectAltName, 'DNS:a, IP Address:127.0.0.1');
+});
+
+test('changes that race all count, and log servers that lost the list get it back', async () => {
+  const first = { format: 1, version: 1, isFormed: true, homes: 0 } as Members;
+  const listOn = (logs: MemoryLogs, members = first): MemberList =>
+    new MemberList(members, logs.connect().shares, clock, async () => {});
+  const logs = new MemoryLogs();
+  const lists = [listOn(logs), listOn(logs), listOn(logs)];
+  await Promise.all(lists.map(list => list.change(old => ({ ...old, homes: old.homes! + 1 }))));
+  await lists[0].refresh();
+  equal(lists[0].current.homes, 3);
+  const emptied = new MemoryLogs();
+  const [stale, newest] = [listOn(emptied), listOn(emptied, lists[0].current)];
+  for (const list of [stale, newest, stale]) await list.refresh();
+  equal(stale.current.homes, 3);
+});
