@@ -10,15 +10,25 @@ ARG EXTRAS=""
 RUN npm ci --ignore-scripts \
  && node tools/assemble.ts /opt/godwit ${EXTRAS}
 
+# The log server of a cluster's node, from its makers.
+FROM nats:2.15.1-alpine AS log-server
+
 FROM node:24-bookworm-slim
 LABEL org.opencontainers.image.title="Godwit" \
       org.opencontainers.image.description="MQTT 5.0 broker and its tools" \
       org.opencontainers.image.licenses="Apache-2.0"
+# A cluster issues its certificates with OpenSSL.
+RUN apt-get update \
+ && apt-get install --yes --no-install-recommends openssl \
+ && rm -rf /var/lib/apt/lists/*
 # Numbers, so that an orchestrator can see that it is not root.
 RUN install -d -o 1000 -g 1000 -m 0700 /var/lib/godwit \
- && install -d -o 1000 -g 1000 /etc/godwit \
+ && install -d -o 1000 -g 1000 /etc/godwit /etc/godwit-nodes \
  && ln -s /opt/godwit/node_modules/godwit/bin/godwit.js /usr/local/bin/godwit
 COPY --from=build /opt/godwit /opt/godwit
+COPY --from=log-server /usr/local/bin/nats-server /usr/local/bin/nats-server
+# It has the same licence as Godwit, Apache-2.0.
+COPY LICENSE /usr/share/doc/nats-server/LICENSE
 USER 1000:1000
 VOLUME /var/lib/godwit
 EXPOSE 1883

@@ -1,6 +1,7 @@
 /**
- * `node tools/debian-package.ts FOLDER [--arch amd64|arm64]`: makes a package for Debian and its
- * relatives, with its own Node, in a folder that exists. Needs dpkg-deb.
+ * `node tools/debian-package.ts FOLDER [--arch amd64|arm64] [--log-server FILE.deb]`: makes a
+ * package for Debian and its relatives, with its own Node and nats-server, in a folder that exists.
+ * Needs dpkg-deb and APT.
  */
 import { execFileSync } from 'node:child_process';
 import {
@@ -17,6 +18,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { gzipSync } from 'node:zlib';
+import { withLogServer } from './debian-log-server.ts';
 import { assemble } from './distribution/assemble.ts';
 import { processors, retarget, withPackage } from './distribution/other-processor.ts';
 import { sayStep } from './distribution/workspace.ts';
@@ -25,7 +27,7 @@ const root = fileURLToPath(new URL('..', import.meta.url));
 const distribution = join(root, 'distribution');
 const { positionals, values } = parseArgs({
   allowPositionals: true,
-  options: { arch: { type: 'string' } },
+  options: { arch: { type: 'string' }, 'log-server': { type: 'string' } },
 });
 const [target] = positionals;
 if (target === undefined) throw new Error('expected the folder that the package is put into');
@@ -73,6 +75,10 @@ withPackage(`node-linux-${processor.arch}`, node => {
   cpSync(join(node, 'bin/node'), join(lib, 'node'));
   add('usr/share/doc/godwit/LICENSE.node', readFileSync(join(node, 'LICENSE')));
 });
+withLogServer(architecture, values['log-server'], ({ program, licence }) => {
+  add('usr/lib/godwit/nats-server', readFileSync(program), 0o755);
+  add('usr/share/doc/godwit/LICENSE.nats-server', readFileSync(licence));
+});
 add('usr/share/doc/godwit/copyright', readFileSync(join(distribution, 'debian/copyright')));
 const changes = readFileSync(join(root, 'CHANGELOG.md'));
 add('usr/share/doc/godwit/changelog.gz', gzipSync(changes, { level: 9 }));
@@ -104,7 +110,8 @@ Priority: optional
 Depends: adduser, init-system-helpers, libc6 (>= 2.28), libgcc-s1, libstdc++6 (>= 8), openssl
 Description: MQTT 5.0 broker and its tools
  A broker for MQTT 5.0, 3.1.1 and 3.1 that runs as a service, with what
- publishes, subscribes, measures and looks into it. It brings its own Node.
+ publishes, subscribes, measures and looks into it. It brings its own Node,
+ and the nats-server that a cluster needs.
 `,
 );
 

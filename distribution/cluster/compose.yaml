@@ -1,4 +1,5 @@
-# Three nodes, three log servers and a balancer on one machine: docs/operate/cluster-containers.md.
+# Three nodes, three log servers and a balancer on one machine: docs/operate/cluster.md.
+# For a new cluster, machines.yaml is simpler.
 name: godwit-cluster
 
 x-service: &service

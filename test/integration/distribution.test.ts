@@ -1,6 +1,6 @@
 /** The Debian package and the image's recipe. test/system/install runs every kind of install. */
 
-import { deepEqual, equal, match } from 'node:assert/strict';
+import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -50,6 +50,18 @@ suite('the Debian package', { timeout: 900_000, skip: missing }, () => {
       /<script/,
     );
     await server.stop('SIGTERM');
+  });
+
+  test("it brings the image's version of the log server, which a cluster finds", async () => {
+    const { stdout } = await run(join(folder, 'root/usr/lib/godwit/nats-server'), ['--version']);
+    const recipe = readFileSync(join(root, 'distribution/Dockerfile'), 'utf8');
+    equal(/v(\d\S+)/.exec(stdout)?.[1], /^FROM nats:([\d.]+)/m.exec(recipe)?.[1]);
+    const licence = join(folder, 'root/usr/share/doc/godwit/LICENSE.nats-server');
+    match(readFileSync(licence, 'utf8'), /Apache-2/);
+    // The token is looked at only after the log server was found.
+    const args = ['cluster', 'join', 'x', '-c', join(folder, 'godwit.toml')];
+    const env = { ...process.env, NATS_SERVER: '' };
+    await rejects(run(join(folder, 'root/usr/bin/godwit'), args, { env }), /this is no token/);
   });
 
   test('its scripts can be read by a shell, its manual by man', async () => {

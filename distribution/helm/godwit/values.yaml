@@ -29,11 +29,16 @@ secretName: ""
 # env:
 #   GODWIT__LIMITS__CONNECTIONS_MAX: 50000
 
-# Three nodes, each with a log server in its pod: docs/operate/cluster-containers.md.
+# Several nodes: docs/operate/cluster.md. Put `[shutdown] notify = false` into `config` too.
 cluster:
   enabled: false
-  # Brokers that divide the sessions, 1 to 64. With 0, a new cluster has one and an old one keeps its number.
+  # Pods that run their own log server and issue their own certificates, 3 to 64. They join with the
+  # key `token` of the Secret RELEASE-token. With 0, three pods have a container for NATS each.
+  machines: 0
+  # Brokers that divide the sessions, 1 to 64. With 0, one for each of `machines`; without
+  # those, a new cluster has one and an old one keeps its number.
   homes: 0
+  # The remaining keys are for `machines: 0`.
   # A Secret with ca.crt, tls.crt and tls.key for the nodes and log servers.
   secretName: ""
   # NATS 2.15 or newer, with sh and wget.

@@ -3,8 +3,36 @@
 {{ if (.Values.cluster).enabled }}true{{ end }}
 {{- end -}}
 
+{{/* "true" if each pod has a container for its log server, instead of running it in the node's. */}}
+{{- define "godwit.hasLogContainer" -}}
+{{- if include "godwit.isCluster" . -}}
+{{- $wanted := not .Values.cluster.machines -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "godwit.name" .) -}}
+{{- $has := false -}}
+{{- range .spec.template.spec.containers }}{{ if eq .name "log-server" }}{{ $has = true }}{{ end }}{{ end -}}
+{{- if and (hasSuffix "-nodes" .spec.serviceName) (ne $wanted $has) -}}
+{{- fail "cluster.machines cannot change from or to 0. Back up the data and restore it into a new release." -}}
+{{- end -}}
+{{- end -}}
+{{ if $wanted }}true{{ end }}
+{{- end -}}
+{{- end -}}
+
+{{/* A first pod that has lost its volume finds the token, and so does not found a second cluster. */}}
+{{- define "godwit.machineCommand" -}}
+- sh
+- -c
+- |
+  own="--keep-config --config /etc/godwit/godwit.toml"
+  token=/etc/godwit-nodes/token
+  if [ "$GODWIT__CLUSTER__NODE" = {{ include "godwit.name" . }}-0 ] && [ ! -e $token ]; then
+    exec godwit cluster init $own --token-file /var/lib/godwit/first-token --minutes 1
+  fi
+  exec godwit cluster join $own --token-file $token
+{{- end -}}
+
 {{- define "godwit.replicas" -}}
-{{ if include "godwit.isCluster" . }}3{{ else }}1{{ end }}
+{{ if include "godwit.isCluster" . }}{{ .Values.cluster.machines | default 3 }}{{ else }}1{{ end }}
 {{- end -}}
 
 {{/* The Service that names the pods. It is immutable, and the two kinds of volumes differ too. */}}
@@ -28,16 +56,22 @@
 - { name: GODWIT_POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
 - { name: GODWIT__CLUSTER__NODE, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
 - { name: GODWIT__CLUSTER__NAME, value: godwit }
+{{- if .Values.cluster.machines }}
+- { name: GODWIT__CLUSTER__LINK, value: "$(GODWIT__CLUSTER__NODE).{{ include "godwit.name" . }}-nodes.{{ .Release.Namespace }}.svc:1884" }
+{{- else }}
 - { name: GODWIT__CLUSTER__LINK, value: "[$(GODWIT_POD_IP)]:1884" }
 - { name: GODWIT__CLUSTER__CA, value: /etc/godwit-nodes/ca.crt }
 - { name: GODWIT__CLUSTER__CERT, value: /etc/godwit-nodes/tls.crt }
 - { name: GODWIT__CLUSTER__KEY, value: /etc/godwit-nodes/tls.key }
+{{- end }}
 - { name: GODWIT__STORAGE__DATA_DIR, value: /var/lib/godwit/data }
 {{- with .Values.cluster.homes }}
 - { name: GODWIT__CLUSTER__HOMES, value: {{ quote . }} }
 {{- end }}
+{{- if not .Values.cluster.machines }}
 {{- range $at, $host := include "godwit.podHosts" . | splitList " " }}
 - { name: GODWIT__CLUSTER__SERVERS__{{ $at }}, value: "nats://{{ $host }}:4222" }
+{{- end }}
 {{- end }}
 {{- end -}}
 

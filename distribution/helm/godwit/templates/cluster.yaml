@@ -1,6 +1,7 @@
 {{- if include "godwit.isCluster" . }}
+{{- $taken := .Values.cluster.machines | empty | ternary (list "1884" "4222" "6222" "8222") (list "1884" "1885" "1886" "1887" "1888") }}
 {{- range $key, $port := .Values.ports }}
-{{- if has (toString $port) (list "1884" "4222" "6222" "8222") }}{{ fail (printf "ports.%s is %v, which the cluster itself uses" $key $port) }}{{ end }}
+{{- if has (toString $port) $taken }}{{ fail (printf "ports.%s is %v, which the cluster itself uses" $key $port) }}{{ end }}
 {{- end }}
 apiVersion: v1
 kind: Service
@@ -14,8 +15,14 @@ spec:
   selector: {{- include "godwit.selector" . | nindent 4 }}
   ports:
     - { name: link, port: 1884 }
+    {{- if .Values.cluster.machines }}
+    - { name: members, port: 1885 }
+    - { name: logs, port: 1886 }
+    - { name: log-routes, port: 1887 }
+    {{- else }}
     - { name: logs, port: 4222 }
     - { name: log-routes, port: 6222 }
+    {{- end }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

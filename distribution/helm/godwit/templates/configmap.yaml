@@ -5,6 +5,6 @@ metadata:
   labels: {{- include "godwit.labels" . | nindent 4 }}
 data:
   godwit.toml: {{ toJson .Values.config }}
-  {{- if include "godwit.isCluster" . }}
+  {{- if include "godwit.hasLogContainer" . }}
   nats.conf: {{ include "godwit.logServerConfig" . | toJson }}
   {{- end }}

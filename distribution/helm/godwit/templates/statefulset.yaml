@@ -1,5 +1,7 @@
 {{- $isCluster := include "godwit.isCluster" . -}}
-# Do not scale this: a single broker shares no data, and a cluster has three log servers.
+{{- $hasLogContainer := include "godwit.hasLogContainer" . -}}
+{{- $isMachine := and $isCluster (not $hasLogContainer) -}}
+# Scale this only through cluster.machines: a single broker shares no data.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -8,7 +10,7 @@ metadata:
 spec:
   replicas: {{ include "godwit.replicas" . }}
   {{- if $isCluster }}
-  # Time for a restarted node to rebuild its copy before the next one stops.
+  # Time for a restarted node to update its copies before the next one stops.
   minReadySeconds: 30
   {{- end }}
   podManagementPolicy: {{ include "godwit.podManagementPolicy" . }}
@@ -19,7 +21,7 @@ spec:
     metadata:
       labels: {{- include "godwit.labels" . | nindent 8 }}
       {{- $checksum := dict "checksum/config" (sha256sum .Values.config) }}
-      {{- if $isCluster }}{{ $_ := set $checksum "checksum/log-server" (include "godwit.logServerConfig" . | sha256sum) }}{{ end }}
+      {{- if $hasLogContainer }}{{ $_ := set $checksum "checksum/log-server" (include "godwit.logServerConfig" . | sha256sum) }}{{ end }}
       annotations: {{ include "godwit.textMap" (merge $checksum (.Values.podAnnotations | default dict)) }}
     spec:
       automountServiceAccountToken: false
@@ -50,7 +52,11 @@ spec:
           {{- if has $tag (list nil "") }}{{ $tag = .Chart.AppVersion }}{{ end }}
           image: {{ printf "%s:%s" .Values.image.repository (include "godwit.text" $tag) | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- if $isMachine }}
+          command: {{- include "godwit.machineCommand" . | nindent 12 }}
+          {{- else }}
           args: [serve, --config, /etc/godwit/godwit.toml, --data-dir, /var/lib/godwit/data]
+          {{- end }}
           env: {{ include "godwit.env" . }}
           ports:
             {{- range $name, $port := .Values.ports }}
@@ -100,10 +106,15 @@ spec:
         {{- if $isCluster }}
             - name: nodes
               mountPath: /etc/godwit-nodes
+        {{- end }}
+        {{- if $hasLogContainer }}
         - {{- include "godwit.logServer" . | nindent 10 }}
         {{- end }}
       volumes:
-        {{- if $isCluster }}
+        {{- if $isMachine }}
+        - name: nodes
+          secret: { secretName: {{ printf "%s-token" (include "godwit.name" .) | quote }}, optional: true }
+        {{- else if $isCluster }}
         - name: nodes
           secret: { secretName: {{ required "cluster.secretName must name a Secret with the nodes' ca.crt, tls.crt and tls.key" .Values.cluster.secretName | quote }} }
         {{- end }}

@@ -1,0 +1,77 @@
+/**
+ * Fetches the nats-server of the Debian package. No stable release of Debian has one that is new
+ * enough, so it comes from sid, through a private APT state: nothing changes system-wide.
+ */
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { sayStep } from './distribution/workspace.ts';
+
+/** distribution/Dockerfile names the same version. */
+const version = '2.15.1';
+
+interface LogServerFiles {
+  readonly program: string;
+  readonly licence: string;
+}
+
+/** @param archive Debian's package of the pinned version; without it, that is downloaded */
+export function withLogServer(
+  architecture: string,
+  archive: string | undefined,
+  use: (files: LogServerFiles) => void,
+): void {
+  const folder = mkdtempSync(join(tmpdir(), 'godwit-log-server-'));
+  try {
+    const file = archive === undefined ? downloadLogServer(folder, architecture) : resolve(archive);
+    const field = (name: string): string =>
+      execFileSync('dpkg-deb', ['--field', file, name], { encoding: 'utf8' }).trim();
+    const found = ['Package', 'Version', 'Architecture'].map(field).join(' ');
+    if (!found.startsWith(`nats-server ${version}-`) || !found.endsWith(` ${architecture}`)) {
+      throw new Error(
+        `found ${found}; expected nats-server ${version} for ${architecture}. ` +
+          'Get it from snapshot.debian.org and name it with --log-server, or move the pin',
+      );
+    }
+    use(unpackLogServer(file, folder));
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+/** Downloads the version that sid has now into `folder`. @returns the path of the archive */
+export function downloadLogServer(folder: string, architecture?: string): string {
+  sayStep('Fetching nats-server from Debian sid');
+  const apt = (...args: string[]): string =>
+    execFileSync('apt-get', args, { cwd: folder, encoding: 'utf8', stdio: 'pipe' });
+  const mirror = apt('indextargets', '--no-release-info', '--format', '$(REPO_URI)')
+    .split('\n')
+    .find(uri => /debian/.test(uri) && !/security/.test(uri));
+  if (mirror === undefined) throw new Error('APT knows no Debian mirror to fetch nats-server from');
+  const state = join(folder, 'apt');
+  mkdirSync(join(state, 'lists', 'partial'), { recursive: true });
+  writeFileSync(join(state, 'sources.list'), `deb ${mirror} sid main\n`);
+  const options = [
+    `Dir::State::lists=${join(state, 'lists')}`,
+    `Dir::Cache=${state}`,
+    `Dir::Etc::sourcelist=${join(state, 'sources.list')}`,
+    'Dir::Etc::sourceparts=-',
+    'Acquire::Languages=none',
+    ...(architecture
+      ? [`APT::Architecture=${architecture}`, `APT::Architectures=${architecture}`]
+      : []),
+  ].flatMap(option => ['-o', option]);
+  apt(...options, 'update');
+  apt(...options, 'download', 'nats-server/sid');
+  rmSync(state, { recursive: true });
+  return join(folder, readdirSync(folder).find(name => name.endsWith('.deb'))!);
+}
+
+export function unpackLogServer(archive: string, folder: string): LogServerFiles {
+  execFileSync('dpkg-deb', ['--extract', archive, folder]);
+  const program = ['sbin', 'bin']
+    .map(bin => join(folder, 'usr', bin, 'nats-server'))
+    .find(existsSync)!;
+  return { program, licence: join(folder, 'usr/share/doc/nats-server/copyright') };
+}
