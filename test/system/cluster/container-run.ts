@@ -21,7 +21,10 @@ export interface Container {
 export interface Deployment {
   /** Texts by their path in the containers. */
   readonly files: Readonly<Record<string, string>>;
-  readonly machines: readonly Readonly<Record<'node' | 'server', Container>>[];
+  /** A node without `server` runs its own log server. */
+  readonly machines: readonly { readonly node: Container; readonly server?: Container }[];
+  /** Runs on the first machine once that serves alone. */
+  readonly afterFirstStart?: string;
   /** Arguments with which `godwit ctl` reaches the API. */
   readonly access: string;
   readonly setup?: Container;
@@ -90,7 +93,7 @@ async function recreate(machines: readonly Machine[]): Promise<void> {
   }
   const records = deployment.machines.map(
     ({ node, server }, at) =>
-      `--host-record=${node.hostName},${server.hostName},${site.machines[at].host}`,
+      `--host-record=${node.hostName},${(server ?? node).hostName},${site.machines[at].host}`,
   );
   await nameServer?.stop();
   nameServer = new Service([
@@ -108,9 +111,14 @@ async function recreate(machines: readonly Machine[]): Promise<void> {
   for (const machine of machines) {
     for (const role of ['node', 'server'] as const) {
       const container = deployment.machines[site.machines.indexOf(machine)][role];
+      if (container === undefined) continue;
       machine[role] = machine.service(...commandLine(machine, container));
       machine[role].start();
     }
+  }
+  if (deployment.afterFirstStart !== undefined && machines.length === site.machines.length) {
+    await until('the first machine serves', () => a.node.output.includes('listening on'));
+    await exec('sh', '-c', deployment.afterFirstStart);
   }
   for (const { node } of machines)
     await until('the node has joined', () => /this node is (a door|the home)/.test(node.output));

@@ -61,7 +61,8 @@ function filesIn(
   );
 }
 
-async function installChart(): Promise<Deployment> {
+/** @param hasOwnServers the nodes run their log servers, as the manual has it */
+async function installChart(hasOwnServers: boolean): Promise<Deployment> {
   await using cleanup = new AsyncDisposableStack();
   const shell = await startControlPlane(cleanup);
   const get = async (what: string) => JSON.parse(await shell.run('kubectl', 'get', what, '-ojson'));
@@ -69,8 +70,9 @@ async function installChart(): Promise<Deployment> {
     shell.run('helm', 'upgrade', 'plant', chartFolder, '--reuse-values', '--set', value);
   await shell.run('kubectl', 'label', 'node/node', 'kubernetes.io/hostname=node');
   symlinkSync(join(root, 'distribution'), join(shell.folder, 'distribution'));
-  shell.write('cluster-values.yaml', guideBlocks('cluster-containers', 'yaml')[0]);
-  await shell.run('sh', '-ec', guideBlocks('cluster-containers', 'sh')[0]);
+  shell.write('cluster-values.yaml', guideBlocks('cluster', 'yaml')[0]);
+  const [install, passToken] = guideBlocks('cluster', 'sh')[1].split('\n');
+  await shell.run('sh', '-ec', hasOwnServers ? install : withCertificates(install));
   // All three are scheduled although none is ready.
   await eventually(async () =>
     equal(await shell.run('kubectl', 'get', 'pods', '-ojsonpath={..nodeName}'), 'node node node'),
@@ -79,15 +81,32 @@ async function installChart(): Promise<Deployment> {
   deepEqual([clusterIP, publishNotReadyAddresses], ['None', true]);
   equal((await get('pdb/plant')).spec.maxUnavailable, 1);
   await rejects(set('cluster.enabled=false'), /cluster.enabled cannot change/);
-  await rejects(set('cluster.secretName='), /cluster.secretName must name/);
+  await rejects(set(`cluster.machines=${hasOwnServers ? 0 : 3}`), /cannot change from or to 0/);
   await rejects(set('podManagementPolicy=OrderedReady'), /needs podManagementPolicy Parallel/);
   await rejects(set('ports.other=1884'), /the cluster itself uses/);
   const pods: Pod[] = (await get('pods')).items;
-  const files = filesIn(shell.folder, '/etc/godwit-nodes', ['ca.crt', 'tls.crt', 'tls.key']);
+  const files: Record<string, string> = {};
   for (const [name, text] of Object.entries<string>((await get('configmap/plant')).data))
     files[`/etc/godwit/${name}`] = text;
+  if (hasOwnServers) {
+    await set('cluster.machines=4');
+    equal((await get('statefulset/plant')).spec.replicas, 4);
+    // No kubelet runs here, so the token goes where the Secret would be mounted.
+    const issue = /-- (.*) \|/.exec(passToken)![1];
+    const afterFirstStart = `${issue} -c /etc/godwit/godwit.toml > /etc/godwit-nodes/new && mv /etc/godwit-nodes/new /etc/godwit-nodes/token`;
+    return {
+      files,
+      machines: pods.map(pod => ({ node: containerOf(pod, 0) })),
+      access: '',
+      afterFirstStart,
+    };
+  }
+  await rejects(set('cluster.secretName='), /cluster.secretName must name/);
   return {
-    files,
+    files: {
+      ...files,
+      ...filesIn(shell.folder, '/etc/godwit-nodes', ['ca.crt', 'tls.crt', 'tls.key']),
+    },
     machines: pods.map(pod => ({ node: containerOf(pod, 0), server: containerOf(pod, 1) })),
     access: '',
     serverProbe: pods[0].spec.containers[1].startupProbe.exec.command,
@@ -95,19 +114,34 @@ async function installChart(): Promise<Deployment> {
   };
 }
 
-async function readComposeFile(): Promise<Deployment> {
+/** Turns the manual's install into one with a container for each log server. */
+function withCertificates(install: string): string {
+  return `key="-newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc"
+openssl req -x509 $key -subj /CN=plant-authority -days 3650 -keyout ca.key -out ca.crt
+openssl req -x509 $key -subj /CN=plant -days 825 -CA ca.crt -CAkey ca.key -keyout tls.key -out tls.crt \\
+  -addext basicConstraints=CA:FALSE \\
+  -addext 'subjectAltName=DNS:plant-0,DNS:plant-1,DNS:plant-2,DNS:*.plant-nodes.default.svc'
+kubectl create secret generic plant-nodes --from-file=ca.crt --from-file=tls.crt --from-file=tls.key
+${install} --set cluster.machines=0,cluster.homes=3,cluster.secretName=plant-nodes`;
+}
+
+async function readComposeFile(file: string): Promise<Deployment> {
   const shell = new Shell(join(root, 'distribution/cluster'));
   const compose = join(condaPrograms('docker-compose=5.5.1'), 'docker-compose');
-  const { services } = JSON.parse(await shell.run(compose, 'config', '--format', 'json'));
+  const { services } = JSON.parse(
+    await shell.run(compose, '-f', file, 'config', '--format', 'json'),
+  );
   const container = (hostName: string): Container => {
-    const { build, command, environment: env = {} } = services[hostName];
-    return { hostName, env, command: build ? ['godwit', ...command] : command };
+    const { build, entrypoint, command, environment: env = {} } = services[hostName];
+    return { hostName, env, command: [...(entrypoint ?? (build ? ['godwit'] : [])), ...command] };
   };
+  const files = filesIn(shell.folder, '/etc/godwit');
+  const config = files[`/etc/godwit/${file === 'compose.yaml' ? 'godwit' : 'machines'}.toml`];
   return {
-    files: filesIn(shell.folder, '/etc/godwit'),
+    files: { ...files, '/etc/godwit/godwit.toml': config },
     machines: ['a', 'b', 'c'].map(name => ({
       node: container(name),
-      server: container(`log-${name}`),
+      server: services[`log-${name}`] && container(`log-${name}`),
     })),
     access: '--token-file /etc/godwit-nodes/token',
     setup: container('secrets'),
@@ -115,10 +149,16 @@ async function readComposeFile(): Promise<Deployment> {
   };
 }
 
+const deployments = {
+  Helm: () => installChart(true),
+  'Helm with containers for NATS': () => installChart(false),
+  Compose: () => readComposeFile('machines.yaml'),
+  'Compose with containers for NATS': () => readComposeFile('compose.yaml'),
+};
 const skip = process.platform !== 'linux' && 'network namespaces need Linux';
 
 suite('a cluster in containers', { concurrency: 2, skip, timeout: 900_000 }, () => {
-  for (const [name, deploy] of Object.entries({ Helm: installChart, Compose: readComposeFile })) {
+  for (const [name, deploy] of Object.entries(deployments)) {
     test(`from ${name} starts, and keeps its data at new addresses`, async t => {
       debianProgram('dnsmasq', 'dnsmasq-base');
       debianProgram('wget');

@@ -1,7 +1,7 @@
 /** MQTT.js publishes numbered QoS 1 messages to two durable sessions: one online, one away. */
 import { deepEqual } from 'node:assert/strict';
 import { systemClock as clock } from '@godwit/runtime';
-import { connect, type MqttClient } from 'mqtt';
+import { connect, type IClientOptions, type MqttClient } from 'mqtt';
 import { until } from './site.ts';
 
 const intervalMs = 10;
@@ -12,13 +12,15 @@ export class NumberedLoad {
   readonly acknowledged: number[] = [];
   readonly #host: string;
   readonly #idOf: (name: string) => string;
+  readonly #login: IClientOptions;
   readonly #received = new Set<number>();
   readonly #online: MqttClient;
   readonly #publisher: MqttClient;
   #isRunning = true;
 
   /** @param idOf returns the client identifier for `publisher`, `online` and `away` */
-  constructor(host: string, idOf: (name: string) => string = String) {
+  constructor(host: string, idOf: (name: string) => string = String, login: IClientOptions = {}) {
+    this.#login = login;
     this.#idOf = idOf;
     this.#host = host;
     this.#online = this.#connect('online', this.#received);
@@ -75,7 +77,12 @@ export class NumberedLoad {
   #connect(name: string, received?: Set<number>): MqttClient {
     const clientId = this.#idOf(name);
     const session = { clientId, clean: false, properties: { sessionExpiryInterval: 3_600 } };
-    return connect(`mqtt://${this.#host}`, { ...session, protocolVersion: 5, resubscribe: false })
+    return connect(`mqtt://${this.#host}`, {
+      ...this.#login,
+      ...session,
+      protocolVersion: 5,
+      resubscribe: false,
+    })
       .on('error', () => {})
       .on('message', (_, payload) => received?.add(Number(payload)));
   }

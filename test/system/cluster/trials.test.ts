@@ -5,6 +5,7 @@ import { runIsolated } from './isolated.ts';
 import { trialProgram } from './trials.ts';
 
 const names = [
+  'init-and-join',
   'each-kill',
   'homes-kill-and-resize',
   'homes-clients-and-flows',

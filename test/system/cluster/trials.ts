@@ -8,6 +8,7 @@ import { flowTrials } from './flow-trials.ts';
 import { homeTrials } from './home-trials.ts';
 import { homesTrials } from './homes-trials.ts';
 import { logServerTrials } from './log-server-trials.ts';
+import { machineTrials } from './machine-trials.ts';
 import { maintenanceTrials } from './maintenance-trials.ts';
 import { presenceTrials } from './presence-trials.ts';
 import { setupTrials } from './setup-trials.ts';
@@ -27,13 +28,17 @@ export const trials: Trials = {
   ...presenceTrials,
   ...balancerTrials,
   ...maintenanceTrials,
+  ...machineTrials,
 };
 export const trialProgram: string = import.meta.filename;
 
 if (import.meta.main) {
   const name = process.argv[2];
   const site = await Site.create();
-  const isLong = name.endsWith('0-kills') || process.env.OUTAGE_SECONDS !== undefined;
+  const isLong =
+    name.endsWith('0-kills') ||
+    name.startsWith('six-machines') ||
+    process.env.OUTAGE_SECONDS !== undefined;
   const aborted = new Promise((_, reject) => {
     if (!isLong) systemClock.after(600_000, () => reject(new Error('the trial hangs')));
     process.on('uncaughtException', reject).on('SIGINT', reject);

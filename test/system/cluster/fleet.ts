@@ -1,0 +1,100 @@
+/** Empty machines with host names, on which the commands of the manual run as it prints them. */
+import { equal, ok } from 'node:assert/strict';
+import { existsSync, readFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import type { ClusterStatus } from '@godwit/admin';
+import { launcher, Machine, type Service } from './machine.ts';
+import { type Site, until } from './site.ts';
+
+const manual = ['cluster.md', 'cluster-operation.md']
+  .map(page => readFileSync(new URL(`../../../docs/operate/${page}`, import.meta.url), 'utf8'))
+  .join('\n');
+
+export class Fleet {
+  /** The machines that belong to the cluster. */
+  members: Machine[] = [];
+  readonly #folder: string;
+  readonly #all: Machine[] = [];
+
+  constructor(site: Site) {
+    ok(!existsSync('/etc/godwit'), 'the commands would change /etc/godwit of this machine');
+    this.#folder = dirname(site.machines[0].folder);
+  }
+
+  /** Makes a machine with one address and an empty folder. */
+  async add(name: string): Promise<Machine> {
+    const machine = await Machine.create(name, 21 + this.#all.length, this.#folder);
+    machine.ip('addr flush dev eth0');
+    machine.ip(`addr add ${machine.host}/24 dev eth0`);
+    this.#all.push(machine);
+    return machine;
+  }
+
+  /** Starts `godwit` in the machine's folder, under the machine's host name. */
+  start(machine: Machine, ...args: string[]): Service {
+    const script = 'hostname "$1" && cd "$2" && shift 2 && exec "$@"';
+    const godwit = [process.execPath, '--conditions=godwit-source', launcher, ...args];
+    const own = ['unshare', '--uts', 'sh', '-c', script, 'sh', machine.name, machine.folder];
+    const service = machine.service(...own, ...godwit);
+    service.start();
+    return service;
+  }
+
+  /** Runs `godwit` to its end. Resolves with the exit code, a space and the output. */
+  async run(machine: Machine, ...args: string[]): Promise<string> {
+    const service = this.start(machine, ...args);
+    return `${await service.exited} ${service.output}`;
+  }
+
+  /** Runs a command that goes on as the node. Resolves with the match once it prints `expected`. */
+  async enrol(machine: Machine, args: readonly string[], expected: RegExp): Promise<string[]> {
+    const { output } = machine.node;
+    const node = this.start(machine, ...args);
+    machine.node = node;
+    if (!this.members.includes(machine)) this.members.push(machine);
+    await until(
+      `${machine.name} prints ${expected}`,
+      () => !node.pid || expected.test(node.output),
+    );
+    const found = expected.exec(node.output);
+    node.output = output + node.output;
+    ok(found, node.output);
+    return found;
+  }
+
+  /** The process of the machine's log server. */
+  serverPid({ node }: Machine): number {
+    return Number([...node.output.matchAll(/starting the log server.*?pid\W+(\d+)/g)].at(-1)![1]);
+  }
+
+  /** Ends both processes of a machine at once, as a power cut does. */
+  async powerOff(machine: Machine): Promise<void> {
+    process.kill(this.serverPid(machine), 'SIGKILL');
+    await machine.node.stop();
+  }
+
+  /** Waits until the cluster lists exactly the members, a home for each, and no problem. */
+  healthy(homes: number = this.members.length): Promise<ClusterStatus> {
+    return until('the cluster is healthy', async () => {
+      const status = await this.members[0].status();
+      const names = this.members.map(({ name }) => name).sort();
+      equal(status.problems.join('; '), '');
+      equal(status.nodes.map(({ name }) => name).join(), names.join());
+      equal(status.servers.length, names.length);
+      equal(status.homes?.length ?? 1, homes);
+      return status.sharesToMove ? undefined : status;
+    });
+  }
+
+  /** The last lines of every machine. */
+  logs(): string {
+    const tail = (text: string): string => text.split('\n').slice(-40).join('\n');
+    return this.#all.map(({ name, node }) => `--- ${name}\n${tail(node.output)}`).join('');
+  }
+}
+
+/** The arguments of a command that the manual must print, with its placeholders filled in. */
+export function printed(command: string, values: Readonly<Record<string, string>> = {}): string[] {
+  ok(new RegExp(`godwit ${command}( +#|\`|$)`, 'm').test(manual), `the manual lacks "${command}"`);
+  return command.split(' ').map(word => values[word] ?? word);
+}

@@ -1,0 +1,74 @@
+/** Measures what the busiest log server of a cluster stores and processes for a fixed load. */
+import { equal } from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { systemClock as clock, sleep } from '@godwit/runtime';
+import type { IClientOptions } from 'mqtt';
+import type { Fleet } from './fleet.ts';
+import type { Machine } from './machine.ts';
+import { clientOf, until } from './site.ts';
+
+const devices = 240;
+const rounds = 20;
+const roundMs = 1_000;
+const burst = 10;
+const payload = Buffer.alloc(1_000, 'x');
+const tickMs = 10;
+
+export interface ServerWork {
+  readonly storedBytes: number;
+  readonly storedRecords: number;
+  readonly receivedBytes: number;
+  readonly processorMs: number;
+}
+
+/**
+ * Each device has a durable session, and sends QoS 1 messages to the next device's own topic.
+ * @returns for each figure, that of the server that has most of it
+ */
+export async function busiestServer(fleet: Fleet, login: IClientOptions): Promise<ServerWork> {
+  let received = 0;
+  const clients = await Promise.all(
+    Array.from({ length: devices }, async (_, n) => {
+      const machine = fleet.members[n % fleet.members.length];
+      const client = await clientOf(machine, { ...login, clientId: `device-${n}` });
+      await client.subscribeAsync(`devices/${n}`, { qos: 1 });
+      return client.on('message', () => {
+        received += 1;
+      });
+    }),
+  );
+  const read = () => Promise.all(fleet.members.map(machine => workOf(fleet, machine)));
+  const before = await read();
+  await Promise.all(
+    clients.map(async (client, n) => {
+      await sleep(clock, (n * roundMs) / devices);
+      for (let round = 0; round < rounds; round += 1) {
+        const send = () => client.publishAsync(`devices/${(n + 1) % devices}`, payload, { qos: 1 });
+        await Promise.all([sleep(clock, roundMs), ...Array.from({ length: burst }, send)]);
+      }
+    }),
+  );
+  await until('all have arrived', () => received === devices * rounds * burst);
+  const after = await read();
+  await Promise.all(clients.map(client => client.endAsync()));
+  const most = (key: keyof ServerWork): number =>
+    Math.max(...after.map((work, at) => work[key] - before[at][key]));
+  const keys = Object.keys(after[0]) as (keyof ServerWork)[];
+  return Object.fromEntries(keys.map(key => [key, most(key)])) as unknown as ServerWork;
+}
+
+async function workOf(fleet: Fleet, machine: Machine): Promise<ServerWork> {
+  const script = `Promise.all(['jsz', 'varz'].map(page => fetch('http://127.0.0.1:1888/' + page)
+    .then(answer => answer.json()))).then(pages => console.log(JSON.stringify(pages)))`;
+  const reader = machine.service(process.execPath, '--eval', script);
+  reader.start();
+  equal(await reader.exited, 0, reader.output);
+  const [jsz, varz] = JSON.parse(reader.output);
+  const stat = readFileSync(`/proc/${fleet.serverPid(machine)}/stat`, 'utf8').split(' ');
+  return {
+    storedBytes: jsz.bytes,
+    storedRecords: jsz.messages,
+    receivedBytes: varz.in_bytes,
+    processorMs: (Number(stat[13]) + Number(stat[14])) * tickMs,
+  };
+}
