@@ -17,7 +17,6 @@ import {
   unpackSettings,
   withDefaults,
 } from '@godwit/server/cluster';
-import { serve } from '../commands/serve.ts';
 import { say } from '../ctl/ctl-command.ts';
 import { ExitCode } from '../exit-code.ts';
 import { shellWord } from '../run-program.ts';
@@ -58,7 +57,10 @@ export interface JoinFlags extends EnrolFlags {
   readonly overwrite?: boolean;
 }
 
-export async function initCluster(flags: InitFlags): Promise<number> {
+/** Runs `godwit serve` with a configuration file. Resolves with the exit code. */
+export type Serve = (configFile: string) => Promise<number>;
+
+export async function initCluster(flags: InitFlags, serve: Serve): Promise<number> {
   const place = await findPlace(flags);
   const { configFile, dataDir, machine } = place;
   await enrol(place, flags, async rollback => {
@@ -87,10 +89,14 @@ export async function initCluster(flags: InitFlags): Promise<number> {
     );
     showToken(token, flags);
   });
-  return start(place, flags);
+  return start(place, flags, serve);
 }
 
-export async function joinCluster(text: string | undefined, flags: JoinFlags): Promise<number> {
+export async function joinCluster(
+  text: string | undefined,
+  flags: JoinFlags,
+  serve: Serve,
+): Promise<number> {
   const place = await findPlace(flags);
   const { configFile, machine } = place;
   await enrol(place, flags, async rollback => {
@@ -115,7 +121,7 @@ export async function joinCluster(text: string | undefined, flags: JoinFlags): P
     const kept = await machine.setDataAside(systemClock.wallMs());
     if (kept !== null) say(`Its earlier data is not part of the cluster, and is now in ${kept}`);
   });
-  return start(place, flags);
+  return start(place, flags, serve);
 }
 
 /** Runs `steps` unless the machine is a member already, and undoes them if they fail. */
@@ -204,7 +210,7 @@ function tokenIn(file: string | undefined): Promise<string> {
 }
 
 /** Starts the service and follows the join. Without systemd, this process becomes the node. */
-async function start(place: MachinePlace, flags: EnrolFlags): Promise<number> {
+async function start(place: MachinePlace, flags: EnrolFlags, serve: Serve): Promise<number> {
   const { configFile, isService, machine } = place;
   const command = isService
     ? 'systemctl restart godwit'
@@ -212,7 +218,7 @@ async function start(place: MachinePlace, flags: EnrolFlags): Promise<number> {
   if (!flags.start || !isService)
     say(`${flags.start ? 'Next time, start' : 'Start'} it with: ${command}`);
   if (!flags.start) return ExitCode.success;
-  if (!isService) return serve({ config: configFile });
+  if (!isService) return serve(configFile);
   startService(new Rollback());
   await new ClusterCaller(machine).follow();
   say('The service godwit is running; "godwit cluster status" shows a cluster of three or more.');

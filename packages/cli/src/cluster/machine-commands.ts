@@ -1,11 +1,13 @@
 /** The command lines of `godwit cluster` with which machines come and go. */
 import type { Command } from 'commander';
 import { integer } from '../arguments/numbers.ts';
+import type { Serve } from './enrol-machine.ts';
 
 /** @param choose receives the action that the command line names */
 export function addMachineCommands(
   parser: Command,
   choose: (run: () => Promise<number>) => void,
+  serve: Serve,
 ): void {
   const add = (usage: string, summary: string): Command =>
     parser
@@ -32,12 +34,12 @@ export function addMachineCommands(
   const changes = () => import('./machine-changes.ts');
   issuing(
     enrolling('init', 'Makes this broker, with its data, the first machine of a cluster.'),
-  ).action(flags => choose(async () => (await enrol()).initCluster(flags)));
+  ).action(flags => choose(async () => (await enrol()).initCluster(flags, serve)));
   enrolling('join [token]', "Adds this machine to a cluster, with that cluster's settings.")
     .option('--token-file <file>', 'read the token from this file')
     .option('--replace <node>', 'take the place of a dead machine')
     .option('--overwrite', "replace this machine's own settings, keeping a copy")
-    .action((token, flags) => choose(async () => (await enrol()).joinCluster(token, flags)));
+    .action((token, flags) => choose(async () => (await enrol()).joinCluster(token, flags, serve)));
   issuing(add('token', 'Prints a new token for "join".')).action(flags =>
     choose(async () => (await changes()).newToken(flags)),
   );

@@ -47,7 +47,9 @@ export function clusterCommand(): CliCommand {
   const choose = (chosen: typeof run): void => {
     run = chosen;
   };
-  addMachineCommands(parser, choose);
+  addMachineCommands(parser, choose, async file =>
+    (await import('./serve.ts')).serve({ config: file }),
+  );
   addAccessOptions(
     action('status', 'Shows nodes and log servers; exits with 1 if there is a problem.'),
   )
