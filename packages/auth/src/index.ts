@@ -8,6 +8,7 @@ export {
 } from './acl/acl-rule.ts';
 export { type AclRefusal, Authorizer } from './acl/authorizer.ts';
 export type { AclDecision, ClientAcl } from './acl/client-acl.ts';
+export { covers, overlaps } from './acl/filter-relations.ts';
 export { Identity, type IdentityOptions, identityOf } from './acl/identity.ts';
 export { parseMosquittoAcl } from './acl/mosquitto-acl.ts';
 export {

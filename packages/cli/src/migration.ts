@@ -4,6 +4,7 @@ import { inspectStore, type MigrationReport } from '@godwit/server/data';
 
 /** The files of a data directory with one home and no flows. */
 const plainData = /^(godwit\.json|lock.*|(accept|state)-\d+\.log|lost\+found)$/;
+const usersShownMax = 5;
 
 /**
  * Whether replacing the folder's content would lose anything. A broker that has only started, or
@@ -17,7 +18,33 @@ export async function holdsData(dataDir: string): Promise<boolean> {
   return Object.values(counts).reduce((sum, count) => sum + count) > presenceMessages;
 }
 
-export function reportText({ version, counts, left }: MigrationReport, isVerbose: boolean): string {
+export function reportText(report: MigrationReport, isVerbose: boolean): string {
+  const lines = [
+    ...(report.version === 0 ? [] : dataLines(report, isVerbose)),
+    ...(report.dynsec === undefined ? [] : accessLines(report.dynsec, isVerbose)),
+  ];
+  return `${lines.join('\n')}\n`;
+}
+
+function accessLines(report: NonNullable<MigrationReport['dynsec']>, isVerbose: boolean): string[] {
+  const { users, ruleSets, narrower, notes } = report;
+  const lines = [`dynamic security: taken over as ${users} users and ${ruleSets} rule sets`];
+  if (narrower.length > 0) lines.push('rights that have become narrower');
+  for (const { users, action, topic, why } of narrower) {
+    const names = (isVerbose ? users : users.slice(0, usersShownMax)).map(name =>
+      name === null ? 'anonymous clients' : JSON.stringify(name),
+    );
+    if (names.length < users.length) names.push(`${users.length - names.length} more`);
+    lines.push(
+      `  ${action}${topic && ` ${JSON.stringify(topic)}`} for ${names.join(', ')}`,
+      `    ${why}`,
+    );
+  }
+  if (notes.length > 0) lines.push('other differences', ...notes.map(note => `  ${note}`));
+  return lines;
+}
+
+function dataLines({ version, counts, left }: MigrationReport, isVerbose: boolean): string[] {
   const { session, subscription, message, retained, unpublished } = counts;
   const lines = [
     `version ${version} of mosquitto.db: taken over`,
@@ -32,5 +59,5 @@ export function reportText({ version, counts, left }: MigrationReport, isVerbose
     // Quote the names: they may contain anything, including line feeds.
     if (isVerbose) for (const { what } of items) lines.push(`    ${JSON.stringify(what)}`);
   }
-  return `${lines.join('\n')}\n`;
+  return lines;
 }

@@ -71,24 +71,34 @@ async function migrate(values: Values): Promise<number> {
     },
     dirname(resolve(config)),
   );
-  const { unmapped, closed = [], bridgeNotes = [], secrets = [] } = mapped;
+  const {
+    unmapped,
+    closed = [],
+    bridgeNotes = [],
+    secrets = [],
+    accessNotes = [],
+    dynsecFile: dynsec,
+  } = mapped;
   const taken = secrets.find(({ path }) => !replace && existsSync(path));
   if (taken) throw new UsageError(`${taken.path} is there already; move it, or use --replace`);
-  const report = db === undefined ? null : await migrateData(db, values);
+  const report = (db ?? dynsec) === undefined ? null : await migrateData(dynsec, values);
   if (hasConfig) writeForBroker(config, mapped.toml);
   for (const { path, text } of secrets) {
     rmSync(path, { force: true });
     writeForBroker(path, text);
   }
   if (values.json === true) {
-    process.stdout.write(`${JSON.stringify({ ...report, unmapped, closed, bridgeNotes })}\n`);
+    process.stdout.write(
+      `${JSON.stringify({ ...report, unmapped, closed, bridgeNotes, ...(dynsec && { accessNotes }) })}\n`,
+    );
     return ExitCode.success;
   }
   if (report !== null) process.stdout.write(reportText(report, values.verbose === true));
   if (hasConfig) {
     const end = unmapped.length > 0 ? ', see its end' : '';
     process.stdout.write(`${config}: ${unmapped.length} settings without equivalent${end}\n`);
-    for (const sentence of [...closed, ...bridgeNotes]) process.stdout.write(`${sentence}\n`);
+    for (const sentence of [...closed, ...accessNotes, ...bridgeNotes])
+      process.stdout.write(`${sentence}\n`);
     for (const { file, line, text } of values.verbose ? unmapped : []) {
       process.stdout.write(`  ${file}, line ${line}: ${text}\n`);
     }
@@ -100,12 +110,18 @@ async function migrate(values: Values): Promise<number> {
   return ExitCode.success;
 }
 
-async function migrateData(db: string, values: Values): ReturnType<typeof migrateMosquitto> {
-  const { dataDir, config } = values;
+async function migrateData(
+  dynsec: string | undefined,
+  values: Values,
+): ReturnType<typeof migrateMosquitto> {
+  const { db, dataDir, config } = values;
   const isForService = resolve(dataDir) === serviceDataDir;
   try {
     const replace = values.replace === true || !(await holdsData(dataDir));
-    return await withProgress(`reading ${db}`, migrateMosquitto({ db, dataDir, replace }));
+    return await withProgress(
+      `reading ${db ?? dynsec}`,
+      migrateMosquitto({ db, dynsec, dataDir, replace }),
+    );
   } finally {
     handOverData(dataDir, serviceUserOf(isForService ? '/etc/godwit/godwit.toml' : config));
   }

@@ -121,7 +121,7 @@ async function carryOut(
     else say('Mosquitto is stopped and disabled. Its files are unchanged.');
     say('The service godwit is running, and starts with the machine.');
   } else say(`Start:      godwit serve -c ${shellWord(configFile)}`);
-  if (isNew) sayNextSteps(plan);
+  if (isNew) sayNextSteps(plan, adminPort);
   if (adminPort !== undefined) say(`Dashboard:  http://127.0.0.1:${adminPort}`);
   if (isNew && flags.mosquitto === undefined && installedMosquitto(plan.root))
     say('Mosquitto is installed too. "godwit setup --mosquitto --replace" takes it over instead.');
@@ -166,7 +166,7 @@ function urlsOf({ tls, port, plainPort }: Plan, name: string): string[] {
   return plainPort === undefined ? [first] : [first, `mqtt://${host}:${plainPort}`];
 }
 
-function sayNextSteps(plan: Plan): void {
+function sayNextSteps(plan: Plan, adminPort: number | undefined): void {
   const { folder, login, tls, isService } = plan;
   const ca = tls === 'own' ? join(folder, 'ca.pem') : undefined;
   const sudo = isService ? 'sudo ' : '';
@@ -176,7 +176,10 @@ function sayNextSteps(plan: Plan): void {
     if (login) words.push('-u', login.username, '-P', 'PASSWORD');
     say(`Connect:    godwit probe ${words.map(shellWord).join(' ')}`);
   }
-  if (login) say(`Add a user: ${sudo}godwit passwd ${shellWord(join(folder, 'users'))} NAME`);
+  if (login) {
+    const admin = `--user ${shellWord(login.username)} --url http://127.0.0.1:${adminPort}`;
+    say(`Add a user: godwit ctl add-user NAME --allow 'publish,subscribe:home/#' ${admin}`);
+  }
   if (ca) say(`Trust:      copy ${ca} to the devices that use TLS`);
   if (ca) say(`Renew:      ${sudo}godwit setup --renew, within 825 days`);
 }

@@ -9,6 +9,12 @@ export interface Administration {
 
 const quoted = (text: string): string => JSON.stringify(text);
 
+export const storeText = `
+# The users that you add in the dashboard or with "godwit ctl add-user".
+[[authenticators]]
+type = "store"
+`;
+
 export function configText(plan: Plan, usersFile: string, admin: Administration): string {
   const { host, port, plainPort, tls, cert, key, dataDir, login } = plan;
   const secured = `type = "mqtts"
@@ -23,11 +29,15 @@ host = ${quoted(host)}
 port = ${plainPort}
 `;
   const passwords = `
-# Every client needs a password. Add users with "godwit passwd FILE NAME".
-# Each user may use all topics until you add [acl].
+# Every client needs a password. "godwit passwd FILE NAME" adds users to this file.
 [[authenticators]]
 type = "password"
 file = ${quoted(usersFile)}
+${storeText}
+# Stored users may do only what their own rules and the rule sets allow.
+# The users of the file may use all topics; with store = true the rules bind them too.
+[acl]
+store = "users"
 `;
   return `# Written by godwit setup. "godwit config reference" explains every key.
 

@@ -12,9 +12,13 @@ import type { Plan } from './plan.ts';
 export async function proveConfig(plan: Plan, file: string): Promise<void> {
   const config = await loadConfig({ file });
   if (plan.tls !== 'none') checkCertificate(plan);
-  const { storage, admin } = defaultConfig;
+  const { storage, admin, acl } = defaultConfig;
+  const authenticators = config.authenticators.filter(({ type }) => type !== 'store');
   const listeners = config.listeners.map(one => ({ ...one, host: '127.0.0.1', port: 0 }));
-  const server = await Server.start({ ...config, listeners, storage, admin }, { write() {} });
+  const server = await Server.start(
+    { ...config, listeners, authenticators, acl, storage, admin },
+    { write() {} },
+  );
   try {
     for (const url of server.urls) await proveLogin(url, plan.login);
   } finally {

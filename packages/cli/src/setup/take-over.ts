@@ -15,7 +15,7 @@ import { handOverData, writeForBroker } from '../service-user/ownership.ts';
 import { asUser, type ServiceUser } from '../service-user/service-user.ts';
 import { UsageError } from '../usage-error.ts';
 import { administration, replaceConfig } from './config-file.ts';
-import { adminText } from './config-text.ts';
+import { adminText, storeText } from './config-text.ts';
 import type { Takeover } from './plan.ts';
 import type { Rollback } from './rollback.ts';
 import { disableUnit, isLive, stopService } from './service.ts';
@@ -36,7 +36,7 @@ export async function takeOverMosquitto(
   const { folder, configFile, dataDir, login } = plan;
   const conf = await withCopies(await readMosquittoConf(plan.mosquittoConf), plan, user, rollback);
   const mapped = mapMosquittoConf(conf, dataDir, {}, folder);
-  const { unmapped, closed = [], bridgeNotes = [], secrets = [] } = mapped;
+  const { unmapped, closed = [], bridgeNotes = [], secrets = [], accessNotes = [] } = mapped;
   if (closed.length > 0) {
     const advice = '"godwit migrate mosquitto" converts the rest, for you to complete by hand';
     throw new UsageError([...closed, advice].join('\n'));
@@ -46,10 +46,14 @@ export async function takeOverMosquitto(
     writeForBroker(path, text);
   }
   const admin = login && (await administration(configFile, login));
-  replaceConfig(configFile, mapped.toml + (admin ? adminText(admin) : ''), rollback);
+  replaceConfig(
+    configFile,
+    mapped.toml + (admin ? adminText(admin) + storeFor(mapped.toml) : ''),
+    rollback,
+  );
   if (unmapped.length > 0)
     say(`Settings without an equivalent: ${unmapped.length}. The end of ${configFile} lists them.`);
-  for (const note of bridgeNotes) say(note);
+  for (const note of [...accessNotes, ...bridgeNotes]) say(note);
   handOverData(dataDir, user);
   // The folder of a rehearsal may be closed to the service's user.
   await loadAsUser(isLive(plan) ? user : undefined, { file: configFile });
@@ -58,9 +62,17 @@ export async function takeOverMosquitto(
     disableUnit('mosquitto.service', rollback);
     stopService();
   }
-  await takeData(conf, plan, rollback);
+  await takeData(savedData(conf, plan), mapped.dynsecFile, plan, rollback);
   handOverData(dataDir, user);
   return admin?.port;
+}
+
+/** Where one password file guards all listeners, the dashboard may add users beside it. */
+function storeFor(toml: string): string {
+  const { length } = toml.match(/^\[\[authenticators\]\]$/gm) ?? [];
+  return length === 1 && /^type = "password"\nfile = .*\n(?!listeners)/m.test(toml)
+    ? storeText
+    : '';
 }
 
 /** Copies the files that the broker needs into its folder. @returns the lines, naming the copies */
@@ -89,11 +101,8 @@ async function withCopies(
   return lines;
 }
 
-async function takeData(
-  conf: readonly ConfLine[],
-  { dataDir, mosquittoConf }: Takeover,
-  rollback: Rollback,
-): Promise<void> {
+/** The path of `mosquitto.db`; undefined if there is none. @throws UsageError while Mosquitto runs */
+function savedData(conf: readonly ConfLine[], { mosquittoConf }: Takeover): string | undefined {
   const settings = new Map(conf.map(settingOf));
   const location = settings.get('persistence_location') ?? '';
   const db = resolve(location, settings.get('persistence_file') ?? 'mosquitto.db');
@@ -101,21 +110,29 @@ async function takeData(
     !/^(true|1)/.test(settings.get('persistence') ?? settings.get('retained_persistence') ?? '')
   ) {
     say('Mosquitto has no persistence, so there is no data to take over.');
-    return;
+    return undefined;
   }
   if (isRunning(settings.get('pid_file')) || isRunningWith(mosquittoConf))
     throw new UsageError('Mosquitto is running; stop it, so that it saves its data');
-  if (!existsSync(db)) {
-    say(`There is no ${db}, so there is no data to take over.`);
-    return;
-  }
+  if (existsSync(db)) return db;
+  say(`There is no ${db}, so there is no data to take over.`);
+  return undefined;
+}
+
+async function takeData(
+  db: string | undefined,
+  dynsec: string | undefined,
+  { dataDir }: Takeover,
+  rollback: Rollback,
+): Promise<void> {
+  if ((db ?? dynsec) === undefined) return;
   if (await holdsData(dataDir)) {
     throw new UsageError(
       `${dataDir} already holds sessions or messages; move ${shellWord(dataDir)} away first`,
     );
   }
-  const migrating = migrateMosquitto({ db, dataDir, replace: true });
-  const report = await withProgress(`reading ${db}`, migrating).catch((error: Error) => {
+  const migrating = migrateMosquitto({ db, dynsec, dataDir, replace: true });
+  const report = await withProgress(`reading ${db ?? dynsec}`, migrating).catch((error: Error) => {
     if (!error.message.startsWith(`${db}, byte `)) throw error;
     throw new UsageError(
       `${error.message}; restore that file from a backup, or move it away to take over only settings and users`,

@@ -4,7 +4,7 @@ import { isIP, isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { mountPointFault } from '@godwit/broker';
 import type { AuthenticatorConfig, ListenerConfig } from '../config/config.ts';
-import type { ConfSection } from './conf-section.ts';
+import type { ConfSection, Setting } from './conf-section.ts';
 
 type Keys = Partial<ListenerConfig>;
 
@@ -14,6 +14,8 @@ export interface MappedListener {
   readonly allowAnonymous: NonNullable<ListenerConfig['allowAnonymous']>;
   readonly authenticator: Partial<AuthenticatorConfig> | undefined;
   readonly aclFile: string | undefined;
+  /** The file of the dynamic security plugin, if the listener uses that. */
+  readonly dynsecFile?: string | undefined;
 }
 
 export interface ListenerSections {
@@ -42,8 +44,11 @@ const unsupported: Readonly<Record<string, string>> = {
 /** @throws SettingError if the listener has to stay closed */
 export function mapListener(sections: ListenerSections): MappedListener {
   const { own, security, global, isLocalOnly } = sections;
+  const dynsecFile = dynsecFileOf(sections);
   for (const section of [own, security, global]) {
-    const found = section.find(...Object.keys(unsupported));
+    const found = section.settings.findLast(
+      one => Object.hasOwn(unsupported, one.name) && !(dynsecFile && isDynsec(one)),
+    );
     if (found !== undefined) section.reject(found.name, unsupported[found.name]);
   }
   const tls = tlsKeys(own);
@@ -51,15 +56,41 @@ export function mapListener(sections: ListenerSections): MappedListener {
   const tables = addresses(own, tls !== undefined, isLocalOnly).map(one => ({ ...one, ...keys }));
   const certificate = tls && certificateAuthenticator(own, tls);
   const file = security.path('password_file');
+  if (dynsecFile !== undefined) {
+    const beside = 'cannot be migrated beside the dynamic security plugin';
+    const other = security.find('password_file', 'acl_file');
+    if (other !== undefined) security.reject(other.name, beside);
+    if (certificate)
+      own.reject(own.find('use_identity_as_username', 'use_subject_as_username')!.name, beside);
+  }
+  const passwords = dynsecFile ? ({ type: 'store' } as const) : undefined;
   const general = security.flag('allow_anonymous');
   const isOpen = own.flag('listener_allow_anonymous') ?? general ?? isLocalOnly;
   const whenOpen = isLocalOnly ? 'loopback' : 'always';
   return {
     tables,
     allowAnonymous: isOpen && certificate === undefined ? whenOpen : 'never',
-    authenticator: certificate ?? (file === undefined ? undefined : { type: 'password', file }),
+    authenticator: certificate ?? (file === undefined ? passwords : { type: 'password', file }),
     aclFile: security.path('acl_file'),
+    dynsecFile,
   };
+}
+
+function isDynsec({ name, value }: Setting): boolean {
+  const isPlugin = /^(auth_|global_)?plugin$/.test(name);
+  return isPlugin && /mosquitto_dynamic_security\.(so|dll|dylib)(\s|$)/.test(value);
+}
+
+/** Undefined unless the listener uses the dynamic security plugin. @throws SettingError */
+function dynsecFileOf({ own, security, global }: ListenerSections): string | undefined {
+  const section = [security, global].find(({ settings }) => settings.some(isDynsec));
+  if (section === undefined) return undefined;
+  const { name } = section.settings.find(isDynsec)!;
+  section.all(name);
+  const [file] = [section, security, own].flatMap(
+    one => one.path('plugin_opt_config_file') ?? one.path('auth_opt_config_file') ?? [],
+  );
+  return file ?? section.reject(name, 'needs plugin_opt_config_file');
 }
 
 function addresses(own: ConfSection, isTls: boolean, isLocalOnly: boolean): Keys[] {

@@ -1,8 +1,9 @@
-/** Makes a data directory from a `mosquitto.db`. */
+/** Makes a data directory from a `mosquitto.db` and the file of the dynamic security plugin. */
 import { readFile } from 'node:fs/promises';
-import { ArchiveWriter, Broker, defaultLimits } from '@godwit/broker';
+import { type ArchiveRecord, ArchiveWriter, Broker, defaultLimits } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
 import { fillFolder, withEngine } from '../data/data-folder.ts';
+import type { DynsecReport } from './map-dynsec.ts';
 import { MosquittoDbError, readMosquittoDb } from './mosquitto-db.ts';
 import {
   type ArchivedContentWithRetain,
@@ -13,7 +14,9 @@ import {
 
 export interface MigrateOptions {
   /** Path of `mosquitto.db`. The whole file is read into memory, up to 2 GiB. */
-  readonly db: string;
+  readonly db?: string | undefined;
+  /** Path of the dynamic security plugin's JSON file. */
+  readonly dynsec?: string | undefined;
   readonly dataDir: string;
   /** Whether to replace existing data in `dataDir`. */
   readonly replace: boolean;
@@ -21,6 +24,7 @@ export interface MigrateOptions {
 
 /** The result of a migration. */
 export interface MigrationReport {
+  /** The version of `mosquitto.db`; 0 without one. */
   readonly version: number;
   readonly counts: {
     session: number;
@@ -33,6 +37,7 @@ export interface MigrationReport {
     unpublished: number;
   };
   readonly left: readonly LeftBehind[];
+  readonly dynsec?: DynsecReport;
 }
 
 /**
@@ -42,8 +47,14 @@ export interface MigrationReport {
  */
 export async function migrateMosquitto(options: MigrateOptions): Promise<MigrationReport> {
   const { db: file, dataDir, replace } = options;
-  const db = parse(file, await readFile(file));
-  const found = mosquittoRecords(db, systemClock.wallMs());
+  const db = file === undefined ? null : parse(file, await readFile(file));
+  const found = db
+    ? mosquittoRecords(db, systemClock.wallMs())
+    : { records: [], left: [], unpublished: [] };
+  const access =
+    options.dynsec === undefined
+      ? null
+      : (await import('./map-dynsec.ts')).mapDynsec(options.dynsec);
   const { left, unpublished } = found;
   const counts = {
     session: 0,
@@ -54,10 +65,10 @@ export async function migrateMosquitto(options: MigrateOptions): Promise<Migrati
     unpublished: unpublished.length,
   };
   await fillFolder(dataDir, replace, async staging => {
-    await write(staging, found, counts);
+    await write(staging, found, access?.records ?? [], counts);
     if (unpublished.length > 0) await publishAll(staging, unpublished);
   });
-  return { version: db.version, counts, left };
+  return { version: db?.version ?? 0, counts, left, ...(access && { dynsec: access.report }) };
 }
 
 function parse(file: string, bytes: Buffer): ReturnType<typeof readMosquittoDb> {
@@ -72,6 +83,7 @@ function parse(file: string, bytes: Buffer): ReturnType<typeof readMosquittoDb> 
 async function write(
   staging: string,
   { records }: MosquittoRecords,
+  access: readonly ArchiveRecord[],
   counts: Record<string, number>,
 ): Promise<void> {
   await withEngine(staging, async engine => {
@@ -81,6 +93,7 @@ async function write(
       await writer.add(record);
       counts[record.kind] += 1;
     }
+    for (const record of access) await writer.add(record);
     await writer.finish();
   });
 }

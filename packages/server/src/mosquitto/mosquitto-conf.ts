@@ -22,6 +22,10 @@ export interface MappedConf {
   readonly bridgeNotes?: readonly string[];
   /** The password files of bridges, which the caller has to write. */
   readonly secrets?: readonly SecretFile[];
+  /** The file of the dynamic security plugin, which the caller has to migrate into the data. */
+  readonly dynsecFile?: string | undefined;
+  /** One sentence for each listener whose clients may do less than before. */
+  readonly accessNotes?: readonly string[];
 }
 
 /** Mosquitto files that Godwit reads without conversion. */
@@ -59,7 +63,7 @@ export function mapMosquittoConf(
 ): MappedConf {
   const parsed = parseMosquittoConf(conf);
   const { global, defaultListener, listeners, bridges } = parsed;
-  const { open, closed } = mapListeners(parsed);
+  const { open, closed, bound } = mapListeners(parsed);
   const limits = mapLimits(global, [...open.keys()]);
   const hasNoRetain = /^(false|0)/.test(global.all('retain_available').at(-1) ?? '');
   const queueQos0 = /^(true|1)/.test(global.all('queue_qos0_messages').at(-1) ?? '');
@@ -83,20 +87,26 @@ export function mapMosquittoConf(
       one => !irrelevant.includes(one.name) && !sections.some(({ migrated }) => migrated.has(one)),
     )
     .map(shownLine);
+  const dynsecFile = open.values().find(one => one.dynsecFile)?.dynsecFile;
+  if (dynsecFile !== undefined && (files.passwordFile ?? files.aclFile) !== undefined) {
+    throw new Error('a password or ACL file cannot be migrated beside the dynamic security plugin');
+  }
   const lines = unmapped.map(({ file, line, text }) => `${file}, line ${line}: ${text}`);
   const parts = [
     comment('Closed', closed),
+    comment('Narrower', bound),
     comment('Bridges', bridgeNotes),
     stringify(tables).trim(),
     comment('Without equivalent', lines),
   ];
   const toml = `${parts.filter(part => part !== '').join('\n\n')}\n`;
-  return { toml, unmapped, closed, bridgeNotes, secrets };
+  return { toml, unmapped, closed, bridgeNotes, secrets, dynsecFile, accessNotes: bound };
 }
 
 function mapListeners(parsed: ParsedConf): {
   open: Map<ConfSection, MappedListener>;
   closed: string[];
+  bound: string[];
 } {
   const { global, defaultListener, listeners, isPerListener } = parsed;
   const isLocalOnly = listeners.length === 0 && !defaultListener.find('port', 'bind_address');
@@ -107,13 +117,18 @@ function mapListeners(parsed: ParsedConf): {
     );
   const open = new Map<ConfSection, MappedListener>();
   const closed: string[] = [];
+  const bound: string[] = [];
   for (const own of hasDefault ? [defaultListener, ...listeners] : listeners) {
     try {
       checkWhole(parsed);
-      open.set(
-        own,
-        mapListener({ own, global, security: isPerListener ? own : global, isLocalOnly }),
-      );
+      const security = isPerListener ? own : global;
+      const mapped = mapListener({ own, global, security, isLocalOnly });
+      const other = open.values().find(one => one.dynsecFile)?.dynsecFile;
+      if (mapped.dynsecFile !== undefined && (other ?? mapped.dynsecFile) !== mapped.dynsecFile) {
+        const { name } = own.find('plugin_opt_config_file', 'auth_opt_config_file')!;
+        own.reject(name, 'names a second file; there is only one store of users');
+      }
+      open.set(own, mapped);
     } catch (error) {
       if (!(error instanceof SettingError)) throw error;
       own.migrated.clear();
@@ -121,7 +136,17 @@ function mapListeners(parsed: ParsedConf): {
       closed.push(`listener ${label} stays closed: ${error.message}`);
     }
   }
-  return { open, closed };
+  const all = [...open.values()];
+  if (all.some(one => one.dynsecFile && one.allowAnonymous !== 'never')) {
+    for (const [own, { dynsecFile, aclFile }] of open) {
+      if ((dynsecFile ?? aclFile) !== undefined) continue;
+      const label = own.find('listener', 'port')?.value ?? '1883';
+      bound.push(
+        `listener ${label} had no plugin, but the rule sets bind it too; give it an aclFile`,
+      );
+    }
+  }
+  return { open, closed, bound };
 }
 
 /** @throws SettingError for a mistake that may have cost any listener its protection */
@@ -174,6 +199,10 @@ function accessTables(mapped: readonly MappedListener[]): object {
     ...(differs('authenticator') && { listeners: group.map(one => names[all.indexOf(one)]) }),
   }));
   const first = all.at(0);
+  const withRuleSets = all.filter(one => one.dynsecFile !== undefined);
+  // A listener without the plugin stays unrestricted, unless anonymous clients need the rule sets.
+  const bindsAll =
+    !differs('dynsecFile') || withRuleSets.some(one => one.allowAnonymous !== 'never');
   return {
     // An empty list stops the start; without the key, the default listener would open.
     listeners: all.map(({ table, allowAnonymous, aclFile }, at) => ({
@@ -188,6 +217,7 @@ function accessTables(mapped: readonly MappedListener[]): object {
       ...(guarded.length > 0 && { sessionTakeover: 'any-user' }),
     },
     ...(guarded.length > 0 && { authenticators }),
+    ...(withRuleSets.length > 0 && { acl: { store: bindsAll || 'users' } }),
     ...(first?.aclFile && !differs('aclFile') && { acl: { mosquittoFile: first.aclFile } }),
   };
 }
