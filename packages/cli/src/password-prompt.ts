@@ -4,23 +4,27 @@ import { linesOf } from './lines.ts';
 import { UsageError } from './usage-error.ts';
 
 const lengthMax = 4096;
+let pipedLines: ReturnType<typeof linesOf> | undefined;
 
 /**
  * @param isNew whether to prompt twice on a terminal
  * @throws UsageError if no password is given or the two entries differ
  */
 export async function promptedPassword(isNew = true): Promise<string> {
-  if (!process.stdin.isTTY) return checked(await firstLine());
+  if (!process.stdin.isTTY) return checked(await nextLine());
   const password = checked(await typed('Password: '));
   if (!isNew || (await typed('Again: ')) === password) return password;
   throw new UsageError('the passwords do not match');
 }
 
-async function firstLine(): Promise<string> {
-  for await (const line of linesOf(process.stdin)) {
-    return new TextDecoder().decode(line).replace(/\r$/, '');
-  }
-  return '';
+/** A command may need two passwords: that of its login, then a new one. */
+async function nextLine(): Promise<string> {
+  pipedLines ??= linesOf(process.stdin);
+  process.stdin.ref?.();
+  const { value } = await pipedLines.next();
+  // A pipe that stays open must not keep the command from ending. A file has no `unref`.
+  process.stdin.unref?.();
+  return new TextDecoder().decode(value ?? undefined).replace(/\r$/, '');
 }
 
 /** Reads a line from the terminal without echo. */

@@ -24,6 +24,8 @@ export interface FieldIssue {
   readonly message: string;
   /** The place of the fault in the field's text, counted from 0. */
   readonly offset?: number;
+  /** The stored setting that has the field, as `flows/lake`. */
+  readonly setting?: string;
 }
 
 /** Thrown by a route; becomes the answer. */

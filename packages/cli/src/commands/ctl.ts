@@ -13,7 +13,9 @@ import { flowCommands } from '../ctl/flow-commands.ts';
 import { logIn, logOut } from '../ctl/login.ts';
 import { messageCommands } from '../ctl/message-commands.ts';
 import { serverCommands } from '../ctl/server-commands.ts';
+import { settingCommands } from '../ctl/setting-commands.ts';
 import { streamCommands } from '../ctl/stream-commands.ts';
+import { userCommands } from '../ctl/user-commands.ts';
 import { ExitCode } from '../exit-code.ts';
 
 const groups: Readonly<Record<string, readonly CtlCommand[]>> = {
@@ -23,7 +25,8 @@ const groups: Readonly<Record<string, readonly CtlCommand[]>> = {
   'Messages:': messageCommands,
   'Flows:': flowCommands,
   'Streams and work queues:': streamCommands,
-  'Access:': accessCommands,
+  'Access:': [...userCommands, ...accessCommands],
+  'Stored settings:': settingCommands,
   'Maintenance:': drainCommands,
 };
 

@@ -87,6 +87,11 @@ async function ask(
     say(`${authenticator}: ${verdict}: ${why}`);
   }
   say(answer.why);
+  if (config.acl.store) {
+    process.stderr.write(
+      'stored users and rule sets are left out; "godwit ctl explain" knows them\n',
+    );
+  }
   if (question === 'subscribe' && answer.qosMax !== null && answer.qosMax < qos) {
     say(`granted with QoS ${answer.qosMax}`);
   }

@@ -1,7 +1,15 @@
-/** The `ctl` commands for users, bans and access rules. */
-import { promptedPassword } from '../password-prompt.ts';
-import { type CtlCommand, listing, option, paging, print, repeated, say } from './ctl-command.ts';
-import { pathSegment } from './path-segment.ts';
+/** The `ctl` commands for bans and access rules. */
+import { UsageError } from '../usage-error.ts';
+import {
+  assignments,
+  type CtlCommand,
+  listing,
+  option,
+  paging,
+  print,
+  repeated,
+  say,
+} from './ctl-command.ts';
 
 interface Explanation {
   readonly isAllowed: boolean;
@@ -10,42 +18,7 @@ interface Explanation {
   readonly steps: readonly { authenticator: string; verdict: string; why: string }[];
 }
 
-const userPath = (name: string): string => `/users/${pathSegment(name)}`;
-
 export const accessCommands: readonly CtlCommand[] = [
-  listing({
-    usage: 'users',
-    summary: 'users of the authenticator `store`',
-    path: '/users',
-    columns: ['name', 'groups'],
-    options: [...paging, option('--search <text>', 'part of the name')],
-  }),
-  {
-    usage: 'add-user <name>',
-    summary: 'adds a user; asks for the password, or reads it from a pipe',
-    options: [repeated('--group <name>', 'a group that the user is in')],
-    async run(api, [name], { group: groups }) {
-      const password = await promptedPassword();
-      await api.call('POST', '/users', {}, { name, password, groups });
-    },
-  },
-  {
-    usage: 'change-user <name>',
-    summary: 'changes the password, or with --group the groups, of a user',
-    options: [repeated('--group <name>', 'a group that the user is in; "" for none')],
-    async run(api, [name], { group }) {
-      const groups = (group as readonly string[] | undefined)?.filter(one => one !== '');
-      const change = groups === undefined ? { password: await promptedPassword() } : { groups };
-      await api.call('PATCH', userPath(name), {}, change);
-    },
-  },
-  {
-    usage: 'remove-user <name>',
-    summary: 'removes a user, whose clients are disconnected',
-    async run(api, [name]) {
-      await api.call('DELETE', userPath(name));
-    },
-  },
   listing({
     usage: 'bans',
     summary: 'active bans',
@@ -95,12 +68,15 @@ export const accessCommands: readonly CtlCommand[] = [
       option('--username <name>'),
       option('--address <address>'),
       repeated('--group <name>', 'a group that a token would put it in'),
+      repeated('--attr <name=value>', 'an attribute that a token would give it'),
       option('--qos <qos>'),
       option('--retain'),
     ],
     async run(api, [question, topic], values) {
       const { clientId, username, address, group: groups, qos, retain, json } = values;
-      const client = { clientId, username, address, groups };
+      const fault = (text: string): Error => new UsageError(`--attr ${text}: expected name=value`);
+      const attributes = values.attr && assignments(values.attr as string[], fault);
+      const client = { clientId, username, address, groups, attributes };
       const message = { topic, qos: qos && Number(qos), retain };
       const answer = await api.call('POST', '/explain', {}, { question, ...client, ...message });
       const { isAllowed, reasonCode, why, steps } = answer as Explanation;

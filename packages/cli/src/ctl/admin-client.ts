@@ -1,5 +1,6 @@
 /** The command line's client for the admin HTTP API. */
 
+import type { FieldIssue } from '@godwit/admin';
 import { sleep, systemClock } from '@godwit/runtime';
 import { promptedPassword } from '../password-prompt.ts';
 import {
@@ -23,9 +24,12 @@ export type Query = Readonly<Record<string, string | undefined>>;
 /** The API has answered with an error. */
 export class ApiError extends Error {
   readonly status: number;
+  /** The invalid fields of the request's body. */
+  readonly issues: readonly FieldIssue[];
 
-  constructor(status: number, detail: string) {
+  constructor(status: number, detail: string, issues: readonly FieldIssue[] = []) {
     super(`${status}, ${detail}`);
+    this.issues = issues;
     this.name = 'ApiError';
     this.status = status;
   }
@@ -167,7 +171,8 @@ export class AdminClient {
     }
     const needsLogin = response.status === 401 && !isLogin;
     const advice = needsLogin ? '; run "godwit ctl login", or give --user or --token-file' : '';
-    throw new ApiError(response.status, detailOf(said) + advice);
+    const { detail, issues } = problemOf(said);
+    throw new ApiError(response.status, detail + advice, issues);
   }
 }
 
@@ -181,11 +186,11 @@ function whyUnreachable({ cause, message }: Error): string {
   return code || (Object(cause).message ?? message);
 }
 
-function detailOf(text: string): string {
+function problemOf(text: string): { detail: string; issues?: FieldIssue[] } {
   try {
-    const { title, detail } = JSON.parse(text);
-    return `${title}: ${detail}`;
+    const { title, detail, issues } = JSON.parse(text);
+    return { detail: `${title}: ${detail}`, issues };
   } catch {
-    return 'this is not the admin listener of a Godwit server';
+    return { detail: 'this is not the admin listener of a Godwit server' };
   }
 }

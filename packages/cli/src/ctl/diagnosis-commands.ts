@@ -106,14 +106,20 @@ export const diagnosisCommands: readonly CtlCommand[] = [
   {
     usage: 'client-limit <kind> <value> [name=number...]',
     summary: 'replaces the limits of a clientId, username or group until the next reload',
-    async run(api, given) {
+    options: [option('--stored', 'keep the change across reloads and restarts')],
+    async run(api, given, { stored }) {
       const [kind, value, texts] = given as unknown as [string, string, string[]];
       const fault = (text: string): Error => new UsageError(`${text}: expected name=number`);
       const limits = Object.entries(assignments(texts, fault)).map(([name, text]) => {
         if (!/^\d+$/.test(text)) throw fault(`${name}=${text}`);
         return [name, Number(text)];
       });
-      await api.call('PUT', '/client-limits', {}, { ...Object.fromEntries(limits), kind, value });
+      await api.call(
+        'PUT',
+        '/client-limits',
+        {},
+        { ...Object.fromEntries(limits), kind, value, stored },
+      );
     },
   },
   listing({

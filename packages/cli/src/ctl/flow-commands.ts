@@ -33,9 +33,14 @@ const act: CtlCommand['run'] = async (api, [name, action], values): Promise<void
     );
   }
   const [method, path, words] = found;
-  const answer = (await api.call(method, flowPath + path)) as { count?: number; warning?: string };
+  const answer = (await api.call(method, flowPath + path)) as {
+    count?: number;
+    warning?: string;
+    changes?: unknown;
+  };
   if (json !== undefined) return print(answer);
   if (answer.warning) process.stderr.write(`${answer.warning}\n`);
+  if (answer.changes) return say('stopped; its messages stay until you remove it again');
   return say(answer.count === undefined ? words : `${words}: ${grouped(answer.count)}`);
 };
 

@@ -220,7 +220,11 @@ export class StoredSettings implements SettingStore {
   }
 
   #named(name: SettingName, { status, message, issues }: SettingError): SettingError {
-    return new SettingError(status, `${this.#describe(name)}: ${message}`, issues);
+    const found = (issues ?? [{ field: '', message }]).map(one => ({
+      ...one,
+      setting: keyOf(name),
+    }));
+    return new SettingError(status, `${this.#describe(name)}: ${message}`, found);
   }
 
   /** @throws SettingError for a document that is invalid by itself */

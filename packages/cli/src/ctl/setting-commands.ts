@@ -1,0 +1,159 @@
+/** The `ctl` commands for stored settings: rule sets, and all kinds as one TOML file. */
+import type {
+  RuleImpact,
+  SettingDocument,
+  SettingName,
+  SettingOutcome,
+  StoredSetting,
+} from '@godwit/admin';
+import type { SettingInFile } from '@godwit/server/config';
+import { type AdminClient, ApiError } from './admin-client.ts';
+import { type CtlCommand, type CtlValues, listing, option, print, say } from './ctl-command.ts';
+import { inputText } from './input-text.ts';
+import { pathSegment } from './path-segment.ts';
+
+interface Outcome {
+  readonly changes: readonly SettingOutcome[];
+  readonly impact?: RuleImpact;
+}
+
+const dryRun = option('--dry-run', 'only show what would change, and who would lose rights');
+const shownClientsMax = 10;
+const keyOf = ({ kind, name }: SettingName): string => `${kind}/${name}`;
+const ruleSetPath = (name: string): string => `/rule-sets/${pathSegment(name)}`;
+/** The configuration's schema is slow to load, so other commands must not wait for it. */
+const loadToml = () => import('@godwit/server/config');
+
+export const settingCommands: readonly CtlCommand[] = [
+  {
+    usage: 'apply <file>',
+    summary: 'shows how the settings in a TOML file (- for a pipe) differ, then stores them',
+    options: [dryRun, option('--prune', 'also remove the stored settings that the file lacks')],
+    run: (api, [file], values) => apply(api, file, values),
+  },
+  {
+    usage: 'export',
+    summary: 'prints all stored settings as TOML, without users',
+    async run(api, _, { json }) {
+      const items = await storedSettings(api);
+      if (json !== undefined) return print({ items });
+      const { hidden, settingsToml } = await loadToml();
+      const secret = items.find(({ document }) => JSON.stringify(document).includes(hidden));
+      if (secret !== undefined && !(await mayWrite(api))) {
+        throw new Error(
+          `${printable(keyOf(secret))} has secrets, so exporting it needs the scope write`,
+        );
+      }
+      process.stdout.write(settingsToml(items));
+    },
+  },
+  listing({
+    usage: 'rule-sets',
+    summary: 'the stored rule sets',
+    path: '/rule-sets',
+    columns: ['name', 'rules', 'description'],
+    options: [
+      option('--limit <count>', 'items at most; 100 by default'),
+      option('--offset <count>', 'items to skip'),
+      option('--search <text>', 'part of the name'),
+    ],
+    row: ({ ruleCount, ...row }) => ({ ...row, rules: ruleCount }),
+  }),
+  {
+    usage: 'rule-set <name>',
+    summary: 'prints a rule set as TOML, to edit and apply',
+    async run(api, [name], { json }) {
+      const found = (await api.call('GET', ruleSetPath(name))) as StoredSetting;
+      if (json !== undefined) return print(found);
+      process.stdout.write((await loadToml()).settingsToml([{ ...found, kind: 'rule-sets' }]));
+    },
+  },
+  {
+    usage: 'remove-rule-set <name>',
+    summary: 'removes a rule set',
+    options: [dryRun],
+    async run(api, [name], values) {
+      const query = { dryRun: values.dryRun && 'true' };
+      const outcome = (await api.call('DELETE', ruleSetPath(name), query)) as Outcome;
+      if (values.json !== undefined) print(outcome);
+      else sayImpact(outcome);
+    },
+  },
+];
+
+async function apply(api: AdminClient, file: string, values: CtlValues): Promise<void> {
+  const wanted = (await loadToml()).parseSettings(file, await inputText(file));
+  const stored = new Map((await storedSettings(api)).map(one => [keyOf(one), one]));
+  const inFile = new Map(wanted.map(one => [keyOf(one), one]));
+  const pruned = [...stored.values()].filter(one => values.prune && !inFile.has(keyOf(one)));
+  // With the ETags, the server refuses to overwrite a change that the differences do not show.
+  const items = [...wanted, ...pruned.map(one => ({ ...one, document: null }))].map(one => {
+    const { kind, name, document } = one;
+    return { kind, name, document, ifMatch: stored.get(keyOf(one))?.etag ?? null };
+  });
+  const send = (dryRun: boolean): Promise<Outcome> =>
+    (api.call('POST', '/settings', { dryRun: `${dryRun}` }, { items }) as Promise<Outcome>).catch(
+      error => Promise.reject(withLines(error, inFile)),
+    );
+  const tried = await send(true);
+  if (values.json !== undefined) return print(values.dryRun ? tried : await send(false));
+  const changes = tried.changes.filter(({ action }) => action !== 'unchanged');
+  for (const change of changes) {
+    const key = keyOf(change);
+    say(`${change.action} ${printable(key)}`);
+    for (const line of differences(stored.get(key)?.document, inFile.get(key)?.document)) say(line);
+  }
+  if (changes.length === 0) return say('nothing to change');
+  sayImpact(tried);
+  if (!values.dryRun) await send(false);
+  const count = `${changes.length} ${changes.length === 1 ? 'change' : 'changes'}`;
+  say(values.dryRun ? `${count} not stored, because of --dry-run` : `${count} stored`);
+}
+
+async function storedSettings(api: AdminClient): Promise<readonly StoredSetting[]> {
+  return ((await api.call('GET', '/settings')) as { items: StoredSetting[] }).items;
+}
+
+async function mayWrite(api: AdminClient): Promise<boolean> {
+  return ((await api.call('GET', '/me')) as { scopes: string[] }).scopes.includes('write');
+}
+
+/** Gives the server's complaints their lines in the file. */
+function withLines(error: Error, inFile: ReadonlyMap<string, SettingInFile>): Error {
+  const lines = (error instanceof ApiError ? error.issues : []).flatMap(issue => {
+    const place = inFile.get(issue.setting ?? '')?.placeOf(issue.field, issue.offset);
+    return place === undefined ? [] : [`${place}: ${issue.message}`];
+  });
+  return lines.length === 0 ? error : new Error([...lines, 'nothing was stored'].join('\n'));
+}
+
+/** The keys, and the items of lists, that only one of two documents has. Headers stay hidden. */
+function differences(before: SettingDocument = {}, after: SettingDocument = {}): string[] {
+  const linesOf = (document: SettingDocument): Set<string> =>
+    new Set(
+      Object.entries(document).flatMap(([key, value]) =>
+        [value].flat().map(item => `${key}: ${JSON.stringify(item)}`),
+      ),
+    );
+  const [old, fresh] = [linesOf(before), linesOf(after)];
+  return [
+    ...[...old].filter(line => !fresh.has(line)).map(line => `  - ${line}`),
+    ...[...fresh].filter(line => !old.has(line)).map(line => `  + ${line}`),
+  ].map(line => printable(line.replace(/^(.{4}headers: ).*/s, '$1(hidden)')));
+}
+
+function sayImpact({ impact }: Outcome): void {
+  if (impact === undefined) return;
+  const { affected, disconnected, clients } = impact;
+  if (affected === 0) say('no connected client loses a right that it uses');
+  else say(`connected clients that lose rights: ${affected}; disconnected: ${disconnected}`);
+  for (const { clientId, lost } of clients.slice(0, shownClientsMax)) {
+    const rights = lost.map(({ action, topic }) => `${action} ${topic}`).join(', ');
+    say(printable(`  ${clientId}: ${rights}`));
+  }
+  if (affected > shownClientsMax) say(`  and ${affected - shownClientsMax} more`);
+}
+
+function printable(text: string): string {
+  return text.replace(/\p{Cc}/gu, '�');
+}
