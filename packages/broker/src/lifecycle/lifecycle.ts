@@ -103,6 +103,7 @@ export class Lifecycle {
 
   async #close(options: CloseOptions): Promise<void> {
     const { wheel, hookRunner, durability, limits } = this.#context;
+    this.#streams.pause();
     await this.#connections.close(options);
     if (this.#streams.isInUse) await this.#streams.flush();
     this.#streams.stop();

@@ -2,6 +2,7 @@
  * The subscriptions of one session to streams and work queues. The router brings them nothing: each
  * has a feed, which fetches messages and hands the session only those that fit its window.
  */
+import type { QoS } from '@godwit/protocol';
 import type { Message } from '../message/message.ts';
 import { publishHeader } from '../message/publish-header.ts';
 import type { Subscription } from '../routing/subscription.ts';
@@ -60,10 +61,12 @@ export class SessionFeeds {
 
   /** Whether a message of `qos` would be sent at once, or as soon as it is durable. */
   takes(qos: number): boolean {
-    const { outlet, queue, outbound, durable, takesMore } = this.#session;
+    const session = this.#session;
+    const { outlet, queue } = session;
     if (outlet === null || outlet.isFull) return false;
-    if (qos === 0 || durable === null) return qos === 0 ? queue.length === 0 : takesMore;
-    return queue.length < outbound.room && queue.hasRoomFor(0);
+    if (qos === 0) return queue.length === 0;
+    if (session.durable === null) return session.takesMore;
+    return queue.length < session.outbound.room && queue.hasRoomFor(0);
   }
 
   of(subscription: Subscription): Feed | undefined {
@@ -83,6 +86,25 @@ export class SessionFeeds {
 
   forget(feed: Feed): void {
     this.#all.delete(feed);
+  }
+
+  /** Whether a sent message of `qos` is never needed again, so that {@link sendOnce} can send it. */
+  forgets(qos: number): boolean {
+    return qos === 0 || (this.#session.durable === null && this.#session.expirySeconds === 0);
+  }
+
+  /**
+   * Sends a message without keeping it or `properties`. {@link takes} must hold.
+   * @param properties encoded properties that follow the message's own
+   */
+  sendOnce(message: Message, qos: QoS, retain: boolean, properties: Uint8Array): Outcome {
+    const session = this.#session;
+    if (!session.mayReceive(message)) return Outcome.unauthorized;
+    const packetId = qos === 0 ? 0 : session.outbound.send(1);
+    const header = publishHeader(qos, retain, false);
+    if (session.outlet!.publish(message, header, packetId, properties)) return Outcome.accepted;
+    if (packetId !== 0) session.outbound.release(packetId);
+    return Outcome.tooLarge;
   }
 
   /** Sends a job with QoS 1, for which {@link takes} must hold. `onAnswer` gets PUBACK's code. */

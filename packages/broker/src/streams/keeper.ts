@@ -108,6 +108,11 @@ export class Keeper {
     if (!this.#isRetaining) this.#retain().catch(() => {});
   }
 
+  /** Hands out no more jobs. Those of the workers that a closing broker disconnects do not die. */
+  pause(): void {
+    for (const queue of this.queues.values()) queue.isPaused = true;
+  }
+
   stop(): void {
     this.#isStopped = true;
     for (const queue of this.queues.values()) queue.stop();

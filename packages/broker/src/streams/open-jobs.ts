@@ -87,8 +87,11 @@ export class OpenJobs<Worker> {
 
   finish({ number }: Job<Worker>): void {
     this.#jobs.delete(number);
-    if (number === this.#reader.doneUpTo + 1) this.#release();
-    else this.#reader.progressed();
+    const reader = this.#reader;
+    if (number !== reader.doneUpTo + 1) reader.progressed();
+    // Jobs mostly finish in order, and then the oldest open one needs no search.
+    else if (this.#jobs.has(number + 1)) reader.done(number);
+    else this.#release();
   }
 
   /** Forgets the jobs that the reader has dropped at its bound or in a purge, and returns them. */
@@ -140,6 +143,15 @@ function newJob<Worker>(
   packet: Uint8Array,
 ): Job<Worker> {
   const expiresAtMs = expirySeconds === null ? 0 : arrivedAtMs + expirySeconds * 1000;
-  const fresh = { failures: 0, holder: null, failedAt: null, withheld: null, timer: null };
-  return { number, arrivedAtMs, expiresAtMs, packet, ...fresh };
+  return {
+    number,
+    arrivedAtMs,
+    expiresAtMs,
+    packet,
+    failures: 0,
+    holder: null,
+    failedAt: null,
+    withheld: null,
+    timer: null,
+  };
 }

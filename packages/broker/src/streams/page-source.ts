@@ -30,23 +30,30 @@ export class SharedPage {
 
 export class PageSource {
   readonly #port: KeeperPort;
-  readonly #pause: () => Promise<void>;
+  readonly #retryPause: () => Promise<void>;
   readonly #fetches = new Map<string, Promise<SharedPage | null>>();
+  #isPaused = false;
 
-  /** @param pause resolves when a failed call should be tried again */
-  constructor(port: KeeperPort, pause: () => Promise<void>) {
+  /** @param retryPause resolves when a failed call should be tried again */
+  constructor(port: KeeperPort, retryPause: () => Promise<void>) {
     this.#port = port;
-    this.#pause = pause;
+    this.#retryPause = retryPause;
+  }
+
+  /** Later fetches never resolve. */
+  pause(): void {
+    this.#isPaused = true;
   }
 
   /** Never rejects. Null: there is nothing yet, and the caller asks again. */
   fetch(name: string, position: Position): Promise<SharedPage | null> {
+    if (this.#isPaused) return new Promise(() => {});
     const key = `${name}/${position.streamId}/${position.after}/${position.fromMs}`;
     let fetched = this.#fetches.get(key);
     if (fetched === undefined) {
       fetched = this.#port
         .read(name, position)
-        .catch(() => this.#pause())
+        .catch(() => this.#retryPause())
         .then(page => {
           this.#fetches.delete(key);
           return page ? new SharedPage(page) : null;

@@ -114,7 +114,10 @@ export class QueueFeed implements Feed, LinkedWorker {
   }
 
   /** @returns false if the job has to wait for room in the session's queue or on the disk */
-  #send({ packet, expirySeconds, ...attempt }: Offer): boolean {
+  #send(offer: Offer): boolean {
+    const { packet, expirySeconds, worker, queueId, number } = offer;
+    // The packet is not kept while the worker has the job.
+    const attempt = { worker, queueId, number, attempt: offer.attempt };
     const subscription = this.#subscription;
     const { receiver: session, qos, identifiers } = subscription;
     const added = [['attempt', `${attempt.attempt}`] as const];
@@ -153,10 +156,10 @@ export class QueueFeed implements Feed, LinkedWorker {
     const { queueId, number } = attempt;
     this.#sent.delete(attempt);
     // The present worker took over the slots of the jobs that an earlier connection left.
-    const from = { worker: this.#worker, queue: this.#queue };
     this.#host.link.tell({
       kind: 'answer',
-      ...from,
+      worker: this.#worker,
+      queue: this.#queue,
       queueId,
       number,
       attempt: attempt.attempt,

@@ -2,8 +2,9 @@
  * One subscription to a stream. Old and live messages come the same way, page by page, so there is
  * no seam between them. A slow client only falls behind.
  */
-import type { QoS } from '@godwit/protocol';
+import type { PublishView, QoS } from '@godwit/protocol';
 import { Work } from '../load/turns.ts';
+import { Message } from '../message/message.ts';
 import type { Subscription } from '../routing/subscription.ts';
 import { hasControlCharacter } from '../routing/topic-text.ts';
 import { Outcome } from '../session/outcome.ts';
@@ -11,10 +12,14 @@ import type { Session } from '../session/session.ts';
 import type { Feed } from '../session/session-feeds.ts';
 import type { Position } from './keeper-port.ts';
 import type { PageSource, SharedPage } from './page-source.ts';
+import { placeProperties } from './place-properties.ts';
 import { matches, viewAt } from './stored-packet.ts';
 
 /** Messages that are sent before other clients get their turn. One that is left out counts 1/8. */
 const stepsAtOnce = 256;
+
+/** Carries one message at a time from a page to a client that needs no copy of it. */
+const passing = new Message('passing');
 
 /** What a subscription's record keeps of its feed. */
 export interface StreamState extends Position {
@@ -147,8 +152,9 @@ export class StreamFeed implements Feed {
   #step(shared: SharedPage, qos: QoS): number {
     const { page } = shared;
     const i = this.#after + 1 - page.first;
-    const isWanted = matches(this.#topics, viewAt(page, i));
-    if (isWanted && !this.#send(shared, i, qos)) return 0;
+    const view = viewAt(page, i);
+    const isWanted = matches(this.#topics, view);
+    if (isWanted && !this.#send(shared, i, view, qos)) return 0;
     // Sending can end the connection, which drops the page.
     this.#after = page.first + i;
     if (i + 1 === page.ends.length) this.#page = null;
@@ -156,19 +162,25 @@ export class StreamFeed implements Feed {
   }
 
   /** @returns false if the message has to wait for room in the session's queue or on the disk */
-  #send(page: SharedPage, i: number, qos: QoS): boolean {
+  #send(shared: SharedPage, i: number, view: PublishView, qos: QoS): boolean {
     const { subscription } = this;
-    const { receiver: session, retainAsPublished } = subscription;
-    const message = page.message(i, this.#skipped);
+    const { receiver: session, retainAsPublished, identifiers } = subscription;
+    const feeds = session.feeds!;
+    const retain = retainAsPublished && view.retain;
+    const isPlain = this.#skipped === 0 && view.messageExpiryAt < 0 && feeds.forgets(qos);
+    const message = isPlain ? passing : shared.message(i, this.#skipped);
+    if (isPlain) {
+      passing.setStored(view);
+      passing.forget();
+    }
     if (session.context.refusesControlCharacters && hasControlCharacter(message.topic)) return true;
-    // An empty queue that is too small for the message would never get room.
-    if (session.queue.length > 0 && !session.hasRoomFor(message.size)) return false;
-    const outcome = session.takeFed(
-      message,
-      qos,
-      retainAsPublished && message.retain,
-      subscription,
-    );
+    let outcome: Outcome;
+    if (isPlain) {
+      const { timesMs, first } = shared.page;
+      const properties = placeProperties(timesMs[i], first + i, identifiers);
+      outcome = feeds.sendOnce(message, qos, retain, properties);
+    } else if (session.queue.length > 0 && !session.hasRoomFor(message.size)) return false;
+    else outcome = session.takeFed(message, qos, retain, subscription);
     if (outcome === Outcome.accepted) this.#skipped = 0;
     else if (outcome === Outcome.tooLarge || outcome === Outcome.unauthorized) {
       session.dropped(message, outcome);

@@ -72,6 +72,12 @@ export class StreamsHome {
     return this.#inTurn(() => this.#apply(definitions));
   }
 
+  /** Hands out no more messages, so that a closing broker's clients can finish theirs. */
+  pause(): void {
+    this.feeds?.pages.pause();
+    this.#keeper.pause();
+  }
+
   /** Resolves when the positions and answers of the clients that have left are passed on. */
   flush(): Promise<unknown> {
     return this.feeds!.flush();

@@ -155,6 +155,16 @@ test('after a crash only the unfinished jobs return', async () => {
   assert.equal(info(world).bytes, 0);
 });
 
+test('a broker that closes makes no dead letter of the jobs that its workers have', async () => {
+  const world = await start({ attemptsMax: 1 });
+  const a = await worker(world, 'a');
+  await add(world, ['open']);
+  await fedAt(a);
+  await Promise.all([world.broker.close(), world.clock.advance(60_000)]);
+  const after = await world.crash();
+  assert.deepEqual([info(after).waitingMessages, info(after).deadLetters], [1, 0]);
+});
+
 test('an open job stops the queue 10,000 jobs later', async () => {
   const world = await start({ inflightMax: 500 });
   await add(world, numbers(10_005));

@@ -45,6 +45,8 @@ export interface WorkQueueParts {
 export class WorkQueue implements ReaderOwner {
   /** Null while the queue is gone or stopped. */
   settings: QueueSettings | null = null;
+  /** The broker is closing. */
+  isPaused = false;
   readonly dead: DeadLetters;
   readonly oldest: OldestTime;
   readonly #parts: WorkQueueParts;
@@ -84,7 +86,7 @@ export class WorkQueue implements ReaderOwner {
   dispatch(): void {
     for (const job of this.#open.takeDropped()) this.#forget(job);
     const nowMs = this.#parts.clock.calendarMs();
-    while (this.settings !== null && !this.#isLoading) {
+    while (this.settings !== null && !this.#isLoading && !this.isPaused) {
       const job = this.#ready[0];
       if (job === undefined) {
         if (this.#open.hasMore)
@@ -117,7 +119,7 @@ export class WorkQueue implements ReaderOwner {
   /** @param sent the jobs that the worker has seen; null if that is not known */
   lost(worker: Worker, sent: ReadonlySet<number> | null): void {
     for (const job of worker.jobs) {
-      if (sent?.has(job.number) === false) this.#takeBack(job);
+      if (this.isPaused || sent?.has(job.number) === false) this.#takeBack(job);
       else this.#fail(job, 'the connection of the worker ended');
     }
   }
