@@ -1,11 +1,12 @@
 /**
- * The command: `npm run simulate -- [--seed N | --seeds A..B] [--steps M] [--homes N | --hooks] [--verbose]`.
+ * The command: `npm run simulate -- [--seed N | --seeds A..B] [--steps M] [--homes N | --hooks] [--streams] [--verbose]`.
  * Ends with 1 when something was wrong, saying with which seed.
  */
 
 import { parseArgs } from 'node:util';
 import { simulate } from './simulate.ts';
 import { simulateHooks } from './simulate-hooks.ts';
+import { simulateStreams } from './streams/simulate-streams.ts';
 
 const { values } = parseArgs({
   options: {
@@ -14,6 +15,7 @@ const { values } = parseArgs({
     steps: { type: 'string', default: '300' },
     homes: { type: 'string', default: '1' },
     hooks: { type: 'boolean', default: false },
+    streams: { type: 'boolean', default: false },
     verbose: { type: 'boolean', default: false },
   },
 });
@@ -22,10 +24,10 @@ const steps = Number(values.steps);
 const homes = Number(values.homes);
 if (![first, last, steps, homes].every(Number.isSafeInteger)) {
   throw new TypeError(
-    'usage: npm run simulate -- [--seed N | --seeds A..B] [--steps M] [--homes N | --hooks] [--verbose]',
+    'usage: npm run simulate -- [--seed N | --seeds A..B] [--steps M] [--homes N | --hooks] [--streams] [--verbose]',
   );
 }
-const run = values.hooks ? simulateHooks : simulate;
+const run = values.hooks ? simulateHooks : values.streams ? simulateStreams : simulate;
 let failures = 0;
 for (let seed = first; seed <= last; seed += 1) {
   const print = values.verbose ? (line: string) => console.log(line) : undefined;

@@ -23,7 +23,10 @@ export interface LifeOptions {
   readonly calendar: Calendar;
   readonly random: SeededRandom;
   readonly disk: Disk;
-  readonly broker: Pick<BrokerOptions, 'hooks' | 'limits' | 'queueFullPolicy' | 'sharedStrategy'>;
+  readonly broker: Pick<
+    BrokerOptions,
+    'hooks' | 'limits' | 'queueFullPolicy' | 'sharedStrategy' | 'streams' | 'queues'
+  >;
   readonly engineLimits: Partial<LocalLimits>;
   readonly fault: Fault;
   /** Makes the broker one of several homes. It gets the process's own clock. */
@@ -59,6 +62,10 @@ export class Life {
   /** Connections that the broker has not closed. */
   get openStreams(): number {
     return [...this.#streams].filter(({ isClosed }) => !isClosed).length;
+  }
+
+  get broker(): Broker | null {
+    return this.#broker;
   }
 
   get mesh(): Mesh | undefined {
