@@ -157,6 +157,8 @@ test('a reload adds and removes a queue; bad definitions name their line', async
     site.start(head + queue + queue),
     /godwit\.toml:9: queues\.1\.name is "jobs" for the second/,
   );
+  const flow = '[[flows]]\nname = "f"\nfrom = "$queue/jobs"\nto = "t"\n';
+  await rejects(site.start(head + queue + flow), /flows\.0\.from cannot be a stream or queue/);
   await site.start(head);
   for (const [text, state] of [
     [queue, 'active'],

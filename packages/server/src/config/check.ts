@@ -113,6 +113,11 @@ function streamIssues(config: Config, layers: Layers): ConfigIssue[] {
       message: 'needs storage.dataDir, where its messages are kept',
     });
   }
+  for (const [at, { from }] of (kind === undefined ? [] : (config.flows ?? [])).entries()) {
+    if (!/^\$(stream|queue)\//.test(from)) continue;
+    const advice = 'name the topics, and add their past with "godwit ctl flow NAME replay"';
+    faults.push({ path: `flows.${at}.from`, message: `cannot be a stream or queue; ${advice}` });
+  }
   return faults.map(({ path, message }) => ({
     place: layers.placeOf(path.split('.')),
     message: `${path} ${message}`,
