@@ -59,3 +59,21 @@ test('the jobs of a lost home return, and a success outlasts a crash of the keep
   assert.deepEqual(await textsAt(b), ['next']);
   assert.equal(world.brokers.get('0')!.queues.list()[0].waitingMessages, 0);
 });
+
+test('a stored reader keeps its place when its session moves to another home', async () => {
+  const world = await meshWorld(['0'], { broker });
+  const clientIds = numbers(6).map(i => `reader${i}`);
+  const writer = await world.connected('writer');
+  await published(writer, 'site/a', 'before');
+  for (const clientId of clientIds) {
+    const reader = await world.lasting(clientId);
+    await asked(reader, '$stream/readings@earliest');
+    assert.deepEqual(await textsAt(reader), ['before']);
+  }
+  await world.resize(['0', '1']);
+  assert.ok(world.brokers.get('1')!.metrics.subscriptions > 0);
+  await published(await world.connected('writer'), 'site/a', 'after');
+  for (const clientId of clientIds) {
+    assert.deepEqual(await textsAt(await world.lasting(clientId)), ['after']);
+  }
+});

@@ -1,9 +1,10 @@
 /** Carries the calls of a {@link KeeperPort} between the homes of a mesh. */
+import type { MeshHome } from '../mesh/mesh-home.ts';
 import { readParcel, writeParcel } from '../mesh/wire/frames.ts';
 import type { Mesh } from '../shares/mesh-types.ts';
 import type { KeeperPort, Offer, Page, Position } from './keeper-port.ts';
 
-const service = 'godwit.streams';
+const service = '$streams';
 /** A subscriber waits this long for SUBACK at most, if the keeper is silent. */
 const latestTimeoutMs = 2000;
 
@@ -40,8 +41,8 @@ export function remoteKeeper(mesh: Mesh, keeper: string): KeeperPort {
 }
 
 /** Answers the calls of other homes. */
-export function serveKeeper(mesh: Mesh, portFor: (home: string) => KeeperPort): void {
-  mesh.serve(service, async (body, from) => {
+export function serveKeeper(mesh: MeshHome, portFor: (home: string) => KeeperPort): void {
+  mesh.serveOwn(service, async (body, from) => {
     const [call] = readParcel<Call>(body);
     const port = portFor(from);
     switch (call[0]) {

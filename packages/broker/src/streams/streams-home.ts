@@ -5,8 +5,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Timer } from '@godwit/runtime';
 import { settingsFormat } from '../format/session-record.ts';
+import type { MeshHome } from '../mesh/mesh-home.ts';
 import type { ReaderTable } from '../reader/reader-table.ts';
-import type { Mesh } from '../shares/mesh-types.ts';
 import { Feeds, type FeedsContext } from './feeds.ts';
 import { history, replay } from './history.ts';
 import { Keeper } from './keeper.ts';
@@ -21,7 +21,7 @@ export class StreamsHome {
   /** Null without a storage engine. */
   readonly feeds: Feeds | null;
   readonly #context: FeedsContext;
-  readonly #mesh: Mesh | undefined;
+  readonly #mesh: MeshHome | undefined;
   /** Stays empty on all homes but one. */
   readonly #keeper: Keeper;
   readonly #isKeeper: boolean;
@@ -40,7 +40,7 @@ export class StreamsHome {
   constructor(
     context: FeedsContext,
     readers: ReaderTable,
-    mesh: Mesh | undefined,
+    mesh: MeshHome | undefined,
     options: StreamDefinitions & { readonly streamsHome?: string | undefined },
     reauthorize: () => Promise<unknown>,
   ) {
