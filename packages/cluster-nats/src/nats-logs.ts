@@ -23,6 +23,8 @@ const memberRecordsKept = 100;
 export interface NatsOptions extends PoolOptions, NodeInbox {
   /** Name of the cluster: lower-case letters, digits and hyphens. */
   readonly name: string;
+  /** Takes the place of `servers`, like a first call of `setLayout`. */
+  readonly layout?: ServerLayout | undefined;
 }
 
 /** The log servers of a cluster that runs its own, and the three that hold each home's logs. */
@@ -49,7 +51,8 @@ export class NatsLogs extends HomeLogs implements ClusterLogs {
   constructor(options: NatsOptions) {
     const subject = `godwit.${options.name}`;
     const instance = randomUUID();
-    const pool: ServerPool = new ServerPool(options, connection =>
+    const servers = options.layout === undefined ? options.servers : [];
+    const pool: ServerPool = new ServerPool({ ...options, servers }, connection =>
       // Without a queue group, each report would arrive once from each of up to 64 servers.
       listen(connection, subject, options, pool.isSpread ? instance : undefined),
     );
@@ -62,6 +65,7 @@ export class NatsLogs extends HomeLogs implements ClusterLogs {
     this.shares = new NatsLog(first, options.clock, `${subject}.shares`, shareRecordsKept);
     this.members = new NatsLog(first, options.clock, `${subject}.members`, memberRecordsKept);
     this.care = new ServerCare(pool, home => this.#choiceOf(home), subject);
+    if (options.layout !== undefined) this.setLayout(options.layout);
   }
 
   /** Replaces the servers. New logs are made on their home's holders; `care` moves the others. */

@@ -86,7 +86,9 @@ async function status(values: Values): Promise<number> {
   const api = await AdminClient.open(values);
   try {
     const answer = (await api.call('GET', '/cluster')) as ClusterStatus | null;
-    if (answer === null) throw new Error(`the server at ${api.origin} is not part of a cluster`);
+    const alone = '; after "init" it serves alone until two more machines have joined';
+    if (answer === null)
+      throw new Error(`the server at ${api.origin} is not part of a cluster${alone}`);
     process.stdout.write(values.json ? `${JSON.stringify(answer)}\n` : statusText(answer));
     return answer.problems.length === 0 ? ExitCode.success : ExitCode.failure;
   } finally {

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ShareMap } from '@godwit/broker';
-import { NatsLogs } from '@godwit/cluster-nats';
+import { NatsLogs, type NatsOptions } from '@godwit/cluster-nats';
 import { systemClock as clock, sleep } from '@godwit/runtime';
 import { NodeDisk, verifyData } from '@godwit/storage-local';
 import {
@@ -35,7 +35,7 @@ const claimRetryMs = 50;
  * @returns the bytes uploaded
  */
 export async function adoptData(
-  cluster: ClusterConfig,
+  cluster: ClusterConfig & Pick<NatsOptions, 'layout'>,
   folder: string,
   replace: boolean,
 ): Promise<number> {

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { mkdtemp, rename, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { NatsLogs } from '@godwit/cluster-nats';
+import { NatsLogs, type NatsOptions } from '@godwit/cluster-nats';
 import { systemClock as clock, sleep } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import { NodeDisk, verifyData } from '@godwit/storage-local';
@@ -22,7 +22,10 @@ const attemptsMax = 8;
 const retryMs = 1_500;
 
 /** `folder` must not exist. It appears when the backup is complete, verified and synced. */
-export async function backUpData(cluster: ClusterConfig, folder: string): Promise<void> {
+export async function backUpData(
+  cluster: ClusterConfig & Pick<NatsOptions, 'layout'>,
+  folder: string,
+): Promise<void> {
   const target = resolve(folder);
   if (existsSync(target)) throw new Error(`${folder} exists; name a new folder for each backup`);
   const parent = await NodeDisk.open(dirname(target));

@@ -21,7 +21,7 @@ export interface CaretakerParts {
   readonly list: Pick<MemberList, 'current' | 'change'>;
   readonly care: Pick<ServerCare, 'logs' | 'move' | 'voters' | 'removeVoter'>;
   readonly log: Pick<Log, 'info'>;
-  status(): Pick<ClusterStatus, 'nodes' | 'servers' | 'homes' | 'sharesToMove'>;
+  status(): Pick<ClusterStatus, 'nodes' | 'servers' | 'homes' | 'sharesToMove' | 'problems'>;
   /** The number of homes that the cluster should have; null: the number that it has. */
   wantedHomes(): number | null;
 }
@@ -41,7 +41,7 @@ export class Caretaker {
     if (joining !== undefined) return `waiting for ${joining.name} to start`;
     const [logs, voters] = await Promise.all([care.logs(), care.voters()]);
     const misplaced = logs.filter(log => log.isChanging || this.#isMisplaced(log)).length;
-    const { sharesToMove = 0, homes } = this.#parts.status();
+    const { sharesToMove = 0, homes, problems } = this.#parts.status();
     const leaving = machines.find(({ state }) => state === 'leaving');
     const gone = removed.find(one => voterOf(one, voters)) ?? leaving;
     const absent = homes?.find(({ state }) => state !== 'serving');
@@ -52,7 +52,10 @@ export class Caretaker {
     if (counts.length > 0) return counts.join(', ');
     if (gone !== undefined) return `removing ${gone.name}`;
     if (absent !== undefined) return `waiting for home ${absent.name}`;
-    if ((homes?.length ?? 1) !== this.#homes) return `changing to ${this.#homes} homes`;
+    if ((homes?.length ?? 1) !== this.#homes) {
+      const obstacle = problems.find(problem => problem.includes('a home for each machine'));
+      return obstacle ?? `changing to ${this.#homes} homes`;
+    }
     return isDeepStrictEqual(holders, this.#spread(list.current)) ? null : 'placing the logs';
   }
 

@@ -9,6 +9,7 @@ import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
+import type { NatsOptions } from '@godwit/cluster-nats';
 import { NodeDisk } from '@godwit/storage-local';
 import { SUPERBLOCK } from '@godwit/storage-local/replicated';
 import { type ClusterConfig, parseAddress } from '../../config/cluster-config.ts';
@@ -89,11 +90,18 @@ export class MachineFolder {
   }
 
   /** Completes a `[cluster]` without `servers` from this folder. Returns any other unchanged. */
-  complete(cluster: ClusterConfig): ClusterConfig {
+  complete(cluster: ClusterConfig): ClusterConfig & Pick<NatsOptions, 'layout'> {
     if (cluster.servers.length > 0) return cluster;
     const monitor = { ...addressOf(cluster.link, Port.monitor), host: '127.0.0.1' };
-    const servers = layoutOf(this.readMembers().members).servers.map(({ url }) => url);
-    return { ...cluster, ...this.tls, servers, monitors: [`http://${addressText(monitor)}`] };
+    const layout = layoutOf(this.readMembers().members);
+    const servers = layout.servers.map(({ url }) => url);
+    return {
+      ...cluster,
+      ...this.tls,
+      layout,
+      servers,
+      monitors: [`http://${addressText(monitor)}`],
+    };
   }
 
   /** Empties the folder, and stores an authority: the given one, or else a new one. */

@@ -22,6 +22,7 @@ import { addressOf, layoutOf, type Member, type Members, Port } from './members.
 
 const stepMs = 500;
 const renewalCheckMs = 60_000;
+const askAroundMs = 10_000;
 /** While nothing changes, the logs are checked this rarely. */
 const calmMs = 30_000;
 
@@ -91,6 +92,7 @@ export class Machine {
     const logs = new NatsLogs({
       ...cluster,
       servers: [],
+      layout: undefined,
       tls: folder.tls,
       systemPassword: folder.systemPassword,
       clock,
@@ -170,6 +172,7 @@ export class Machine {
       this.#repeat('cannot read the list of machines', stepMs, () => this.#refresh()),
       this.#repeat('cannot form the cluster yet', stepMs, () => this.#form()),
       this.#repeat('cannot renew the certificate', renewalCheckMs, () => this.#renew()),
+      this.#askAround(),
       this.#tend(),
       this.#narrate(),
     ]);
@@ -214,6 +217,22 @@ export class Machine {
       const { signal } = this.#stopping;
       await this.#list.take(await callMember(first, this.#folder.pem, 'members', {}, signal));
     }
+  }
+
+  /**
+   * Asks the other machines for the list, in turn. The log may be out of reach for a machine that
+   * was removed, or was off while the log moved.
+   */
+  #askAround(): Promise<void> {
+    let turn = 0;
+    return this.#repeat('cannot use the list of another machine', askAroundMs, async () => {
+      const others = this.#list.current.machines.filter(one => one.server !== this.#own.server);
+      if (others.length === 0) return;
+      const address = addressOf(others[turn++ % others.length].link, Port.members);
+      const asking = callMember(address, this.#folder.pem, 'members', {}, this.#stopping.signal);
+      const members = await asking.catch(() => null);
+      if (members !== null) await this.#list.take(members);
+    });
   }
 
   async #form(): Promise<void> {
