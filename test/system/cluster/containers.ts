@@ -20,6 +20,7 @@ import { root, Shell } from '../install/shell.ts';
 import type { Container, Deployment } from './container-run.ts';
 import { runIsolated } from './isolated.ts';
 import { guideBlocks } from './operator.ts';
+import { runService } from './service-run.ts';
 
 interface Pod {
   metadata: { name: string };
@@ -171,4 +172,12 @@ suite('a cluster in containers', { concurrency: 2, skip, timeout: 900_000 }, () 
       equal(await runIsolated(program, [file], text => output.push(text)), 0, output.join(''));
     });
   }
+});
+
+const needsRoot = skip || (process.getuid?.() !== 0 && 'overlays need root');
+
+test("the package's service founds, leaves and joins a cluster", { skip: needsRoot }, async t => {
+  const folder = mkdtempSync(join(tmpdir(), 'godwit-service-'));
+  t.after(() => rmSync(folder, { recursive: true }));
+  await runService(folder);
 });

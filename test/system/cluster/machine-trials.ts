@@ -163,6 +163,9 @@ export const machineTrials: Trials = {
     match(await fleet.run(second, 'cluster', 'leave'), /^1 .*quorum would be at risk.*m6 is down/);
     const removal = fleet.run(second, ...printed('cluster remove NAME', { NAME: m6.name }));
     match(await within(90, 'm6 was removed', removal), /^0 .*its machines are m2, m3, m7/s);
+    const back = fleet.start(m6, 'serve', '-c', 'godwit.toml');
+    equal(await back.exited, 0, back.output);
+    match(back.output, /this machine has left the cluster/);
     await expectNoLoss(running);
     // The three that are left must survive a death again.
     await fleet.powerOff(second);
@@ -186,5 +189,12 @@ export const machineTrials: Trials = {
       [],
     );
     ok(six.storedBytes > 0);
+    const [first, ...others] = fleet.members;
+    for (const action of ['backup', 'restore --replace']) {
+      const args = ['cluster', ...action.split(' '), 'saved', '-c', 'godwit.toml'];
+      match(await fleet.run(others[4], ...args), /^0 /);
+    }
+    await until('the restored data is served', () => clientOf(first, login));
+    await fleet.healthy();
   }),
 };

@@ -13,6 +13,7 @@ import { maintenanceTrials } from './maintenance-trials.ts';
 import { presenceTrials } from './presence-trials.ts';
 import { setupTrials } from './setup-trials.ts';
 import { Site } from './site.ts';
+import { streamTrials } from './stream-trials.ts';
 import type { Trials } from './trial.ts';
 import { viewTrials } from './view-trials.ts';
 
@@ -29,6 +30,7 @@ export const trials: Trials = {
   ...balancerTrials,
   ...maintenanceTrials,
   ...machineTrials,
+  ...streamTrials,
 };
 export const trialProgram: string = import.meta.filename;
 

@@ -1,0 +1,41 @@
+/**
+ * The Debian package's service in a throwaway copy of this system: it founds a cluster, leaves it,
+ * and joins it again. The other machines are plain processes at further loopback addresses.
+ */
+import { equal, match } from 'node:assert/strict';
+import { FreshDebian } from '../install/fresh-debian.ts';
+import { root, Shell } from '../install/shell.ts';
+
+/** @param folder an empty folder for the package */
+export async function runService(folder: string): Promise<void> {
+  const shell = new Shell(folder, undefined, { DPKG_DEB_COMPRESSOR_TYPE: 'none' });
+  const archive = await shell.run(process.execPath, `${root}/tools/debian-package.ts`, folder);
+  await using machine = await FreshDebian.boot();
+  await machine.run(`dpkg --install ${archive}; godwit pub -t kept -m before -r -q 1`);
+  const founded = await machine.run('godwit cluster init --name a --address 127.0.0.1');
+  match(founded, /waiting for 2 more machines/);
+  const [join] = /godwit cluster join \S+/.exec(founded)!;
+  const other = (name: string): string => `-c /var/lib/${name}/godwit.toml`;
+  const start = (name: string, number: number): Promise<string> =>
+    machine.run(`export GODWIT__ADMIN__PORT=909${number}
+      ${join} ${other(name)} --name ${name} --address 127.0.0.${number}:${number}884 --no-start
+      setsid godwit serve ${other(name)} > /run/${name}.log 2>&1 < /dev/null &`);
+  const joined = (name: string): Promise<string> =>
+    machine.run(`until grep -q 'this machine has joined' /run/${name}.log; do sleep 0.2; done`);
+  await start('b', 2);
+  await start('c', 3);
+  await joined('c');
+  await start('d', 4);
+  await joined('d');
+  match(await machine.run('godwit cluster leave'), /a has left the cluster/);
+  await machine.run('! systemctl is-active godwit && ! systemctl is-enabled godwit');
+  const [again] = /godwit cluster join \S+/.exec(
+    await machine.run(`godwit cluster token ${other('b')}`),
+  )!;
+  match(
+    await machine.run(`${again} --name a --address 127.0.0.1`),
+    /The service godwit is running/,
+  );
+  equal(await machine.run('godwit sub -t kept -C 1 -W 60'), 'before\n');
+  equal(await machine.run('find /var/lib/godwit ! -user godwit'), '');
+}
