@@ -4,7 +4,7 @@
  */
 import { parse, TomlError } from 'smol-toml';
 import { ConfigError, type ConfigIssue } from './config-error.ts';
-import { nodeAt, type Path } from './schema-node.ts';
+import type { Path } from './schema-node.ts';
 import { textPosition } from './text-position.ts';
 import { pathKey, tomlLines } from './toml-lines.ts';
 
@@ -15,9 +15,12 @@ export class Layers {
   /** Errors found while merging the layers. */
   readonly issues: ConfigIssue[];
   readonly #places: Map<string, string>;
+  readonly #isList: (path: Path) => boolean;
   #file = { name: '', text: '' };
 
-  constructor() {
+  /** @param isList whether the key at a path takes a list */
+  constructor(isList: (path: Path) => boolean = () => false) {
+    this.#isList = isList;
     this.value = {};
     this.issues = [];
     this.#places = new Map();
@@ -55,7 +58,7 @@ export class Layers {
       const table = parent as Table;
       if (index === path.length - 1) table[step] = value;
       else if (!Object.hasOwn(table, step)) {
-        table[step] = nodeAt(path.slice(0, index + 1))?.type === 'array' ? [] : {};
+        table[step] = this.#isList(path.slice(0, index + 1)) ? [] : {};
       }
       parent = table[step];
     }

@@ -18,7 +18,7 @@ export async function readSources(
   },
   text?: string,
 ): Promise<Omit<LoadedConfig, 'again'>> {
-  const layers = new Layers();
+  const layers = new Layers(path => nodeAt(path)?.type === 'array');
   if (sources.file !== undefined && text !== undefined) layers.addFile(sources.file, text);
   for (const [name, value] of Object.entries(sources.environment)) {
     if (name.startsWith(environmentPrefix) && value !== undefined) {

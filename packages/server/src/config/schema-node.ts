@@ -29,8 +29,20 @@ export interface SchemaNode {
   readonly secret?: boolean;
 }
 
-/** The schema of the whole configuration. */
-export const rootNode: SchemaNode = z.toJSONSchema(configSchema, { io: 'input' }) as SchemaNode;
+const sections = new Map<string, SchemaNode>();
+
+/** The schema of the whole configuration. A section is converted when it is first read. */
+export const rootNode: SchemaNode = { type: 'object', properties: {}, additionalProperties: false };
+for (const [name, schema] of Object.entries((configSchema as unknown as z.ZodObject).shape)) {
+  const get = (): SchemaNode => {
+    if (!sections.has(name)) {
+      const { $schema: _, ...node } = z.toJSONSchema(schema, { io: 'input' });
+      sections.set(name, node as SchemaNode);
+    }
+    return sections.get(name)!;
+  };
+  Object.defineProperty(rootNode.properties, name, { get, enumerable: true });
+}
 
 /** Returns the schema node at `path`; undefined for an unknown key. */
 export function nodeAt(path: Path): SchemaNode | undefined {
