@@ -3,4 +3,4 @@ import { assemble } from './distribution/assemble.ts';
 
 const [folder, ...extras] = process.argv.slice(2);
 if (folder === undefined) throw new Error('expected a folder, which is made');
-assemble(folder, extras);
+await assemble(folder, extras);

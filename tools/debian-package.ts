@@ -60,7 +60,7 @@ function run(program: string, ...args: string[]): string {
 const { version } = JSON.parse(readFileSync(join(root, 'packages/cli/package.json'), 'utf8'));
 const lib = join(stage, 'usr/lib/godwit');
 
-assemble(lib);
+await assemble(lib);
 const shells = {
   bash: 'bash-completion/completions/godwit',
   zsh: 'zsh/vendor-completions/_godwit',

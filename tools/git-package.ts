@@ -14,7 +14,7 @@ const command = join(root, 'dist/godwit');
 
 rmSync(join(root, 'dist'), { recursive: true, force: true });
 buildPackages();
-assembleCommand(command);
+await assembleCommand(command);
 for (const [name, link] of Object.entries(readManifest(root).dependencies ?? {})) {
   const folder = join(root, link.replace('file:', ''));
   if (name === '@godwit/client') {

@@ -3,11 +3,12 @@ import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix, relative, sep } from 'node:path';
 import { addCommonJsForJest } from './client-commonjs.ts';
 import { shareClient } from './client-sharing.ts';
+import { bundleCommand } from './command-bundle.ts';
 import { copyPackages } from './copy-packages.ts';
 import { type Manifest, readManifest, root, writeManifest } from './workspace.ts';
 
 /** Writes the package into `folder`. Programs import `@godwit/broker` from it as `godwit/broker`. */
-export function assembleCommand(folder: string): void {
+export async function assembleCommand(folder: string): Promise<void> {
   // Programs get the libraries that a git install offers. The client has an archive of its own.
   const libraries = Object.keys(readManifest(root).dependencies ?? {}).filter(
     name => name !== '@godwit/client',
@@ -33,6 +34,7 @@ export function assembleCommand(folder: string): void {
     bundleDependencies: bundled.map(({ name }) => name),
   });
   shareClient(folder);
+  await bundleCommand(folder);
   cpSync(join(root, 'packages/cli/README.md'), join(folder, 'README.md'));
   cpSync(join(root, 'LICENSE'), join(folder, 'LICENSE'));
 }

@@ -23,8 +23,8 @@ const [, healthCheck] = /^ +CMD (.*)/m.exec(dockerfile)!;
 const imageCommand: string[] = [godwit, ...JSON.parse(/^CMD (.*)/m.exec(dockerfile)![1])];
 const open = { GODWIT__AUTH__ALLOW_ANONYMOUS: 'always' };
 
-before(() => {
-  assemble(join(folder, 'opt'));
+before(async () => {
+  await assemble(join(folder, 'opt'));
   symlinkSync(join(folder, 'opt/node_modules/godwit/bin/godwit.js'), godwit);
 });
 after(() => rmSync(folder, { recursive: true }));
