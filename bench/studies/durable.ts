@@ -7,6 +7,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { processUsage } from '@godwit/bench';
+import { syncCalls, syncsIn } from '../../test/support/crash/traced-syncs.ts';
 import type { Broker } from '../broker-process.ts';
 import { load } from '../measurement.ts';
 import { RawClient } from '../raw-client.ts';
@@ -126,7 +127,7 @@ async function fetchAll(port: number, count: number): Promise<{ firstMs: number;
 async function syncs(broker: Broker): Promise<Findings> {
   const folder = await mkdtemp(join(tmpdir(), 'godwit-bench-'));
   const file = join(folder, 'strace');
-  const trace = ['strace', '-D', '-f', '--seccomp-bpf', '-c', '-e', 'trace=fsync,fdatasync'];
+  const trace = ['strace', '-D', '-f', '--seccomp-bpf', '-e', syncCalls];
   const running = await broker.start({ folder, under: [...trace, '-o', file] });
   await sessions(running.port, syncedClients);
   const clients = await Promise.all(
@@ -137,12 +138,8 @@ async function syncs(broker: Broker): Promise<Findings> {
   await Promise.all(clients.map(publish));
   for (const client of clients) client.close();
   await running.stop();
-  const rows = (await readFile(file, 'utf8')).split('\n');
+  const count = syncsIn(await readFile(file, 'utf8'));
   await rm(folder, { recursive: true, force: true });
-  const counts = rows
-    .filter(row => /fsync|fdatasync/.test(row))
-    .map(row => row.trim().split(/ +/)[3]);
-  const count = counts.reduce((sum, text) => sum + Number(text), 0);
   return { 'syncs per 1,000 messages': count / ((syncedClients * syncedEach) / 1000) };
 }
 

@@ -13,6 +13,7 @@ import { crashRun } from '../support/crash/crash-run.ts';
 import { Faults } from '../support/crash/faults.ts';
 import { endless, Peer } from '../support/crash/peer.ts';
 import { waitFor } from '../support/crash/strand.ts';
+import { syncCalls, syncsIn } from '../support/crash/traced-syncs.ts';
 import { godwitVictim } from '../support/crash/victim.ts';
 import { suiteMs } from '../support/inbox.ts';
 import { isInstalled, skipWhereMissing } from '../support/installed.ts';
@@ -31,7 +32,7 @@ test('killed again and again, the broker keeps its word', { timeout }, async () 
 const strace = { timeout, skip: skipWhereMissing(straceMissing) };
 test('every acknowledgement in a row has its own sync', strace, async () => {
   // With -D the broker is our child, and strace its own.
-  const trace = ['strace', '-D', '-f', '--seccomp-bpf', '-e', 'trace=fdatasync', '-o'];
+  const trace = ['strace', '-D', '-f', '--seccomp-bpf', '-e', syncCalls, '-o'];
   const victim = await godwitVictim(folder => [...trace, join(folder, 'trace')]);
   const faults = new Faults();
   const clientId = 'one-by-one';
@@ -44,7 +45,7 @@ test('every acknowledgement in a row has its own sync', strace, async () => {
     peer.subscribe('a', 2, () => {});
     assert.ok(await waitFor(systemClock, () => peer.isIdle, 10_000));
     const syncs = async (): Promise<number> =>
-      (await readFile(join(victim.folder, 'trace'), 'utf8')).split(/\) += 0$/m).length - 1;
+      syncsIn(await readFile(join(victim.folder, 'trace'), 'utf8'));
     const before = await syncs();
     const messages = 40;
     for (let n = 0; n < messages; n += 1) {

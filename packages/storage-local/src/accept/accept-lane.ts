@@ -184,9 +184,9 @@ export class AcceptLane implements Lane {
     if (this.#journal.error !== null) return;
     const entries = this.#batch !== null;
     const sync = entries || mover.taken || this.#settles.taken || set.oldestIsDead;
-    await this.#append();
+    await this.#append(sync);
     // Marks that nobody waits for are not worth a sync.
-    if (sync) await log.sync();
+    if (sync && !log.synced) await log.sync();
   }
 
   finish(): void {
@@ -267,14 +267,14 @@ export class AcceptLane implements Lane {
     this.#reserveFull = true;
   }
 
-  async #append(): Promise<void> {
+  async #append(beforeSync: boolean): Promise<void> {
     const { log, marks, mover } = this.#store;
     const sequence = this.#accepted + 1;
     if (mover.writer.bodyBytes > 0) mover.stored(await log.append(mover.writer, sequence));
     const batch = this.#batch;
     const writer = batch?.writer ?? this.#markWriter;
     if (writer.bodyBytes === 0) return;
-    const bodyAddress = await log.append(writer, batch?.first ?? sequence);
+    const bodyAddress = await log.append(writer, batch?.first ?? sequence, beforeSync);
     marks.stored(bodyAddress);
     if (batch !== null) this.#store.entriesStored(batch, bodyAddress);
   }

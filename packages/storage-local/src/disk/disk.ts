@@ -22,6 +22,9 @@ export interface DiskFile {
   close(): Promise<void>;
 }
 
+/** An open file whose writes are durable when they resolve. They sync no other write. */
+export type SyncingFile = Pick<DiskFile, 'write' | 'close'>;
+
 /** One directory of files. */
 export interface Disk {
   /** The directory's name in error messages. */
@@ -30,6 +33,8 @@ export interface Disk {
   readonly durability?: Durability;
   /** Opens a file for reading and writing; `create`: a new, empty one. */
   open(name: string, create: boolean): Promise<DiskFile>;
+  /** Opens a file a second time, to write and sync in one call. Null if that is not possible. */
+  openSyncing?(name: string): Promise<SyncingFile | null>;
   /** Bytes that can still be written; infinite if that is unknown. */
   freeBytes?(): Promise<number>;
   /** Names of all files. */

@@ -6,10 +6,10 @@
 import { constants } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, rename, rm, statfs } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import type { Disk, DiskFile } from './disk.ts';
+import type { Disk, DiskFile, SyncingFile } from './disk.ts';
 import { lockDirectory } from './lock-directory.ts';
 
-const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = constants;
+const { O_CREAT, O_DSYNC, O_EXCL, O_RDONLY, O_RDWR, O_WRONLY } = constants;
 
 /**
  * The files of the directory `path`, which is made when it is missing.
@@ -44,6 +44,15 @@ export class NodeDisk implements Disk {
     const access = this.#isReadOnly ? O_RDONLY : O_RDWR;
     const flags = create ? access | O_CREAT | O_EXCL : access;
     return new NodeFile(await open(join(this.name, name), flags, 0o600));
+  }
+
+  async openSyncing(name: string): Promise<SyncingFile | null> {
+    // Elsewhere, O_DSYNC is missing or leaves the data in the drive's cache.
+    if (process.platform !== 'linux') return null;
+    return open(join(this.name, name), O_WRONLY | O_DSYNC).then(
+      handle => new NodeFile(handle),
+      () => null,
+    );
   }
 
   async list(): Promise<string[]> {

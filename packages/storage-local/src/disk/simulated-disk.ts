@@ -6,7 +6,7 @@
 
 import type { Clock, Random } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
-import type { Disk, DiskFile } from './disk.ts';
+import type { Disk, DiskFile, SyncingFile } from './disk.ts';
 import { SimulatedFile } from './simulated-file.ts';
 
 /** A change of the directory that was not synced yet. */
@@ -104,6 +104,10 @@ export class SimulatedDisk implements Disk {
     });
   }
 
+  async openSyncing(name: string): Promise<SyncingFile> {
+    return this.#handle(this.#file(name), true);
+  }
+
   list(): Promise<string[]> {
     return this.#call(() => [...this.#files.keys()].sort());
   }
@@ -135,17 +139,20 @@ export class SimulatedDisk implements Disk {
     });
   }
 
-  #handle(file: SimulatedFile): DiskFile {
+  #handle(file: SimulatedFile, isSyncing = false): DiskFile {
     return {
       write: (bytes, at) => {
         const copy = new Uint8Array(bytes);
         return this.#call(
           () => {
+            // A write that fails while it syncs may have left its bytes in the file.
+            if (isSyncing && this.calls === this.failingCall) file.write(copy, at);
             this.#mayFail();
             const more = Math.max(0, at + copy.length - file.length);
             if (more > 0 && this.bytesUsed + more > this.bytesMax)
               throw systemError('ENOSPC', 'write');
             file.write(copy, at);
+            if (isSyncing) file.syncLast();
           },
           () => file.write(copy.subarray(0, this.#random.uint32() % (copy.length + 1)), at),
         );

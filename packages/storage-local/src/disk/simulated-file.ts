@@ -44,6 +44,12 @@ export class SimulatedFile {
     this.#unsynced.push({ at: size, bytes: null });
   }
 
+  /** Makes only the last write durable. */
+  syncLast(): void {
+    const { at, bytes } = this.#unsynced.pop()!;
+    this.#platter.write(bytes!, at);
+  }
+
   sync(): void {
     this.#persist(null);
   }

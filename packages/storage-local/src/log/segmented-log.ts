@@ -6,7 +6,7 @@
 
 import assert from 'node:assert/strict';
 import type { Clock, Random } from '@godwit/runtime';
-import { type Disk, type DiskFile, saysFull } from '../disk/disk.ts';
+import { type Disk, type DiskFile, type SyncingFile, saysFull } from '../disk/disk.ts';
 import type { LocalStats } from '../local-stats.ts';
 import {
   encodeSegmentHeader,
@@ -58,6 +58,8 @@ export class SegmentedLog {
   readonly #options: SegmentedLogOptions;
   readonly #set: SegmentSet;
   #spare: Spare | null = null;
+  /** The current segment's file, for records that are synced at once. */
+  #syncing: SyncingFile | null = null;
   #preparing: Promise<boolean> | null = null;
   #removing: Promise<void> = Promise.resolve();
   #lacksRoom = false;
@@ -129,15 +131,23 @@ export class SegmentedLog {
     return true;
   }
 
-  /** Writes a record into reserved space, without syncing. Returns the address of its body. */
-  async append(writer: LogWriter, sequence: number): Promise<number> {
+  /**
+   * Writes a record into reserved space. Returns the address of its body.
+   *
+   * @param beforeSync {@link sync} follows at once. If no other record needs that sync, this one is
+   * synced as it is written, which saves a trip to the thread pool.
+   */
+  async append(writer: LogWriter, sequence: number, beforeSync = false): Promise<number> {
     const segment = this.current;
+    const { clock, stats } = this.#options;
+    const syncing = beforeSync && this.synced ? this.#syncing : null;
+    const sinceMs = clock.monotonicMs();
     const { record, count } = writer;
     assert.ok(segment.end + record.length <= segment.size, 'a record that no room was made for');
     sealRecord(record, sequence, count, segment.durableEnd, segment.salt);
     for (;;) {
       try {
-        await segment.file.write(record, segment.end);
+        await (syncing ?? segment.file).write(record, segment.end);
         break;
       } catch (error) {
         // Some file systems need free space even to overwrite zeros. A retry is safe, because the
@@ -149,7 +159,11 @@ export class SegmentedLog {
     const bodyAddress = segment.base + segment.end + RECORD_HEADER_BYTES;
     segment.addRecord(segment.end);
     segment.end += record.length;
-    this.#options.stats.bytesWritten += record.length;
+    stats.bytesWritten += record.length;
+    if (syncing !== null) {
+      segment.durableEnd = segment.end;
+      stats.synced(clock.monotonicMs() - sinceMs);
+    }
     return bodyAddress;
   }
 
@@ -202,6 +216,7 @@ export class SegmentedLog {
     await Promise.allSettled([this.#preparing, this.#removing]);
     const files = this.#set.segments.map(segment => segment.retire());
     if (this.#spare !== null) files.push(this.#spare.file.close());
+    if (this.#syncing !== null) files.push(this.#syncing.close());
     await Promise.allSettled(files);
   }
 
@@ -287,6 +302,8 @@ export class SegmentedLog {
     };
     await spare.file.write(encodeSegmentHeader(header), 0);
     await spare.file.datasync();
+    await this.#syncing?.close();
+    this.#syncing = (await this.#options.disk.openSyncing?.(spare.name)) ?? null;
     const place = { ...spare, ...header };
     this.#set.segments.push(new Segment(place, SEGMENT_HEADER_BYTES));
     this.#options.stats.segments += 1;

@@ -185,6 +185,6 @@ export class StateLane implements Lane {
     if (mover.writer.bodyBytes > 0) mover.stored(await log.append(mover.writer, 1));
     const batch = this.#batch;
     if (batch === null || batch.writer.bodyBytes === 0) return;
-    batch.stored(await log.append(batch.writer, 1));
+    batch.stored(await log.append(batch.writer, 1, true));
   }
 }
