@@ -24,6 +24,9 @@ const ZEROS = Buffer.alloc(1024 * 1024);
 /** 1/RESERVE of each segment is reserved for removals on a full disk. */
 const RESERVE = 8;
 
+/** Size of the first segment of a run. The start waits until it is filled with zeros. */
+const FIRST_SEGMENT_BYTES = 8 * 1024 * 1024;
+
 /** Size of the first segment of a run if the disk has no room for a whole one. */
 const SMALL_SEGMENT_BYTES = 256 * 1024;
 
@@ -106,7 +109,7 @@ export class SegmentedLog {
     this.#number = segments.at(-1)?.number ?? 0;
     this.#options.stats.segments += segments.length;
     const { segmentBytes } = this.#options;
-    this.#lacksRoom = !(await this.#fill(segmentBytes));
+    this.#lacksRoom = !(await this.#fill(Math.min(segmentBytes, FIRST_SEGMENT_BYTES)));
     // A small segment still takes the marks and removals that free space.
     if (this.#lacksRoom && segmentBytes > SMALL_SEGMENT_BYTES)
       await this.#fill(SMALL_SEGMENT_BYTES);
