@@ -65,6 +65,12 @@ export function runLoad(
   return spawnLoad([...args, ...times, '--pid', String(pid)], port);
 }
 
+/**
+ * With Node's default groups, servers on OpenSSL 3.0 agree on P-384, which makes their handshakes
+ * four times as expensive. So the load offers every server the same single group.
+ */
+const onlyX25519 = "data:text/javascript,import t from 'node:tls';t.DEFAULT_ECDH_CURVE='X25519'";
+
 export interface SpawnOptions {
   /** Ends it by force, without a result. */
   readonly signal?: AbortSignal;
@@ -84,7 +90,7 @@ export async function spawnLoad(
 ): Promise<Report> {
   const [file, ...rest] = pinned(loadCore, [
     ...(nice === 0 ? [] : ['nice', '-n', String(nice)]),
-    ...[process.execPath, launcher, 'bench', ...args],
+    ...[process.execPath, '--import', onlyX25519, launcher, 'bench', ...args],
     ...(args.includes('-L') ? [] : ['-h', '127.0.0.1', '-p', String(port)]),
     ...['--json', '--quiet'],
   ]);
