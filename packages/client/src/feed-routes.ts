@@ -33,9 +33,9 @@ export class FeedRoutes<Route extends FeedRoute> {
 
   /**
    * The routes that a message is for; undefined if it is an ordinary one.
-   * @param isWanted an ordinary filter matches its topic
+   * @param all the client's routes by their filters as written
    */
-  find({ topic, properties }: PublishPacket, isWanted: boolean): Route[] | undefined {
+  find({ topic, properties }: PublishPacket, all: RouteTree<Route>): Route[] | undefined {
     if (this.#offsets.size === 0) return undefined;
     const ids = properties?.subscriptionIdentifiers;
     const [name, value] = properties?.userProperties?.at(-1) ?? [];
@@ -43,7 +43,8 @@ export class FeedRoutes<Route extends FeedRoute> {
     if (routes.length === 0) {
       // An earlier process chose the identifier, or MQTT 3.x has none. The last property tells more.
       const prefix = name === 'offset' ? '$stream/' : name === 'attempt' ? '$queue/' : '';
-      if (isWanted || (ids && !prefix)) return undefined;
+      const isOrdinary = all.match(topic).some(route => !ids || ids.includes(route.id));
+      if (isOrdinary || (ids && !prefix)) return undefined;
       routes = this.#tree.match(topic).filter(({ request }) => request.filter.startsWith(prefix));
     }
     if (name === 'offset') for (const route of routes) this.#offsets.set(route, value);

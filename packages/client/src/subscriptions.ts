@@ -125,7 +125,7 @@ export class Subscriptions {
     const message = (): Message => new Message(packet, receipt?.share());
     const ids = packet.properties?.subscriptionIdentifiers;
     let inboxes = this.#inboxesFor(packet.topic);
-    const fed = this.#feeds.find(packet, inboxes.size > 0);
+    const fed = this.#feeds.find(packet, this.#tree);
     if (fed) inboxes = new Set(fed.map(route => route.inbox));
     else if (ids && inboxes.size > 1) inboxes = this.#addressees(packet.topic, ids);
     for (const inbox of inboxes) inbox.push(message());

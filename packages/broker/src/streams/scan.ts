@@ -49,7 +49,8 @@ export async function scan(
     bytes += batch.bytes.length;
     // A backward step must end at `last`. It is tried again, shorter, if the batch does not.
     const isShort = isBackward && numbers.at(-1)! < last;
-    reach = isShort ? Math.min(numbers.length, last - numbers.at(-1)!) : 2 * numbers.length;
+    if (isShort) reach = Math.min(numbers.length, last - numbers.at(-1)!);
+    else if (2 * batch.bytes.length < stepBytesMax) reach = Math.min(stepMessagesMax, 2 * reach);
     for (let k = 0; k < numbers.length && goesOn && !isShort; k += 1) {
       const i = isBackward ? numbers.length - 1 - k : k;
       if (isBackward) last = numbers[i] - 1;

@@ -165,6 +165,15 @@ test('a broker that closes makes no dead letter of the jobs that its workers hav
   assert.deepEqual([info(after).waitingMessages, info(after).deadLetters], [1, 0]);
 });
 
+test('a worker that comes long after the last one has left gets its job at once', async () => {
+  const world = await start();
+  await worker(world, 'a');
+  world.broker.disconnect('a');
+  await world.clock.advance(60_000);
+  await add(world, ['job']);
+  assert.deepEqual(await textsAt(await worker(world, 'b')), ['job']);
+});
+
 test('an open job stops the queue 10,000 jobs later', async () => {
   const world = await start({ inflightMax: 500 });
   await add(world, numbers(10_005));

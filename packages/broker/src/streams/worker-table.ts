@@ -70,7 +70,8 @@ export class WorkerTable {
   /** Runs once a second, and drops the homes that are silent or not linked. */
   tick(isLinked: (home: string) => boolean): void {
     for (const [name, home] of this.#homes) {
-      home.silentSeconds += 1;
+      // A home without workers has no reason to pull.
+      home.silentSeconds = home.workers.size === 0 ? 0 : home.silentSeconds + 1;
       if (home.silentSeconds > silentSecondsMax || !isLinked(name)) this.#drop(name);
     }
   }

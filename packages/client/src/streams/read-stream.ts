@@ -43,7 +43,8 @@ export interface StreamReader<T> extends AsyncIterable<StreamEntry<T>>, AsyncDis
 
 /**
  * Subscribes to a stream with QoS 1. After a reconnect it continues behind the last entry, even if
- * the session was lost.
+ * the session was lost. With a stored session, call it right after `createClient`: the broker sends
+ * as soon as the session resumes.
  *
  * ```ts
  * const readings = await readStream(client, 'readings', { from: '-2h', codec: json<Reading>() });
