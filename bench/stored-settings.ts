@@ -28,7 +28,7 @@ await server.users!.put('meter', { password: 'secret' });
 const network = new MemoryNetwork(systemClock.defer);
 network.listen('broker', server.entrance(server.config.listeners[0]));
 for (let at = 0; at < count; at += 1) {
-  const stream = await network.connect('broker');
+  const stream = network.connect('broker');
   stream.open({ onData() {}, onEnd() {}, onDrain() {}, onClose() {} });
   const connect = {
     protocolVersion: 5,

@@ -1,6 +1,7 @@
 export { checkFlows, type FlowFault } from './config/check-flows.ts';
 export {
   type FlowSettings,
+  type FlowsInUse,
   type FlowsSettings,
   type RemoteSettings,
   readersOf,

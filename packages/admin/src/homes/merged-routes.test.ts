@@ -5,15 +5,20 @@ import { apiRoutes } from '../routes/api-routes.ts';
 import { mergedRoute } from './merged-routes.ts';
 
 test('every route is merged, unless the first home knows the whole answer', () => {
-  const ofFirstHome = /^\w+ \/(log(in|out)|me|audit|cluster|flows|dead-letters)\b/;
+  const ofFirstHome = /^\w+ \/(log(in|out)|me|audit|cluster|flows|dead-letters|streams|queues)\b/;
   const others = apiRoutes
     .map(routeName)
     .filter(name => !mergedRoute(name) && !ofFirstHome.test(name));
   deepEqual(others, [
     'get /stats',
     'get /client-limits',
+    'get /remotes',
     'get /users',
+    'get /users/{name}',
+    'get /rule-sets',
+    'get /rule-sets/{name}',
     'get /rules',
+    'get /settings',
     'get /config',
     'get /config/values',
   ]);

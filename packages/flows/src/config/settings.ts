@@ -28,6 +28,9 @@ export interface FlowSettings extends RuleSettings, TargetOptions, Partial<Reade
 export interface FlowsSettings {
   readonly remotes?: Readonly<Record<string, RemoteSettings>> | undefined;
   readonly flows?: readonly FlowSettings[] | undefined;
+}
+
+export interface FlowsInUse extends FlowsSettings {
   /** Flows that cannot run, each with the reason. Their messages wait. */
   readonly failedFlows?: readonly (readonly [FlowSettings, string])[] | undefined;
 }
@@ -50,12 +53,12 @@ export function shownToOf(to: string, target: RemoteSettings | null | undefined)
 }
 
 /** The value of `BrokerOptions.readers` for these flows. */
-export function readersOf(settings: FlowsSettings): Record<string, ReaderOptions> {
+export function readersOf(settings: FlowsInUse): Record<string, ReaderOptions> {
   return Object.fromEntries(allFlows(settings).map(flow => [flow.name, readerOf(flow)]));
 }
 
 /** The flows that run, and those that have failed. */
-export function allFlows({ flows = [], failedFlows = [] }: FlowsSettings): FlowSettings[] {
+export function allFlows({ flows = [], failedFlows = [] }: FlowsInUse): FlowSettings[] {
   return [...flows, ...failedFlows.map(([flow]) => flow)];
 }
 

@@ -15,6 +15,7 @@ import { hideSecret, readRemote } from '../config/read-remote.ts';
 import { parseRemoteUrl } from '../config/remote-address.ts';
 import {
   allFlows,
+  type FlowsInUse,
   type FlowsSettings,
   type RemoteSettings,
   readerOf,
@@ -102,7 +103,7 @@ export class Flows {
   }
 
   /** Starts, changes and stops flows. `settings` must have passed `checkFlows`. */
-  apply(settings: FlowsSettings): Promise<void> {
+  apply(settings: FlowsInUse): Promise<void> {
     return this.#turns.run(async () => {
       const { broker, engine, runner = this.#thread.run } = this.#options;
       const wanted = new Map(allFlows(settings).map(flow => [flow.name, flow]));

@@ -235,7 +235,7 @@ export interface ShutdownConfig {
 }
 
 /** The configuration reference describes every key. */
-export interface Config extends Omit<FlowsSettings, 'failedFlows'>, StreamDefinitions {
+export interface Config extends FlowsSettings, StreamDefinitions {
   readonly listeners: readonly ListenerConfig[];
   readonly bans: readonly BanRequest[];
   readonly auth: AuthConfig;

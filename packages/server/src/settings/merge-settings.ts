@@ -1,6 +1,6 @@
 /** Joins stored settings with a configuration, and finds those that cannot be in force beside it. */
 import type { StoredSetting } from '@godwit/admin';
-import type { FlowSettings, FlowsSettings } from '@godwit/flows';
+import type { FlowSettings, FlowsInUse } from '@godwit/flows';
 import type { Config } from '../config/config.ts';
 import { invalid, SettingError } from './setting-error.ts';
 import type { ConfigFault, SettingKind } from './setting-kinds.ts';
@@ -17,7 +17,7 @@ export interface Setting extends StoredSetting {
 }
 
 /** A configuration whose lists include the stored settings that are in force. */
-export type MergedConfig = Config & FlowsSettings;
+export type MergedConfig = Config & FlowsInUse;
 
 export interface Merged {
   readonly config: MergedConfig;
