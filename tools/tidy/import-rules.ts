@@ -24,7 +24,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   testing: ['runtime', 'protocol', 'transport', 'storage-local', 'broker', 'client', 'testkit'],
   conformance: ['runtime', 'protocol', 'transport', 'broker', 'auth', 'testkit'],
   // The page takes only types from `admin` and `broker`.
-  dashboard: ['runtime', 'client', 'broker', 'admin'],
+  dashboard: ['runtime', 'protocol', 'client', 'broker', 'admin'],
   admin: ['runtime', 'protocol', 'transport', 'broker'],
   server: [
     'runtime',

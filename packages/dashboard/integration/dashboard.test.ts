@@ -9,7 +9,7 @@ import { after, before, suite, test } from 'node:test';
 import { connect } from '@godwit/client/node';
 import { dashboardFolder } from '@godwit/dashboard';
 import { until } from '@godwit/testkit';
-import type { Browser } from 'playwright-core';
+import type { Browser, Cookie } from 'playwright-core';
 import { chromiumMissing, type Look, Visitor } from './browser.ts';
 import { testFlowPages } from './flow-pages.ts';
 import { doorkeeper, Godwit, reader, root, user } from './godwit.ts';
@@ -42,8 +42,10 @@ const pages = [
   ['/group?filter=$share/analysis/plant/%2B/%2B/vibration', 'analysis-1'],
   ['/slow', 'Every client keeps up.'],
   ['/flows', 'No flows'],
+  ['/flow-editor', 'Fill in From'],
+  ['/queues', 'Add a queue'],
   ['/users', 'hall-north'],
-  ['/rule-sets', 'No rule sets'],
+  ['/rule-set', 'Rule 1'],
   ['/bans', '198.51.100.0/24'],
   ['/explain', 'May a client do this?'],
   ['/limits', 'connectionsMax'],
@@ -79,6 +81,8 @@ suite('dashboard', { skip: chromiumMissing }, () => {
   let godwit: Godwit;
   let plant: Plant;
   let browser: Browser;
+  /** The cookies by user name, so that each user signs in once. */
+  const logins = new Map<string, Cookie[]>();
 
   before(async () => {
     godwit = await Godwit.start();
@@ -98,9 +102,13 @@ suite('dashboard', { skip: chromiumMissing }, () => {
     as: { readonly name: string; readonly password: string } = user,
   ): Promise<Visitor> {
     const visitor = await Visitor.come(browser, godwit.adminUrl, look);
+    const context = visitor.page.context();
+    const known = logins.get(as.name);
+    if (known !== undefined) await context.addCookies(known);
     await visitor.goTo('/');
-    await visitor.signIn(as.name, as.password);
+    if (known === undefined) await visitor.signIn(as.name, as.password);
     await visitor.page.getByRole('navigation', { name: 'Pages' }).waitFor();
+    if (known === undefined) logins.set(as.name, await context.cookies());
     return visitor;
   }
 

@@ -31,8 +31,9 @@ export function testTopicPages({ signedIn, mqttUrl }: Shared): void {
     await page.getByRole('figure', { name: /^air.<b>t<.b> value -3.5/ }).waitFor();
     deepEqual(await visitor.barriers(), []);
 
-    await visitor.goTo('/clients');
-    await page.getByRole('heading', { name: 'Clients' }).waitFor();
+    // The flow editor starts with the message that the topic pages saw.
+    await page.getByRole('link', { name: 'New flow' }).click();
+    await page.getByRole('region', { name: 'Trial' }).getByText('"<b>t</b>":-3.5').waitFor();
     await visitor.goTo('/topics');
     await page.getByRole('button', { name: 'Cellar' }).waitFor();
     await page.getByLabel('Any part of a topic').fill('south/oven');

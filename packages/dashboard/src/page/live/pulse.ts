@@ -1,5 +1,6 @@
 /** Tracks the live message rate of each topic and its parent levels, and each topic's last values. */
 import type { Message } from '@godwit/client';
+import { topicMatchesFilter } from '@godwit/protocol';
 import { systemClock, type Timer } from '@godwit/runtime';
 import { type ReadonlySignal, signal } from '@preact/signals';
 import { follow } from './mqtt.ts';
@@ -66,6 +67,21 @@ export class Pulse {
     return [...this.#beats]
       .filter(([path, { values }]) => values.length > 0 && path.toLowerCase().includes(part))
       .map(([path]) => path);
+  }
+
+  /** The latest whole message of the topics that match a filter. */
+  latest(filter: string): (Value & { readonly topic: string }) | undefined {
+    let found: (Value & { readonly topic: string }) | undefined;
+    for (const [
+      topic,
+      {
+        values: [value],
+      },
+    ] of this.#beats) {
+      const isNewer = value !== undefined && !value.isCut && value.atMs > (found?.atMs ?? 0);
+      if (isNewer && topicMatchesFilter(topic, filter)) found = { ...value, topic };
+    }
+    return found;
   }
 
   /** Subscribes to all topics, unless it has already. */

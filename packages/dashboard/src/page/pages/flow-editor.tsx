@@ -1,10 +1,11 @@
 /** Creates or edits a stored flow. The rule is tried on the latest real message as the user types. */
-import { useSignal } from '@preact/signals';
+import { computed, useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { flowsApi, type RuleResult } from '../api/flows.ts';
 import { ApiError } from '../api/request.ts';
 import { type Document, settingsApi } from '../api/settings.ts';
 import { useResource } from '../live/resource.ts';
+import { seenTopics } from '../live/seen-topics.ts';
 import { useSettled } from '../live/settled.ts';
 import { Tail } from '../live/tail.ts';
 import { type Fact, Facts } from '../parts/facts.tsx';
@@ -128,17 +129,21 @@ function Editor({ version, isNew, document, onChange, nameField, form, remotes }
   );
 }
 
-/** Follows a topic filter, and returns a function that gives its latest message. */
-function useLatest(filter: string): () => RuleResult['message'] | undefined {
+function useTail(filter: string): Tail {
   const tail = useMemo(() => new Tail(filter), [filter]);
   useEffect(() => {
     if (filter !== '') void tail.start();
     return () => tail.stop();
   }, [tail]);
-  return () => {
-    const message = tail.messages.peek()[0]?.message;
-    return message && { topic: message.topic, payload: new TextDecoder().decode(message.payload) };
-  };
+  return tail;
+}
+
+/** A message that just came, or else the latest that the topic tree saw, or else a retained one. */
+function latestOf(tail: Tail, filter: string): RuleResult['message'] | undefined {
+  const received = tail.messages.peek()[0]?.message;
+  const seen = received?.retain === false ? undefined : seenTopics.peek().pulse.latest(filter);
+  const message = seen ?? received;
+  return message && { topic: message.topic, payload: new TextDecoder().decode(message.payload) };
 }
 
 function Trial({ version, isNew, document, form, remotes }: Props) {
@@ -146,11 +151,12 @@ function Trial({ version, isNew, document, form, remotes }: Props) {
   const settled = useSettled(JSON.stringify([document, own.value]));
   const [flow, { topic = '', payload = '' }] = JSON.parse(settled);
   const from: string = flow.from ?? '';
-  const latest = useLatest(remotes.some(name => from.startsWith(`${name}:`)) ? '' : from);
+  const tail = useTail(remotes.some(name => from.startsWith(`${name}:`)) ? '' : from);
+  const hasMessage = useMemo(() => computed(() => tail.count.value > 0), [tail]).value;
   const hadIssues = useRef(false);
   const attempt = async (signal: AbortSignal): Promise<readonly Fact[]> => {
     if (from === '') return [['Message', 'Fill in From to see its latest message.']];
-    const message = topic || payload ? { topic, payload } : latest();
+    const message = topic || payload ? { topic, payload } : latestOf(tail, from);
     if (!flow.to)
       return [['Message', message ? `${message.topic} ${message.payload}` : 'None yet.']];
     const body = { flow, ...(!isNew && { name: version.name }), ...(message && { message }) };
@@ -165,7 +171,7 @@ function Trial({ version, isNew, document, form, remotes }: Props) {
   };
   // The last result stays in view until the next one arrives.
   const shown = useRef<readonly Fact[]>([]);
-  shown.current = useResource(settled, attempt, retryMs).data ?? shown.current;
+  shown.current = useResource(`${hasMessage} ${settled}`, attempt, retryMs).data ?? shown.current;
   return (
     <section class="flow-result editor" aria-label="Trial">
       <h2>Tried on the latest message</h2>

@@ -1,6 +1,7 @@
 /** Loads a stored setting, and holds the user's edits until they are saved. */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
+import { api } from '../api/api.ts';
 import {
   type Document,
   type SettingKind,
@@ -9,6 +10,7 @@ import {
   type Version,
 } from '../api/settings.ts';
 import { useResource } from '../live/resource.ts';
+import { mayRead } from '../session.ts';
 import { FormContext, type FormState, useFormState } from './form-state.tsx';
 import { SettingFields } from './setting-fields.tsx';
 import { Failed, Loading } from './states.tsx';
@@ -32,19 +34,26 @@ interface Props {
   readonly children: (draft: Draft) => ComponentChildren;
 }
 
+/** A person who may not see the status learns of a missing storage when saving. */
+async function hasStorage(signal: AbortSignal): Promise<boolean> {
+  return !mayRead.peek() || (await api.status(signal)).storage !== null;
+}
+
 export function SettingDraft(props: Props) {
   const { kind, name, blank = {} } = props;
   const { data, error, reload } = useResource<Stored>(`${kind} ${name ?? '/'}`, async signal =>
-    name === null ? { document: blank, etag: null } : settingsApi.get(kind, name, signal),
+    name === null
+      ? { document: (await hasStorage(signal)) ? blank : null, etag: null }
+      : settingsApi.get(kind, name, signal),
   );
   if (data === undefined)
     return error === undefined ? <Loading /> : <Failed why={error} retry={reload} />;
   if (data.document === null) {
     return (
       <p class="quiet">
-        {data.place
-          ? `This is read-only here. Change it at ${data.place}.`
-          : 'This is not a stored setting.'}
+        {name === null && 'To add one here, set storage.dataDir in the configuration.'}
+        {name !== null &&
+          `This is read-only here. Change it ${data.place ? `at ${data.place}` : 'in the configuration'}.`}
       </p>
     );
   }
