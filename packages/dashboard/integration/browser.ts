@@ -11,7 +11,9 @@ import {
 
 /** Set by the script of axe-core, which runs in the page. */
 declare const axe: {
-  run(): Promise<{ violations: { id: string; nodes: { html: string; target: string[] }[] }[] }>;
+  run(
+    options: object,
+  ): Promise<{ violations: { id: string; nodes: { html: string; target: string[] }[] }[] }>;
 };
 declare const document: EventTarget & {
   readonly documentElement: { readonly scrollWidth: number };
@@ -119,11 +121,14 @@ export class Visitor implements AsyncDisposable {
     return this.complaints.filter(text => !/status of 4(00|09|12)/.test(text));
   }
 
-  /** The accessibility violations that axe-core finds. */
-  async barriers(): Promise<string[]> {
+  /** The accessibility violations that axe-core finds. @param runOnly its rules; by default all */
+  async barriers(runOnly?: readonly string[]): Promise<string[]> {
     // Inject through the debugger, which the content security policy does not restrict.
     await this.page.evaluate(axeScript);
-    const { violations } = await this.page.evaluate(() => axe.run());
+    const { violations } = await this.page.evaluate(
+      options => axe.run(options),
+      runOnly ? { runOnly } : {},
+    );
     return violations.flatMap(({ id, nodes }) =>
       nodes.map(({ target, html }) => `${id}: ${target.join(' ')}: ${html}`),
     );

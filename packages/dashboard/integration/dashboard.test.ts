@@ -120,7 +120,10 @@ suite('dashboard', { skip: chromiumMissing }, () => {
         await visitor.page.getByText(expected).first().waitFor();
         // It takes seconds; on a phone there is little else than the navigation that it could find.
         if (look.width === desktop.width || path === '/') {
-          deepEqual(await visitor.barriers(), [], path);
+          // Only the colours differ in the dark.
+          const rules =
+            look.colorScheme === 'dark' ? ['color-contrast', 'link-in-text-block'] : undefined;
+          deepEqual(await visitor.barriers(rules), [], path);
         }
         equal(await visitor.overhang(), 0, path);
       }
