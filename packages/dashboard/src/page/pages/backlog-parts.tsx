@@ -56,7 +56,7 @@ export const sizeOf = (backlog: Backlog): string =>
 export const oldestOf = ({ oldestAtMs }: Backlog): string =>
   oldestAtMs === null ? 'none' : ago((systemClock.wallMs() - oldestAtMs) / 1000);
 
-export const filterOf = ({ filter: text }: Backlog): string =>
+const filterOf = ({ filter: text }: Backlog): string =>
   text ?? 'Gone: it keeps its data until you remove it';
 
 export function BacklogLink({ kind, backlog }: { readonly kind: Kind; readonly backlog: Backlog }) {
