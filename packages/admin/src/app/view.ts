@@ -34,7 +34,7 @@ export class View {
     if (admin !== undefined) admin.system = system;
     this.#system = system;
     this.#homes = admin && { admin, reports: new HomeReports(admin) };
-    this.process = admin?.monitors.process ?? new ProcessWatch(system.clock);
+    this.process = admin?.monitors.process ?? new ProcessWatch(system.clock, system.broker.metrics);
     const sampler = admin?.monitors.sampler ?? new Sampler(system, this.process);
     this.stats = new Stats(
       system.clock,

@@ -111,7 +111,7 @@ export class HomeAdmin {
   get monitors(): Monitors {
     if (this.#monitors !== undefined) return this.#monitors;
     const { system } = this;
-    const process = new ProcessWatch(system.clock);
+    const process = new ProcessWatch(system.clock, system.broker.metrics);
     const isFirst = this.calls.network.self === firstHome;
     this.#monitors = {
       process,

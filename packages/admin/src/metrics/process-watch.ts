@@ -1,11 +1,15 @@
 /** Measures event loop delay and garbage collection time. Runs one timer until `close`. */
 import { PerformanceObserver } from 'node:perf_hooks';
-import { Histogram } from '@godwit/broker';
+import { Histogram, type Metrics } from '@godwit/broker';
 import type { Clock, Timer } from '@godwit/runtime';
 
 /** Interval between two samples of the event loop delay. */
 const sampleMs = 20;
+/** The interval while no bytes come or go, because waking up is most of an idle broker's work. */
+const idleSampleMs = 500;
 const secondBounds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5];
+
+type Traffic = Readonly<Pick<Metrics, 'bytesReceived' | 'bytesSent'>>;
 
 export class ProcessWatch {
   /** Seconds that a timer was late. */
@@ -14,12 +18,15 @@ export class ProcessWatch {
   readonly collections: Histogram;
   readonly #clock: Clock;
   readonly #observer: PerformanceObserver;
+  readonly #metrics: Traffic;
+  #bytes = 0;
   #timer: Timer;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, metrics: Traffic) {
     this.loopDelay = new Histogram(secondBounds);
     this.collections = new Histogram(secondBounds);
     this.#clock = clock;
+    this.#metrics = metrics;
     this.#observer = new PerformanceObserver(list => {
       for (const { duration } of list.getEntries()) this.collections.observe(duration / 1000);
     });
@@ -33,8 +40,11 @@ export class ProcessWatch {
   }
 
   #sample(): Timer {
-    const dueAt = this.#clock.monotonicMs() + sampleMs;
-    return this.#clock.after(sampleMs, () => {
+    const bytes = this.#metrics.bytesReceived + this.#metrics.bytesSent;
+    const waitMs = bytes === this.#bytes ? idleSampleMs : sampleMs;
+    const dueAt = this.#clock.monotonicMs() + waitMs;
+    this.#bytes = bytes;
+    return this.#clock.after(waitMs, () => {
       const lateMs = Math.max(0, this.#clock.monotonicMs() - dueAt);
       this.loopDelay.observe(lateMs / 1000);
       this.#timer = this.#sample();
