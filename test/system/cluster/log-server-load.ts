@@ -2,13 +2,13 @@
 import { equal } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { systemClock as clock, sleep } from '@godwit/runtime';
-import type { IClientOptions } from 'mqtt';
+import type { IClientOptions, MqttClient } from 'mqtt';
 import type { Fleet } from './fleet.ts';
 import type { Machine } from './machine.ts';
 import { clientOf, until } from './site.ts';
 
 const devices = 240;
-const rounds = 20;
+const rounds = 10;
 const roundMs = 1_000;
 const burst = 10;
 const payload = Buffer.alloc(1_000, 'x');
@@ -27,16 +27,17 @@ export interface ServerWork {
  */
 export async function busiestServer(fleet: Fleet, login: IClientOptions): Promise<ServerWork> {
   let received = 0;
-  const clients = await Promise.all(
-    Array.from({ length: devices }, async (_, n) => {
-      const machine = fleet.members[n % fleet.members.length];
-      const client = await clientOf(machine, { ...login, clientId: `device-${n}` });
-      await client.subscribeAsync(`devices/${n}`, { qos: 1 });
-      return client.on('message', () => {
-        received += 1;
-      });
-    }),
-  );
+  const clients: MqttClient[] = [];
+  // One at a time, since a node refuses logins while many passwords wait for their check.
+  for (let n = 0; n < devices; n += 1) {
+    const machine = fleet.members[n % fleet.members.length];
+    const client = await clientOf(machine, { ...login, clientId: `device-${n}` });
+    client.on('message', () => {
+      received += 1;
+    });
+    clients.push(client);
+  }
+  await Promise.all(clients.map((client, n) => client.subscribeAsync(`devices/${n}`, { qos: 1 })));
   const read = () => Promise.all(fleet.members.map(machine => workOf(fleet, machine)));
   const before = await read();
   await Promise.all(

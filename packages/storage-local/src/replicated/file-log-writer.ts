@@ -70,7 +70,11 @@ export class FileLogWriter {
   static async begin(log: ReplicatedLog, lease: HomeLease, clock: Clock): Promise<FileLogWriter> {
     await log.create();
     return FileLogWriter.fence(log, lease, clock, async () => {
-      const last = await log.last();
+      // A new log may not answer reads yet. The fence fails unless the log really is empty.
+      const last = await log.last().catch(error => {
+        if (error.code !== 'io') throw error;
+        return null;
+      });
       const term = last === null ? 0 : decodeFileRecord(last.bytes).term;
       return { number: last?.number ?? 0, term, files: [] };
     });

@@ -1,5 +1,6 @@
 import { deepEqual, equal, ok, rejects, throws } from 'node:assert/strict';
 import { test } from 'node:test';
+import { EngineError } from '@godwit/storage';
 import { SeededRandom, VirtualClock } from '@godwit/testkit';
 import { DataDirectory } from '../data-directory.ts';
 import type { Disk } from '../disk/disk.ts';
@@ -109,6 +110,16 @@ test('a resumed copy drops what the logs lack, and skips a log that was trimmed 
   const texts = await Promise.all((await files.list()).map(name => readText(files, name)));
   deepEqual(texts.sort(), ['3', 'kept']);
   deepEqual(resumed.checkpoint, disk.checkpoint);
+});
+
+test('a new log is written although it does not answer reads yet', async () => {
+  const { takeOver, logs } = cluster();
+  const { of } = logs;
+  const last = () => Promise.reject(new EngineError('io', 'no responders'));
+  logs.of = prefix => ({ ...of(prefix), last });
+  await store((await takeOver()).disk, 'accept-00000001.log', 'kept');
+  logs.of = of;
+  equal(await readText((await takeOver()).disk, 'accept-00000001.log'), 'kept');
 });
 
 test('without room on the log servers, only the first file of a term is granted', async () => {

@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import type { NatsLogs } from '@godwit/cluster-nats';
 import type { Clock } from '@godwit/runtime';
+import type { EngineError } from '@godwit/storage';
 import type { ClusterConfig } from '../../config/cluster-config.ts';
 import type { LoadedConfig } from '../../config/config-sources.ts';
 import type { Log } from '../../log/log.ts';
@@ -18,6 +19,8 @@ import type { MemberList } from './member-list.ts';
 const markerName = 'adopting';
 /** After a failed upload the broker serves alone for this long, since each try cuts its clients. */
 const retryMs = 300_000;
+/** An upload is repeated at once if the log servers failed, as they may right after their start. */
+const attemptsMax = 3;
 
 export interface FirstBrokerParts {
   readonly folder: MachineFolder;
@@ -60,7 +63,7 @@ export class FirstBroker {
     log.info('three machines have joined; moving the data into the cluster');
     await this.#parts.stop();
     try {
-      await adoptData(folder.complete({ ...cluster, servers: [] }), folder.dataDir, true);
+      await this.#upload();
     } catch (error) {
       this.fault = `cannot move the data into the cluster: ${(error as Error).message}`;
       this.#retryAtMs = clock.monotonicMs() + retryMs;
@@ -79,6 +82,18 @@ export class FirstBroker {
     const kept = await folder.setDataAside(clock.wallMs());
     await rm(folder.path(markerName));
     log.info('the cluster has the data; you may delete the old files', { folder: kept });
+  }
+
+  async #upload(): Promise<void> {
+    const { folder, cluster } = this.#parts;
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        await adoptData(folder.complete({ ...cluster, servers: [] }), folder.dataDir, true);
+        return;
+      } catch (error) {
+        if ((error as EngineError).code !== 'io' || attempt === attemptsMax) throw error;
+      }
+    }
   }
 
   /** Appends the list as it is, so that no append of an earlier run can still succeed. */
