@@ -15,6 +15,7 @@ export class Fleet {
   members: Machine[] = [];
   readonly #folder: string;
   readonly #all: Machine[] = [];
+  #lastNumber = 20;
 
   constructor(site: Site) {
     ok(!existsSync('/etc/godwit'), 'the commands would change /etc/godwit of this machine');
@@ -23,7 +24,8 @@ export class Fleet {
 
   /** Makes a machine with one address and an empty folder. */
   async add(name: string): Promise<Machine> {
-    const machine = await Machine.create(name, 21 + this.#all.length, this.#folder);
+    this.#lastNumber += 1;
+    const machine = await Machine.create(name, this.#lastNumber, this.#folder);
     machine.ip('addr flush dev eth0');
     machine.ip(`addr add ${machine.host}/24 dev eth0`);
     this.#all.push(machine);

@@ -31,7 +31,9 @@ export async function busiestServer(fleet: Fleet, login: IClientOptions): Promis
   // One at a time, since a node refuses logins while many passwords wait for their check.
   for (let n = 0; n < devices; n += 1) {
     const machine = fleet.members[n % fleet.members.length];
-    const client = await clientOf(machine, { ...login, clientId: `device-${n}` });
+    // A home may be handed to an idler node meanwhile, which cuts its clients.
+    const options = { ...login, clientId: `device-${n}`, reconnectPeriod: 1_000 };
+    const client = await until('a device is admitted', () => clientOf(machine, options));
     client.on('message', () => {
       received += 1;
     });
@@ -49,7 +51,7 @@ export async function busiestServer(fleet: Fleet, login: IClientOptions): Promis
       }
     }),
   );
-  await until('all have arrived', () => received === devices * rounds * burst);
+  await until('all have arrived', () => received >= devices * rounds * burst);
   const after = await read();
   await Promise.all(clients.map(client => client.endAsync()));
   const most = (key: keyof ServerWork): number =>

@@ -177,7 +177,7 @@ export const machineTrials: Trials = {
     await load.stop();
     await load.readQueue();
     const three = await busiestServer(fleet, login);
-    for (const name of ['m4', 'm5', 'm6']) await join(name);
+    await Promise.all(['m4', 'm5', 'm6'].map(join));
     await fleet.healthy();
     const six = await busiestServer(fleet, login);
     const keys = Object.keys(three) as (keyof ServerWork)[];
