@@ -41,6 +41,25 @@ export function testTopicPages({ signedIn, mqttUrl }: Shared): void {
     deepEqual(visitor.complaints, []);
   });
 
+  test('huge numbers that hardly differ are charted', async () => {
+    await using visitor = await signedIn();
+    const { page } = visitor;
+    await using meter = await connect(mqttUrl());
+    await visitor.goTo('/topic?name=counters');
+    for (const step of [0, 2, 4]) {
+      const values = {
+        id: 2 ** 53 + step,
+        ns: 1_798_266_948e9 + step * 256,
+        ms: 1_798_266_948_621 + step,
+      };
+      const chart = page.getByRole('figure', { name: `ms value 1,798,266,948,${621 + step}` });
+      await until(() =>
+        meter.publish('counters', JSON.stringify(values), { qos: 1 }).then(() => chart.isVisible()),
+      );
+    }
+    deepEqual(visitor.complaints, []);
+  });
+
   test('a retained subtree is cleared, after a question that counts it', async () => {
     await using visitor = await signedIn();
     const { page } = visitor;

@@ -1,6 +1,6 @@
 import { equal } from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { bytes, count, counted, duration, latency, rate } from './units.ts';
+import { bytes, count, counted, duration, latency, rate, reading } from './units.ts';
 
 /** Replaces non-breaking spaces with ordinary ones. */
 const plain = (text: string): string => text.replaceAll('\u00a0', ' ');
@@ -14,6 +14,13 @@ suite('units', () => {
     equal(rate(9.96), '10');
     equal(counted(1, 'client'), '1 client');
     equal(counted(2, 'entry', 'entries'), '2 entries');
+  });
+
+  test('readings lose binary noise, but no digit of a counter or a timestamp', () => {
+    equal(reading(0.1 + 0.2), '0.3');
+    equal(reading(1_798_266_948_621), '1,798,266,948,621');
+    equal(reading(-1_798_266_948.621), '-1,798,266,948.621');
+    equal(reading(3.4028235e38), '3.4028235e+38');
   });
 
   test('bytes go over to the next unit where they would round up to it', () => {

@@ -19,7 +19,10 @@ const precise = new Intl.NumberFormat('en', { maximumSignificantDigits: 10 });
 
 /** A number from a payload, as `1,013.25`, without the noise of binary fractions. */
 export function reading(value: number): string {
-  return precise.format(value);
+  const size = Math.abs(value);
+  if (size > Number.MAX_SAFE_INTEGER) return Number(value.toPrecision(13)).toExponential();
+  // Counters and timestamps keep all their digits, and three decimals.
+  return (size < 1e7 ? precise : whole).format(value);
 }
 
 const byteUnits = ['B', 'kB', 'MB', 'GB', 'TB'];

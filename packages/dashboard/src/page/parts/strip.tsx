@@ -148,7 +148,14 @@ const timeLabels = [
 function fitted(min: number | null, max: number | null): [number, number] {
   if (min === null || max === null) return [0, 1];
   const margin = (max - min) * 0.1 || Math.abs(max) * 0.05 || 1;
-  return [min - margin, max + margin];
+  // uPlot adds a step until it reaches the top. A step below the values' precision never gets there.
+  const safeMargin = Math.max(margin, Math.abs(max) * 1e-12);
+  return [min - safeMargin, max + safeMargin];
+}
+
+/** The width in pixels of a fitted axis, which grows with its longest label. */
+function fittedWidth(_: uPlot, labels: readonly string[] | null): number {
+  return Math.max(76, ...(labels ?? []).map(label => label.length * 6 + 12));
 }
 
 function draw(element: HTMLDivElement, props: Props, pointed: Signal<number | null>): uPlot {
@@ -181,7 +188,7 @@ function draw(element: HTMLDivElement, props: Props, pointed: Signal<number | nu
         : { ...axis, size: 4, space: 90, values: () => [] },
       {
         ...axis,
-        size: isFitted ? 76 : 62,
+        size: isFitted ? fittedWidth : 62,
         gap: 8,
         space: isFitted ? 20 : 34,
         values: (_, splits) => splits.map(value => format(value)),
