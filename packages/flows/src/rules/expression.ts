@@ -61,7 +61,10 @@ export class Expression {
       summary,
       message,
     }: Pick<ParseError, 'range' | 'summary' | 'message'>): never =>
-      fail(range?.start ?? 0, (summary ?? message).replaceAll('_(', '('));
+      fail(
+        range?.start ?? 0,
+        (summary ?? message).replaceAll('_(', '(') + hyphenAdvice(text, range),
+      );
     try {
       this.#run = environment.parse(text);
     } catch (error) {
@@ -115,6 +118,17 @@ export class Expression {
     const isBadPayload = variables.hasReadNonObject && !part.startsWith('user');
     return new (isBadPayload ? Error : MissingFieldError)(`${this.#key}: ${part} is missing`);
   }
+}
+
+/** Advice for an error at a field such as `.DS18B20-1`, which CEL reads as a subtraction. */
+function hyphenAdvice(text: string, error: ParseError['range']): string {
+  for (const { 0: field, 1: name, index } of text.matchAll(/\.([a-z_]\w*(?:-\w+)+)/gi)) {
+    // The error may be at the next field, after its dot.
+    if (error && error.end > index && error.start <= index + field.length + 1) {
+      return `; if ${name} is one name, write ["${name}"] instead of ${field}`;
+    }
+  }
+  return '';
 }
 
 function childrenOf(node: ASTNode): ASTNode[] {
