@@ -90,6 +90,10 @@ suite('godwit ctl', { timeout: 900_000 }, () => {
       (await ctl('audit', '--limit', '1')).stdout,
       /\n.* all +127.0.0.1 +DELETE +.*bans +204\n/,
     );
+    match(
+      (await ctl('audit', '--limit', '1', '--details')).stdout,
+      /DETAILS\n.* DELETE +.*bans +204 +\{.*"two".*\}\n/,
+    );
   });
 
   test('top shows a line for each look where there is no terminal', async () => {

@@ -7,6 +7,7 @@ import {
   type CtlCommand,
   type CtlValues,
   listing,
+  option,
   paging,
   print,
   say,
@@ -136,11 +137,20 @@ export const serverCommands: readonly CtlCommand[] = [
   }),
   reading('check', 'GET', 'what a reload would change'),
   reading('reload', 'POST', 'reads the configuration, certificates, users and rules again'),
-  listing({
+  {
+    ...auditListing(),
+    run: (api, given, { details, ...values }) =>
+      (details ? auditListing('details') : auditListing()).run(api, given, values),
+  },
+];
+
+function auditListing(...moreColumns: string[]): CtlCommand {
+  return listing({
     usage: 'audit',
     summary: 'who changed what, the newest first',
     path: '/audit',
-    columns: ['time', 'who', 'address', 'method', 'path', 'status'],
-    options: paging,
-  }),
-];
+    columns: ['time', 'who', 'address', 'method', 'path', 'status', ...moreColumns],
+    options: [...paging, option('--details', 'also show the names and values of each change')],
+    row: entry => ({ ...entry, details: JSON.stringify(entry.details) }),
+  });
+}
