@@ -19,6 +19,12 @@ export interface SettingInFile extends NamedDocument {
 /** A client limit has no key `name`: its kind and value name it. */
 const unnamed = 'client-limits';
 
+/** Advice for tables that people expect to work in a settings file. */
+const misplaced = new Map([
+  ['users', 'cannot be applied; use "godwit ctl add-user" or "godwit ctl import-users"'],
+  ['rules', 'need a rule set; write [[ruleSets]] with a name, then [[ruleSets.rules]]'],
+]);
+
 /** @throws ConfigError */
 export function parseSettings(file: string, text: string): SettingInFile[] {
   const layers = new Layers();
@@ -29,6 +35,8 @@ export function parseSettings(file: string, text: string): SettingInFile[] {
     return [];
   };
   const settings = Object.entries(layers.value).flatMap(([list, tables]) => {
+    const advice = misplaced.get(list);
+    if (advice !== undefined) return refuse([list], advice);
     if (!Array.isArray(tables) || tables.some(table => typeof table !== 'object')) {
       return refuse([list], 'cannot be stored; expected tables such as [[ruleSets]] or [[flows]]');
     }
