@@ -21,6 +21,8 @@ suite('units', () => {
     equal(reading(1_798_266_948_621), '1,798,266,948,621');
     equal(reading(-1_798_266_948.621), '-1,798,266,948.621');
     equal(reading(3.4028235e38), '3.4028235e+38');
+    equal(reading(-7e-40), '-7e-40');
+    equal(reading(0), '0');
   });
 
   test('bytes go over to the next unit where they would round up to it', () => {

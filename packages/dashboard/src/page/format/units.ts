@@ -21,6 +21,7 @@ const precise = new Intl.NumberFormat('en', { maximumSignificantDigits: 10 });
 export function reading(value: number): string {
   const size = Math.abs(value);
   if (size > Number.MAX_SAFE_INTEGER) return Number(value.toPrecision(13)).toExponential();
+  if (size > 0 && size < 1e-7) return Number(value.toPrecision(10)).toExponential();
   // Counters and timestamps keep all their digits, and three decimals.
   return (size < 1e7 ? precise : whole).format(value);
 }
