@@ -11,6 +11,7 @@ import type { AsyncHooks } from '../hooks/hooks.ts';
 import type { Message } from '../message/message.ts';
 import type { DelayedMessages } from '../publishing/delayed-messages.ts';
 import {
+  catchingUp,
   type DistributeContext,
   distribute,
   needsStorage,
@@ -52,6 +53,11 @@ export class PublishAcceptance {
       // A pause is short. Reading ahead could find the connection's end and lose the message.
       const looksAhead = !homes!.isHeld(message);
       return this.#wait(homes!.changed(), connection, message.kept(), route, packetId, looksAhead);
+    }
+    const behind = message.qos > 0 ? catchingUp(this.#context, route) : null;
+    if (behind !== null) {
+      allowResend(connection, message, packetId);
+      return this.#wait(behind, connection, message.kept(), route, packetId, false);
     }
     if (durability?.isFull && needsStorage(message, route)) {
       // Before 5.0 a PUBLISH cannot be refused, so the publisher has to wait.

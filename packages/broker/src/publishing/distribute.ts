@@ -114,3 +114,13 @@ export function noteWill(will: Message, { subscriptions, groups }: Route): void 
   for (const { receiver } of subscriptions) receiver.noteWill?.(will);
   for (const { members } of groups) for (const { receiver } of members) receiver.noteWill?.(will);
 }
+
+/** Resolves when a stream or work queue on the route has caught up; null if none is far behind. */
+export function catchingUp({ router }: DistributeContext, route: Route): Promise<void> | null {
+  if (!router.hasFeeds) return null;
+  for (const { receiver } of route.subscriptions) {
+    const waiting = receiver.catchingUp?.();
+    if (waiting) return waiting;
+  }
+  return null;
+}

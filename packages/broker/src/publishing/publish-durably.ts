@@ -12,6 +12,7 @@ import {
 import type { Features } from '../settings/features.ts';
 import type { Limits } from '../settings/limits.ts';
 import {
+  catchingUp,
   type DistributeContext,
   distribute,
   isBlocked,
@@ -41,8 +42,9 @@ export async function publishDurably(
   const { durability } = context;
   let count = 0;
   let fault: string | null = null;
+  const behind = new Set<Promise<void>>();
   try {
-    while (count < messages.length && publish(context, messages[count])) count += 1;
+    while (count < messages.length && publish(context, messages[count], behind)) count += 1;
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
     fault = error.message;
@@ -50,11 +52,19 @@ export async function publishDurably(
   if (durability?.acceptor.isPending) {
     await new Promise<void>(resolve => durability.engine.accepts.settle(resolve));
   }
+  if (behind.size > 0) await Promise.all(behind);
   return { count, fault };
 }
 
-/** @returns false if there is no room for the message now */
-function publish(context: DurablePublishContext, init: MessageInit): boolean {
+/**
+ * @param behind gets what the caller has to wait for before it publishes more
+ * @returns false if there is no room for the message now
+ */
+function publish(
+  context: DurablePublishContext,
+  init: MessageInit,
+  behind: Set<Promise<void>>,
+): boolean {
   const { router, clock, hooks, retained, durability, limits, features } = context;
   if (!isValidTopicName(init.topic)) throw new RangeError('the topic is not a valid topic name');
   if (init.retain && !features.retain) throw new RangeError('features.retain is off');
@@ -67,6 +77,8 @@ function publish(context: DurablePublishContext, init: MessageInit): boolean {
     throw new RangeError(controlCharacterFault);
   if (durability?.isFull && needsStorage(message, route)) return false;
   if (isBlocked(context, message, route)) return false;
+  const waiting = catchingUp(context, route);
+  if (waiting !== null) behind.add(waiting);
   message.startExpiry(clock.wallMs());
   message.account = retained.accounts.of('');
   if (hooks.onPublish !== undefined) {

@@ -73,6 +73,8 @@ export class QueueReader implements Reader, Receiver, SessionReader {
   #isClosed = false;
   #spilling: Promise<void> | null = null;
   #spillAfterMs = 0;
+  /** Publishers wait for this; null while none does. */
+  #caughtUp: PromiseWithResolvers<void> | null = null;
   /** Calls of `read` wait for this; null while none does. */
   #change: PromiseWithResolvers<void> | null = null;
 
@@ -223,6 +225,13 @@ export class QueueReader implements Reader, Receiver, SessionReader {
     return this.bounds.whenFull === 'refuse' && !this.#hasRoomFor(size);
   }
 
+  /** Publishers could outrun the move to the backlog, and fill the accept log and the memory. */
+  catchingUp(): Promise<void> | null {
+    if (this.owner === null || !this.#isFarBehind()) return null;
+    this.#caughtUp ??= Promise.withResolvers();
+    return this.#caughtUp.promise;
+  }
+
   /** A message with QoS 1 or 2 has passed {@link refuses} already, unless it is a will. */
   offer(message: Message): void {
     const isMissed = message.qos === 0 && (this.#isDiskBehind() || this.refuses(message.size));
@@ -271,6 +280,7 @@ export class QueueReader implements Reader, Receiver, SessionReader {
       .finally(() => {
         this.#spilling = null;
         this.spillIfNeeded();
+        this.#resumePublishers();
       });
   }
 
@@ -281,7 +291,22 @@ export class QueueReader implements Reader, Receiver, SessionReader {
       this.#backlog.add(await this.#backlog.write(batch));
       held.release(this.#backlog.lastNumber);
       this.#backlog.release(this.#doneUpTo);
+      this.#resumePublishers();
     }
+  }
+
+  #isFarBehind(): boolean {
+    const { heldMessagesMax, heldBytesMax } = this.#parts.share;
+    const { length, bytes } = this.#held;
+    return (
+      this.#spilling !== null && (length > 1.5 * heldMessagesMax || bytes > 1.5 * heldBytesMax)
+    );
+  }
+
+  #resumePublishers(): void {
+    if (this.#isFarBehind()) return;
+    this.#caughtUp?.resolve();
+    this.#caughtUp = null;
   }
 
   /** Drops the oldest messages while the reader is above its bound. The newest one always stays. */

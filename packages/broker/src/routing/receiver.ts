@@ -32,6 +32,8 @@ export interface Receiver {
   noteWill?(will: Message): void;
   /** Whether to refuse the publisher under every policy; see `QueueGate.hasRefusingReader`. */
   refuses?(size: number): boolean;
+  /** Resolves when its disk has caught up with its publishers; null unless that is far behind. */
+  catchingUp?(): Promise<void> | null;
 }
 
 /** A receiver that can be a member of a shared subscription. */
