@@ -1,5 +1,6 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { SeededRandom } from '@godwit/testkit';
 import { FlowWorld } from '../testing/flow-world.ts';
 
 const numbers = (count: number, first = 0): string[] =>
@@ -84,9 +85,18 @@ describe('a failure that may be the fault of the message or the target', () => {
     }
   });
 
+  it('a good message that fails just before an outage is a dead letter, and not lost', async () => {
+    const world = await FlowWorld.start(fiveKeys);
+    const { remote } = world;
+    remote.answer = text => (text === '0' || remote.records.length === 4 ? 'either' : null);
+    await world.publish(numbers(5), {}, 60_000);
+    deepEqual([remote.payloads.join(''), await world.dead()], ['1234', ['0: no, (hidden)']]);
+  });
+
   it('among outages and random errors, only the bad messages become dead letters', async () => {
     const world = await FlowWorld.start(fiveKeys);
-    const { remote, random, clock } = world;
+    const { remote, clock } = world;
+    const random = new SeededRandom(1);
     const isBad = (text: string): boolean => Number(text) % 37 === 3;
     let downUntilMs = 0;
     remote.answer = text => {
