@@ -14,6 +14,7 @@ test('CSV keeps numbers, and guards whatever a spreadsheet would run', () => {
     '1e-3': '1e-3',
     '{"a":-1,"b":"ü"}': '"{""a"":-1,""b"":""ü""}"',
     '=1+1': `"'=1+1"`,
+    '\ufeff=1+1': `"'\ufeff=1+1"`,
     '-1+1': `"'-1+1"`,
     ' @SUM(A1)': `"' @SUM(A1)"`,
     '＝1': `"'＝1"`,

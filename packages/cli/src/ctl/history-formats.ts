@@ -54,6 +54,9 @@ function escaped(character: string): string {
  */
 function cell(text: string): string {
   if (/^-?\d+(?:\.\d+)?(?:e[+-]?\d+)?$/i.test(text)) return text;
-  const guarded = text.replace(/(?<=^|[;\t\r\n])(?=[ "]*[=+\-@＝＋－＠])|^(?=[\t\r\n])/g, "'");
+  const guarded = text.replace(
+    /(?<=^|[;\t\r\n])(?=[ "\ufeff]*[=+\-@＝＋－＠])|^(?=[\t\r\n])/g,
+    "'",
+  );
   return `"${guarded.replaceAll('"', '""')}"`;
 }
