@@ -88,6 +88,7 @@ suite('streams and queues on two homes', threadTest, () => {
       /jobs\/mail +1 +refused .*: Payload format invalid +hello/,
     );
     match(await site.api('/metrics'), /^godwit_work_queue_dead_letters\{.*queue="jobs".*\} 1$/m);
+    await rejects(site.api('/api/v1/flows/jobs/retry', 'POST', {}), /work queue \(--queue jobs/);
     reasonCode = 0;
     equal(await site.ctl('retry', '--queue', 'jobs'), 'dead letters queued again: 1\n');
     deepEqual(await jobs.take(1), ['hello']);

@@ -107,8 +107,11 @@ function flowsOf(system: AdminSystem): FlowControl | null {
 function find(system: AdminSystem, name: string): [FlowControl, FlowInfo] {
   const flows = flowsOf(system);
   const found = flows?.list().find(each => each.name === name);
-  if (!flows || found === undefined)
-    throw new Problem(404, `there is no flow ${JSON.stringify(name)}`);
+  if (!flows || found === undefined) {
+    const isQueue = system.broker.queues.list().some(queue => queue.name === name);
+    const hint = isQueue ? `; it is a work queue (--queue ${name}, or /queues/${name})` : '';
+    throw new Problem(404, `there is no flow ${JSON.stringify(name)}${hint}`);
+  }
   return [flows, found];
 }
 
