@@ -1,5 +1,5 @@
 /** Tenants on one listener, whose mount point comes from each user's attribute. */
-import { deepEqual, rejects } from 'node:assert/strict';
+import { deepEqual, match, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { argon2Hash } from '@godwit/auth';
 import { ReasonCode } from '@godwit/protocol';
@@ -69,6 +69,76 @@ for (const homes of [1, 2]) {
     deepEqual(await bob.inbox.take(1), ['first 5']);
   });
 }
+
+const feeds = `[[streams]]
+name = "all"
+filter = "tenants/#"
+[[streams]]
+name = "ab"
+filter = "tenants/ab/#"
+[[queues]]
+name = "all"
+filter = "tenants/+/job"
+[[queues]]
+name = "a"
+filter = "tenants/a/job"
+[[queues]]
+name = "ab"
+filter = "tenants/ab/job"
+attemptsMax = 1
+`;
+
+for (const homes of [1, 2]) {
+  test(`no history or job crosses; ${homes} homes`, async () => {
+    await using site = new Site();
+    const tenants = { ann: 'a', al: 'a', bob: 'ab', bea: 'ab' };
+    const connect = await start(site, tenants, `${feeds}[threads]\nhomes = ${homes}\n`);
+    const stored = { clean: false, properties: { sessionExpiryInterval: 60 } };
+    const [ann, al] = [await connect('ann'), await connect('al')];
+    const [bob, bea] = [await connect('bob', stored), await connect('bea')];
+    await bea.publishAsync('job', 'b1', { qos: 1 });
+    await al.publishAsync('job', 'a1', { qos: 1 });
+
+    const foreign = ['ab@earliest', 'ab@earliest/#', 'all@earliest/tenants/ab/#'];
+    for (const rest of [...foreign, 'all@earliest/../ab/#', 'all@earliest']) {
+      await ann.subscribeAsync(`$stream/${rest}`, { qos: 1 });
+    }
+    for (const rest of ['ab', 'ab/#', 'ab/job', 'all', 'all/job']) {
+      await rejects(al.subscribeAsync(`$queue/${rest}`, { qos: 1 }), /filter invalid/i, rest);
+    }
+    await al.subscribeAsync('$queue/a', { qos: 1 });
+    await bob.subscribeAsync(['$queue/ab', '$stream/all@earliest'], { qos: 1 });
+    deepEqual(await bob.inbox.take(2), ['job b1', 'job b1']);
+    // The broker has the acknowledgements once it answers a later packet.
+    await bob.subscribeAsync('last', { qos: 1 });
+
+    // The stored session of a user who changes tenant still names the old stream filter and queue.
+    const ended = ending(bob);
+    await site.api('/api/v1/users/bob', 'PATCH', { attributes: { tenant: 'a' } });
+    await ended;
+    await bea.publishAsync('job', 'b2', { qos: 1 });
+    const moved = await connect('bob', stored);
+    await moved.subscribeAsync('last', { qos: 1 });
+    await bea.subscribeAsync('$queue/ab', { qos: 1 });
+    deepEqual(await bea.inbox.take(1), ['job b2']);
+
+    await al.publishAsync('job', 'a2', { qos: 1 });
+    await al.publishAsync('last', 'a3', { qos: 1 });
+    deepEqual(await ann.inbox.take(3), ['job a1', 'job a2', 'last a3']);
+    deepEqual(await al.inbox.take(2), ['job a1', 'job a2']);
+    deepEqual(await moved.inbox.take(1), ['last a3']);
+  });
+}
+
+test('the operator sees why a stream or queue was refused', async () => {
+  await using site = new Site();
+  const ann = await (await start(site, { ann: 'a' }, feeds))('ann');
+  for (const filter of ['$queue/ab', '$stream/al', '$stream/all@2h']) {
+    await rejects(ann.subscribeAsync(filter, { qos: 1 }), /filter invalid/i);
+  }
+  await site.logged(/\$stream\/all@2h.*its start or filter is wrong/);
+  match(await site.ctl('refused'), /The stream or queue is unknown/);
+});
 
 test('a client without one plain, verified value is refused', async () => {
   await using site = new Site();

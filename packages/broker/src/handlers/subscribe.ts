@@ -403,8 +403,10 @@ function subscribe(
   const answered = (final: readonly number[]): void => {
     const { refusals } = connection.context;
     for (const [i, code] of final.entries()) {
-      if (code >= 0x80)
-        refusals.add('subscribe', causeOf(code), connection.client, requests[i].filter);
+      if (code < 0x80) continue;
+      const { feed, filter } = requests[i];
+      const cause = feed && code === ReasonCode.topicFilterInvalid ? 'stream' : causeOf(code);
+      refusals.add('subscribe', cause, connection.client, filter);
     }
     answers.reasonCodes.push(...final);
     answers.granted.push(...granted);

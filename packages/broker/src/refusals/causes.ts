@@ -15,6 +15,7 @@ export type RefusalCause =
   | 'protocol'
   | 'unsupported'
   | 'topic'
+  | 'stream'
   | 'packet_size'
   | 'payload_size'
   | 'connections'
@@ -114,6 +115,11 @@ export const causes: Readonly<Record<RefusalCause, CauseInfo>> = {
     reason: 'The topic is invalid or too long.',
     advice: 'Check its wildcards, limits.topicBytesMax and limits.topicLevelsMax.',
     codes: [ReasonCode.topicNameInvalid, ReasonCode.topicFilterInvalid],
+  },
+  stream: {
+    reason: 'The stream or queue is unknown, or its start or filter is wrong.',
+    advice:
+      'See godwit ctl streams and queues. A start is earliest, -2h or offset:N. A queue must lie below the mount point.',
   },
   packet_size: {
     reason: 'The packet is too large.',

@@ -157,7 +157,11 @@ export class Feeds implements FeedSource<Session>, StreamFeedHost, QueueFeedHost
     const whole = own?.startsWith(mountPoint) ? own : `${mountPoint}#`;
     const topics = wanted.topics ?? whole;
     const isValid = own !== undefined && place !== null && parseTopicFilter(topics)?.share === null;
-    if (!isValid) return refused(filter, `$stream/${name}`);
+    if (!isValid) {
+      // The log shows the refused filter, so it keeps a bad start.
+      const isBadStart = place === null && wanted.start !== undefined;
+      return refused(isBadStart ? `$stream/${name}@${start}` : filter, `$stream/${name}`);
+    }
     let state: StreamState;
     let feed: StreamFeed | undefined;
     return {

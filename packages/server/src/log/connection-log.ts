@@ -70,7 +70,8 @@ export class ConnectionLog {
   }
 
   #refused({ kind, cause, clientId, address, topic, detail, reason }: RefusalEntry): void {
-    if (cause !== 'topic' || (kind !== 'publish' && kind !== 'subscribe')) return;
+    if (cause !== 'topic' && cause !== 'stream') return;
+    if (kind !== 'publish' && kind !== 'subscribe') return;
     const fields = { clientId, remoteAddress: address, topic, reason: detail || reason };
     this.#write(`refused to ${kind}`, clientId, fields);
   }
