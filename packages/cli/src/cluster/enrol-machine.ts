@@ -64,6 +64,7 @@ export async function initCluster(flags: InitFlags, serve: Serve): Promise<numbe
   const place = await findPlace(flags);
   const { configFile, dataDir, machine } = place;
   await enrol(place, flags, async rollback => {
+    if (flags.start && !place.isService) await checkStopped(place);
     if (!flags.keepConfig) {
       if (place.config?.cluster !== undefined) {
         throw new UsageError(`${configFile} has a [cluster]; remove it, or add --keep-config`);
@@ -148,11 +149,21 @@ async function enrol(
     if (user !== undefined) await installService(place, user, rollback);
     await steps(rollback);
   } catch (error) {
+    if (!rollback.isEmpty) say('A step failed; undoing the changes on this machine.');
     for (const fault of rollback.run()) say(`Could not undo a step: ${fault}`);
     throw error;
   } finally {
     handOverData(place.dataDir, user);
   }
+}
+
+/** @throws Error while a broker uses the data directory, which this process needs as the node */
+async function checkStopped({ dataDir, machine }: MachinePlace): Promise<void> {
+  if (!existsSync(dataDir)) return;
+  await machine.checkUnused().catch(cause => {
+    if (cause.code !== 'locked') throw cause;
+    throw new Error(`${cause.message}; stop that broker first, or add --no-start`, { cause });
+  });
 }
 
 async function fetchSettings(

@@ -5,6 +5,10 @@ import { writeForBroker } from '../service-user/ownership.ts';
 export class Rollback {
   readonly #steps: (() => void)[] = [];
 
+  get isEmpty(): boolean {
+    return this.#steps.length === 0;
+  }
+
   /** Adds a step. Steps run in reverse order. */
   add(step: () => void): void {
     this.#steps.push(step);

@@ -29,7 +29,7 @@ const distrustMs = 600_000;
 const copyRetryMs = 5_000;
 const copyAlarmMs = 15_000;
 const adoptingAlarm =
-  '"godwit cluster adopt" has not finished; if it was interrupted, run it again with --replace';
+  '"godwit cluster adopt" or "restore" has not finished; if it was interrupted, run it again with --replace';
 
 /** What the placement of several homes asks of this node, for one home. */
 export interface Duty {

@@ -22,7 +22,10 @@ import { addressOf, addressText, type Members, membersFormat, Port } from './mem
 export async function checkMachine(folder: MachineFolder, link: string): Promise<void> {
   const { dataDir } = folder;
   if (isTemporary(dataDir)) {
-    throw new Error(`${dataDir} is a temporary folder, which a reboot may empty; use --data-dir`);
+    throw new Error(
+      `${dataDir} is a temporary folder, which a reboot may empty; use --data-dir, or, if your ` +
+        'configuration sets storage.dataDir, move the data and change that key',
+    );
   }
   if (existsSync(join(dataDir, copyName, markerName))) {
     throw new Error(`${dataDir} belongs to a node of another cluster; use an empty --data-dir`);
