@@ -2,7 +2,7 @@
  * The Debian package's service in a throwaway copy of this system: it founds a cluster, leaves it,
  * and joins it again. The other machines are plain processes at further loopback addresses.
  */
-import { equal, match } from 'node:assert/strict';
+import { equal, match, rejects } from 'node:assert/strict';
 import { FreshDebian } from '../install/fresh-debian.ts';
 import { root, Shell } from '../install/shell.ts';
 
@@ -32,10 +32,18 @@ export async function runService(folder: string): Promise<void> {
   const [again] = /godwit cluster join \S+/.exec(
     await machine.run(`godwit cluster token ${other('b')}`),
   )!;
+  // A refused join leaves a single broker running, with its own configuration.
+  const config = '/etc/godwit/godwit.toml';
+  await machine.run(`cp ${config} /run/left.toml; cat ${config}.1* > ${config}`);
+  await machine.run('systemctl start godwit');
+  await rejects(machine.run(`${again} --name b --address 127.0.0.1`), /has a machine b/);
+  await machine.run('systemctl is-active godwit; godwit pub -t alone -m yes -q 1');
+  await machine.run(`systemctl stop godwit; cat /run/left.toml > ${config}`);
   match(
     await machine.run(`${again} --name a --address 127.0.0.1`),
     /The service godwit is running/,
   );
   equal(await machine.run('godwit sub -t kept -C 1 -W 60'), 'before\n');
+  equal(await machine.run(`stat -c '%a %U:%G' ${config}`), '640 root:godwit\n');
   equal(await machine.run('find /var/lib/godwit ! -user godwit'), '');
 }

@@ -21,12 +21,14 @@ import { say } from '../ctl/ctl-command.ts';
 import { ExitCode } from '../exit-code.ts';
 import { shellWord } from '../run-program.ts';
 import { handOverData, writeForBroker } from '../service-user/ownership.ts';
+import type { ServiceUser } from '../service-user/service-user.ts';
 import { administration, hasOwnSettings, replaceConfig } from '../setup/config-file.ts';
 import { Rollback } from '../setup/rollback.ts';
 import {
   createServiceUser,
   installService,
   rememberService,
+  shareWithService,
   startService,
   stopService,
 } from '../setup/service.ts';
@@ -100,7 +102,7 @@ export async function joinCluster(
 ): Promise<number> {
   const place = await findPlace(flags);
   const { configFile, machine } = place;
-  await enrol(place, flags, async rollback => {
+  await enrol(place, flags, async (rollback, user) => {
     const isForeign = hasOwnSettings(configFile) && place.config?.cluster === undefined;
     if (isForeign && !flags.overwrite && !flags.keepConfig) {
       throw new UsageError(
@@ -109,7 +111,11 @@ export async function joinCluster(
     }
     const token = parseToken(text ?? (await tokenIn(flags.tokenFile)));
     const ca = await patiently(() => pinnedAuthority(token));
-    if (!flags.keepConfig) await fetchSettings(place, flags, token, ca, rollback);
+    if (!flags.keepConfig) {
+      // Everybody may read the package's configuration, but the cluster's can hold secrets.
+      if (user !== undefined) shareWithService([configFile], user);
+      await fetchSettings(place, flags, token, ca, rollback);
+    }
     const cluster = await checkedCluster(place);
     const join = await prepareJoin(machine, cluster, token, { ca, replaces: flags.replace });
     if (place.isService) {
@@ -129,7 +135,7 @@ export async function joinCluster(
 async function enrol(
   place: MachinePlace,
   { keepConfig }: EnrolFlags,
-  steps: (rollback: Rollback) => Promise<void>,
+  steps: (rollback: Rollback, user: ServiceUser | undefined) => Promise<void>,
 ): Promise<void> {
   findNatsServer();
   if (place.machine.isMember) {
@@ -147,7 +153,7 @@ async function enrol(
   const rollback = new Rollback();
   try {
     if (user !== undefined) await installService(place, user, rollback);
-    await steps(rollback);
+    await steps(rollback, user);
   } catch (error) {
     if (!rollback.isEmpty) say('A step failed; undoing the changes on this machine.');
     for (const fault of rollback.run()) say(`Could not undo a step: ${fault}`);

@@ -14,6 +14,11 @@ export class Rollback {
     this.#steps.push(step);
   }
 
+  /** Adds a step that runs after all others, including those added earlier. */
+  addLast(step: () => void): void {
+    this.#steps.unshift(step);
+  }
+
   /** Remembers the content of files that are about to change, or that they do not exist. */
   remember(...files: readonly string[]): void {
     for (const file of files) {

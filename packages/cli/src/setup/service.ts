@@ -75,7 +75,7 @@ export async function installService(
 
 /** Adds the step that runs last in a rollback: the service starts again if it is running now. */
 export function rememberService(rollback: Rollback): void {
-  if (succeeds('is-active', unit)) rollback.add(() => restart(unit));
+  if (succeeds('is-active', unit)) rollback.addLast(() => restart(unit));
 }
 
 /** Returns when the broker is ready. @throws Error with the broker's last log lines */
