@@ -65,10 +65,18 @@ async function checkDashboard(admin: string): Promise<void> {
       errors.push(`${response.status()} ${response.url()}`);
   });
   await page.goto(admin);
-  await page.getByRole('navigation').waitFor();
-  const links = await page.locator('nav li a').all();
-  ok(links.length >= 12);
-  const paths = await Promise.all(links.map(link => link.getAttribute('href')));
+  const menu = page.getByRole('navigation', { name: 'Pages' });
+  await menu.waitFor();
+  const paths = new Set<string | null>();
+  for (const entry of await menu.locator('li a').all()) {
+    const path = await entry.getAttribute('href');
+    await entry.click();
+    await menu.locator(`a[href="${path}"][aria-current]`).waitFor();
+    paths.add(path);
+    for (const tab of await page.locator('nav.tabs a').all())
+      paths.add(await tab.getAttribute('href'));
+  }
+  ok(paths.size >= 12);
   const details = [
     '#/client?id=visitor',
     '#/topic?name=greeting',
