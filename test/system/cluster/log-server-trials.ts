@@ -122,20 +122,15 @@ export const logServerTrials: Trials = {
     }
     for (const { name } of site.machines)
       await site.problem(home, new RegExp(`node ${name}: .*have no data`));
-    const newest = site.named((await site.problem(home, /has the newest copy/)).split(' ')[1])!;
+    await site.problem(home, /has the newest copy/);
+    // As the manual says, the data comes from the last home: a standby may lack the last writes.
     equal(site.takeovers, 1);
-    cpSync(newest.path('data/copy'), newest.path('rescued'), {
+    cpSync(home.path('data/copy'), home.path('rescued'), {
       recursive: true,
       filter: file => !file.endsWith('lock'),
     });
     match(
-      await newest.run(
-        'cluster',
-        'adopt',
-        newest.path('rescued'),
-        '-c',
-        newest.path('godwit.toml'),
-      ),
+      await home.run('cluster', 'adopt', home.path('rescued'), '-c', home.path('godwit.toml')),
       /^0 /,
     );
     await expectQueued(await site.healthy(), 'kept');
