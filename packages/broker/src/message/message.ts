@@ -151,13 +151,7 @@ export class Message implements PublishParts {
     bytes.set(view.bytes.subarray(topicAliasAt + aliasBytes, propertiesEnd), afterAlias);
     bytes.set(view.bytes.subarray(view.payloadStart, view.payloadEnd), payloadStart);
     this.#topic = topic;
-    this.bytes = bytes;
-    this.topicStart = 0;
-    this.topicEnd = topicEnd;
-    this.propertiesStart = topicEnd;
-    this.propertiesEnd = payloadStart;
-    this.payloadStart = payloadStart;
-    this.payloadEnd = bytes.length;
+    this.#showJoined(bytes, topicEnd, payloadStart);
     this.messageExpiryAt = -1;
     if (messageExpiryAt >= 0) {
       const shift = messageExpiryAt > topicAliasAt ? aliasBytes : 0;
@@ -182,13 +176,7 @@ export class Message implements PublishParts {
     bytes.set(added, addedAt);
     copyBytes(from.bytes, from.payloadStart, from.payloadEnd, bytes, payloadStart);
     this.#topic = from.#topic;
-    this.bytes = bytes;
-    this.topicStart = 0;
-    this.topicEnd = topicEnd;
-    this.propertiesStart = topicEnd;
-    this.propertiesEnd = payloadStart;
-    this.payloadStart = payloadStart;
-    this.payloadEnd = bytes.length;
+    this.#showJoined(bytes, topicEnd, payloadStart);
     this.messageExpiryAt =
       from.messageExpiryAt < 0 ? -1 : topicEnd + from.messageExpiryAt - from.propertiesStart;
     this.qos = from.qos;
@@ -206,6 +194,17 @@ export class Message implements PublishParts {
     this.#topic = null;
     this.#payload = null;
     this.#show(view);
+  }
+
+  /** Points the message at bytes that hold its topic, properties and payload without gaps. */
+  #showJoined(bytes: Uint8Array, topicEnd: number, payloadStart: number): void {
+    this.bytes = bytes;
+    this.topicStart = 0;
+    this.topicEnd = topicEnd;
+    this.propertiesStart = topicEnd;
+    this.propertiesEnd = payloadStart;
+    this.payloadStart = payloadStart;
+    this.payloadEnd = bytes.length;
   }
 
   #show(view: PublishView): void {
