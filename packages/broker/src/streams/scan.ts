@@ -21,7 +21,7 @@ export interface Scan {
   readonly reader: QueueReader;
   readonly clock: Clock;
   readonly span: Span;
-  /** Only messages that match one of these are visited. Null: all messages. */
+  /** The scan skips messages whose topic matches none of these filters; null skips none. */
   readonly filters: readonly string[] | null;
   readonly isBackward?: boolean;
 }

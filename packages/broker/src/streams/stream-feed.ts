@@ -50,7 +50,7 @@ export class StreamFeed implements Feed {
   #after: number;
   #fromMs: number;
   #page: SharedPage | null = null;
-  /** Messages that retention took, for the next message that is sent. */
+  /** How many unread messages retention has deleted. The next message carries this count. */
   #skipped = 0;
   /** Identifies the fetch whose page is wanted; null while none is. */
   #fetch: object | null = null;

@@ -25,7 +25,7 @@ export const aclActions: ReadonlyMap<string, AclAction> = new Map([
 
 const variable = /%[uc]|\$\{/;
 
-/** The first levels with `$` that the setup names. `#` matches none of them here. */
+/** The first topic levels with `$` in Mosquitto's roles. Godwit's `#` does not match them. */
 export function dollarRoots({ roles }: Dynsec): string[] {
   const named = roles
     .flatMap(({ acls }) => acls)
@@ -70,7 +70,7 @@ export function defaultEntries(action: AclAction, roots: readonly string[]): Ent
   );
 }
 
-/** Whether some client could meet both entries on one topic. */
+/** Whether two of Mosquitto's access entries could both apply to one client and topic. */
 export function meets(one: Entry, other: Entry): boolean {
   return isAlike(one, other) && overlaps(levelsOf(one), levelsOf(other));
 }

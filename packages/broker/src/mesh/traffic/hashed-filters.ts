@@ -62,7 +62,7 @@ export class HashedFilters {
     return true;
   }
 
-  /** @returns whether the peer had the filter */
+  /** Forgets a filter of another home. @returns false if that home did not have it */
   remove(peer: Receiver, filter: string): boolean {
     const own = this.#peers.get(peer);
     const value = own && this.#table!.remove(filter, one => one >> peerShift === own.number);

@@ -84,7 +84,7 @@ export class Pulse {
     return found;
   }
 
-  /** Subscribes to all topics, unless it has already. */
+  /** Starts watching the live traffic of all topics. A second call does nothing. */
   start(): void {
     if (this.#subscription !== undefined) return;
     const init = { retainHandling: 2, retainAsPublished: true } as const;
