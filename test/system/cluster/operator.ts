@@ -16,14 +16,15 @@ export function guideBlocks(page: string, language: string): string[] {
 }
 
 function balancerBlocks(language: string): string[] {
-  return guideBlocks('balancers', language).map(block =>
+  return guideBlocks('cluster', language).map(block =>
     block.replaceAll('10.0.0.254', balancerHost).replaceAll('10.0.0.', '192.0.2.1'),
   );
 }
 
 /** Adds the guide's listener to each node, before the site starts. */
 export function addBalancerListeners(site: Site): void {
-  const fields = balancerBlocks('toml')[0].trim().split('\n').slice(1).join(', ');
+  const listener = balancerBlocks('toml').find(block => block.includes('proxyProtocol'))!;
+  const fields = listener.trim().split('\n').slice(1).join(', ');
   for (const machine of site.machines)
     machine.edit('godwit.toml', 'listeners = [', `$& { ${fields} },`);
 }

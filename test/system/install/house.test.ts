@@ -14,9 +14,7 @@ const skip = spawnSync('unshare', ['--mount', 'true']).status !== 0 && 'needs ro
 const folder = mkdtempSync(join(tmpdir(), 'godwit-house-'));
 after(() => rmSync(folder, { recursive: true }));
 
-const [install, setup] = manualCommands('operate/debian.md', 'apt install').map(line =>
-  line.slice(5),
-);
+const [install, setup] = manualCommands('start/setup.md', 'apt install').map(line => line.slice(5));
 const asPlug = '-h 192.0.2.10 -u plug -P socket';
 
 async function installPackage(machine: FreshDebian): Promise<string> {
@@ -80,16 +78,16 @@ suite('from the package to a house', { skip, concurrency: 2, timeout: 900_000 },
   test('a new broker on a LAN: devices, the dashboard, a change and a renewal', async () => {
     await using machine = await FreshDebian.boot();
     assert.match(await installPackage(machine), /Next, .*sudo godwit setup/);
-    await machine.follow('operate/lan.md', 'godwit setup', 'secret\n');
-    assert.equal(await machine.follow('operate/lan.md', 'mosquitto_pub'), 'hello\n');
-    await machine.follow('operate/lan.md', '--cafile');
+    await machine.follow('start/setup.md', '--reach lan', 'secret\n');
+    assert.equal(await machine.follow('start/setup.md', 'mosquitto_pub'), 'hello\n');
+    await machine.follow('start/setup.md', '--cafile');
     await assert.rejects(machine.run('mosquitto_pub -t a -m b'), /not authorised/);
-    await machine.follow('operate/lan.md', 'godwit passwd', 'stove\n');
+    await machine.follow('start/setup.md', 'godwit passwd', 'stove\n');
     await machine.run('until mosquitto_pub -u kitchen -P stove -t a -m b; do sleep 0.1; done');
     await machine.run('godwit ctl login --user ada', 'secret\n');
     assert.match(await machine.run('godwit ctl retained'), /\ntest /);
 
-    const check = (): Promise<string> => machine.follow('operate/debian.md', 'config check');
+    const check = (): Promise<string> => machine.follow('start/setup.md', 'config check');
     await machine.run('godwit passwd -c -b /etc/godwit/users ada secret');
     assert.match(await check(), /is valid/);
     await machine.run('chmod 600 /etc/godwit/users');
@@ -116,7 +114,7 @@ suite('from the package to a house', { skip, concurrency: 2, timeout: 900_000 },
     await startMosquitto(machine);
     await installPackage(machine);
     await assert.rejects(
-      machine.follow('operate/lan.md', 'godwit setup', 'secret\n'),
+      machine.follow('start/setup.md', '--reach lan', 'secret\n'),
       /another program listens there.*Mosquitto is running.*undone/s,
     );
     assert.equal(await machine.run('ls /etc/godwit'), 'godwit.toml\n');
@@ -147,7 +145,7 @@ suite('from the package to a house', { skip, concurrency: 2, timeout: 900_000 },
     const unit = '/usr/lib/systemd/system/godwit.service';
     await machine.run(`sed -i 's/ serve / serve --broken /' ${unit}`);
     const takeOver = (): Promise<string> =>
-      machine.follow('operate/setup.md', '--mosquitto', 'secret\n');
+      machine.follow('start/setup.md', '--mosquitto', 'secret\n');
     await assert.rejects(takeOver(), /did not start.*--broken.*undone/s);
     await machine.run('systemctl is-active mosquitto; systemctl is-enabled mosquitto');
     await machine.run(`sed -i 's/ --broken//' ${unit}`);
