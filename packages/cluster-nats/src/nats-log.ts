@@ -221,12 +221,12 @@ export class NatsLog implements ClusterLog {
     const { config } = await this.#info();
     // JetStream removes no member that it cannot replace, and picks any member when a stream
     // shrinks. So the removal follows the shrinking at once, before the servers have picked one.
-    await this.#servers.aside(to =>
-      Promise.all([
-        this.#manage(to, 'UPDATE', { ...config, num_replicas: wanted - 1 }),
-        this.#manage(to, 'PEER.REMOVE', { peer: server }),
-      ]),
-    );
+    await this.#servers.aside(to => {
+      const shrunk = this.#manage(to, 'UPDATE', { ...config, num_replicas: wanted - 1 });
+      const remove = (): Promise<Answer> => this.#manage(to, 'PEER.REMOVE', { peer: server });
+      // A server handles requests in parallel, and refuses a removal that overtakes the shrinking.
+      return Promise.all([shrunk, remove().catch(remove)]);
+    });
   }
 
   async replace(server: string): Promise<void> {

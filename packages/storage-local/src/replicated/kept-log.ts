@@ -17,6 +17,8 @@ const RESCAN_MS = 3_600_000;
 const SETTLE_MS = 3_000;
 /** The least time between two rebuilds of one replica, as its disk may damage each new copy. */
 const REBUILD_MS = 60_000;
+/** The wait before a rebuild that the servers have refused is tried again. */
+const REFUSED_MS = 10_000;
 /** Scans that must miss the same record before a replica counts as damaged. */
 const STRIKES = { inside: 2, atEnd: 8 };
 
@@ -69,7 +71,8 @@ class Findings {
   isDamaged = false;
   /** The damaged replica was deleted, and its new copy is not scanned yet. */
   isRebuilding = false;
-  rebuiltMs = Number.NEGATIVE_INFINITY;
+  /** The earliest time for the next rebuild. */
+  nextRebuildMs = Number.NEGATIVE_INFINITY;
 }
 
 export class KeptLog {
@@ -158,14 +161,22 @@ export class KeptLog {
         seenBefore.some(one => one.server === server && one.id === id);
       return { server, id, state: state === 'behind' && wasCurrent ? 'current' : state };
     });
+    this.#followMembers(set, ids);
+    return set;
+  }
+
+  /** Keeps findings for each member, and for a damaged replica that is deleted and will return. */
+  #followMembers({ replicas }: ReplicaSet, ids: ReadonlyMap<string, string>): void {
+    const isShort = replicas.length < (this.#parts.replicaCount ?? ids.size);
     for (const [server, findings] of this.#findings) {
-      const isMember = set.replicas.some(one => one.server === server);
-      if (!isMember && !(findings.isRebuilding && ids.has(server))) this.#findings.delete(server);
+      if (replicas.some(one => one.server === server)) continue;
+      // The servers may have dropped this replica in place of the one that they were told to drop.
+      if (findings.isDamaged && isShort && ids.has(server)) findings.isRebuilding = true;
+      else this.#findings.delete(server);
     }
-    for (const { server } of set.replicas) {
+    for (const { server } of replicas) {
       if (!this.#findings.has(server)) this.#findings.set(server, new Findings());
     }
-    return set;
   }
 
   async #repair(
@@ -182,8 +193,8 @@ export class KeptLog {
     const isSteady =
       replicas.length === wanted && replicas.every(({ state }) => state === 'current');
     const damaged = replicas.find(({ server }) => {
-      const { isDamaged, isRebuilding, rebuiltMs } = this.#findings.get(server)!;
-      return isDamaged && !isRebuilding && this.#since(rebuiltMs) > REBUILD_MS;
+      const { isDamaged, isRebuilding, nextRebuildMs } = this.#findings.get(server)!;
+      return isDamaged && !isRebuilding && this.#since(nextRebuildMs) > 0;
     });
     // A new replica copies from the leader, holes included.
     if (!this.#isWhole(leader)) {
@@ -201,10 +212,11 @@ export class KeptLog {
     this.#parts.onEvent('rebuilding', this.#label, server);
     await this.#change(async () => {
       findings.isRebuilding = true;
-      findings.rebuiltMs = this.#parts.clock.monotonicMs();
+      findings.nextRebuildMs = this.#parts.clock.monotonicMs() + REFUSED_MS;
       // If the call fails halfway, the servers may have dropped any other follower.
       for (const [name, other] of this.#findings) if (name !== leader) other.wholeAs = null;
       await this.log.drop(server, wanted);
+      findings.nextRebuildMs = this.#parts.clock.monotonicMs() + REBUILD_MS;
     });
   }
 

@@ -46,6 +46,11 @@ export class MemoryLogs {
     return this.#servers;
   }
 
+  /** Starts one more server, which holds no replica yet. */
+  add(name: string): void {
+    this.#servers = [...this.#servers, this.#started(`memory://${name}`, name)];
+  }
+
   stop(server: string): void {
     this.#edit(server, state => ({ ...state, error: 'stopped' }));
   }

@@ -2,6 +2,7 @@ import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom, VirtualClock } from '@godwit/testkit';
 import { SimulatedDisk } from '../disk/simulated-disk.ts';
+import type { ClusterLog } from './cluster-logs.ts';
 import { DiskCopy } from './disk-copy.ts';
 import { HomeLease } from './home-lease.ts';
 import { emptyHome, readHome } from './home-record.ts';
@@ -13,7 +14,7 @@ const file = 'accept-00000001.log';
 const text = 'abcdefghijklmnopqrst';
 
 /** A home that has written one record for each letter, and whose keeper has scanned them all. */
-async function keptHome() {
+async function keptHome(alter = (log: ClusterLog) => log, replicaCount?: number) {
   const clock = new VirtualClock();
   const random = new SeededRandom(1);
   const servers = new MemoryLogs();
@@ -30,10 +31,11 @@ async function keptHome() {
   await lease.update({ cut: disk.cut });
   const events: string[] = [];
   const keeper: ReplicaKeeper = new ReplicaKeeper({
-    logs,
+    logs: { ...logs, of: prefix => alter(logs.of(prefix)) },
     lease,
     clock,
     servers: () => servers.servers,
+    replicaCount,
     onEvent: (...event) => events.push(event.join(' ')),
   });
   void keeper.run(new AbortController().signal);
@@ -111,6 +113,49 @@ test('nothing is rebuilt while a server is down, or by a home that was replaced'
   servers.start('three');
   await clock.advance(30_000);
   equal(servers.lostRecords, 1);
+});
+
+test('if the servers drop the other damaged replica and refuse, both are rebuilt soon', async () => {
+  let refusals = 1;
+  const { clock, servers, keeper, events, restart } = await keptHome(log => ({
+    ...log,
+    async drop(server, wanted) {
+      if (refusals-- <= 0) return log.drop(server, wanted);
+      await log.drop(server === 'two' ? 'three' : 'two', wanted);
+      throw new Error('peer remap failed');
+    },
+  }));
+  for (const server of ['two', 'three']) {
+    servers.damage(server, number => number === 7);
+    restart(server);
+  }
+  await clock.advance(30_000);
+  deepEqual(
+    events.filter(event => event.startsWith('rebuilt')),
+    ['rebuilt accept three', 'rebuilt accept two'],
+  );
+  deepEqual([servers.lostRecords, keeper.isDamaged], [0, false]);
+});
+
+test('a damaged replica that comes back on another server is forgotten', async () => {
+  const { clock, servers, keeper, restart } = await keptHome(
+    log => ({
+      ...log,
+      drop: server => log.replace(server),
+    }),
+    3,
+  );
+  servers.add('four');
+  servers.damage('two', number => number === 7);
+  restart('two');
+  await clock.advance(30_000);
+  deepEqual(
+    keeper.health
+      .flatMap(({ log, replicas }) => (log === 'accept' ? replicas! : []))
+      .map(({ server }) => server),
+    ['one', 'three', 'four'],
+  );
+  equal(keeper.isDamaged, false);
 });
 
 test('the replicas of a server that is gone move to its replacement', async () => {
