@@ -15,15 +15,13 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { withLogServer } from './debian-log-server.ts';
 import { assemble } from './distribution/assemble.ts';
 import { processors, retarget, withPackage } from './distribution/other-processor.ts';
-import { sayStep } from './distribution/workspace.ts';
+import { root, sayStep, version } from './distribution/workspace.ts';
 
-const root = fileURLToPath(new URL('..', import.meta.url));
 const distribution = join(root, 'distribution');
 const { positionals, values } = parseArgs({
   allowPositionals: true,
@@ -57,7 +55,6 @@ function run(program: string, ...args: string[]): string {
   return execFileSync(program, args, { cwd: stage, encoding: 'utf8' }).trim();
 }
 
-const { version } = JSON.parse(readFileSync(join(root, 'packages/cli/package.json'), 'utf8'));
 const lib = join(stage, 'usr/lib/godwit');
 
 await assemble(lib);

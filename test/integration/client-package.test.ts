@@ -19,6 +19,7 @@ import { listenTcp, listenWebSocket } from '@godwit/transport/node';
 import { type BuildOptions, build as buildByEsbuild } from 'esbuild';
 import { build as buildByVite, type Rolldown } from 'vite';
 import { packArchives } from '../../tools/distribution/archives.ts';
+import { version } from '../../tools/distribution/workspace.ts';
 import { exportedFiles } from '../support/exported-files.ts';
 import { suiteMs } from '../support/inbox.ts';
 
@@ -46,7 +47,7 @@ suite('the client’s package', { timeout: suiteMs }, () => {
     home = join(folder, 'node_modules', '@godwit', 'client');
     await packArchives(folder, ['@godwit/client']);
     await mkdir(home, { recursive: true });
-    const archive = join(folder, 'godwit-client-0.1.0.tgz');
+    const archive = join(folder, `godwit-client-${version}.tgz`);
     await run('tar', ['-xzf', archive, '-C', home, '--strip-components=1']);
     manifest = JSON.parse(await readFile(join(home, 'package.json'), 'utf8'));
     await writeFile(join(folder, 'package.json'), '{ "type": "module" }');
@@ -84,7 +85,7 @@ suite('the client’s package', { timeout: suiteMs }, () => {
   });
 
   test('publint and attw find no fault', async () => {
-    const archive = join(folder, 'godwit-client-0.1.0.tgz');
+    const archive = join(folder, `godwit-client-${version}.tgz`);
     const check = (tool: string, ...args: string[]): Promise<string> =>
       new Program(join(root, 'node_modules/.bin', tool), args).finish();
     await check('publint', '--strict', archive);

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { packArchives } from '../../../tools/distribution/archives.ts';
+import { version } from '../../../tools/distribution/workspace.ts';
 import { npmPackages } from '../install/npm-packages.ts';
 import { root, Shell } from '../install/shell.ts';
 
@@ -11,7 +12,7 @@ const tools = npmPackages('jest@30.5.2', 'vitest@5.1.2', 'typescript@5.9.3', '@t
 const tool = (name: string, home: string = tools): string => join(home, 'node_modules/.bin', name);
 // The projects lie below the tools, so that they find them as they would their own dependencies.
 const folder = mkdtempSync(join(tools, 'projects-'));
-const archive = (name: string): string => `file:../${name}-0.1.0.tgz`;
+const archive = (name: string): string => `file:../${name}-${version}.tgz`;
 
 async function project(name: string, manifest: object): Promise<Shell> {
   const shell = new Shell(join(folder, name));
@@ -155,7 +156,7 @@ suite('in installed projects', { timeout: 900_000 }, () => {
     const library = new Shell(join(folder, 'library'));
     library.write('package.json', {
       name: 'library',
-      version: '0.1.0',
+      version,
       dependencies: { mqtt: '^5' },
     });
     library.write('index.js', "module.exports = require('mqtt');");

@@ -9,6 +9,7 @@ import type { ByteStream, Listener } from '@godwit/transport';
 import { listenTcp, listenWebSocket } from '@godwit/transport/node';
 import type { Browser } from 'playwright-core';
 import { packArchives } from '../../../tools/distribution/archives.ts';
+import { version } from '../../../tools/distribution/workspace.ts';
 import { launchBrowser } from './browser.ts';
 import { npmPackages, oldNode } from './npm-packages.ts';
 import { root, Shell } from './shell.ts';
@@ -76,7 +77,7 @@ after(async () => {
 async function project(type?: string, node?: string): Promise<Shell> {
   const installer = new Shell(mkdtempSync(join(folder, 'project-')));
   installer.write('package.json', { type });
-  await installer.run('npm', 'install', '--offline', '../godwit-client-0.1.0.tgz');
+  await installer.run('npm', 'install', '--offline', `../godwit-client-${version}.tgz`);
   return new Shell(installer.folder, node, { NEXT_TELEMETRY_DISABLED: '1' });
 }
 
