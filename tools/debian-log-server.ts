@@ -3,7 +3,15 @@
  * enough, so it comes from sid, through a private APT state: nothing changes system-wide.
  */
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { sayStep } from './distribution/workspace.ts';
@@ -13,6 +21,7 @@ const version = '2.15.1';
 
 interface LogServerFiles {
   readonly program: string;
+  /** The text of its licence, with the libraries that are compiled into it. */
   readonly licence: string;
 }
 
@@ -25,9 +34,7 @@ export function withLogServer(
   const folder = mkdtempSync(join(tmpdir(), 'godwit-log-server-'));
   try {
     const file = archive === undefined ? downloadLogServer(folder, architecture) : resolve(archive);
-    const field = (name: string): string =>
-      execFileSync('dpkg-deb', ['--field', file, name], { encoding: 'utf8' }).trim();
-    const found = ['Package', 'Version', 'Architecture'].map(field).join(' ');
+    const found = ['Package', 'Version', 'Architecture'].map(name => field(file, name)).join(' ');
     if (!found.startsWith(`nats-server ${version}-`) || !found.endsWith(` ${architecture}`)) {
       throw new Error(
         `found ${found}; expected nats-server ${version} for ${architecture}. ` +
@@ -73,5 +80,12 @@ export function unpackLogServer(archive: string, folder: string): LogServerFiles
   const program = ['sbin', 'bin']
     .map(bin => join(folder, 'usr', bin, 'nats-server'))
     .find(existsSync)!;
-  return { program, licence: join(folder, 'usr/share/doc/nats-server/copyright') };
+  const own = readFileSync(join(folder, 'usr/share/doc/nats-server/copyright'), 'utf8');
+  const libraries = field(archive, 'Built-Using').replaceAll(', ', '\n');
+  const licence = `${own}\nIt contains code of these Debian source packages, under their licences:\n${libraries}\n`;
+  return { program, licence };
+}
+
+function field(archive: string, name: string): string {
+  return execFileSync('dpkg-deb', ['--field', archive, name], { encoding: 'utf8' }).trim();
 }

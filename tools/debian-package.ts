@@ -74,7 +74,7 @@ withPackage(`node-linux-${processor.arch}`, node => {
 });
 withLogServer(architecture, values['log-server'], ({ program, licence }) => {
   add('usr/lib/godwit/nats-server', readFileSync(program), 0o755);
-  add('usr/share/doc/godwit/LICENSE.nats-server', readFileSync(licence));
+  add('usr/share/doc/godwit/LICENSE.nats-server', licence);
 });
 add('usr/share/doc/godwit/copyright', readFileSync(join(distribution, 'debian/copyright')));
 const changes = readFileSync(join(root, 'CHANGELOG.md'));

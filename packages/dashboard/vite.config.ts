@@ -31,6 +31,7 @@ export default defineConfig({
   build: {
     outDir: here('dist/page'),
     emptyOutDir: true,
+    license: { fileName: 'LICENSES.txt' },
     target: 'es2023',
     // A font inside a style sheet would break the content security policy.
     assetsInlineLimit: 0,

@@ -4,6 +4,7 @@
  */
 import { cpSync, existsSync, globSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, sep } from 'node:path';
+import { licenceFile } from './licences.ts';
 import { type Manifest, packageFolders, readManifest, root } from './workspace.ts';
 
 export interface CopyOptions {
@@ -14,7 +15,6 @@ export interface CopyOptions {
 }
 
 const declaration = /\.d\.ts$/;
-const licence = /^(licen[cs]e|notice|copying)/i;
 /** Files that Node never loads. OpenTelemetry ships two more builds, for bundlers only. */
 const unused = /\.([cm]?ts|map|md)$|@opentelemetry.[\w-]+.build.(esm|esnext)$/;
 /** Folders at a library's top level that are left out. Nested packages are copied on their own. */
@@ -40,7 +40,9 @@ export function copyPackages(
     if (target === join(folder, 'node_modules', manifest.name)) topLevel.push(manifest);
     const keepsTypes = options.declarations && typed.has(manifest.name);
     const isWanted = (path: string): boolean =>
-      !unused.test(path) || licence.test(basename(path)) || (keepsTypes && declaration.test(path));
+      !unused.test(path) ||
+      licenceFile.test(basename(path)) ||
+      (keepsTypes && declaration.test(path));
     if (ours.has(manifest.name)) {
       for (const file of publishedFiles(source, manifest).filter(isWanted))
         cpSync(join(source, file), join(target, file));

@@ -1,5 +1,5 @@
-/** The installs that npm makes, each in a fresh folder: a clone, the archive and a git URL. */
-import { equal, match, ok, rejects } from 'node:assert/strict';
+/** The installs that npm makes, each in a fresh folder: a clone and a git URL. */
+import { equal, match, ok } from 'node:assert/strict';
 import {
   cpSync,
   existsSync,
@@ -93,34 +93,5 @@ suite('installed by npm', { concurrency: 2, timeout: 1_200_000 }, () => {
     equal(globSync('node_modules/*/bin/node', { cwd: shell.folder }).length, 0);
     shell.write('hello.ts', readmeProgram);
     equal(await shell.run('node', 'hello.ts'), 'Hello, Godwit');
-  });
-
-  test('from one archive, without a registry', async () => {
-    const shell = new Shell(join(folder, 'archive'));
-    await shell.run('node', join(root, 'tools/pack.ts'), '.', 'godwit');
-    const [archive] = readdirSync(shell.folder);
-    shell.write('package.json', { type: 'module' });
-    await shell.run('npm', 'install', '--offline', '--cache=empty-cache', `./${archive}`);
-    await checkMainJob(shell, command);
-    await rejects(
-      shell.run(oldNode(), ...command, 'serve'),
-      /serve\ngodwit needs Node 24\.11 .* npx -p node@24 godwit\n$/,
-    );
-    shell.write(
-      'embed.ts',
-      `import { createBroker } from 'godwit/broker/node';
-      ${['auth', 'server', 'storage-local', 'telemetry', 'testing'].map(name => `import 'godwit/${name}';`).join('')}
-      await using broker = await createBroker();
-      console.log((await broker.listen('mqtt://127.0.0.1:0')).url);`,
-    );
-    const types = ['--types', 'node', '--typeRoots', join(root, 'node_modules/@types')];
-    await shell.run(
-      join(root, 'node_modules/.bin/tsc'),
-      '--module',
-      'nodenext',
-      ...types,
-      'embed.ts',
-    );
-    match(await shell.run('node', 'embed.js'), /^mqtt:/);
   });
 });

@@ -1,5 +1,5 @@
 /**
- * The folder for systemd, the Debian package and the image's file tree. No container runs: the
+ * The folder for systemd and the image's file tree. No container runs: the
  * Dockerfile's variables, command and health check are applied to the folder that it copies.
  */
 
@@ -13,7 +13,6 @@ import type { Program } from '@godwit/testkit/program';
 import { assemble } from '../../../tools/distribution/assemble.ts';
 import { readManifest } from '../../../tools/distribution/workspace.ts';
 import { checkMainJob } from './main-job.ts';
-import { oldNode } from './npm-packages.ts';
 import { listening, root, Shell } from './shell.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'godwit-systems-'));
@@ -45,19 +44,6 @@ function start(shell: Shell, ...args: string[]): Program {
 }
 
 suite('installed for a system', { concurrency: 2, timeout: 900_000 }, () => {
-  test('the Debian package, on a machine with Node 20', async () => {
-    const shell = new Shell(join(folder, 'debian'), oldNode(), {
-      DPKG_DEB_COMPRESSOR_TYPE: 'none',
-    });
-    const archive = await shell.run(process.execPath, join(root, 'tools/debian-package.ts'), '.');
-    await shell.run('dpkg-deb', '--extract', archive, '.');
-    await checkMainJob(
-      shell,
-      ['usr/bin/godwit'],
-      ['usr/bin/godwit', 'serve', '--config', 'etc/godwit/godwit.toml'],
-    );
-  });
-
   test('the folder for systemd', () => checkMainJob(new Shell(join(folder, 'systemd')), [godwit]));
 
   test('the image', () => checkMainJob(container(open), [godwit], imageCommand));

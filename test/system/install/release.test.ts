@@ -1,0 +1,23 @@
+/** The command that builds a release. It tries the files itself, with `try-release.ts`. */
+import { equal, match, rejects } from 'node:assert/strict';
+import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { root, Shell } from './shell.ts';
+
+test('a release has four files that work, their licences and checksums', async t => {
+  const folder = mkdtempSync(join(tmpdir(), 'godwit-release-'));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const shell = new Shell(folder, undefined, { DPKG_DEB_COMPRESSOR_TYPE: 'none' });
+  const release = (): Promise<string> => shell.run('node', join(root, 'tools/release.ts'), '.');
+  await release();
+  const checked = await shell.run('sha256sum', '--check', '--strict', 'SHA256SUMS');
+  equal(checked.match(/\.(tgz|deb)(\.licences\.txt)?: OK$/gm)?.length, 8);
+  const licences = (pattern: string): string =>
+    readFileSync(globSync(join(folder, `${pattern}.licences.txt`))[0], 'utf8');
+  for (const part of [/^zod \S+: MIT$/m, /preact/, /uplot/, /^Node\.js is licensed/m, /golang-/])
+    match(licences('*.deb'), part);
+  match(licences('godwit-client-*'), /^LICENSE\.ws\n\nCopyright/m);
+  await rejects(release(), /is not empty/);
+});

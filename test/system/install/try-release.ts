@@ -1,0 +1,86 @@
+/** `node try-release.ts FOLDER`: installs each file that `npm run release` has built, and uses it. */
+import { equal, match, rejects } from 'node:assert/strict';
+import { globSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, suite, test } from 'node:test';
+import { createBroker } from '@godwit/broker/node';
+import { version } from '../../../tools/distribution/workspace.ts';
+import { checkMainJob } from './main-job.ts';
+import { oldNode } from './npm-packages.ts';
+import { root, Shell } from './shell.ts';
+
+const release = process.argv[2];
+const folder = mkdtempSync(join(tmpdir(), 'godwit-released-'));
+after(() => rmSync(folder, { recursive: true }));
+
+/** A new project with one archive, installed without a registry under the name `alias`. */
+async function project(archive: string, alias: string, node?: string): Promise<Shell> {
+  const shell = new Shell(join(folder, archive), node);
+  const dependencies = { [alias]: `file:${join(release, `${archive}-${version}.tgz`)}` };
+  shell.write('package.json', { type: 'module', dependencies });
+  await shell.run('npm', 'install', '--offline', '--cache=empty-cache');
+  return shell;
+}
+
+/** Runs a program that finds the URL of a broker in `url`. @returns what it prints */
+async function withBroker(shell: Shell, program: string): Promise<string> {
+  await using broker = await createBroker();
+  const { url } = await broker.listen('mqtt://127.0.0.1:0');
+  shell.write('program.js', `const url = '${url}';\n${program}`);
+  return await shell.run('node', 'program.js');
+}
+
+suite(`the files of version ${version}`, { concurrency: 2, timeout: 900_000 }, () => {
+  test('the Debian package, on a machine with Node 20', async () => {
+    const shell = new Shell(join(folder, 'debian'), oldNode());
+    const [name] = globSync(`godwit_${version}_*.deb`, { cwd: release });
+    await shell.run('dpkg-deb', '--extract', join(release, name), '.');
+    const godwit = 'usr/bin/godwit';
+    match(await shell.run(godwit, '--version'), new RegExp(`^godwit ${version}\\b`));
+    await checkMainJob(shell, [godwit], [godwit, 'serve', '--config', 'etc/godwit/godwit.toml']);
+  });
+
+  test('the archive of the command and the libraries', async () => {
+    const shell = await project('godwit', 'godwit');
+    const godwit = 'node_modules/.bin/godwit';
+    match(await shell.run(godwit, '--version'), new RegExp(`^godwit ${version}\\b`));
+    await checkMainJob(shell, [godwit]);
+    await rejects(
+      shell.run(oldNode(), godwit, 'serve'),
+      /serve\ngodwit needs Node 24\.11 .* npx -p node@24 godwit\n$/,
+    );
+    shell.write(
+      'embed.ts',
+      `import { createBroker } from 'godwit/broker/node';
+      ${['auth', 'server', 'storage-local', 'telemetry', 'testing'].map(name => `import 'godwit/${name}';`).join('')}
+      await using broker = await createBroker();
+      console.log((await broker.listen('mqtt://127.0.0.1:0')).url);`,
+    );
+    const types = ['--types', 'node', '--typeRoots', join(root, 'node_modules/@types')];
+    const tsc = join(root, 'node_modules/.bin/tsc');
+    await shell.run(tsc, '--module', 'nodenext', ...types, 'embed.ts');
+    match(await shell.run('node', 'embed.js'), /^mqtt:/);
+  });
+
+  test('the archive of the client, on Node 20', async () => {
+    const shell = await project('godwit-client', '@godwit/client', oldNode());
+    const program = `import { connect } from '@godwit/client';
+      const client = await connect(url);
+      const messages = await client.subscribe('greeting');
+      await client.publish('greeting', 'hello', { qos: 1 });
+      for await (const message of messages) { console.log(message.text()); break; }
+      await client.close();`;
+    equal(await withBroker(shell, program), 'hello');
+  });
+
+  test('the archive that stands in for mqtt, on Node 20', async () => {
+    const shell = await project('godwit-mqtt', 'mqtt', oldNode());
+    const program = `import mqtt from 'mqtt';
+      const client = await mqtt.connectAsync(url);
+      client.on('message', (_, payload) => { console.log(String(payload)); client.end(); });
+      await client.subscribeAsync('greeting');
+      client.publish('greeting', 'hello');`;
+    equal(await withBroker(shell, program), 'hello');
+  });
+});
