@@ -24,6 +24,7 @@ import { Flusher } from './output/flusher.ts';
 import { OutboundBudget } from './output/outbound-budget.ts';
 import { SlabPool } from './output/slab-pool.ts';
 import { Presence } from './presence/presence.ts';
+import { BirthCertificates } from './publishing/birth-certificates.ts';
 import { RefusalLog } from './refusals/refusal-log.ts';
 import { Retained } from './retained/retained.ts';
 import type { OtherHomes } from './routing/other-homes.ts';
@@ -92,6 +93,8 @@ export interface BrokerParts {
   feeds: Feeds | null;
   /** Null while presence is off. */
   presence: Presence | null;
+  /** Null unless the broker is aware of Sparkplug. */
+  certificates: BirthCertificates | null;
 }
 
 /** Memory kept for output blocks that are not in use, in bytes. */
@@ -160,6 +163,7 @@ export function newContext(options: BrokerOptions): BrokerParts {
     homes: null,
     feeds: null,
     presence: null,
+    certificates: null,
   };
   configureTopics(parts, options);
   configureStorage(parts, options);
@@ -173,12 +177,17 @@ function configureStorage(parts: BrokerParts, options: BrokerOptions): void {
   parts.durability.quotas.configure(options.limits ?? {});
 }
 
-function configureTopics(parts: BrokerParts, { presence, topics }: BrokerOptions): void {
+function configureTopics(parts: BrokerParts, { presence, sparkplug, topics }: BrokerOptions): void {
   const { router, topicRules, refusals, features } = parts;
   if (presence !== undefined) {
     if (!features.retain) throw new RangeError('presence: needs features.retain');
     parts.presence = new Presence(parts, presence);
     router.hasPresence = true;
+  }
+  if (sparkplug?.aware) {
+    if (!features.retain) throw new RangeError('sparkplug.aware: needs features.retain');
+    parts.certificates = new BirthCertificates(parts);
+    router.hasCertificates = true;
   }
   router.stampRules = topics?.stamp ?? [];
   router.hasDelayed = Boolean(topicRules?.delayMaxSeconds);

@@ -128,6 +128,10 @@ export const brokerMetrics: Readonly<Record<Counted, BrokerMetric>> = {
   retainedMessages: gauge('retained_messages', 'Retained messages.'),
   retainedBytes: gauge('retained_bytes', 'Bytes of retained messages.'),
   presenceSkipped: bound('presence_skipped', 'Changes of presence not recorded at a bound.'),
+  certificatesSkipped: bound(
+    'sparkplug_births_skipped',
+    'Sparkplug births not retained at a bound.',
+  ),
   retainedRefused: bound('retained_refused', 'Messages not retained at a bound.'),
 };
 

@@ -200,7 +200,7 @@ export class PublishHandler {
         return undefined;
       return this.#acceptance.answerAgain(connection, packetId);
     }
-    if (view.retain) this.#context.turns.add(Work.retain);
+    if (view.retain || route.isBirth) this.#context.turns.add(Work.retain);
     const message = this.#message(connection, view, route);
     if (message.payloadSize > connection.payloadBytesMax) {
       this.#refuseSize(connection, message, packetId);
@@ -416,7 +416,7 @@ export class PublishHandler {
     if (route !== connection.route)
       message = encodeMessage(publishedMessage(message), message.publisher);
     if (view.messageExpiryAt >= 0) message.startExpiry(this.#context.clock.wallMs());
-    if (view.retain) {
+    if (view.retain || route.isBirth) {
       const { accounts } = this.#context.retained;
       message.account = accounts.of(accountName(connection.session!, connection.client));
     }

@@ -116,6 +116,8 @@ export class Metrics {
   retainedRefused = 0;
   /** Changes of presence that were not retained or not published, at a limit. */
   presenceSkipped = 0;
+  /** Sparkplug births of which no copy was retained, at a limit. */
+  certificatesSkipped = 0;
 }
 
 const dropReasons = (Object.keys(new Metrics()) as (keyof Metrics)[]).filter(name =>

@@ -24,6 +24,8 @@ export interface BrokerOptions {
   readonly topics?: TopicRules | undefined;
   /** Keeps a retained record of each client under `$presence/`; `{}` turns it on. Default: off. */
   readonly presence?: PresenceOptions | undefined;
+  /** `aware` retains the latest Sparkplug births under `$sparkplug/certificates/`. Default: off. */
+  readonly sparkplug?: { readonly aware?: boolean | undefined } | undefined;
   readonly limits?: Partial<Limits>;
   /** Optional MQTT features. All are on by default. */
   readonly features?: Partial<Features>;

@@ -36,6 +36,7 @@ const optionNames = Object.keys({
   bans: true,
   topics: true,
   presence: true,
+  sparkplug: true,
   ack: true,
   ackRules: true,
   willGraceMs: true,
@@ -80,6 +81,7 @@ export function checkOptions(options: BrokerOptions): void {
     ['keepSeconds', 'offlineDelaySeconds', 'emqxTopics'],
     'presence option',
   );
+  refuseUnknown(options.sparkplug ?? {}, ['aware'], 'sparkplug option');
   const [fault] = topicRuleFaults(options.topics ?? {}, options.features?.retain);
   if (fault !== undefined) throw new RangeError(`topics.${fault.join(': ')}`);
   if (options.hooks !== undefined) checkHooks(options.hooks);

@@ -97,6 +97,15 @@ const rows: { [Name in keyof BrokerOptions]-?: Row<BrokerOptions[Name]> } = {
     },
     1,
   ],
+  sparkplug: [
+    { aware: true },
+    async bench => {
+      const { broker } = await bench.start();
+      broker.publish('spBv1.0/G/NBIRTH/N', 'birth');
+      return broker.inspector.retainedLevels('$sparkplug', 0, 9).length;
+    },
+    1,
+  ],
   limits: [
     { receiveMaximum: 7 },
     async bench => (await bench.start()).broker.limits.receiveMaximum,

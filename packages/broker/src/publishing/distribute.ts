@@ -24,6 +24,8 @@ export interface DistributeContext {
   readonly queueGate: QueueGate;
   readonly homes: OtherHomes | null;
   readonly durability: Durability | null;
+  /** Null unless the broker is aware of Sparkplug. */
+  readonly certificates: { keep(birth: Message, route: Route): void } | null;
 }
 
 /** The result of distributing a message. */
@@ -77,9 +79,14 @@ export function distribute(
           publisher,
           packetId,
         );
+  if (isRetained && accepted !== Accepted.refused) {
+    retained.put(message, Math.floor(clock.calendarMs() / 1000));
+  }
+  if (route.isBirth) context.certificates!.keep(message, route);
   if (accepted === Accepted.refused) return unstored;
-  if (isRetained) retained.put(message, Math.floor(clock.calendarMs() / 1000));
-  if (accepted === Accepted.offered) return isWanted ? stored : retainedOnly;
+  // The acknowledgement of a birth also waits for its copy.
+  const isStored = accepted === Accepted.offered || (route.isBirth && durability !== null);
+  if (isStored) return isWanted ? stored : retainedOnly;
   return isWanted ? delivered : unrouted;
 }
 
@@ -103,6 +110,7 @@ export function needsStorage(message: Message, route: Route): boolean {
   if (message.retain) return true;
   if (message.qos === 0) return false;
   return (
+    route.isBirth ||
     route.subscriptions.some(({ receiver, qos }) => qos > 0 && receiver.isDurable) ||
     route.groups.some(({ members }) => members.some(({ receiver }) => receiver.isDurable))
   );

@@ -15,6 +15,19 @@ export const presenceMarker = '$SYS/presence';
 /** Changes of presence appear below this prefix, as in EMQX. Unlike other `$SYS` topics, they reach all homes. */
 export const clientEventsPrefix = '$SYS/brokers/';
 
+/** A broker that is aware of Sparkplug owns this tree. See `Router.hasCertificates`. */
+export const sparkplugPrefix = '$sparkplug/';
+
+/** The copy of a Sparkplug birth has this prefix before the birth's topic. */
+export const certificatePrefix = '$sparkplug/certificates/';
+
+const birthTopic = /^spBv1\.0\/[^/]+\/(NBIRTH|DBIRTH\/[^/]+)\/[^/]+$/;
+
+/** Whether `topic` is that of the birth of a Sparkplug edge node or device. */
+export function isBirthTopic(topic: string): boolean {
+  return birthTopic.test(topic);
+}
+
 /** Whether a topic or filter lies below `$stream/` or `$queue/`. See `Router.hasFeeds`. */
 export function isFeedTopic(topic: string): boolean {
   return topic.startsWith('$stream/') || topic.startsWith('$queue/');

@@ -32,6 +32,8 @@ export class Route {
   readonly hasControl: boolean;
   /** The rule that stamps the topic's messages, which then never take the fast lane. */
   stamp: StampRule | null;
+  /** The broker keeps a copy of this Sparkplug birth, which then never takes the fast lane. */
+  isBirth: boolean;
   /** The topic's acknowledgement level; null if the listener's level applies. */
   readonly ackLevel: AckLevel | null;
   /** The counters in `FilterChanges` that concern this topic. */
@@ -63,6 +65,7 @@ export class Route {
     this.isReserved = isPrivate || isReserved(topic);
     this.hasControl = hasControlCharacter(topic);
     this.stamp = null;
+    this.isBirth = false;
     this.ackLevel = ackLevel;
     this.changes = -1;
     this.generation = -1;
@@ -82,6 +85,7 @@ export class Route {
   withoutSubscribers(): Route {
     const route = new Route(this.topic, this.topicBytes, this.hash, this.ackLevel, this.isReserved);
     route.generation = this.generation;
+    route.isBirth = this.isBirth;
     return route;
   }
 

@@ -12,7 +12,13 @@ import { hashBytes } from './hash-bytes.ts';
 import { Interest } from './interest.ts';
 import { joinSubscriptions } from './join-subscriptions.ts';
 import type { Receiver } from './receiver.ts';
-import { delayedPrefix, isFeedTopic, presencePrefix } from './reserved-topic.ts';
+import {
+  delayedPrefix,
+  isBirthTopic,
+  isFeedTopic,
+  presencePrefix,
+  sparkplugPrefix,
+} from './reserved-topic.ts';
 import { Route } from './route.ts';
 import { RouteCache, type RouteCacheLimits } from './route-cache.ts';
 import type { SharedGroup } from './shared-group.ts';
@@ -47,6 +53,8 @@ export class Router {
   hasDelayed = false;
   /** Presence is on, so clients may not publish to its topics. Set before they connect. */
   hasPresence = false;
+  /** Sparkplug births are copied to topics that are closed to clients. Set before they connect. */
+  hasCertificates = false;
   /** Set before clients connect. */
   stampRules: readonly StampRule[] = [];
   /** Called when a shared subscription loses a message. */
@@ -147,6 +155,7 @@ export class Router {
   /** Whether a feature of the broker keeps clients from publishing to this topic. */
   isClosed(topic: string): boolean {
     if (this.#hasFeeds && isFeedTopic(topic)) return true;
+    if (this.hasCertificates && topic.startsWith(sparkplugPrefix)) return true;
     return this.isPrivate(topic) || (this.hasPresence && topic.startsWith(presencePrefix));
   }
 
@@ -170,6 +179,7 @@ export class Router {
       copyBytes(bytes, start, end, own, 0);
       route = new Route(topic, own, hash, this.#ackLevelOf(topic), this.isClosed(topic));
       if (this.stampRules.length > 0) route.stamp = stampRuleOf(this.stampRules, topic);
+      if (this.hasCertificates) route.isBirth = isBirthTopic(topic);
       this.refresh(route);
       this.#routes.offer(route);
     } else this.refresh(route);
@@ -250,7 +260,7 @@ export class Router {
     this.#filters.match(route.topic, found);
     this.otherFilters?.match(route.topic, found);
     this.#metrics.routesResolved += 1;
-    route.plainQoS = route.hasControl || route.stamp !== null ? -1 : 2;
+    route.plainQoS = route.hasControl || route.stamp !== null || route.isBirth ? -1 : 2;
     route.groups = none;
     for (const { plainQoS, groups } of found) {
       if (plainQoS < route.plainQoS) route.plainQoS = plainQoS;

@@ -19,7 +19,7 @@ import { threadsIssues } from './threads-rules.ts';
 
 const shownLengthMax = 60;
 /** Upper bound on the names listed in an error message. */
-const listedMax = 24;
+const listedMax = 32;
 
 /** @throws ConfigError listing every issue */
 export async function checkConfig(layers: Layers): Promise<Config> {
@@ -31,10 +31,7 @@ export async function checkConfig(layers: Layers): Promise<Config> {
   if (success) {
     faults.push(...listenerIssues(data, layers), ...securityIssues(data, layers));
     faults.push(...clusterIssues(data, layers));
-    if (data.presence !== undefined && !data.features.retain) {
-      const place = layers.placeOf(['features', 'retain']);
-      faults.push({ place, message: '[presence] needs features.retain' });
-    }
+    faults.push(...retainIssues(data, layers));
     for (const [key, message] of topicRuleFaults(data.topics ?? {}, data.features.retain)) {
       faults.push({
         place: layers.placeOf(['topics', ...key.split('.')]),
@@ -88,6 +85,14 @@ function listenerIssues({ listeners }: Config, layers: Layers): ConfigIssue[] {
       return { place: layers.placeOf(where), message: `${where.join('.')} ${message}` };
     });
   });
+}
+
+function retainIssues({ features, presence, sparkplug }: Config, layers: Layers): ConfigIssue[] {
+  if (features.retain) return [];
+  const place = layers.placeOf(['features', 'retain']);
+  return [presence ? '[presence]' : [], sparkplug?.aware ? 'sparkplug.aware' : []]
+    .flat()
+    .map(key => ({ place, message: `${key} needs features.retain` }));
 }
 
 function banIssues({ bans, limits }: Config, layers: Layers): ConfigIssue[] {

@@ -8,6 +8,7 @@ import {
   type AckLevel,
   type AckRule,
   type BanRequest,
+  type BrokerOptions,
   type ClientLimitRule,
   type ConnectRules,
   defaultFeatures,
@@ -255,6 +256,7 @@ export interface Config extends FlowsSettings, StreamDefinitions {
   readonly limits: Limits;
   readonly topics?: TopicRules | undefined;
   readonly presence?: PresenceOptions | undefined;
+  readonly sparkplug?: BrokerOptions['sparkplug'];
   readonly clientLimits?: readonly ClientLimitRule[] | undefined;
 }
 

@@ -35,6 +35,7 @@ const sections: Readonly<Record<keyof Config, Section>> = {
   delivery: {},
   features: {},
   presence: {},
+  sparkplug: {},
   telemetry: {},
   topics: {},
 };

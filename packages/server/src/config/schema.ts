@@ -30,6 +30,7 @@ import {
 import { flows, remotes } from './flow-schema.ts';
 import { listener } from './listener-schema.ts';
 import { presence } from './presence-schema.ts';
+import { sparkplug } from './sparkplug-schema.ts';
 import { queues, streams } from './stream-schema.ts';
 import { threads } from './threads-schema.ts';
 import { topics } from './topic-schema.ts';
@@ -423,4 +424,5 @@ export const configSchema: z.ZodType<Config> = z.strictObject({
   clientLimits,
   topics,
   presence,
+  sparkplug,
 });

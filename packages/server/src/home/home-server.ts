@@ -349,6 +349,7 @@ export class HomeServer {
       bans: config.bans,
       topics: config.topics,
       presence: config.presence,
+      sparkplug: config.sparkplug,
       indexedAttributes: config.attributes.filter(one => one.indexed).map(one => one.name),
       features: config.features,
       ...config.delivery,
