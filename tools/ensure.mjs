@@ -17,8 +17,10 @@ const NODE_MIN = [24, 11];
 /** Debian packages that the tests need. On other systems those tests are skipped. */
 const DEBIAN_PACKAGES = [
   'chromium',
+  'curl',
   'gcc',
   'haproxy',
+  'iproute2',
   'libc6-dev',
   'libnginx-mod-stream',
   'man-db',
