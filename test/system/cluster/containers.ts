@@ -72,7 +72,8 @@ async function installChart(hasOwnServers: boolean): Promise<Deployment> {
   await shell.run('kubectl', 'label', 'node/node', 'kubernetes.io/hostname=node');
   symlinkSync(join(root, 'distribution'), join(shell.folder, 'distribution'));
   shell.write('cluster-values.yaml', guideBlocks('cluster', 'yaml')[0]);
-  const [install, passToken] = guideBlocks('cluster', 'sh')[1].split('\n');
+  const commands = guideBlocks('cluster', 'sh').find(block => block.startsWith('helm install'))!;
+  const [install, passToken] = commands.split('\n');
   await shell.run('sh', '-ec', hasOwnServers ? install : withCertificates(install));
   // All three are scheduled although none is ready.
   await eventually(async () =>

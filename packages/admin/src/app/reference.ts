@@ -18,6 +18,11 @@ With tokens configured, each request has \`Authorization: Bearer\` and one that 
 here. Errors are \`application/problem+json\`: 400 for what is not valid, 401 and 403 for who may not,
 404 for what there is not, 429 for too many requests, 503 for changes while the server starts.
 
+Changes with a login's cookie must come from the listener's own pages, so a proxy must forward
+\`Host\`. \`${apiPrefix}/mqtt\` offers MQTT over WebSocket, for client identifiers that start with the
+\`clientIdPrefix\` of \`GET /me\`. Subscribing needs \`read\`; publishing and shared subscriptions need
+\`write\`.
+
 Percent-encode names in a path. URLs drop the names \`.\` and \`..\`, so write them as \`@.\` and \`@..\`.
 
 Lists come in pages. With \`offset\`, each page walks the list from its start. To read a long list, ask

@@ -20,7 +20,7 @@ export function metricsReference(): string {
 <!-- Generated: node --conditions=godwit-source packages/admin/src/metrics/reference.ts -->
 
 What \`GET /metrics\` of the [admin listener](../operate/monitoring.md) has, in the text format of
-Prometheus. Those of storage are there only with a data directory. With [several homes](../operate/cluster-operation.md#prometheus),
+Prometheus. Those of storage are there only with a data directory. With [several homes](../operate/cluster-operation.md#watch-it),
 most series have the label \`home\`.
 
 | Name | Type | Meaning |

@@ -101,7 +101,7 @@ suite('archive lines', () => {
   });
 
   test('are as the documentation shows them', async () => {
-    const page = new URL('../../../../docs/operate/storage.md', import.meta.url);
+    const page = new URL('../../../../docs/reference/export-format.md', import.meta.url);
     const [, block] = /```ndjson\n(.*?)\n```/s.exec(readFileSync(page, 'utf8'))!;
     const lines = block.split('\n');
     const again = await write(...(await read(...lines)));
