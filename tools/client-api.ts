@@ -18,10 +18,8 @@ const reference = `# Client library
 <!-- Generated: npm run api -->
 
 All that \`@godwit/client\` exports, entry by entry, as the compiler and editors show it. What to do with
-it is in the guides: [connections](../guides/connections.md),
-[sessions that outlive the process](../guides/client-store.md),
-[questions and answers](../guides/request-response.md), [typed topics](../guides/typed-topics.md),
-[middleware](../guides/middleware.md), and [the way from MQTT.js](../guides/coming-from-mqttjs.md).
+it is in the guides: [connecting and storing](../guides/client.md),
+[requests, typed topics and middleware](../guides/client-patterns.md), and [the way from MQTT.js](../guides/coming-from-mqttjs.md).
 
 ${referenceOf(folder)}`;
 const problems: string[] = [];
