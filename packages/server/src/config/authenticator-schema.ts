@@ -144,9 +144,9 @@ export const authenticator: z.ZodType<AuthenticatorConfig> = z.strictObject({
     .optional()
     .describe(
       'For `certificate` with `identity = "subject"`: how the name is spelled. Default: ' +
-        '`compatible`, which is `rfc4514` with adjacent parts of one type reversed, as in 0.1.0. ' +
-        '`mosquitto` escapes bytes outside ASCII. `legacy` is the spelling of 0.1.0, in which ' +
-        'different subjects can share a name.',
+        '`compatible`, which is `rfc4514` with adjacent parts of one type reversed, unless the ' +
+        'subject has a `+` or repeats a type with another in between. `mosquitto` escapes bytes ' +
+        'outside ASCII. With `legacy`, different subjects can share a name; see the upgrade page.',
     ),
   listeners: z
     .array(text)

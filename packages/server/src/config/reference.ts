@@ -4,6 +4,7 @@
  * overwrites `docs/reference/configuration.md`.
  */
 import { writeFileSync } from 'node:fs';
+import { reasonCodeName } from '@godwit/protocol';
 import { fieldTexts } from './field-texts.ts';
 import { expectation, rootNode, type SchemaNode, sectionOf } from './schema-node.ts';
 
@@ -61,7 +62,16 @@ export function configurationReference(): string {
     const rows = keys.map(([key, child]) => row(key, child, fieldTexts[key]));
     return `## ${heading}\n\n${about(node)}\n\n| Key | Default | Value |\n|---|---|---|\n${rows.join('')}`;
   });
-  return [introduction, ...sections].join('\n');
+  return [introduction, ...sections.map(withReasonNames)].join('\n');
+}
+
+/** Puts its name before each reason code, unless the text gives the name after the code. */
+function withReasonNames(text: string): string {
+  return text.replace(/\b0x[89A][\dA-F]\b/g, (code, at: number) => {
+    const name = reasonCodeName(Number(code));
+    const isNamed = text.startsWith(`${code}, ${name.toLowerCase()}`, at);
+    return isNamed ? code : `*${name}* (${code})`;
+  });
 }
 
 function about(node: SchemaNode): string {
