@@ -141,7 +141,9 @@ test('Kafka', async t => {
   });
 
   await t.test('a Flink window sends its result back to MQTT', async t => {
-    const block = example('recipes.md', 'Windows with Flink', { 'kafka.example:9092': kafka.plainAddress });
+    const block = example('recipes.md', 'Windows with Flink', {
+      'kafka.example:9092': kafka.plainAddress,
+    });
     await using broker = await startFlowBroker(block('toml'));
     const averages = await broker.subscribe('site/+/average');
     for (const payload of block('jsonl').split('\n')) await broker.publish('site/a/temp', payload);
