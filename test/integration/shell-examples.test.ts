@@ -6,7 +6,7 @@ import { equal, ok, rejects } from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { basename, join } from 'node:path';
 import { suite, test } from 'node:test';
-import { runCommand } from '../../packages/cli/src/run-command.ts';
+import { checkArguments } from 'godwit';
 import {
   godwitCallsOf,
   type ShellExample,
@@ -38,12 +38,9 @@ async function check({ exchanges }: ShellExample): Promise<void> {
   const commands = exchanges.flatMap(exchange => exchange.commands);
   const script = commands.join('\n');
   equal(spawnSync('bash', ['-n'], { input: script, encoding: 'utf8' }).stderr, '');
-  for (const [name, ...args] of commands.flatMap(godwitCallsOf)) {
-    if (/^(-|(help|version|completion)$)/.test(name)) continue;
-    const module = await import(`../../packages/cli/src/commands/${name}.ts`);
-    const { parser } = module[`${name}Command`]();
-    const code = await runCommand({ parser, run: async () => 0 }, args);
-    equal(code, 0, `the parser refuses: godwit ${name} ${args.join(' ')}`);
+  for (const args of commands.flatMap(godwitCallsOf)) {
+    if (/^(--version|--help|help|version|completion)$/.test(args[0])) continue;
+    equal(await checkArguments(args), 0, `the parser refuses: godwit ${args.join(' ')}`);
   }
   for (const [path] of script.matchAll(/(?<= )(distribution|examples)\/[\w./-]+/g)) {
     const exists = [...tree.keys()].some(known => `${known}/`.startsWith(`${path}/`));

@@ -1,1 +1,1 @@
-export { main } from './main.ts';
+export { checkArguments, main } from './main.ts';

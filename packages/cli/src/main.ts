@@ -120,6 +120,21 @@ export async function main(args: readonly string[]): Promise<number> {
   return runCommand(command, rest);
 }
 
+/**
+ * Parses a subcommand and its arguments as {@link main} does, but runs nothing.
+ *
+ * @returns 0 if they are valid; otherwise 1, with the reason on standard error
+ */
+export async function checkArguments([name = '', ...rest]: readonly string[]): Promise<number> {
+  const entry = entryOf(name);
+  if (entry === undefined) return refuseUnknown(name);
+  const [{ runCommand }, { parser }] = await Promise.all([
+    import('./run-command.ts'),
+    entry.load(),
+  ]);
+  return runCommand({ parser, run: async () => ExitCode.success }, rest);
+}
+
 function entryOf(name: string): Entry | undefined {
   return Object.hasOwn(commands, name) ? commands[name] : undefined;
 }
