@@ -25,7 +25,8 @@ function linksOf(page: string, text: string): Link[] {
   }));
 }
 
-function withoutCode(text: string): string {
+/** Empties the code blocks and spans of a page, and keeps its line numbers. */
+export function withoutCode(text: string): string {
   return text
     .replace(/^```.*?^```/gms, block => block.replace(/[^\n]/g, ''))
     .replace(/`[^`\n]*`/g, '``');

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { noFileCycles, noFolderCycles } from './cycle-rules.ts';
 import { liveLinks, reachablePages, realNames, shortReadme } from './document-rules.ts';
 import { browserSafe, importDirection, noDeepImports } from './import-rules.ts';
+import { citedFigures, glossaryLinks, namedReasonCodes, oneAdminPort } from './manual-rules.ts';
 import {
   buildReferences,
   lockfileOfAllPlatforms,
@@ -36,10 +37,14 @@ const FILE_RULES: readonly ((file: SourceFile, tree: Tree) => string[])[] = [
 
 const TREE_RULES: readonly ((tree: Tree) => string[])[] = [
   buildReferences,
+  citedFigures,
+  glossaryLinks,
   liveLinks,
   lockfileOfAllPlatforms,
   lockfileWithoutHosts,
+  namedReasonCodes,
   noMachinePaths,
+  oneAdminPort,
   packageManifests,
   pathNames,
   publishedFiles,
