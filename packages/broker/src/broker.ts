@@ -37,10 +37,12 @@ import { Presence } from './presence/presence.ts';
 import { DelayedMessages } from './publishing/delayed-messages.ts';
 import { LocalPublisher } from './publishing/local-publisher.ts';
 import { type PublishedDurably, publishDurably } from './publishing/publish-durably.ts';
+import { mismatchOf, mismatchText } from './publishing/schema-checks.ts';
 import type { Reader, Readers } from './reader/reader.ts';
 import { ReaderTable } from './reader/reader-table.ts';
 import type { RefusalLog } from './refusals/refusal-log.ts';
 import { admitsTopic, controlCharacterFault } from './routing/control-characters.ts';
+import { type PayloadSchema, PayloadSchemas } from './routing/payload-schemas.ts';
 import { type AckLevel, checkAckLevel, checkQuorum } from './settings/ack-level.ts';
 import type { ClientLimitRule } from './settings/client-limits.ts';
 import type { Features } from './settings/features.ts';
@@ -228,7 +230,8 @@ export class Broker {
   /**
    * Publishes a message from the embedding program.
    *
-   * @returns false if nobody has subscribed, or a limit prevents retaining or storing the message
+   * @returns false if nobody has subscribed, a schema refuses the message, or a limit prevents
+   *   retaining or storing it
    * @throws RangeError for an invalid topic, a field out of range, or `retain` while that feature
    *   is off
    * @throws TypeError for an argument of the wrong type
@@ -275,6 +278,36 @@ export class Broker {
     this.#context.clientLimits.replace(rules);
     this.#clients.limitConnected();
     this.#clients.limitOffline();
+  }
+
+  /** The schemas of the last {@link setSchemas}. */
+  get schemas(): readonly PayloadSchema[] {
+    return this.#context.router.schemas?.all ?? [];
+  }
+
+  /**
+   * Replaces the checks of payloads. The first schema that matches a topic applies to its new
+   * messages. A client's refused message is published below `$rejected/`.
+   * @throws RangeError for an invalid schema; nothing changes then
+   */
+  setSchemas(schemas: readonly PayloadSchema[]): void {
+    const { router } = this.#context;
+    const isFirst = router.schemas === null;
+    if (isFirst && schemas.length === 0) return;
+    router.schemas = schemas.length === 0 ? null : new PayloadSchemas(schemas, router.hashSeed);
+    // A cached permission may be for a topic below `$rejected/`.
+    if (isFirst) for (const connection of this.#connections.all) connection.allowedRoute = null;
+  }
+
+  /** Why a schema would refuse this message; null if none would. */
+  schemaRefusal(topic: string, payload: Uint8Array, retain = false): string | null {
+    const mismatch = mismatchOf(this.#context.router.schemaOf(topic), payload, retain);
+    return mismatch?.isRefused ? mismatchText(mismatch) : null;
+  }
+
+  /** Whether a feature that is in use, such as presence, keeps clients from publishing to `topic`. */
+  isClosedTopic(topic: string): boolean {
+    return this.#context.router.isClosed(topic);
   }
 
   /** Recent refusals, forced disconnects and dropped messages, with their causes. */

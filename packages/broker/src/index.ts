@@ -111,6 +111,7 @@ export {
   refusalKinds,
 } from './refusals/refusal-log.ts';
 export { mountPointFault } from './routing/mount-point.ts';
+export type { PayloadSchema } from './routing/payload-schemas.ts';
 export { isReserved, presenceMarker, presencePrefix } from './routing/reserved-topic.ts';
 export { type SharedStrategyName, sharedStrategyNames } from './routing/shared-strategy.ts';
 export {

@@ -57,6 +57,10 @@ const commands: Readonly<Record<string, Entry>> = {
     summary: 'show what a flow makes of a message',
     load: async () => (await import('./commands/flow.ts')).flowCommand(),
   },
+  schema: {
+    summary: 'check a payload against a schema',
+    load: async () => (await import('./commands/schema.ts')).schemaCommand(),
+  },
   store: {
     summary: 'back up, restore, inspect or repair the data of a broker',
     load: async () => (await import('./commands/store.ts')).storeCommand(),

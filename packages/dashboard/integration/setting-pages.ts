@@ -11,6 +11,31 @@ export function testSettingPages(shared: Shared): void {
   test('a device is added with its rights in one step, and revoked', () => device(shared));
   test('a rule set is tested, and says who would be cut off', () => ruleSet(shared));
   test('a flow is tried on a real message, created and edited', () => flow(shared));
+  test('a schema is stored, tried on a payload and deleted', () => schema(shared));
+}
+
+async function schema({ signedIn }: Shared): Promise<void> {
+  await using visitor = await signedIn();
+  const { page } = visitor;
+  await visitor.goTo('/schemas');
+  await page.getByRole('link', { name: 'New schema' }).click();
+  await field(page, 'Name').fill('level');
+  await field(page, 'Topic filter').fill('tank/+/level');
+  const text = field(page, 'JSON Schema');
+  await text.fill('{ "type": "numbr" }');
+  await click(page, 'Save');
+  match(await visitor.errorAt(text), /not a JSON Schema/);
+  await text.fill('{ "type": "number" }');
+  await click(page, 'Save');
+  await page.getByRole('row', { name: 'level tank/+/level refused stored' }).waitFor();
+
+  await page.getByRole('link', { name: 'level', exact: true }).click();
+  await field(page, 'Payload').fill('"full"');
+  await click(page, 'Try');
+  await page.getByText('must be number').waitFor();
+  deepEqual(await visitor.barriers(), []);
+  await visitor.confirm('Delete');
+  await page.getByText('No schemas.').waitFor();
 }
 
 async function device({ signedIn, mqttUrl }: Shared): Promise<void> {

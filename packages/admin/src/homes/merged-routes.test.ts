@@ -5,7 +5,8 @@ import { apiRoutes } from '../routes/api-routes.ts';
 import { mergedRoute } from './merged-routes.ts';
 
 test('every route is merged, unless the first home knows the whole answer', () => {
-  const ofFirstHome = /^\w+ \/(log(in|out)|me|audit|cluster|flows|dead-letters|streams|queues)\b/;
+  const ofFirstHome =
+    /^\w+ \/(log(in|out)|me|audit|cluster|flows|dead-letters|streams|queues|schemas)\b/;
   const others = apiRoutes
     .map(routeName)
     .filter(name => !mergedRoute(name) && !ofFirstHome.test(name));

@@ -69,6 +69,8 @@ const answers: Readonly<Record<string, Answer>> = {
   'delete /streams/{name}': storedSettings,
   'put /queues/{name}': storedSettings,
   'delete /queues/{name}': storedSettings,
+  'put /schemas/{name}': storedSettings,
+  'delete /schemas/{name}': storedSettings,
   'patch /limits': replicated,
   'put /client-limits': replicated,
   'post /config/reload': reload,

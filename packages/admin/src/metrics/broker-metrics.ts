@@ -103,6 +103,8 @@ export const brokerMetrics: Readonly<Record<Counted, BrokerMetric>> = {
     'Authentications refused because they needed too many challenges.',
   ),
   publishesUnauthorized: counter('publishes_unauthorized', 'Messages not allowed to be published.'),
+  schemaRefused: counter('schema_refused', 'Messages and wills that a schema refused.'),
+  schemaMarked: counter('schema_marked', 'Messages that a schema marked as not matching.'),
   subscriptionsRevoked: counter('subscriptions_revoked', 'Subscriptions not allowed any more.'),
   permissionsExpired: counter('permissions_expired', 'Connections whose permissions expired.'),
   protocolErrors: counter('protocol_errors', 'Connections ended because of a broken protocol.'),

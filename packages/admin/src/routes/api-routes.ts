@@ -14,6 +14,7 @@ import { maintenanceRoutes } from './maintenance-routes.ts';
 import { messageRoutes } from './message-routes.ts';
 import { queueRoutes } from './queue-routes.ts';
 import { ruleSetRoutes } from './rule-set-routes.ts';
+import { schemaRoutes } from './schema-routes.ts';
 import { serverRoutes } from './server-routes.ts';
 import { settingRoutes } from './setting-routes.ts';
 import { statsRoutes } from './stats-routes.ts';
@@ -35,6 +36,7 @@ export const apiRoutes: readonly Route[] = [
   ...queueRoutes,
   ...userRoutes,
   ...ruleSetRoutes,
+  ...schemaRoutes,
   ...banRoutes,
   ...explainRoutes,
   ...settingRoutes,

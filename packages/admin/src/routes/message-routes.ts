@@ -192,6 +192,8 @@ export const messageRoutes: readonly Route[] = [
         payload === undefined ? Buffer.from(payloadBase64 ?? '', 'base64') : Buffer.from(payload);
       if (retain && !broker.features.retain) throw new Problem(409, 'retain is switched off');
       const topic = checkedTopic(body.topic);
+      const mismatch = broker.schemaRefusal(topic, bytes, retain);
+      if (mismatch !== null) throw new Problem(400, `the payload does not match the ${mismatch}`);
       if (qos > 0 && isWithinLimits(broker, topic)) {
         return { isWanted: await publishDurably(broker, [{ topic, payload: bytes, qos, retain }]) };
       }

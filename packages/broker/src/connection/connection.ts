@@ -223,10 +223,14 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
     this.answer(type, packetId, reasonCode);
   }
 
-  /** Sends a negative CONNACK and closes. Does nothing if CONNACK was already sent. */
-  refuse(reasonCode: number, details: Partial<ConnectRefusal> = {}): void {
+  /**
+   * Sends a negative CONNACK and closes. Does nothing if CONNACK was already sent.
+   * @param isExplained the caller has used {@link explainEnd}, which the Reason String must not replace
+   */
+  refuse(reasonCode: number, details: Partial<ConnectRefusal> = {}, isExplained = false): void {
     if (this.phase !== Phase.connecting) return;
-    if (details.reasonString) this.explainEnd(causeOf(reasonCode), details.reasonString);
+    if (details.reasonString && !isExplained)
+      this.explainEnd(causeOf(reasonCode), details.reasonString);
     this.sendLast({ type: PacketType.connack, sessionPresent: false, reasonCode }, details);
     this.reasonCode = reasonCode;
     this.#close();

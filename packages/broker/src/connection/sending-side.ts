@@ -143,7 +143,9 @@ export abstract class SendingSide extends SilenceDeadline implements OutboxOwner
     refusal: Refusal,
   ): void {
     const { reasonCode } = refusal;
-    this.send({ type, packetId, reasonCode, properties: this.explanation(refusal) });
+    const packet = { type, packetId, reasonCode };
+    // An explanation that exceeds the client's Maximum Packet Size is left out. [MQTT-3.4.2-2]
+    if (!this.send({ ...packet, properties: this.explanation(refusal) })) this.send(packet);
   }
 
   /** Sends the final CONNACK or DISCONNECT with as much of `details` as fits. */

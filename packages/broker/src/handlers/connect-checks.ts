@@ -24,7 +24,9 @@ import {
   type ReadPermissions,
 } from '../permissions/read-permissions.ts';
 import { losesSubscriptions } from '../permissions/reauthorize.ts';
+import { mismatchOf, mismatchText } from '../publishing/schema-checks.ts';
 import { hasVariables } from '../routing/mount-point.ts';
+import { quotedTopic } from '../routing/topic-text.ts';
 import type { Session } from '../session/session.ts';
 import { mayTakeOver, type SessionTakeover } from '../session/session-owner.ts';
 import type { SessionTable } from '../session/session-table.ts';
@@ -73,7 +75,9 @@ export class ConnectChecks {
     if (this.#connection.phase !== Phase.connecting) return undefined;
     return this.#askAttributes(() =>
       this.#askWill(() =>
-        this.#prepareCleanStart(() => this.#askWelcome(() => this.#askPermissions(welcome))),
+        this.#checkWillSchema(() =>
+          this.#prepareCleanStart(() => this.#askWelcome(() => this.#askPermissions(welcome))),
+        ),
       ),
     );
   }
@@ -143,6 +147,19 @@ export class ConnectChecks {
         return this.#connection.refuse(refusal.reasonCode, refusal);
       },
     );
+  }
+
+  #checkWillSchema(next: Next): Awaitable<void> {
+    const { router, metrics } = this.#context;
+    const { will } = this.#packet;
+    if (will === undefined || this.dropsWill) return next();
+    const mismatch = mismatchOf(router.schemaOf(will.topic), will.payload, will.retain);
+    if (!mismatch?.isRefused) return next();
+    metrics.schemaRefused += 1;
+    const why = `its will for ${quotedTopic(will.topic)}; ${mismatchText(mismatch)}`;
+    this.#connection.explainEnd('schema', why);
+    const details = { reasonString: mismatch.error };
+    return this.#connection.refuse(ReasonCode.payloadFormatInvalid, details, true);
   }
 
   #prepareCleanStart(next: Next): Awaitable<void> {

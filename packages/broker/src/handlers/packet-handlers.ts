@@ -39,7 +39,7 @@ export function packetHandlers(
 ): PacketHandlers {
   const lane = new FastLane(context);
   const departures = new Portions<Connection>(context.clock, endedAtOnce, one => one.terminate());
-  const publish = new PublishHandler(context, lane, delayed);
+  const publish = new PublishHandler(context, lane, delayed, publisher);
   const connect = new ConnectHandler(
     context,
     will => publisher.publishWill(will),

@@ -18,6 +18,15 @@ import { encodeMessage } from '../message/encode-message.ts';
 import { Message } from '../message/message.ts';
 import { publishHeader } from '../message/publish-header.ts';
 import { type DelayedMessages, splitDelay } from '../publishing/delayed-messages.ts';
+import type { LocalPublisher } from '../publishing/local-publisher.ts';
+import {
+  type Mismatch,
+  marked,
+  mismatchOf,
+  recordMismatch,
+  rejectedCopy,
+  type SchemaContext,
+} from '../publishing/schema-checks.ts';
 import { Stamper } from '../publishing/stamper.ts';
 import { causeOf } from '../refusals/causes.ts';
 import {
@@ -42,7 +51,7 @@ import {
   recordRefusal,
 } from './publish-acceptance.ts';
 
-export interface PublishContext extends AcceptanceContext, ControlContext {
+export interface PublishContext extends AcceptanceContext, ControlContext, SchemaContext {
   readonly limits: Limits;
   readonly features: Features;
   readonly checkPayloadFormat: boolean;
@@ -74,11 +83,18 @@ export class PublishHandler {
   /** For each session, the message that waits for the answer of `authorizePublish`. */
   readonly #undecided: WeakMap<Session, Message>;
   readonly #delayed: DelayedMessages;
+  readonly #publisher: LocalPublisher;
   readonly #stamper = new Stamper();
   /** The delay in seconds of each connection's current message, if it has one. */
   readonly #delays = new WeakMap<Connection, number>();
 
-  constructor(context: PublishContext, lane: FastLane, delayed: DelayedMessages) {
+  constructor(
+    context: PublishContext,
+    lane: FastLane,
+    delayed: DelayedMessages,
+    publisher: LocalPublisher,
+  ) {
+    this.#publisher = publisher;
     this.#delayed = delayed;
     this.#context = context;
     this.#lane = lane;
@@ -215,7 +231,7 @@ export class PublishHandler {
       return undefined;
     }
     if (this.#isAllowed(connection, route)) {
-      return this.#acceptOrDelay(connection, message, route, packetId);
+      return this.#checkSchema(connection, message, route, packetId);
     }
     return this.#authorize(connection, message, route, packetId);
   }
@@ -325,11 +341,50 @@ export class PublishHandler {
   ): void | Promise<void> {
     if (refusal === null) {
       this.#context.router.refresh(route);
-      return this.#acceptOrDelay(connection, message, route, packetId);
+      return this.#checkSchema(connection, message, route, packetId);
     }
     this.#context.metrics.publishesUnauthorized += 1;
     recordRefusal(connection, message, causeOf(refusal.reasonCode));
     acknowledge(connection, message, packetId, refusal.reasonCode, refusal);
+    return undefined;
+  }
+
+  #checkSchema(
+    connection: Connection,
+    message: Message,
+    route: Route,
+    packetId: number,
+  ): void | Promise<void> {
+    if (route.schema === null) return this.#acceptOrDelay(connection, message, route, packetId);
+    const { clock, turns } = this.#context;
+    const sinceMs = clock.monotonicMs();
+    const mismatch = mismatchOf(route.schema, message.payload, message.retain);
+    turns.add((clock.monotonicMs() - sinceMs) * 1000);
+    if (mismatch === null) return this.#acceptOrDelay(connection, message, route, packetId);
+    turns.add(Work.mismatch);
+    recordMismatch(this.#context, mismatch, connection.client, route.topic);
+    if (mismatch.isRefused) return this.#reject(connection, message, mismatch, packetId);
+    return this.#acceptOrDelay(connection, marked(message, mismatch), route, packetId);
+  }
+
+  /** Refuses a message that does not match its schema, and publishes it below `$rejected/`. */
+  #reject(
+    connection: Connection,
+    message: Message,
+    mismatch: Mismatch,
+    packetId: number,
+  ): void | Promise<void> {
+    const copy = rejectedCopy(message, mismatch);
+    if (copy !== null && (message.qos === 0 || !connection.withProperties)) {
+      // This client cannot be told, so its acknowledgement stands for the copy.
+      const rejected = encodeMessage(copy, message.publisher);
+      const { bytes, topicStart, topicEnd } = rejected;
+      const route = this.#context.router.route(bytes, topicStart, topicEnd);
+      return this.#acceptance.accept(connection, rejected, route, packetId);
+    }
+    const refusal = { reasonCode: ReasonCode.payloadFormatInvalid, reasonString: mismatch.error };
+    acknowledge(connection, message, packetId, refusal.reasonCode, refusal);
+    if (copy !== null) this.#publisher.publish(copy);
     return undefined;
   }
 

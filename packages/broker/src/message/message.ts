@@ -107,6 +107,11 @@ export class Message implements PublishParts {
     return this.payloadEnd - this.payloadStart;
   }
 
+  /** A view of the payload, which is valid as long as the message is. */
+  get payload(): Uint8Array {
+    return this.bytes.subarray(this.payloadStart, this.payloadEnd);
+  }
+
   /**
    * Points the message at the packet in `view`, without copying. For a packet with a Topic Alias,
    * use {@link setWithoutAlias}.

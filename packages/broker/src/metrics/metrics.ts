@@ -118,6 +118,10 @@ export class Metrics {
   presenceSkipped = 0;
   /** Sparkplug births of which no copy was retained, at a limit. */
   certificatesSkipped = 0;
+  /** Messages and wills that were refused because they did not match their topic's schema. */
+  schemaRefused = 0;
+  /** Messages that were delivered with the user property `schema-error`. */
+  schemaMarked = 0;
 }
 
 const dropReasons = (Object.keys(new Metrics()) as (keyof Metrics)[]).filter(name =>

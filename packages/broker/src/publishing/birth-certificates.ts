@@ -42,8 +42,7 @@ export class BirthCertificates {
       return;
     }
     const topic = certificatePrefix + route.topic;
-    const payload = birth.bytes.subarray(birth.payloadStart, birth.payloadEnd);
-    const copy = encodeMessage({ topic, payload, qos: 1, retain: true }, '');
+    const copy = encodeMessage({ topic, payload: birth.payload, qos: 1, retain: true }, '');
     copy.account = birth.account;
     this.#forget(topic);
     if (!this.#publish(copy)) this.#wait(copy);

@@ -8,13 +8,8 @@ import type { Timer } from '@godwit/runtime';
 import { publishedMessage } from '../hooks/hook-arguments.ts';
 import { encodeMessage, type MessageInit } from '../message/encode-message.ts';
 import type { Message } from '../message/message.ts';
-import type { RefusalLog } from '../refusals/refusal-log.ts';
 import { delayedPrefix } from '../routing/reserved-topic.ts';
 import { type DurablePublishContext, publishDurably } from './publish-durably.ts';
-
-interface DelayContext extends DurablePublishContext {
-  readonly refusals: RefusalLog;
-}
 
 interface Header {
   readonly topic: string;
@@ -46,14 +41,14 @@ export function splitDelay(topic: string, maxSeconds = 0): [seconds: number, top
 }
 
 export class DelayedMessages {
-  readonly #context: DelayContext;
+  readonly #context: DurablePublishContext;
   /** The seconds of wall time in which a message is due. */
   readonly #seconds = new Set<number>();
   #lastId = 0;
   #timer: Timer | null = null;
   #isStopped = false;
 
-  constructor(context: DelayContext) {
+  constructor(context: DurablePublishContext) {
     this.#context = context;
   }
 
@@ -150,6 +145,7 @@ export class DelayedMessages {
     const { fault } = await publishDurably(
       context,
       message === null ? [removal] : [message, removal],
+      true,
     );
     if (fault === null || this.#isStopped) return;
     context.refusals.note(client, { topic: message?.topic ?? key, detail: fault });

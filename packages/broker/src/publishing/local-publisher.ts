@@ -11,10 +11,17 @@ import { hasControlCharacter } from '../routing/topic-text.ts';
 import type { QueueTotal } from '../session/delivery.ts';
 import type { PendingWill } from '../session/will.ts';
 import { type DistributeContext, distribute, isBlocked, noteWill, unstored } from './distribute.ts';
+import {
+  marked,
+  mismatchOf,
+  noClient,
+  recordMismatch,
+  type SchemaContext,
+} from './schema-checks.ts';
 import { Stamper } from './stamper.ts';
 import { WillsUnderWay } from './wills-under-way.ts';
 
-interface LocalContext extends DistributeContext, PermissionContext {
+interface LocalContext extends DistributeContext, PermissionContext, SchemaContext {
   readonly queued: QueueTotal;
   readonly refusesControlCharacters: boolean;
 }
@@ -28,7 +35,7 @@ export class LocalPublisher {
     this.wills = new WillsUnderWay(context);
   }
 
-  /** @returns false if nobody has subscribed, or a limit refuses the message */
+  /** @returns false if nobody has subscribed, or a limit or a schema refuses the message */
   publish(init: MessageInit): boolean {
     return this.#context.homes?.isHeld(init) ? this.#hold(init) : this.#publish(init, null);
   }
@@ -79,6 +86,15 @@ export class LocalPublisher {
     const { router, clock, hooks, hookRunner, retained } = this.#context;
     let message = encodeMessage(init, will?.client.clientId ?? '');
     const route = router.route(message.bytes, message.topicStart, message.topicEnd);
+    const mismatch = mismatchOf(route.schema, init.payload, init.retain);
+    if (mismatch !== null) {
+      // A will has passed the schema of its CONNECT, and nobody can correct it now.
+      const isRefused = mismatch.isRefused && will === null;
+      const sender = will?.client ?? noClient;
+      recordMismatch(this.#context, { ...mismatch, isRefused }, sender, route.topic);
+      if (isRefused) return false;
+      message = marked(message, mismatch);
+    }
     if (will !== null && route.stamp !== null) {
       const { client, owner } = will;
       message = new Stamper().stamp(message, route.stamp, client, owner, clock.calendarMs());

@@ -19,8 +19,16 @@ import {
   needsStorage,
   unstored,
 } from './distribute.ts';
+import {
+  marked,
+  mismatchOf,
+  mismatchText,
+  noClient,
+  recordMismatch,
+  type SchemaContext,
+} from './schema-checks.ts';
 
-export interface DurablePublishContext extends DistributeContext, ControlContext {
+export interface DurablePublishContext extends DistributeContext, ControlContext, SchemaContext {
   readonly limits: Limits;
   readonly features: Features;
   readonly hooks: AsyncHooks;
@@ -35,16 +43,19 @@ export interface PublishedDurably {
   readonly fault: string | null;
 }
 
+/** @param isChecked the messages were checked against their schemas when they arrived */
 export async function publishDurably(
   context: DurablePublishContext,
   messages: readonly MessageInit[],
+  isChecked = false,
 ): Promise<PublishedDurably> {
   const { durability } = context;
   let count = 0;
   let fault: string | null = null;
   const behind = new Set<Promise<void>>();
   try {
-    while (count < messages.length && publish(context, messages[count], behind)) count += 1;
+    while (count < messages.length && publish(context, messages[count], behind, isChecked))
+      count += 1;
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
     fault = error.message;
@@ -64,11 +75,12 @@ function publish(
   context: DurablePublishContext,
   init: MessageInit,
   behind: Set<Promise<void>>,
+  isChecked: boolean,
 ): boolean {
   const { router, clock, hooks, retained, durability, limits, features } = context;
   if (!isValidTopicName(init.topic)) throw new RangeError('the topic is not a valid topic name');
   if (init.retain && !features.retain) throw new RangeError('features.retain is off');
-  const message = encodeMessage(init, '');
+  let message = encodeMessage(init, '');
   const route = router.route(message.bytes, message.topicStart, message.topicEnd);
   if (route.topicBytes.length > limits.topicBytesMax || route.levels > limits.topicLevelsMax) {
     throw new RangeError('the topic is above limits.topicBytesMax or limits.topicLevelsMax');
@@ -77,6 +89,12 @@ function publish(
     throw new RangeError(controlCharacterFault);
   if (durability?.isFull && needsStorage(message, route)) return false;
   if (isBlocked(context, message, route)) return false;
+  const mismatch = isChecked ? null : mismatchOf(route.schema, init.payload, init.retain);
+  if (mismatch !== null) {
+    recordMismatch(context, mismatch, noClient, route.topic);
+    if (mismatch.isRefused) throw new RangeError(mismatchText(mismatch));
+    message = marked(message, mismatch);
+  }
   const waiting = catchingUp(context, route);
   if (waiting !== null) behind.add(waiting);
   message.startExpiry(clock.wallMs());

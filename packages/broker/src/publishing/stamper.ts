@@ -71,6 +71,11 @@ function stampOf(
   return stamp;
 }
 
+/** Whether a user property is named like those of a stamp. */
+export function isStampName(name: string): boolean {
+  return stampNames.test(name);
+}
+
 /** Removes the user properties that a client has named like a stamp's. */
 function withoutStamps(message: Message): Message {
   const { bytes, propertiesStart, propertiesEnd } = message;
@@ -78,7 +83,7 @@ function withoutStamps(message: Message): Message {
   while (at < propertiesEnd && bytes[at] !== dollarSign) at += 1;
   if (at === propertiesEnd) return message;
   const { properties, ...fields } = publishedMessage(message);
-  const userProperties = properties?.userProperties?.filter(([name]) => !stampNames.test(name));
+  const userProperties = properties?.userProperties?.filter(([name]) => !isStampName(name));
   const init = { ...fields, properties: { ...properties, userProperties } };
   return encodeMessage(init, message.publisher);
 }

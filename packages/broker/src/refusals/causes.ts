@@ -18,6 +18,7 @@ export type RefusalCause =
   | 'stream'
   | 'packet_size'
   | 'payload_size'
+  | 'schema'
   | 'connections'
   | 'connect_rate'
   | 'publish_rate'
@@ -129,6 +130,10 @@ export const causes: Readonly<Record<RefusalCause, CauseInfo>> = {
   payload_size: {
     reason: 'The payload is too large.',
     advice: 'Send less, or raise payloadBytesMax.',
+  },
+  schema: {
+    reason: 'The payload does not match the schema of its topic.',
+    advice: 'Correct the device or the schema. Try a payload with godwit schema test.',
   },
   connections: {
     reason: 'Too many connections are open.',

@@ -15,6 +15,9 @@ export const presenceMarker = '$SYS/presence';
 /** Changes of presence appear below this prefix, as in EMQX. Unlike other `$SYS` topics, they reach all homes. */
 export const clientEventsPrefix = '$SYS/brokers/';
 
+/** Messages that a schema has refused appear below this prefix. See `Router.schemas`. */
+export const rejectedPrefix = '$rejected/';
+
 /** A broker that is aware of Sparkplug owns this tree. See `Router.hasCertificates`. */
 export const sparkplugPrefix = '$sparkplug/';
 

@@ -6,6 +6,7 @@
 import type { AckLevel } from '../settings/ack-level.ts';
 import { placesOf } from './filter-changes.ts';
 import type { PlainQoS } from './interest.ts';
+import type { PayloadSchema } from './payload-schemas.ts';
 import { isReserved } from './reserved-topic.ts';
 import type { SharedGroup } from './shared-group.ts';
 import type { Subscription } from './subscription.ts';
@@ -34,6 +35,8 @@ export class Route {
   stamp: StampRule | null;
   /** The broker keeps a copy of this Sparkplug birth, which then never takes the fast lane. */
   isBirth: boolean;
+  /** The schema of the topic's payloads, which then never take the fast lane. */
+  schema: PayloadSchema | null;
   /** The topic's acknowledgement level; null if the listener's level applies. */
   readonly ackLevel: AckLevel | null;
   /** The counters in `FilterChanges` that concern this topic. */
@@ -66,6 +69,7 @@ export class Route {
     this.hasControl = hasControlCharacter(topic);
     this.stamp = null;
     this.isBirth = false;
+    this.schema = null;
     this.ackLevel = ackLevel;
     this.changes = -1;
     this.generation = -1;

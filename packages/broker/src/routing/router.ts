@@ -11,12 +11,15 @@ import { FilterChanges } from './filter-changes.ts';
 import { hashBytes } from './hash-bytes.ts';
 import { Interest } from './interest.ts';
 import { joinSubscriptions } from './join-subscriptions.ts';
+import type { PayloadSchema, PayloadSchemas } from './payload-schemas.ts';
 import type { Receiver } from './receiver.ts';
 import {
   delayedPrefix,
   isBirthTopic,
   isFeedTopic,
+  isReserved,
   presencePrefix,
+  rejectedPrefix,
   sparkplugPrefix,
 } from './reserved-topic.ts';
 import { Route } from './route.ts';
@@ -60,8 +63,9 @@ export class Router {
   /** Called when a shared subscription loses a message. */
   onSharedDrop?: (cause: 'no_member' | 'expired', shareName: string, topic: string) => void;
   #hasFeeds = false;
-  /** The generation at which {@link hasFeeds} changed last. */
-  #feedsChangedAt = -1;
+  #schemas: PayloadSchemas | null = null;
+  /** The generation at which {@link hasFeeds} or {@link schemas} changed last. */
+  #closedChangedAt = -1;
   readonly #filters: FilterTree<Interest>;
   readonly #changes: FilterChanges;
   readonly #routes: RouteCache;
@@ -143,8 +147,25 @@ export class Router {
   set hasFeeds(hasFeeds: boolean) {
     if (hasFeeds === this.#hasFeeds) return;
     this.#hasFeeds = hasFeeds;
-    this.#feedsChangedAt = this.generation;
+    this.#closedChangedAt = this.generation;
     this.generation += 1;
+  }
+
+  /** Null if there are none. While there are any, clients may not publish below `$rejected/`. */
+  get schemas(): PayloadSchemas | null {
+    return this.#schemas;
+  }
+
+  set schemas(schemas: PayloadSchemas | null) {
+    this.#schemas = schemas;
+    this.#closedChangedAt = this.generation;
+    this.noteChange('#');
+  }
+
+  /** The schema that applies to a topic. The broker's own topics have none. */
+  schemaOf(topic: string): PayloadSchema | null {
+    if (this.#schemas === null || isReserved(topic) || this.isClosed(topic)) return null;
+    return this.#schemas.of(topic);
   }
 
   /** Whether clients may neither publish nor subscribe to this topic or filter. */
@@ -155,6 +176,7 @@ export class Router {
   /** Whether a feature of the broker keeps clients from publishing to this topic. */
   isClosed(topic: string): boolean {
     if (this.#hasFeeds && isFeedTopic(topic)) return true;
+    if (this.#schemas !== null && topic.startsWith(rejectedPrefix)) return true;
     if (this.hasCertificates && topic.startsWith(sparkplugPrefix)) return true;
     return this.isPrivate(topic) || (this.hasPresence && topic.startsWith(presencePrefix));
   }
@@ -189,8 +211,8 @@ export class Router {
   /** Updates a route after subscriptions have changed. */
   refresh(route: Route): void {
     if (route.generation === this.generation) return;
-    if (route.generation <= this.#feedsChangedAt && isFeedTopic(route.topic)) {
-      route.isReserved = this.#hasFeeds;
+    if (route.generation <= this.#closedChangedAt && route.topic.startsWith('$')) {
+      route.isReserved = isReserved(route.topic) || this.isClosed(route.topic);
     }
     const changes = this.#changes.countOf(route.places);
     if (changes !== route.changes) {
@@ -260,7 +282,9 @@ export class Router {
     this.#filters.match(route.topic, found);
     this.otherFilters?.match(route.topic, found);
     this.#metrics.routesResolved += 1;
-    route.plainQoS = route.hasControl || route.stamp !== null || route.isBirth ? -1 : 2;
+    route.schema = this.schemaOf(route.topic);
+    const isSpecial = route.hasControl || route.isBirth || route.stamp !== null;
+    route.plainQoS = isSpecial || route.schema !== null ? -1 : 2;
     route.groups = none;
     for (const { plainQoS, groups } of found) {
       if (plainQoS < route.plainQoS) route.plainQoS = plainQoS;

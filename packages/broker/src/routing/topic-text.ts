@@ -13,8 +13,11 @@ export function hasControlCharacter(topic: string): boolean {
 /** Quotes, escapes and shortens a topic or filter that a client has sent. */
 export function quotedTopic(topic: string): string {
   const shown = topic.length > shownLengthMax ? `${topic.slice(0, shownLengthMax)}…` : topic;
-  return JSON.stringify(shown).replace(
-    unprintable,
-    char => `\\u{${char.codePointAt(0)!.toString(16)}}`,
-  );
+  return printable(JSON.stringify(shown));
+}
+
+/** Shortens a text, and escapes what a terminal or an MQTT string must not have. */
+export function printable(text: string, lengthMax: number = text.length): string {
+  const shown = text.length > lengthMax ? `${text.slice(0, lengthMax)}…` : text;
+  return shown.replace(unprintable, char => `\\u{${char.codePointAt(0)!.toString(16)}}`);
 }

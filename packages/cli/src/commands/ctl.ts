@@ -12,6 +12,7 @@ import { drainCommands } from '../ctl/drain-commands.ts';
 import { flowCommands } from '../ctl/flow-commands.ts';
 import { logIn, logOut } from '../ctl/login.ts';
 import { messageCommands } from '../ctl/message-commands.ts';
+import { schemaCommands } from '../ctl/schema-commands.ts';
 import { serverCommands } from '../ctl/server-commands.ts';
 import { settingCommands } from '../ctl/setting-commands.ts';
 import { streamCommands } from '../ctl/stream-commands.ts';
@@ -26,6 +27,7 @@ const groups: Readonly<Record<string, readonly CtlCommand[]>> = {
   'Flows:': flowCommands,
   'Streams and work queues:': streamCommands,
   'Access:': [...userCommands, ...accessCommands],
+  'Schemas:': schemaCommands,
   'Stored settings:': settingCommands,
   'Maintenance:': drainCommands,
 };

@@ -111,13 +111,16 @@ export class AccessKeeper {
     config: Config,
     storedRules?: readonly AclRule[],
   ): Promise<Explanation> {
-    const [{ banned, explain }, { Security }] = await Promise.all([
+    const [{ banned, closedTopic, explain }, { Security }] = await Promise.all([
       import('./explain.ts'),
       import('./security.ts'),
     ]);
     const { client } = question;
     const ban = question.question === 'connect' ? this.#broker().banOf(client) : undefined;
     if (ban !== undefined) return banned(ban.reason);
+    if (question.question === 'publish' && this.#broker().isClosedTopic(question.topic)) {
+      return closedTopic(question.topic);
+    }
     const security = this.#security ?? (await Security.open(config));
     const isOpen = config.auth.sessionTakeover === 'any-user';
     const session = isOpen ? undefined : this.#broker().inspector.session(client.clientId);

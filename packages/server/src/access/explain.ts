@@ -29,9 +29,7 @@ export async function explain(
   if (question === 'connect') return explainConnect(security, client, owner);
   const judged = await judge(security, asked);
   if ('refusal' in judged) return judged.refusal;
-  if (question === 'publish' && isReserved(topic)) {
-    return refused(ReasonCode.notAuthorized, 'only the broker may publish below $SYS');
-  }
+  if (question === 'publish' && isReserved(topic)) return closedTopic(topic);
   const inUse = security.authorizerOf(client);
   const acl = (inUse === security.authorizer ? draft : inUse).resolve(judged.client);
   if (acl === null) {
@@ -43,6 +41,12 @@ export async function explain(
     receive: acl => acl.receiveDecision(topic),
   };
   return byRule(decide[question](acl));
+}
+
+/** The explanation for publishing to one of the broker's own topics. */
+export function closedTopic(topic: string): Explanation {
+  const [tree] = topic.split('/', 1);
+  return refused(ReasonCode.notAuthorized, `only the broker may publish below ${tree}`);
 }
 
 /** The explanation for a banned client. */

@@ -41,6 +41,7 @@ export async function checkConfig(layers: Layers): Promise<Config> {
     faults.push(...threadsIssues(data, layers.placeOf(['threads', 'homes'])));
     faults.push(...banIssues(data, layers), ...streamIssues(data, layers));
     faults.push(...adminIssues(data, layers));
+    faults.push(...(await schemaIssues(data, layers)));
     if (data.flows !== undefined || data.remotes !== undefined) {
       const { flowIssues } = await import('./flow-issues.ts');
       faults.push(...flowIssues(data, (path, offset) => layers.placeIn(path, offset)));
@@ -126,6 +127,15 @@ function streamIssues(config: Config, layers: Layers): ConfigIssue[] {
   return faults.map(({ path, message }) => ({
     place: layers.placeOf(path.split('.')),
     message: `${path} ${message}`,
+  }));
+}
+
+async function schemaIssues({ schemas = [] }: Config, layers: Layers): Promise<ConfigIssue[]> {
+  if (schemas.length === 0) return [];
+  const faults = await (await import('./payload-checks.ts')).schemaFaults(schemas, true);
+  return faults.map(({ path, message }) => ({
+    place: layers.placeOf(path),
+    message: `${path.join('.')} ${message}`,
   }));
 }
 

@@ -257,7 +257,18 @@ export interface Config extends FlowsSettings, StreamDefinitions {
   readonly topics?: TopicRules | undefined;
   readonly presence?: PresenceOptions | undefined;
   readonly sparkplug?: BrokerOptions['sparkplug'];
+  readonly schemas?: readonly SchemaConfig[] | undefined;
   readonly clientLimits?: readonly ClientLimitRule[] | undefined;
+}
+
+/** A table of `[[schemas]]`. It has either `file` or `schema`. */
+export interface SchemaConfig {
+  readonly name: string;
+  readonly filter: string;
+  readonly file?: string | undefined;
+  readonly schema?: string | undefined;
+  readonly onMismatch: 'refuse' | 'mark';
+  readonly bytesMax: number;
 }
 
 export const defaultListener: ListenerConfig = {

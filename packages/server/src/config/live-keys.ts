@@ -29,6 +29,7 @@ const sections: Readonly<Record<keyof Config, Section>> = {
   flows: { live: 'all' },
   streams: { live: 'all' },
   queues: { live: 'all' },
+  schemas: { live: 'all' },
   sys: { live: 'all' },
   shutdown: { live: 'all' },
   attributes: {},

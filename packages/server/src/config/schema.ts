@@ -29,6 +29,7 @@ import {
 } from './config.ts';
 import { flows, remotes } from './flow-schema.ts';
 import { listener } from './listener-schema.ts';
+import { schemas } from './payload-schema.ts';
 import { presence } from './presence-schema.ts';
 import { sparkplug } from './sparkplug-schema.ts';
 import { queues, streams } from './stream-schema.ts';
@@ -425,4 +426,5 @@ export const configSchema: z.ZodType<Config> = z.strictObject({
   topics,
   presence,
   sparkplug,
+  schemas,
 });

@@ -40,6 +40,7 @@ import { StoredSettings } from '../settings/stored-settings.ts';
 import { changedLimits } from './changed-limits.ts';
 import { checkedReaders, flowReaders, hasSameFlows, openFlows } from './open-flows.ts';
 import { withoutQueueDefaults } from './queue-limits.ts';
+import type { SchemaKeeper } from './schema-keeper.ts';
 import type { HomeRole, ServerHost } from './server-host.ts';
 import { SysTopics } from './sys-topics.ts';
 
@@ -112,6 +113,8 @@ export class HomeServer {
   #places: ReadonlyMap<string, string>;
   #isClosing = false;
   #flows: Flows | null = null;
+  /** Null until there is a schema. */
+  #schemas: SchemaKeeper | null = null;
   #homeAdmin: HomeAdmin | undefined;
   #stopTelemetry: (() => Promise<void>) | null = null;
   /** Stops logging client activity; null while that logging is off. */
@@ -197,7 +200,11 @@ export class HomeServer {
 
   /** Messages about problems that the operator must fix, such as an unreadable certificate. */
   get faults(): readonly string[] {
-    return [...this.#front.faults.values(), this.#settingsFault ?? []].flat();
+    return [
+      ...this.#front.faults.values(),
+      this.#settingsFault ?? [],
+      this.#schemas?.faults ?? [],
+    ].flat();
   }
 
   /** Whether any listener uses the native driver. */
@@ -231,6 +238,7 @@ export class HomeServer {
   async begin(): Promise<this> {
     try {
       this.#applyLimits();
+      await this.#applySchemas();
       await this.#joinHomes();
       await this.#role.onCreated?.(this);
       await this.#trace();
@@ -310,17 +318,19 @@ export class HomeServer {
   }
 
   /**
-   * Reloads certificates, users and rules, and logs the outcome. Certificates apply to new
+   * Reloads certificates, users, rules and schemas, and logs the outcome. Certificates apply to new
    * handshakes; users and rules also revoke existing access. An unusable file changes nothing.
    */
   async reload(): Promise<void> {
     await this.#reloadFiles();
+    await this.#schemas?.reload();
   }
 
   /** Disconnects the clients, with the redirect in `shutdown`, and closes the storage. */
   async close(): Promise<void> {
     await this.stopReloading();
     this.#access.close();
+    this.#schemas?.close();
     this.#sys.stop();
     this.#homeAdmin?.close();
     await this.#flows?.close();
@@ -431,7 +441,7 @@ export class HomeServer {
     return this.#nextApply;
   }
 
-  /** Joins the configuration with the stored settings, and applies rule sets, streams and queues. */
+  /** Joins the configuration with the stored settings, and applies all but flows and client limits. */
   async #mergeSettings(): Promise<void> {
     const { config = this.#config, faults = [] } = (await this.#settings?.merge()) ?? {};
     this.#merged = config;
@@ -442,7 +452,16 @@ export class HomeServer {
       this.log.warn('stored settings are not in force', { error: fault });
     }
     await this.#access.useStoredRules(this.#settings?.rules ?? []);
+    await this.#applySchemas();
     await this.broker.streams.configure(config);
+  }
+
+  async #applySchemas(): Promise<void> {
+    if (this.#schemas === null && this.#merged.schemas?.length) {
+      const { SchemaKeeper } = await import('./schema-keeper.ts');
+      this.#schemas ??= new SchemaKeeper(this.broker, this.#front);
+    }
+    await this.#schemas?.use(this.#merged.schemas ?? []);
   }
 
   /** @returns the errors of the unusable files of users and rules */

@@ -38,6 +38,10 @@ export async function mergeSettings(
   const refused = new Map<Setting, SettingError>();
   const failedFlows: [FlowSettings, string][] = [];
   const byKind = Map.groupBy(settings, ({ kind }) => kind);
+  for (const setting of settings) {
+    if (kinds.has(setting.kind)) continue;
+    refused.set(setting, new SettingError(409, 'this version does not know its kind'));
+  }
   let config: MergedConfig = file;
   for (const [path, kind] of kinds) {
     const unused = kind.whyUnused?.(file);

@@ -7,8 +7,9 @@ import { type AclRule, AclRuleError, aclRule } from '@godwit/auth';
 import { type ClientLimitRule, clientLimitRulesMax, streamFaults } from '@godwit/broker';
 import type { FlowSettings } from '@godwit/flows';
 import { checkTable } from '../config/check.ts';
-import type { Config } from '../config/config.ts';
+import type { Config, SchemaConfig } from '../config/config.ts';
 import { flowsMax } from '../config/flow-schema.ts';
+import { schemasMax } from '../config/payload-schema.ts';
 import { invalid } from './setting-error.ts';
 
 export interface SettingKind<Value = unknown> {
@@ -77,6 +78,20 @@ const clientLimits: SettingKind<ClientLimitRule> = {
   },
 };
 
+const schemas: SettingKind<SchemaConfig> = {
+  noun: 'schema',
+  list: 'schemas',
+  countMax: schemasMax,
+  parse(name, document) {
+    if (!('file' in document)) return parseTable('schemas', withName(name, document));
+    const message = 'a stored schema cannot name a file; give its text as schema';
+    throw invalid([{ field: 'file', message }]);
+  },
+  // A broken file must not push the stored schemas out of force.
+  faults: async config =>
+    (await import('../config/payload-checks.ts')).schemaFaults(config.schemas ?? [], false),
+};
+
 /** By the kind's path below `/api/v1`, which is also the start of its stored keys. */
 export const settingKinds: ReadonlyMap<string, SettingKind> = new Map<string, SettingKind>([
   ['rule-sets', ruleSets],
@@ -84,6 +99,7 @@ export const settingKinds: ReadonlyMap<string, SettingKind> = new Map<string, Se
   ['streams', streamKind('stream')],
   ['queues', streamKind('queue')],
   ['client-limits', clientLimits],
+  ['schemas', schemas],
 ]);
 
 /** Checks a table of `list` against the configuration's schema. @throws SettingError */

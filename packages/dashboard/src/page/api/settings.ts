@@ -7,7 +7,7 @@ import { ApiError, request } from './request.ts';
 /** A stored setting or a part of one. It has the keys of the matching TOML table. */
 export type Document = Readonly<Record<string, unknown>>;
 
-export type SettingKind = 'rule-sets' | 'flows' | 'streams' | 'queues';
+export type SettingKind = 'rule-sets' | 'flows' | 'streams' | 'queues' | 'schemas';
 
 export interface Stored {
   /** Null unless the setting is stored. */

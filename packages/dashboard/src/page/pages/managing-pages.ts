@@ -11,6 +11,7 @@ export { Limits } from './limits.tsx';
 export { QueuePage, Queues } from './queues.tsx';
 export { RuleSetPage } from './rule-set.tsx';
 export { RuleSets } from './rule-sets.tsx';
+export { SchemaPage, Schemas } from './schemas.tsx';
 export { StreamPage, Streams } from './streams.tsx';
 export { TopicHistory } from './topic-history.tsx';
 export { Users } from './users.tsx';

@@ -73,6 +73,8 @@ export const groups: readonly PageGroup[] = [
       { path: '/live', title: 'Live', Component: Live },
       { path: '/streams', title: 'Streams', Component: onDemand('Streams') },
       { path: '/stream', title: 'Stream', Component: onDemand('StreamPage'), within: '/streams' },
+      { path: '/schemas', title: 'Schemas', Component: onDemand('Schemas') },
+      { path: '/schema', title: 'Schema', Component: onDemand('SchemaPage'), within: '/schemas' },
     ],
   },
   {

@@ -1,0 +1,55 @@
+/** The `ctl` commands for the schemas that check payloads. */
+import { ExitCode } from '../exit-code.ts';
+import { type CtlCommand, listing, option, print, say } from './ctl-command.ts';
+import { inputText } from './input-text.ts';
+import { pathSegment } from './path-segment.ts';
+
+const pathOf = (name: string): string => `/schemas/${pathSegment(name)}`;
+
+export const schemaCommands: readonly CtlCommand[] = [
+  listing({
+    usage: 'schemas',
+    summary: 'the schemas in force; the first whose filter matches a topic applies',
+    path: '/schemas',
+    columns: ['name', 'filter', 'onMismatch', 'source'],
+    row: ({ isStored, ...row }) => ({ ...row, source: isStored ? 'stored' : 'file' }),
+  }),
+  {
+    usage: 'set-schema <name> <filter> <file>',
+    summary: 'stores or replaces a JSON Schema (- for a pipe) for the topics of a filter',
+    options: [
+      option('--mark', 'deliver a message that does not match, with the property schema-error'),
+      option('--bytes-max <bytes>', 'larger payloads do not match; 65536 by default'),
+    ],
+    async run(api, [name, filter, file], { mark, bytesMax, json }) {
+      const document = {
+        filter,
+        schema: await inputText(file),
+        ...(mark && { onMismatch: 'mark' }),
+        ...(bytesMax && { bytesMax: /^\d+$/.test(`${bytesMax}`) ? Number(bytesMax) : bytesMax }),
+      };
+      const outcome = await api.call('PUT', pathOf(name), {}, document);
+      if (json !== undefined) print(outcome);
+    },
+  },
+  {
+    usage: 'test-schema <name> <payload>',
+    summary: 'prints the first error of a payload (- for a pipe); exit code 1 if it has one',
+    async run(api, [name, text], { json }) {
+      const payload = text === '-' ? await inputText(text) : text;
+      const answer = await api.call('POST', `${pathOf(name)}/test`, {}, { payload });
+      const { error } = answer as { error: string | null };
+      if (json !== undefined) print(answer);
+      else say(error?.replace(/\p{Cc}/gu, '�') ?? 'matches');
+      return error === null ? ExitCode.success : ExitCode.failure;
+    },
+  },
+  {
+    usage: 'remove-schema <name>',
+    summary: 'removes a stored schema',
+    async run(api, [name], { json }) {
+      const outcome = await api.call('DELETE', pathOf(name));
+      if (json !== undefined) print(outcome);
+    },
+  },
+];

@@ -1,0 +1,147 @@
+/** The answers of compiled schemas, and the bounds on schemas and payloads. */
+import { deepEqual, equal, match, throws } from 'node:assert/strict';
+import { test } from 'node:test';
+import { Ajv2020 } from 'ajv/dist/2020.js';
+import fc from 'fast-check';
+import { checkPayload } from './check-payload.ts';
+import { compileSchema } from './compile-schema.ts';
+
+function checker(schema: unknown): (payload: string | Uint8Array) => string | null {
+  const validator = compileSchema(JSON.stringify(schema));
+  return payload => checkPayload(validator, Buffer.from(payload), 65_536);
+}
+
+const times = <T>(length: number, make: (at: number) => T): T[] =>
+  Array.from({ length }, (_, at) => make(at));
+const tooSlow = 'takes too many steps to check';
+
+test('an error names the place and the rule, and quotes no value of the payload', () => {
+  const check = checker({
+    type: 'object',
+    required: ['celsius'],
+    additionalProperties: false,
+    properties: {
+      celsius: { type: 'number', multipleOf: 0.01 },
+      unit: { enum: ['C', { a: 1, b: 2 }] },
+      id: { anyOf: [{ type: 'null' }, { type: 'string', pattern: '^[a-z]+$' }] },
+      tags: { additionalProperties: { uniqueItems: true } },
+    },
+  });
+  const cases: [string | Uint8Array, string | null][] = [
+    ['{"celsius":0.07,"unit":{"b":2,"a":1.0},"id":"ab"}', null],
+    ['{"celsius":"secret"}', '/celsius: must be number'],
+    ['{"celsius":1e999}', '/celsius: must be number'],
+    ['{"celsius":0.075}', '/celsius: must be a multiple of 0.01'],
+    ['{}', "must have required property 'celsius'"],
+    ['{"celsius":1,"__proto__":1}', '/__proto__: is not allowed'],
+    ['{"celsius":1,"unit":{"valueOf":1}}', '/unit: must be one of "C",{"a":1,"b":2}'],
+    ['{"celsius":1,"id":"A"}', '/id: must match a schema in anyOf'],
+    ['{"celsius":1,"tags":{"a~b":[1,"1",1.0]}}', '/tags/a~b: must have no duplicate items'],
+    ['{"celsius":1 secret', 'is not JSON at position 13'],
+    ['secret', 'is not JSON'],
+    ['', 'is empty, not JSON'],
+    ['\uFEFF{}', 'is not JSON: it starts with a byte order mark'],
+    [Uint8Array.of(0x22, 0xff, 0x22), 'is not UTF-8'],
+    [' '.repeat(65_537), 'has 65537 bytes; the most is 65536'],
+  ];
+  deepEqual(
+    cases.map(([payload]) => check(payload)),
+    cases.map(([, error]) => error),
+  );
+  equal(checker({ required: ['toString'] })('{}'), "must have required property 'toString'");
+});
+
+test('both drafts are read, also with a byte order mark and unknown keywords', () => {
+  const $schema = 'https://json-schema.org/draft-07/schema#';
+  equal(checker({ $schema, items: [{ type: 'string' }] })('[1]'), '/0: must be string');
+  equal(checker({ prefixItems: [{ const: 2 }], unit: 'C' })('[1]'), '/0: must be 2');
+  equal(compileSchema('\uFEFF{\r\n"format": "email"\r\n}')('no address'), true);
+});
+
+test('an unusable schema is refused with its cause', () => {
+  const cases: [unknown, RegExp][] = [
+    [[], /not a JSON object/],
+    [{ type: 'numbr' }, /not a JSON Schema of 2020-12: \/type must be one of/],
+    [{ $schema: 'http://json-schema.org/draft-04/schema#' }, /expected draft-07 or 2020-12/],
+    [{ $ref: 'other.json' }, /\$ref "other.json" is not within the schema/],
+    [{ $ref: '#/$defs/a', $defs: { a: { $ref: '#/$defs/a' } } }, /loop/],
+    [{ $async: true }, /\$async is not supported/],
+    [{ unevaluatedProperties: false }, /unevaluatedProperties is not supported/],
+    [{ $ref: '#/x', x: { unevaluatedItems: false } }, /unevaluatedItems is not supported/],
+    [{ $dynamicRef: '#a' }, /\$dynamicRef is not supported/],
+    [{ pattern: '(?=a)' }, /pattern "\(\?=a\)" is not RE2/],
+    [{ pattern: '(a)\\1' }, /is not RE2/],
+    [{ pattern: '(?<a>a)\\k<a>' }, /is not RE2/],
+    [{ pattern: '(?i)a' }, /it has \(\?i/],
+    [{ pattern: '[\\pL\\pN]'.repeat(60) }, /patterns are too large/],
+    [{ pattern: 'a'.repeat(1001) }, /1001 characters/],
+    [{ pattern: 'a{1000}'.repeat(11) }, /patterns are too large/],
+    [{ anyOf: times(5000, () => ({ type: 'null' })) }, /more than \d+ keywords/],
+    [{ title: 'x'.repeat(131_072) }, /the most is 131072/],
+    [times(65, () => 0).reduce<object>(not => ({ not }), {}), /deeper than 64/],
+  ];
+  for (const [schema, cause] of cases) throws(() => compileSchema(JSON.stringify(schema)), cause);
+  throws(() => compileSchema('{"type": }'), /not JSON/);
+});
+
+test('payloads that would take a naive check minutes get their answer', () => {
+  match(checker({ pattern: '^(a+)+$' })(`"${'a'.repeat(999)}!"`)!, /must match pattern/);
+  equal(checker({ uniqueItems: true })(JSON.stringify(times(8000, at => [at]))), null);
+  const tree = checker({ items: { $ref: '#' } });
+  equal(tree(`${'['.repeat(64)}"[[[\\"[["${']'.repeat(64)}`), null);
+  equal(tree('['.repeat(30_000) + ']'.repeat(30_000)), 'is nested deeper than 64 levels');
+  match(checker({ allOf: [{ $ref: '#' }], type: 'number' })('1')!, /form a loop|too many steps/);
+});
+
+test('work that multiplies ends at the budget, and the next payload starts afresh', () => {
+  const twice = (to: string) => ({ allOf: [{ $ref: to }, { $ref: to }] });
+  const doubling = checker({ items: twice('#') });
+  equal(doubling('['.repeat(60) + ']'.repeat(60)), tooSlow);
+  equal(doubling('[[[]]]'), null);
+  // The chain stands below an unknown keyword, which no walk of the subschemas would visit.
+  const x = [...times(50, at => twice(`#/x/${at + 1}`)), {}];
+  equal(checker({ not: { $ref: '#/x/0' }, x })('1'), tooSlow);
+  const text = JSON.stringify('ab'.repeat(30_000));
+  equal(checker({ pattern: '[ab]*a[ab]{500}c' })(text), tooSlow);
+  equal(checker({ allOf: times(200, () => ({ minLength: 1 })) })(text), tooSlow);
+  const wide = JSON.stringify(Object.fromEntries(times(5000, at => [`k${at}`, 0])));
+  equal(checker({ allOf: times(200, () => ({ minProperties: 1 })) })(wide), tooSlow);
+  const search = checker({ contains: { $ref: '#/$defs/a' }, $defs: { a: { type: 'string' } } });
+  equal(search(JSON.stringify(times(30_000, () => 0))), tooSlow);
+});
+
+test('an ordinary schema has steps enough for a payload of the largest size', () => {
+  const properties = {
+    id: { type: 'string', pattern: '^[a-z0-9-]{1,64}$' },
+    value: { type: 'number', minimum: 0, maximum: 1e6, multipleOf: 0.1 },
+  };
+  const row = {
+    type: 'object',
+    required: ['id', 'value'],
+    additionalProperties: false,
+    properties,
+  };
+  const check = checker({ items: { $ref: '#/$defs/row' }, uniqueItems: true, $defs: { row } });
+  equal(check(JSON.stringify(times(1800, at => ({ id: `sensor-${at}`, value: at + 0.5 })))), null);
+});
+
+test('the replaced keywords agree with those of ajv, and any bytes get an answer', () => {
+  const { value } = fc.letrec(tie => ({
+    value: fc.oneof(
+      { maxDepth: 2 },
+      fc.constantFrom(0, 1, '1', '=1', '', null, true, 'null'),
+      fc.array(tie('value'), { maxLength: 2 }),
+      fc.dictionary(fc.constantFrom('a', 'b'), tie('value'), { noNullPrototype: true }),
+    ),
+  }));
+  const schema = { uniqueItems: true, items: { not: { enum: [0, '1', [null], { a: 1, b: 0 }] } } };
+  const [ours, theirs] = [checker(schema), new Ajv2020({ strict: false }).compile(schema)];
+  const options = { seed: 43, numRuns: 1000 };
+  const agrees = (data: unknown) => (ours(JSON.stringify(data)) === null) === theirs(data);
+  fc.assert(fc.property(fc.array(value, { maxLength: 4 }), agrees), options);
+  const refuses = checker(false);
+  fc.assert(
+    fc.property(fc.uint8Array(), bytes => typeof refuses(bytes) === 'string'),
+    options,
+  );
+});
