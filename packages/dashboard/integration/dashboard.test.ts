@@ -49,6 +49,7 @@ const pages = [
   ['/bans', '198.51.100.0/24'],
   ['/explain', 'May a client do this?'],
   ['/limits', 'connectionsMax'],
+  ['/schemas', 'No schemas'],
   ['/activity', 'New connections'],
   ['/audit', 'post users'],
   ['/configuration', 'acl.file'],

@@ -5,7 +5,10 @@ import { argon2Hash } from '@godwit/auth';
 import { setHomes } from '@godwit/broker';
 import { PacketType, ReasonCode } from '@godwit/protocol';
 import type { RawClient } from '@godwit/testkit';
+import { defaultConfig } from '../config/config.ts';
 import { TestHomes } from '../testing/test-homes.ts';
+import { mergeSettings } from './merge-settings.ts';
+import { settingKinds } from './setting-kinds.ts';
 
 const { notAuthorized } = ReasonCode;
 const open = { rules: [{ allow: ['publish', 'subscribe'], topics: 'a/#' }] };
@@ -169,4 +172,10 @@ test('of several writers with one ETag, one wins', async () => {
   deepEqual(await race('abc', { 'if-none-match': '*' }), [200, 412, 412]);
   const etag = (await fetch(`${homes.adminUrl}/api/v1/rule-sets/x`)).headers.get('etag');
   deepEqual(await race('def', { 'if-match': etag }), [200, 412, 412]);
+});
+
+test('a setting of a kind from a later version is reported, not silently ignored', async () => {
+  const later = { kind: 'later', name: 'a', document: {}, etag: '"1"', bytes: 2, value: undefined };
+  const { refused } = await mergeSettings(settingKinds, defaultConfig, [later], () => null);
+  match(refused.get(later)!.message, /this version does not know its kind/);
 });
