@@ -1,7 +1,7 @@
 /** Turns tables of `[[schemas]]` into checks, and finds their faults. Importing this loads ajv. */
-import { setImmediate } from 'node:timers/promises';
 import type { PayloadSchema } from '@godwit/broker';
 import { parseTopicFilter } from '@godwit/protocol';
+import { systemClock } from '@godwit/runtime';
 import { checkPayload } from '../json-schema/check-payload.ts';
 import { compileSchema, type Validator } from '../json-schema/compile-schema.ts';
 import type { SchemaConfig } from './config.ts';
@@ -25,7 +25,7 @@ export async function payloadCheck(table: SchemaConfig): Promise<PayloadSchema['
   let validator = compiled.get(text);
   if (validator === undefined) {
     // Clients are served between two schemas.
-    await setImmediate();
+    await new Promise<void>(next => systemClock.defer(next));
     try {
       validator = compileSchema(text);
     } catch (error) {
