@@ -186,7 +186,8 @@ export class Broker {
 
   /**
    * Publishes messages in order, up to the first one that is invalid or finds no room. Resolves when
-   * they are as durable as acknowledged messages of a client.
+   * they are as durable as acknowledged messages of a client. A call also ends early after 20 ms of
+   * checking schemas.
    */
   publishDurably(messages: readonly MessageInit[]): Promise<PublishedDurably> {
     return publishDurably(this.#context, this.#lifecycle.phase === 'running' ? messages : []);

@@ -165,7 +165,7 @@ suite('exit codes', { timeout }, () => {
     match(String(stderr), /^godwit sub: option '-q.* Expected an integer from 0 to 2\.\n$/);
     deepEqual(await outcomeOf(godwit('brew')), [
       1,
-      "godwit: there is no command 'brew'; expected serve, setup, config, ctl, top, pub, sub, bench, probe, passwd, explain, flow, store, cluster, migrate or --help\n",
+      "godwit: there is no command 'brew'; expected serve, setup, config, ctl, top, pub, sub, bench, probe, passwd, explain, flow, schema, store, cluster, migrate or --help\n",
     ]);
     const { code: helped, stdout } = await godwit('sub', '--help').outcome;
     equal(helped, 0);

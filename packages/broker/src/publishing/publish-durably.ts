@@ -39,9 +39,21 @@ export interface DurablePublishContext extends DistributeContext, ControlContext
 export interface PublishedDurably {
   /** How many messages, counted from the first, are published and durable. */
   readonly count: number;
-  /** Why the next message can never be published; null if there is none, or it only lacks room. */
+  /** Why the next message can never be published; null if there is none, or a later call may publish it. */
   readonly fault: string | null;
 }
+
+/** The state of one call. */
+interface Batch {
+  /** What the caller has to wait for before it publishes more. */
+  readonly behind: Set<Promise<void>>;
+  readonly isChecked: boolean;
+  /** The time spent on schemas so far. */
+  checkedMs: number;
+}
+
+/** After this time on schemas a call publishes no more, so that clients are served meanwhile. */
+const checkedMsMax = 20;
 
 /** @param isChecked the messages were checked against their schemas when they arrived */
 export async function publishDurably(
@@ -52,10 +64,9 @@ export async function publishDurably(
   const { durability } = context;
   let count = 0;
   let fault: string | null = null;
-  const behind = new Set<Promise<void>>();
+  const batch: Batch = { behind: new Set(), isChecked, checkedMs: 0 };
   try {
-    while (count < messages.length && publish(context, messages[count], behind, isChecked))
-      count += 1;
+    while (count < messages.length && publish(context, messages[count], batch)) count += 1;
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
     fault = error.message;
@@ -63,20 +74,13 @@ export async function publishDurably(
   if (durability?.acceptor.isPending) {
     await new Promise<void>(resolve => durability.engine.accepts.settle(resolve));
   }
-  if (behind.size > 0) await Promise.all(behind);
+  if (batch.behind.size > 0) await Promise.all(batch.behind);
+  if (batch.checkedMs >= checkedMsMax) await new Promise<void>(next => context.clock.defer(next));
   return { count, fault };
 }
 
-/**
- * @param behind gets what the caller has to wait for before it publishes more
- * @returns false if there is no room for the message now
- */
-function publish(
-  context: DurablePublishContext,
-  init: MessageInit,
-  behind: Set<Promise<void>>,
-  isChecked: boolean,
-): boolean {
+/** @returns false if there is no room or time for the message now */
+function publish(context: DurablePublishContext, init: MessageInit, batch: Batch): boolean {
   const { router, clock, hooks, retained, durability, limits, features } = context;
   if (!isValidTopicName(init.topic)) throw new RangeError('the topic is not a valid topic name');
   if (init.retain && !features.retain) throw new RangeError('features.retain is off');
@@ -89,14 +93,19 @@ function publish(
     throw new RangeError(controlCharacterFault);
   if (durability?.isFull && needsStorage(message, route)) return false;
   if (isBlocked(context, message, route)) return false;
-  const mismatch = isChecked ? null : mismatchOf(route.schema, init.payload, init.retain);
-  if (mismatch !== null) {
-    recordMismatch(context, mismatch, noClient, route.topic);
-    if (mismatch.isRefused) throw new RangeError(mismatchText(mismatch));
-    message = marked(message, mismatch);
+  if (route.schema !== null && !batch.isChecked) {
+    if (batch.checkedMs >= checkedMsMax) return false;
+    const sinceMs = clock.monotonicMs();
+    const mismatch = mismatchOf(route.schema, init.payload, init.retain);
+    batch.checkedMs += clock.monotonicMs() - sinceMs;
+    if (mismatch !== null) {
+      recordMismatch(context, mismatch, noClient, route.topic);
+      if (mismatch.isRefused) throw new RangeError(mismatchText(mismatch));
+      message = marked(message, mismatch);
+    }
   }
   const waiting = catchingUp(context, route);
-  if (waiting !== null) behind.add(waiting);
+  if (waiting !== null) batch.behind.add(waiting);
   message.startExpiry(clock.wallMs());
   message.account = retained.accounts.of('');
   if (hooks.onPublish !== undefined) {

@@ -189,7 +189,8 @@ test('only the home of the publisher checks, and other homes get the mark or the
   ]);
 });
 
-test('a client whose payloads are slow to check waits for its next turn', async () => {
+/** A broker whose schema takes 5 ms for each payload, and lists the payloads in `seen`. */
+function slowlyChecked() {
   const world = testBroker();
   const { clock } = world;
   const seen: string[] = [];
@@ -197,6 +198,19 @@ test('a client whose payloads are slow to check waits for its next turn', async 
   Object.assign(clock, { monotonicMs: () => monotonicMs() + 5 * seen.length });
   const check = (payload: Uint8Array) => (seen.push(`${Buffer.from(payload)}`) > 0 ? null : '');
   world.broker.setSchemas([digits({ check })]);
+  return { world, seen };
+}
+
+test('a long list of slow checks is published in parts', async () => {
+  const messages = Array.from({ length: 9 }, () => publishOf('site/a', '1'));
+  const { world } = slowlyChecked();
+  const publishing = world.broker.publishDurably(messages);
+  await world.settle();
+  deepEqual(await publishing, { count: 4, fault: null });
+});
+
+test('a client whose payloads are slow to check waits for its next turn', async () => {
+  const { world, seen } = slowlyChecked();
   const [busy, other] = [
     await world.connected({ clientId: 'a' }),
     await world.connected({ clientId: 'b' }),
