@@ -69,8 +69,15 @@ export class FileLogReader {
    * @param isThorough asks all replicas where the log ends, in case one has lost its last records
    */
   async catchUp(files: Disk, signal?: AbortSignal, isThorough = false): Promise<void> {
+    const isNew = this.term === 0 || this.#isResuming;
+    if (!isNew && !isThorough) {
+      // Asking for the last record would download it again at every call, also from an idle log.
+      const records = await this.#log.read(this.number + 1);
+      if (records.length === 0) return;
+      await this.#applyBatch(files, records, Number.POSITIVE_INFINITY);
+    }
     const last = await this.#last(isThorough ? Number.POSITIVE_INFINITY : 1);
-    if (this.term === 0 || this.#isResuming) {
+    if (isNew) {
       const { keepFrom } = decodeFileRecord(last.bytes);
       if (this.term === 0 || keepFrom > this.number + 1) await this.#skipTo(files, keepFrom);
     }
@@ -100,13 +107,17 @@ export class FileLogReader {
   }
 
   async #read(files: Disk, endMin: number, endMax: number, signal?: AbortSignal): Promise<void> {
-    while (this.number < endMin) {
-      for (const record of await this.#nextRecords(signal)) {
-        if (record.number !== this.number + 1 || record.number > endMax) break;
-        await this.#applyRecord(files, record);
-      }
-      await this.#writeRun(files);
+    while (this.number < endMin)
+      await this.#applyBatch(files, await this.#nextRecords(signal), endMax);
+  }
+
+  /** Applies the records up to the first hole, and up to number `endMax`. */
+  async #applyBatch(files: Disk, records: readonly LogRecord[], endMax: number): Promise<void> {
+    for (const record of records) {
+      if (record.number !== this.number + 1 || record.number > endMax) break;
+      await this.#applyRecord(files, record);
     }
+    await this.#writeRun(files);
   }
 
   /** Asks the replicas until one returns a batch that begins with the next record. */

@@ -54,6 +54,35 @@ test('a copy follows new prefixes, reused names and a changed superblock', async
   }
 });
 
+test('a copy that is up to date downloads no record again', async () => {
+  const { takeOver, logs, clock } = cluster();
+  const { disk, lease } = await takeOver();
+  await store(disk, 'state-00000001.log', 'first');
+  let downloads = 0;
+  const counted = (prefix: string) => {
+    const log = logs.of(prefix);
+    const count = <T>(result: T): T => {
+      downloads += [result].flat().length;
+      return result;
+    };
+    return {
+      ...log,
+      last: () => log.last().then(count),
+      read: (from: number) => log.read(from).then(count),
+    };
+  };
+  const files = new SimulatedDisk({ clock, random: new SeededRandom(1) });
+  const copy = new DiskCopy(files, { home: logs.home, of: counted }, clock);
+  await copy.catchUp(lease.record);
+  ok(downloads > 0);
+  downloads = 0;
+  await copy.catchUp(lease.record);
+  equal(downloads, 0);
+  await store(disk, 'state-00000002.log', 'second');
+  await copy.catchUp(lease.record);
+  equal(await readText(files, 'state-00000002.log'), 'second');
+});
+
 test('a replaced home cannot write, and a slow heir cannot shut out a later one', async () => {
   const { takeOver, newCopy, claim, clock } = cluster();
   const { disk } = await takeOver();
