@@ -7,14 +7,17 @@ import type { Fleet } from './fleet.ts';
 import type { Machine } from './machine.ts';
 import { clientOf, until } from './site.ts';
 
-const devices = 240;
-const rounds = 10;
-const roundMs = 1_000;
-const burst = 10;
-const payload = Buffer.alloc(1_000, 'x');
+const devices = 1_200;
+const seconds = 20;
+/** The time that the cluster gets to place its homes and the leaders of their logs. */
+const settleMs = 30_000;
+const loads = {
+  '1 kB, 1,200 a second': { payload: Buffer.alloc(1_000, 'x'), pauseMs: 1_000 },
+  '32 kB, 120 a second': { payload: Buffer.alloc(32_000, 'x'), pauseMs: 10_000 },
+};
 const tickMs = 10;
 
-export interface ServerWork {
+interface ServerWork {
   readonly storedBytes: number;
   readonly storedRecords: number;
   readonly receivedBytes: number;
@@ -23,9 +26,13 @@ export interface ServerWork {
 
 /**
  * Each device has a durable session, and sends QoS 1 messages to the next device's own topic.
- * @returns for each figure, that of the server that has most of it
+ * @returns for each load and figure, that of the server that has most of it
  */
-export async function busiestServer(fleet: Fleet, login: IClientOptions): Promise<ServerWork> {
+export async function busiestServer(
+  fleet: Fleet,
+  login: IClientOptions,
+): Promise<Map<string, number>> {
+  await sleep(clock, settleMs);
   let received = 0;
   const clients: MqttClient[] = [];
   // One at a time, since a node refuses logins while many passwords wait for their check.
@@ -41,23 +48,30 @@ export async function busiestServer(fleet: Fleet, login: IClientOptions): Promis
   }
   await Promise.all(clients.map((client, n) => client.subscribeAsync(`devices/${n}`, { qos: 1 })));
   const read = () => Promise.all(fleet.members.map(machine => workOf(fleet, machine)));
-  const before = await read();
-  await Promise.all(
-    clients.map(async (client, n) => {
-      await sleep(clock, (n * roundMs) / devices);
-      for (let round = 0; round < rounds; round += 1) {
-        const send = () => client.publishAsync(`devices/${(n + 1) % devices}`, payload, { qos: 1 });
-        await Promise.all([sleep(clock, roundMs), ...Array.from({ length: burst }, send)]);
-      }
-    }),
-  );
-  await until('all have arrived', () => received >= devices * rounds * burst);
-  const after = await read();
+  const figures = new Map<string, number>();
+  for (const [name, { payload, pauseMs }] of Object.entries(loads)) {
+    const rounds = (seconds * 1000) / pauseMs;
+    const before = await read();
+    received = 0;
+    await Promise.all(
+      clients.map(async (client, n) => {
+        const startMs = clock.monotonicMs() + (n * pauseMs) / devices;
+        for (let round = 0; round < rounds; round += 1) {
+          await sleep(clock, Math.max(0, startMs + round * pauseMs - clock.monotonicMs()));
+          await client.publishAsync(`devices/${(n + 1) % devices}`, payload, { qos: 1 });
+        }
+      }),
+    );
+    await until('all have arrived', () => received >= devices * rounds);
+    const after = await read();
+    for (const key of Object.keys(after[0]) as (keyof ServerWork)[])
+      figures.set(
+        `${name}: ${key}`,
+        Math.max(...after.map((work, at) => work[key] - before[at][key])),
+      );
+  }
   await Promise.all(clients.map(client => client.endAsync()));
-  const most = (key: keyof ServerWork): number =>
-    Math.max(...after.map((work, at) => work[key] - before[at][key]));
-  const keys = Object.keys(after[0]) as (keyof ServerWork)[];
-  return Object.fromEntries(keys.map(key => [key, most(key)])) as unknown as ServerWork;
+  return figures;
 }
 
 async function workOf(fleet: Fleet, machine: Machine): Promise<ServerWork> {

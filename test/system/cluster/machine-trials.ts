@@ -1,9 +1,9 @@
 /** Clusters that run their own log servers, set up and changed by the commands of the manual. */
-import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
+import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { argon2Hash } from '@godwit/auth';
 import { Fleet, printed } from './fleet.ts';
-import { busiestServer, type ServerWork } from './log-server-load.ts';
+import { busiestServer } from './log-server-load.ts';
 import { token as adminToken, type Machine } from './machine.ts';
 import { NumberedLoad } from './numbered-load.ts';
 import { clientOf, type Site, until } from './site.ts';
@@ -21,7 +21,9 @@ interface Running {
 
 /** Makes the first machine an ordinary broker with a user, a file of its own, and stored data. */
 async function runAlone(fleet: Fleet, first: Machine): Promise<void> {
-  writeFileSync(first.path('users'), `ada:${await argon2Hash(login.password)}\n`);
+  // A cheap hash lets a thousand devices log in quickly.
+  const hash = await argon2Hash(login.password, { memoryKiB: 8, passes: 1 });
+  writeFileSync(first.path('users'), `ada:${hash}\n`);
   writeFileSync(first.path('token'), adminToken);
   writeFileSync(
     first.path('godwit.toml'),
@@ -180,15 +182,14 @@ export const machineTrials: Trials = {
     await Promise.all(['m4', 'm5', 'm6'].map(join));
     await fleet.healthy();
     const six = await busiestServer(fleet, login);
-    const keys = Object.keys(three) as (keyof ServerWork)[];
-    console.table(
-      keys.map(key => ({ key, three: three[key], six: six[key], ratio: six[key] / three[key] })),
-    );
+    const rows = Array.from(six, ([key, value]) => {
+      return { key, three: three.get(key), six: value, ratio: value / three.get(key)! };
+    });
+    console.table(rows);
     deepEqual(
-      keys.filter(key => /Bytes/.test(key) && six[key] > 0.6 * three[key]),
+      rows.filter(({ key, ratio }) => /Bytes/.test(key) && !(ratio > 0 && ratio <= 0.6)),
       [],
     );
-    ok(six.storedBytes > 0);
     const [first, ...others] = fleet.members;
     for (const action of ['backup', 'restore --replace']) {
       const args = ['cluster', ...action.split(' '), 'saved', '-c', 'godwit.toml'];
