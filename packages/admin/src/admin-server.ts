@@ -1,11 +1,9 @@
 /** Opens and closes the admin listener and its background tasks. */
 
-import type { Server } from 'node:http';
+import { createServer, type RequestListener, type Server } from 'node:http';
 import type { Listener } from '@godwit/transport';
 import { upgradeOnlyToWebSockets } from '@godwit/transport/node';
-import { createAdaptorServer } from '@hono/node-server';
 import type { AdminSystem } from './admin-system.ts';
-import { adminApp } from './app/admin-app.ts';
 import { View } from './app/view.ts';
 import type { HomeAdmin } from './homes/home-admin.ts';
 import { Access, type AdminToken } from './http/access.ts';
@@ -140,13 +138,19 @@ function httpServer(options: HandlerOptions): { server: Server; running: readonl
   const running = [events, pager, mqtt, view, ...(credentials ? [credentials] : [])];
   if (system.publishesAlarms) running.push(new AlarmPublisher(system, () => view.alarms()));
   const auditLog = new AuditLog(system);
-  const app = adminApp({ system, access, auditLog, events, pager, process, stats, view, pages });
-  const server = createAdaptorServer({
-    fetch: app.fetch,
-    // HAProxy's health check sends no Host header by default.
-    hostname: 'localhost',
-    overrideGlobalObjects: false,
-  }) as Server;
+  const parts = { system, access, auditLog, events, pager, process, stats, view, pages };
+  // The routes and their framework take longer to load than the broker, so the first request does it.
+  let listener: Promise<RequestListener> | undefined;
+  const server = createServer((request, response) => {
+    listener ??= import('./app/admin-app.ts').then(app => app.requestListener(parts));
+    listener.then(
+      listen => listen(request, response),
+      (error: Error) => {
+        system.audit('request failed', { error: error.message });
+        response.writeHead(500).end();
+      },
+    );
+  });
   upgradeOnlyToWebSockets(server);
   server.on('upgrade', (request, socket, head) => void mqtt.accept(request, socket, head));
   boundConnections(server, connectionsMax);

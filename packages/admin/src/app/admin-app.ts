@@ -1,13 +1,17 @@
 /** What the admin listener answers: health, metrics, and the API with its description. */
+import type { RequestListener } from 'node:http';
+import { getRequestListener } from '@hono/node-server';
 import { Hono } from 'hono';
 import type { z } from 'zod';
 import type { AdminSystem } from '../admin-system.ts';
+import { HomeRequest } from '../homes/home-request.ts';
+import { mergedRoute } from '../homes/merged-routes.ts';
 import { addressOf, type Caller } from '../http/access.ts';
 import type { AdminApp, AppParts, Call } from '../http/app-parts.ts';
 import type { EventSource } from '../http/events.ts';
 import { addPages } from '../http/pages.ts';
 import { Problem } from '../http/problem.ts';
-import { apiPrefix, type Route, type RouteInput } from '../http/route.ts';
+import { apiPrefix, type Route, type RouteInput, routeName } from '../http/route.ts';
 import { metricsText } from '../metrics/metric.ts';
 import { apiRoutes } from '../routes/api-routes.ts';
 import { statsEvents } from '../routes/stats-routes.ts';
@@ -22,7 +26,14 @@ const exposed = 'text/plain; version=0.0.4; charset=utf-8';
 
 type Parts = AppParts & { readonly view: View };
 
-export function adminApp(parts: Parts): AdminApp {
+export function requestListener(parts: Parts): RequestListener {
+  // HAProxy's health check sends no Host header by default.
+  const options = { hostname: 'localhost', overrideGlobalObjects: false };
+  const listener = getRequestListener(adminApp(parts).fetch, options);
+  return (request, response) => void listener(request, response);
+}
+
+function adminApp(parts: Parts): AdminApp {
   const { system, events, access, view } = parts;
   const app: AdminApp = new Hono();
   // A reader may leave while the homes are asked, and nothing would close its stream then.
@@ -136,8 +147,22 @@ async function answer(
   const query = checked(route.query, tables(call.req.query()), 'query');
   const body = route.body && checked(route.body, await json(call, route), 'body');
   const input = { params: paramsOf(call), query, body, caller, call, ...audit };
-  const result = await parts.view.answer(route, input, parts);
+  const result = await run(parts, route, input);
   return route.answer === undefined ? call.body(null, 204) : call.json(result as object);
+}
+
+/** Runs a route. An answer that lacks homes names them in a header and in `missingHomes`. */
+async function run(parts: Parts, route: Route, input: RouteInput): Promise<unknown> {
+  const homes = parts.view.several;
+  const merge = mergedRoute(routeName(route));
+  if (homes === undefined || merge === undefined) return route.run(input, parts.system, parts);
+  const request = new HomeRequest(homes.admin, parts, route, input as RouteInput<never, never>);
+  const answer = await merge(request, homes.reports);
+  if (request.missing.size === 0) return answer;
+  const missingHomes = [...request.missing].sort((a, b) => a - b);
+  input.call.header('godwit-missing-homes', missingHomes.join(', '));
+  input.note({ missingHomes });
+  return { ...(answer as object), missingHomes };
 }
 
 /** URLs cannot have the segments `.` and `..`, so these names follow an `@` that is not encoded. */

@@ -4,17 +4,13 @@ import type { AdminSystem } from '../admin-system.ts';
 import type { HomeAdmin } from '../homes/home-admin.ts';
 import { firstHome } from '../homes/home-calls.ts';
 import { HomeReports } from '../homes/home-reports.ts';
-import { HomeRequest } from '../homes/home-request.ts';
 import { labelledMetrics } from '../homes/merged-metrics.ts';
-import { mergedRoute } from '../homes/merged-routes.ts';
-import type { AppParts } from '../http/app-parts.ts';
 import type { EventSource } from '../http/events.ts';
-import { type Route, type RouteInput, routeName } from '../http/route.ts';
 import { measure } from '../metrics/measure.ts';
 import type { Measurement } from '../metrics/metric.ts';
 import { ProcessWatch } from '../metrics/process-watch.ts';
 import { clientEvents } from '../routes/client-events.ts';
-import { packetEvents } from '../routes/trace-events.ts';
+import { packetEvents } from '../routes/packet-events.ts';
 import { type Alarm, alarmsOf } from '../stats/alarms.ts';
 import { Sampler } from '../stats/sampler.ts';
 import { Stats } from '../stats/stats.ts';
@@ -38,46 +34,32 @@ export class View {
     const sampler = admin?.monitors.sampler ?? new Sampler(system, this.process);
     this.stats = new Stats(
       system.clock,
-      hasTotals => this.#several?.reports.sample(hasTotals) ?? sampler.take(hasTotals),
+      hasTotals => this.several?.reports.sample(hasTotals) ?? sampler.take(hasTotals),
     );
-  }
-
-  /** Runs a route. An answer that lacks homes names them in a header and in `missingHomes`. */
-  async answer(route: Route, input: RouteInput, parts: AppParts): Promise<unknown> {
-    const homes = this.#several;
-    const merge = mergedRoute(routeName(route));
-    if (homes === undefined || merge === undefined) return route.run(input, this.#system, parts);
-    const request = new HomeRequest(homes.admin, parts, route, input as RouteInput<never, never>);
-    const answer = await merge(request, homes.reports);
-    if (request.missing.size === 0) return answer;
-    const missingHomes = [...request.missing].sort((a, b) => a - b);
-    input.call.header('godwit-missing-homes', missingHomes.join(', '));
-    input.note({ missingHomes });
-    return { ...(answer as object), missingHomes };
   }
 
   /** @param filter the packets to trace; null for the events of clients */
   async events(filter: TraceFilter | null): Promise<EventSource> {
-    if (this.#several !== undefined) return this.#several.admin.taps.open(filter);
+    if (this.several !== undefined) return this.several.admin.taps.open(filter);
     return filter === null ? clientEvents(this.#system) : packetEvents(this.#system, filter);
   }
 
   /** The metrics of the homes in this process. Prometheus scrapes the other nodes itself. */
   async scrape(): Promise<readonly Measurement[]> {
-    if (this.#several === undefined) return measure(this.#system, this.process);
-    const { calls, metricsAt } = this.#several.admin;
+    if (this.several === undefined) return measure(this.#system, this.process);
+    const { calls, metricsAt } = this.several.admin;
     const all = (await calls.gather(home => metricsAt(home, null))).map(({ value }) => value);
     return labelledMetrics(all.filter(({ node }) => node === all[0].node));
   }
 
   alarms(): readonly Alarm[] {
-    return this.#several?.reports.alarms() ?? alarmsOf(this.#system, this.stats);
+    return this.several?.reports.alarms() ?? alarmsOf(this.#system, this.stats);
   }
 
   /** Why other threads of this process cannot serve. A node stays ready when another one fails. */
   threadFaults(): string[] {
     if (this.#system.cluster !== undefined) return [];
-    return (this.#several?.reports.alarms() ?? [])
+    return (this.several?.reports.alarms() ?? [])
       .filter(({ home = firstHome, severity }) => home !== firstHome && severity === 'critical')
       .map(({ message }) => message);
   }
@@ -88,7 +70,7 @@ export class View {
   }
 
   /** Undefined while there is one home. A cluster can gain and lose homes at any time. */
-  get #several(): Homes | undefined {
+  get several(): Homes | undefined {
     return this.#homes?.admin.hasPeers ? this.#homes : undefined;
   }
 }

@@ -7,7 +7,7 @@ import { systemRandom, type Timer } from '@godwit/runtime';
 import type { AdminSystem } from '../admin-system.ts';
 import type { EventSource } from '../http/events.ts';
 import { clientEvents } from '../routes/client-events.ts';
-import { packetEvents } from '../routes/trace-events.ts';
+import { packetEvents } from '../routes/packet-events.ts';
 import type { HomeCalls, Procedure } from './home-calls.ts';
 
 const pollMs = 200;

@@ -23,11 +23,6 @@ export const traceQuery: z.ZodType<TraceQuery> = z.strictObject({
   seconds: z.coerce.number().int().min(1).max(3_600).default(60),
 });
 
-/** The matching packets of one broker, without an end. */
-export function packetEvents({ broker }: AdminSystem, filter: TraceFilter): EventSource {
-  return send => broker.tracer.start(filter, ({ direction, ...data }) => send(direction, data));
-}
-
 /** @throws Problem if the filter is empty or its topic filter is invalid */
 export async function traceEvents(
   { clock }: AdminSystem,

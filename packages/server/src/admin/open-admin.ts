@@ -1,15 +1,7 @@
 /** Opens the admin listener from its configuration. */
 
-import {
-  type AdminAccess,
-  AdminHandler,
-  AdminServer,
-  type ClusterView,
-  HomeAdmin,
-} from '@godwit/admin';
-import type { Mesh } from '@godwit/broker';
+import { type AdminAccess, AdminHandler, AdminServer, type ClusterView } from '@godwit/admin';
 import { dashboardFolder } from '@godwit/dashboard';
-import type { Clock } from '@godwit/runtime';
 import type { AdminConfig } from '../config/config.ts';
 import type { FrontEnd } from '../listeners/front-end.ts';
 import { AdminCredentials } from './admin-credentials.ts';
@@ -55,12 +47,6 @@ export function adminHandler(
     home: server.homeAdmin,
     pages: dashboardFolder(),
   });
-}
-
-/** @param clock the home's own, because its start waits for the first home's settings */
-export function openHomeAdmin(server: Administered, mesh: Mesh, clock: Clock): HomeAdmin {
-  const system = Object.assign(adminSystem(server), { clock });
-  return new HomeAdmin(system, mesh, server.config.cluster?.node ?? null);
 }
 
 /**

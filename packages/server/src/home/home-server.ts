@@ -484,7 +484,7 @@ export class HomeServer {
 
   async #joinHomes(): Promise<void> {
     if (this.broker.mesh === undefined) return;
-    const { openHomeAdmin } = await import('../admin/open-admin.ts');
+    const { openHomeAdmin } = await import('../admin/open-home-admin.ts');
     this.#homeAdmin = openHomeAdmin(this, this.broker.mesh, this.#clock);
     this.#sys.join(this.#homeAdmin);
   }
