@@ -3,10 +3,13 @@
  * is what an old Node meets first, so it is plain JavaScript without dependencies, for Node 18 and
  * later. In a source checkout it runs the TypeScript sources.
  */
-import { existsSync, fstatSync } from 'node:fs';
 import module from 'node:module';
-import { basename, dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+
+// An import of one of Node's modules would also load all of its rarely used parts.
+const require = module.createRequire(import.meta.url);
+const { existsSync, fstatSync } = require('node:fs');
+const { basename, dirname, join } = require('node:path');
+const { fileURLToPath } = require('node:url');
 
 const NODE_MIN = [24, 11];
 /** Without a handler, SIGUSR1 opens Node's debugger and the other two end the process. */

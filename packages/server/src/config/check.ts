@@ -20,11 +20,13 @@ import { threadsIssues } from './threads-rules.ts';
 const shownLengthMax = 60;
 /** Upper bound on the names listed in an error message. */
 const listedMax = 32;
+/** A configuration is checked too rarely to repay the compiling of its schema. */
+const once = { jitless: true };
 
 /** @throws ConfigError listing every issue */
 export async function checkConfig(layers: Layers): Promise<Config> {
   expandHomePaths(layers.value);
-  const { success, data, error } = configSchema.safeParse(layers.value);
+  const { success, data, error } = configSchema.safeParse(layers.value, once);
   const faults = (error?.issues ?? [])
     .flatMap(issue => faultsOf(issue, layers.value))
     .map(({ path, message }) => ({ place: layers.placeOf(path), message }));
@@ -61,7 +63,7 @@ interface SchemaFault {
 /** Checks one table of a list such as `[[flows]]` against the schema, and adds its defaults. */
 export function checkTable(list: string, table: object): { value?: object; faults: SchemaFault[] } {
   const given = { [list]: [table] };
-  const { data, error } = configSchema.safeParse(given);
+  const { data, error } = configSchema.safeParse(given, once);
   if (error === undefined) return { value: valueAt(data, [list, '0']) as object, faults: [] };
   return { faults: error.issues.flatMap(issue => faultsOf(issue, given)) };
 }

@@ -45,6 +45,9 @@ suite('Log', () => {
 });
 
 test('prettyLine names levels and quotes what is not plain', () => {
-  const json = '{"level":50,"time":"T","msg":"m","a":"x","b":"x y","c":"","d":null}\n';
-  equal(prettyLine(json), 'T ERROR m a=x b="x y" c="" d=null\n');
+  const fields = { a: 'x', b: 'x y', c: '', d: null, e: undefined, f: 7n, g: [1n] };
+  equal(
+    prettyLine(0, 'error', 'm', fields),
+    '1970-01-01T00:00:00.000Z ERROR m a=x b="x y" c="" d=null f=7 g="[ 1n ]"\n',
+  );
 });

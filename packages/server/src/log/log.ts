@@ -1,8 +1,7 @@
-/**
- * The server's log. The logger is slow to load, so records are buffered until `open` has loaded it.
- */
-import type { Logger } from 'pino';
+/** The server's log. Records are buffered until `open`, because the JSON logger is slow to load. */
+import { systemClock } from '@godwit/runtime';
 import type { LogConfig } from '../config/config.ts';
+import { prettyLine } from './pretty-line.ts';
 
 export type LogFields = Readonly<Record<string, unknown>>;
 
@@ -35,14 +34,14 @@ export class Log {
   #level: LogConfig['level'];
   readonly #stream: LogStream;
   #pending: LogRecord[];
-  #logger: Logger | undefined;
+  #emit: ((record: LogRecord) => void) | undefined;
 
   constructor(config: LogConfig, stream: LogStream) {
     this.#format = config.format;
     this.#level = config.level;
     this.#stream = stream;
     this.#pending = [];
-    this.#logger = undefined;
+    this.#emit = undefined;
   }
 
   /** Whether a level is enabled. Lets callers skip building records. */
@@ -52,11 +51,8 @@ export class Log {
 
   /** Loads the logger and flushes the buffered records. */
   async open(): Promise<void> {
-    const level = this.#level;
-    if (level === 'silent' || this.#logger !== undefined) return;
-    const { pino, stdTimeFunctions } = await import('pino');
-    const stream = this.#format === 'json' ? this.#stream : await this.#pretty();
-    this.#logger = pino({ base: null, level, timestamp: stdTimeFunctions.isoTime }, stream);
+    if (this.#level === 'silent' || this.#emit !== undefined) return;
+    this.#emit = await writerOf(this.#format, this.#stream);
     const pending = this.#pending;
     this.#pending = [];
     for (const record of pending) this.#write(record);
@@ -65,8 +61,7 @@ export class Log {
   /** Sets the minimum level, and opens the log if it was silent. */
   async setLevel(level: LogConfig['level']): Promise<void> {
     this.#level = level;
-    if (this.#logger === undefined) await this.open();
-    else this.#logger.level = level;
+    await this.open();
   }
 
   debug(message: string, fields: LogFields = {}): void {
@@ -85,14 +80,22 @@ export class Log {
     this.#write({ level: 'error', message, fields });
   }
 
-  async #pretty(): Promise<LogStream> {
-    const { prettyLine } = await import('./pretty-line.ts');
-    return { write: line => this.#stream.write(prettyLine(line)) };
-  }
-
   #write(record: LogRecord): void {
     if (!this.has(record.level)) return;
-    if (this.#logger !== undefined) this.#logger[record.level](record.fields, record.message);
+    if (this.#emit !== undefined) this.#emit(record);
     else if (this.#pending.length < pendingMax) this.#pending.push(record);
   }
+}
+
+async function writerOf(
+  format: LogConfig['format'],
+  stream: LogStream,
+): Promise<(record: LogRecord) => void> {
+  if (format !== 'json') {
+    return ({ level, message, fields }) =>
+      stream.write(prettyLine(systemClock.wallMs(), level, message, fields));
+  }
+  const { pino, stdTimeFunctions } = await import('pino');
+  const logger = pino({ base: null, level: 'debug', timestamp: stdTimeFunctions.isoTime }, stream);
+  return ({ level, message, fields }) => logger[level](fields, message);
 }

@@ -1,24 +1,28 @@
-/** Formats a JSON log line as readable text: time, level, message, fields. */
-
-const levelNames: Readonly<Record<number, string>> = {
-  20: 'DEBUG',
-  30: 'INFO ',
-  40: 'WARN ',
-  50: 'ERROR',
-};
+/** Formats a log record as readable text: time, level, message, fields. */
+import { inspect } from 'node:util';
 
 /** Values that need no quotes. All others are quoted, so that they cannot forge a line. */
 const plain = /^[\w.:/@+-]+$/;
 
 /** `2026-01-02T03:04:05.678Z INFO  message key=value` */
-export function prettyLine(json: string): string {
-  const { level, time, msg, ...fields } = JSON.parse(json) as Record<string, unknown>;
-  const words = [String(time), levelNames[level as number] ?? String(level), String(msg)];
+export function prettyLine(wallMs: number, level: string, message: string, fields: object): string {
+  const words = [new Date(wallMs).toISOString(), level.toUpperCase().padEnd(5), message];
   for (const [name, value] of Object.entries(fields)) {
-    const text = typeof value === 'string' ? value : JSON.stringify(value);
-    words.push(`${name}=${plain.test(text) ? text : escaped(JSON.stringify(value))}`);
+    const json = jsonOf(value);
+    if (json === undefined) continue;
+    const text = typeof value === 'string' ? value : json;
+    words.push(`${name}=${plain.test(text) ? text : escaped(json)}`);
   }
   return `${words.join(' ')}\n`;
+}
+
+/** Undefined for what JSON leaves out. A big integer or a cycle must not make the log throw. */
+function jsonOf(value: unknown): string | undefined {
+  try {
+    return JSON.stringify(value);
+  } catch {
+    return typeof value === 'bigint' ? String(value) : JSON.stringify(inspect(value));
+  }
 }
 
 /** JSON leaves some characters as they are that a terminal acts on, or does not show. */
