@@ -3,56 +3,83 @@
  * of its start and a fifth of its memory. Programs and worker threads still load the packages.
  */
 import { readFileSync, realpathSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative, sep } from 'node:path';
-import { build, type Plugin } from 'esbuild';
+import { isBuiltin } from 'node:module';
+import { join, relative, sep } from 'node:path';
+import { build, type Plugin } from 'rolldown';
 
 /** The packages that go into those files. Others stay outside, and are loaded when they are used. */
 const joined = /^(@godwit\/(?!telemetry)|(zod|commander|smol-toml|hono|@hono\/node-server)(\/|$))/;
+/** Commands that are joined on their own. Code that commands share would be cut into many files. */
+const ownFiles = ['serve', 'pub'];
+const builtinPrefix = '\0builtin ';
 
 /** Writes `dist/command` into the assembled package `godwit` in `folder`, and has its `bin` use it. */
 export async function bundleCommand(folder: string): Promise<void> {
-  const outdir = join(realpathSync(folder), 'dist/command');
-  await build({
-    entryPoints: [join(outdir, '../main.js')],
-    absWorkingDir: folder,
-    outdir,
-    bundle: true,
-    splitting: true,
-    format: 'esm',
-    platform: 'node',
-    minifyWhitespace: true,
-    lineLimit: 200,
-    plugins: [keepPlaces(outdir)],
-    logLevel: 'warning',
-  });
+  const dist = join(realpathSync(folder), 'dist');
+  for (const name of [...ownFiles, 'any']) {
+    const dir = join(dist, 'command', name);
+    await build({
+      input: join(dist, 'main.js'),
+      cwd: folder,
+      platform: 'node',
+      external: id => /^[@\w]/.test(id) && !isBuiltin(id) && !joined.test(id),
+      plugins: [name !== 'any' && onlyCommand(name, dist), usedBuiltins, keepPlaces(dir)],
+      checks: { ineffectiveDynamicImport: false },
+      output: {
+        dir,
+        comments: false,
+        codeSplitting: { groups: [{ name: 'start', tags: ['$initial'] }] },
+      },
+    });
+  }
   const bin = join(folder, 'bin/godwit.js');
-  writeFileSync(bin, readFileSync(bin, 'utf8').replace('dist/main.js', 'dist/command/main.js'));
+  const name = `${JSON.stringify(ownFiles)}.find(name => name === process.argv[2]) ?? 'any'`;
+  const entry = `\`../dist/command/\${${name}}/main.js\``;
+  writeFileSync(bin, readFileSync(bin, 'utf8').replace("'../dist/main.js'", entry));
 }
 
-/** Leaves other packages outside, and lets each module find the files beside its original. */
-function keepPlaces(outdir: string): Plugin {
+/** Leaves the other commands out, and puts all that this one needs at its start into the first file. */
+function onlyCommand(name: string, dist: string): Plugin {
+  const main = join(dist, 'main.js');
+  const own = `./commands/${name}.js`;
+  const imports = `export * as command from '${own}'; export * as runner from './run-command.js';`;
+  return {
+    name: 'only-command',
+    resolveId: (id, importer) =>
+      importer === main && id.startsWith('./commands/') && id !== own ? false : null,
+    transform: (code, path) => (path === main ? `${code}\n${imports}` : null),
+  };
+}
+
+/** Takes only the used names from Node's modules. An import would load their rarely used parts too. */
+const usedBuiltins: Plugin = {
+  name: 'used-builtins',
+  resolveId(id, importer, { kind }) {
+    if (!isBuiltin(id) || importer === undefined || importer.startsWith('\0')) return null;
+    // One copy for each importer stays in that importer's file, and so adds no file to load.
+    const copy = { id: `${builtinPrefix}${id} ${importer}`, moduleSideEffects: false };
+    return kind === 'import-statement' ? copy : null;
+  },
+  load(id) {
+    if (!id.startsWith(builtinPrefix)) return null;
+    const name = id.split(' ')[1];
+    const module = `process.getBuiltinModule('${name}')`;
+    const exported = Object.keys(process.getBuiltinModule(name)!).filter(key => /^\w+$/.test(key));
+    const lines = exported.map(
+      key =>
+        `const $${key} = /* @__PURE__ */ (() => ${module}.${key})(); export { $${key} as ${key} };`,
+    );
+    return [...lines, `export default /* @__PURE__ */ ${module};`].join('\n');
+  },
+};
+
+/** Lets each module find the files beside its original. */
+function keepPlaces(dir: string): Plugin {
   return {
     name: 'keep-places',
-    setup(bundler) {
-      // An import of one of Node's modules would also load all of its rarely used parts.
-      bundler.onResolve({ filter: /^node:/ }, ({ path, kind }) =>
-        kind === 'dynamic-import' ? { external: true } : { path, namespace: 'node' },
-      );
-      bundler.onLoad({ filter: /./, namespace: 'node' }, ({ path }) => ({
-        contents: `module.exports = process.getBuiltinModule('${path}');`,
-      }));
-      bundler.onResolve({ filter: /^[@\w]/ }, ({ path, kind }) =>
-        kind === 'entry-point' || joined.test(path) ? undefined : { external: true },
-      );
-      bundler.onLoad({ filter: /\.js$/, namespace: 'file' }, ({ path }) => {
-        const original = JSON.stringify(relative(outdir, path).replaceAll(sep, '/'));
-        const url = `new URL(${original}, import.meta.url)`;
-        const contents = readFileSync(path, 'utf8')
-          .replaceAll('import.meta.url', `${url}.href`)
-          // Only this form of the import lets unused parts be left out.
-          .replace("import { z } from 'zod'", "import * as z from 'zod'");
-        return { contents, resolveDir: dirname(path) };
-      });
+    transform(code, path) {
+      const original = JSON.stringify(relative(dir, path).replaceAll(sep, '/'));
+      return code.replaceAll('import.meta.url', `new URL(${original}, import.meta.url).href`);
     },
   };
 }
