@@ -15,6 +15,7 @@ export interface FlowInfo {
   readonly deadLetters: number;
   readonly counts: Readonly<Record<string, number>>;
   readonly deadBytes?: number;
+  readonly sparkplug?: Readonly<Record<'metrics' | 'gaps' | 'rebirths', number>>;
   readonly stuck?: { readonly topic: string; readonly reason: string } | null;
   readonly error: string | null;
   readonly retryInSeconds: number | null;
@@ -52,6 +53,10 @@ export interface FlowControl {
     changes: Readonly<Record<string, string | undefined>>,
     message: FlowMessage,
   ): object;
+  /** Like `test`, and also for a flow that decodes. */
+  trial?(...args: Parameters<FlowControl['test']>): Promise<object>;
+  /** A payload as JSON, by the first Protobuf flow that reads its topic; null if that fails. */
+  decoded?(topic: string, payload: Uint8Array): string | null;
   decide(decision: 'continue' | 'new'): Promise<void>;
   /** Resolves with a warning, or null. */
   remove(name: string): Promise<string | null>;

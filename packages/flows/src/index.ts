@@ -1,4 +1,4 @@
-export { checkFlows, type FlowFault } from './config/check-flows.ts';
+export { checkFlows, checkProtoFiles, type FlowFault } from './config/check-flows.ts';
 export {
   type FlowSettings,
   type FlowsInUse,
@@ -6,7 +6,8 @@ export {
   type RemoteSettings,
   readersOf,
 } from './config/settings.ts';
-export { type Trial, tryFlow } from './config/try-flow.ts';
+export { type Trial, tryDecoding, tryFlow } from './config/try-flow.ts';
+export type { BirthSource } from './decode/decoder.ts';
 export type { FlowStatus } from './host/flow.ts';
 export { Flows, type FlowsOptions } from './host/flows.ts';
 export { kindOf, remoteSchemes } from './remotes/kinds.ts';

@@ -43,18 +43,34 @@ const gauges: readonly (readonly [MetricInfo, (flow: FlowInfo) => number])[] = [
   ],
 ];
 
-export const flowMetrics: readonly MetricInfo[] = [messages, ...gauges.map(([metric]) => metric)];
+const sparkplug = (
+  [
+    ['metrics', 'Sparkplug metrics that a flow has decoded.'],
+    ['gaps', 'Gaps in the `seq` of Sparkplug nodes: messages were lost before the flow.'],
+    ['rebirths', 'Requests for a new birth that a flow has sent to Sparkplug nodes.'],
+  ] as const
+).map(([key, help]) => [info(`godwit_flow_sparkplug_${key}_total`, 'counter', help), key] as const);
+
+export const flowMetrics: readonly MetricInfo[] = [
+  messages,
+  ...[...gauges, ...sparkplug].map(([metric]) => metric),
+];
 
 export function measuredFlows(flows: readonly FlowInfo[]): Measurement[] {
   if (flows.length === 0) return [];
   const counted = flows.flatMap(({ name, counts }) =>
     Object.entries(counts).map(([result, value]) => ({ labels: { flow: name, result }, value })),
   );
+  const decoding = flows.filter(flow => flow.sparkplug !== undefined);
   return [
     { info: messages, values: counted },
     ...gauges.map(([metric, read]) => ({
       info: metric,
       values: flows.map(flow => ({ labels: { flow: flow.name }, value: read(flow) })),
+    })),
+    ...(decoding.length === 0 ? [] : sparkplug).map(([metric, key]) => ({
+      info: metric,
+      values: decoding.map(flow => ({ labels: { flow: flow.name }, value: flow.sparkplug![key] })),
     })),
   ];
 }

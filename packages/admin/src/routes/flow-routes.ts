@@ -40,6 +40,11 @@ const flow = z.object({
   payload: text,
   key: text,
   changed: text,
+  decode: z.enum(['sparkplug', 'protobuf']).optional(),
+  sparkplug: z
+    .object({ metrics: z.int(), gaps: z.int(), rebirths: z.int() })
+    .optional()
+    .describe('Decoded metrics, gaps in `seq` and requests for a new birth, since the start.'),
   isStored: z.boolean().describe('False for a flow of the configuration, which is read-only.'),
   state: z.enum(flowStates),
   waitingMessages: z.int(),
@@ -67,7 +72,7 @@ const trial = z.object({
   records: z
     .array(z.object({ to: z.string(), key: z.string(), payload: z.string() }))
     .optional()
-    .describe('All records, if the rule has `each`.'),
+    .describe('All records, if the rule has `each` or decodes Sparkplug.'),
 });
 
 function sampleOf(
@@ -172,6 +177,33 @@ export const flowRoutes: readonly Route[] = [
       const run = await refusable(settingsOf(system).flowTrial(name, flow));
       const sample = given ? sampleOf(system, given) : latestMessage(system, name, `${flow.from}`);
       return { message: shownSample(sample), ...(await done(Promise.resolve(sample).then(run))) };
+    },
+  }),
+  route({
+    method: 'post',
+    path: '/flows/decode',
+    summary: 'Decodes payloads with the type of the first Protobuf flow that reads their topic.',
+    scope: 'read',
+    body: z.strictObject({
+      messages: z
+        .array(z.strictObject({ topic: z.string(), payloadBase64: z.base64() }))
+        .max(50)
+        .refine(
+          all => all.reduce((sum, one) => sum + one.payloadBase64.length, 0) <= 65_536,
+          'the payloads have more than 64 KiB of base64 together',
+        ),
+    }),
+    answer: z.object({
+      items: z.array(text).describe('JSON for each message; null if no flow can decode it.'),
+    }),
+    run({ body, skipAudit }, system) {
+      skipAudit();
+      const flows = flowsOf(system);
+      const items = body.messages.map(
+        ({ topic, payloadBase64 }) =>
+          flows?.decoded?.(topic, Buffer.from(payloadBase64, 'base64')) ?? null,
+      );
+      return { items };
     },
   }),
   putSetting('flows', 'Stores a flow and starts it. A changed flow keeps its waiting messages.'),
@@ -287,7 +319,9 @@ export const flowRoutes: readonly Route[] = [
       const sample = body.message ? sampleOf(system, body.message) : flows.latestMessage(name);
       if (sample === null) throw new Problem(409, 'the flow has not read a message yet; give one');
       const result = await done(
-        Promise.resolve().then(() => flows.test(name, body.rule ?? {}, sample)),
+        Promise.resolve().then(() =>
+          (flows.trial ?? flows.test).call(flows, name, body.rule ?? {}, sample),
+        ),
       );
       return { message: shownSample(sample), ...result };
     },

@@ -3,6 +3,7 @@ import type { Bans } from '../admission/bans.ts';
 import type { AttributeTable } from '../attributes/attribute-table.ts';
 import type { Durability } from '../durable/durability.ts';
 import type { Retained } from '../retained/retained.ts';
+import type { OtherHomes } from '../routing/other-homes.ts';
 import type { Router } from '../routing/router.ts';
 import type { Session } from '../session/session.ts';
 import type { SessionTable } from '../session/session-table.ts';
@@ -17,5 +18,6 @@ export interface InspectContext {
   readonly admission: { readonly bans: Bans };
   readonly router: Router;
   readonly retained: Retained;
+  readonly homes: OtherHomes | null;
   readonly durability: Durability | null;
 }

@@ -188,6 +188,21 @@ export class Inspector {
     };
   }
 
+  /** Like {@link retainedMessage}, but asks the topic's home. Rejects if that does not answer. */
+  async findRetained(topic: string): Promise<RetainedInfo | undefined> {
+    const { homes, clock } = this.#context;
+    const search = homes?.isAlone === false ? homes.searchRetained(topic, () => {}) : null;
+    if (search === null) return this.retainedMessage(topic);
+    try {
+      await search.prefetch();
+      const { value } = search.next();
+      if (typeof value === 'string') throw new Error(`the home of ${topic} does not answer`);
+      return value ? retainedInfo(value, clock) : undefined;
+    } finally {
+      search.return();
+    }
+  }
+
   retainedMessage(topic: string): RetainedInfo | undefined {
     const { retained, clock } = this.#context;
     const message = retained.get(topic);

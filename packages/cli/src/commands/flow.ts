@@ -1,6 +1,7 @@
 /** `godwit flow test`: shows what a flow makes of a sample message. It needs no running server. */
+import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
-import { tryFlow } from '@godwit/flows';
+import { tryDecoding } from '@godwit/flows';
 import type { QoS } from '@godwit/protocol';
 import { systemClock } from '@godwit/runtime';
 import { loadConfig } from '@godwit/server';
@@ -19,6 +20,7 @@ interface Values {
   readonly qos: QoS;
   readonly retain?: boolean;
   readonly user?: readonly string[];
+  readonly birth?: string;
   readonly json?: boolean;
 }
 
@@ -39,6 +41,7 @@ export function flowCommand(): CliCommand {
     .option('-q, --qos <qos>', 'QoS of the message', qos, 0 as QoS)
     .option('-r, --retain', 'the message is retained')
     .option('--user <name=value>', 'a user property; repeatable', append)
+    .option('--birth <file>', 'Sparkplug: the payload of the birth that names the metrics')
     .option('--json', 'print the result as JSON')
     .action((name: string, payload: string, values: Values) => {
       chosen = () => test(name, payload, values);
@@ -59,13 +62,20 @@ async function test(name: string, text: string, values: Values): Promise<number>
     values.user ?? [],
     given => new UsageError(`--user ${given}: expected name=value`),
   );
-  const trial = tryFlow(config, flow, {
+  if (values.birth !== undefined && flow.decode !== 'sparkplug') {
+    throw new UsageError('--birth needs a flow with decode = "sparkplug"');
+  }
+  const birth = values.birth === undefined ? undefined : await readFile(values.birth);
+  const message = {
     topic,
     payload: text === '-' ? await buffer(process.stdin) : Buffer.from(text),
     qos: values.qos,
     retain,
     properties: { userProperties: Object.entries(user) },
     timeMs: systemClock.wallMs(),
+  };
+  const trial = await tryDecoding(config, flow, message, birth).catch(error => {
+    throw error instanceof RangeError ? new UsageError(error.message) : error;
   });
   if (values.json) print(trial);
   else if (trial.result === 'sent') {

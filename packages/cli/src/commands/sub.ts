@@ -17,10 +17,11 @@ import { formatterOf, type OutputValues } from '../format/formatter.ts';
 import { type ReconnectValues, reconnectingClient } from '../reconnection.ts';
 import { onStopSignals } from '../stop-signals.ts';
 import { UsageError } from '../usage-error.ts';
+import type { DecodeValues, Decoding } from './sub-decoding.ts';
 import { Printer } from './sub-printer.ts';
 import { RetainedRemover } from './sub-remover.ts';
 
-interface Values extends ConnectionValues, OutputValues, ReconnectValues {
+interface Values extends ConnectionValues, DecodeValues, OutputValues, ReconnectValues {
   readonly topic?: readonly string[];
   readonly unsubscribe?: readonly string[];
   readonly filterOut?: readonly string[];
@@ -56,6 +57,14 @@ export function subCommand(): CliCommand {
       .option('-v, --verbose', 'print the topic before the payload')
       .option('-F, --format <format>', "print in this format, as '%I %t %p'")
       .addOption(new Option('-o, --output <form>', 'one object a line').choices(['json']))
+      .addOption(
+        new Option('--decode <format>', 'print payloads as JSON').choices([
+          'sparkplug',
+          'protobuf',
+        ]),
+      )
+      .option('--proto <file>', 'the .proto file for --decode protobuf')
+      .option('--type <name>', 'the full name of the message in that file')
       .option('--pretty', 'JSON over several lines')
       .option('-N, --omit-newline', 'no end of line after a message'),
   );
@@ -76,7 +85,10 @@ async function subscribe(values: Values, clock: Clock): Promise<number> {
       `${JSON.stringify(wrong)} is not a topic filter; + stands for a whole level, and # for the last levels, as in -t 'house/+/lamp/#'`,
     );
   }
-  const print = formatterOf(values, clock);
+  const format = formatterOf(values, clock);
+  const decodes = (values.decode ?? values.proto ?? values.type) !== undefined;
+  const decoding = decodes ? await (await import('./sub-decoding.ts')).decodingOf(values) : null;
+  const print = (message: Message): Uint8Array => format(decoding?.decoded(message) ?? message);
   const client = reconnectingClient('godwit sub', url, options, values);
   const remover = values.removeRetained ? new RetainedRemover(client) : undefined;
   const close = async (): Promise<void> => {
@@ -102,7 +114,7 @@ async function subscribe(values: Values, clock: Clock): Promise<number> {
     if (timeout !== undefined) timer ??= clock.after(timeout, () => end(ExitCode.timedOut));
   });
   try {
-    await receive(client, filters, unsubscribe, values, printer);
+    await receive(client, filters, unsubscribe, values, printer, decoding);
   } catch (error) {
     if (exitCode === undefined) throw error;
   } finally {
@@ -121,6 +133,7 @@ async function receive(
   unsubscribe: readonly string[],
   values: Values,
   printer: Printer,
+  decoding: Decoding | null,
 ): Promise<void> {
   const debug = debugTo(values.debug === true ? process.stderr : undefined);
   // Also print messages from the session's earlier subscriptions.
@@ -131,6 +144,8 @@ async function receive(
     };
     printer.take(message).then(settle, enough.reject);
   });
+  // Further subscriptions would stay in a stored session, and a later run would print their messages.
+  if (values.disableCleanSession !== true) await decoding?.prepare?.(client, filters);
   const { qos, retainAsPublished } = values;
   const userProperties = values.property?.subscribe.userProperties;
   const subscription =

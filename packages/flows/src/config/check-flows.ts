@@ -1,4 +1,4 @@
-/** Checks remotes and flows without I/O. */
+/** Checks remotes and flows. Only {@link checkProtoFiles} does I/O. */
 import { isValidTopicName, parseTopicFilter } from '@godwit/protocol';
 import { nearest } from '@godwit/runtime';
 import type { RemoteKind, Role, TargetOptions } from '../remotes/remote.ts';
@@ -61,6 +61,47 @@ export function checkFlows(settings: FlowsSettings): FlowFault[] {
   return [{ path: ['flows', `${flows.findIndex(({ name }) => name === loop[0])}`], message }];
 }
 
+/** Loads the `.proto` files of flows that have passed {@link checkFlows}. */
+export async function checkProtoFiles({ flows = [] }: FlowsSettings): Promise<FlowFault[]> {
+  const faults: FlowFault[] = [];
+  for (const [index, { decode, proto, type }] of flows.entries()) {
+    if (decode !== 'protobuf' || proto === undefined || type === undefined) continue;
+    const { loadProtoType, ProtoError } = await import('../decode/proto-file.ts');
+    try {
+      await loadProtoType(proto, type);
+    } catch (error) {
+      if (!(error instanceof ProtoError)) throw error;
+      faults.push({ path: ['flows', `${index}`, error.key], message: error.reason });
+    }
+  }
+  return faults;
+}
+
+function* decodeFaults(flow: FlowSettings): Generator<FlowFault> {
+  const { decode, rebirth, from } = flow;
+  for (const key of ['proto', 'type'] as const) {
+    if (decode === 'protobuf' && flow[key] === undefined) {
+      yield { path: ['decode'], message: `"protobuf" needs the key ${key}` };
+    } else if (decode !== 'protobuf' && flow[key] !== undefined) {
+      yield { path: [key], message: 'only a flow with decode = "protobuf" has this key' };
+    }
+  }
+  const { remote, place } = parseEndpoint(from);
+  if (rebirth !== undefined && decode !== 'sparkplug') {
+    yield { path: ['rebirth'], message: 'only a flow with decode = "sparkplug" has this key' };
+  } else if (rebirth && remote !== null) {
+    yield { path: ['rebirth'], message: 'a flow cannot command the nodes of a remote' };
+  }
+  if (decode !== 'sparkplug' || remote !== null) return;
+  // A flow that reads data but no births would keep old names after a rebirth.
+  if (!/^(#|(spBv1\.0|\+)\/(#|[^/]+\/(#|\+\/(#|[^/]+\/#))))$/.test(place)) {
+    const message =
+      'Sparkplug needs all messages of a node: spBv1.0/#, spBv1.0/GROUP/# or ' +
+      'spBv1.0/GROUP/+/NODE/#; choose among them with when';
+    yield { path: ['from'], message };
+  }
+}
+
 function* remoteFaults(name: string, remote: RemoteSettings): Generator<FlowFault> {
   if (!validName.test(name)) yield { path: [], message: nameRule };
   if (name === 'local') yield { path: [], message: 'the name "local" stands for this broker' };
@@ -91,6 +132,7 @@ function* flowFaults(flow: FlowSettings, settings: FlowsSettings): Generator<Flo
   }
   const message = endFault(flow.from, parseEndpoint(flow.from).place, 'source', settings);
   if (message !== null) yield { path: ['from'], message };
+  yield* decodeFaults(flow);
   yield* optionFaults(flow, remoteOf(settings, flow.to));
   for (const key of ['to', 'each', 'when', 'payload', 'key', 'changed'] as const) {
     try {

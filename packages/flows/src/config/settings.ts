@@ -1,5 +1,6 @@
 /** Remotes and flows as the configuration states them. The configuration reference explains each key. */
 import type { ReaderBounds, ReaderOptions } from '@godwit/broker';
+import type { DecodeSettings } from '../decode/decoder.ts';
 import type { TargetOptions } from '../remotes/remote.ts';
 import { parseEndpoint } from '../rules/endpoint.ts';
 import type { RuleSettings } from '../rules/rule.ts';
@@ -19,7 +20,11 @@ export interface RemoteSettings {
   readonly stateTopic?: string | undefined;
 }
 
-export interface FlowSettings extends RuleSettings, TargetOptions, Partial<ReaderBounds> {
+export interface FlowSettings
+  extends RuleSettings,
+    DecodeSettings,
+    TargetOptions,
+    Partial<ReaderBounds> {
   readonly name: string;
   readonly from: string;
   readonly everySeconds?: number | undefined;

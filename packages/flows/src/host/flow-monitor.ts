@@ -17,6 +17,9 @@ export interface FlowSample {
   readonly waitingMessages: number;
 }
 
+/** Decoded metrics, gaps in `seq` and requests for a new birth, since the start. */
+export type SparkplugCounts = Record<'metrics' | 'gaps' | 'rebirths', number>;
+
 const samplesMax = 600;
 /** A flow that has dropped messages raises an alarm for this long. */
 const dropAlarmMs = 60_000;
@@ -27,6 +30,7 @@ export class FlowMonitor {
   /** The ends that have reported in this run; null for an end that works. */
   readonly ends: Map<Role, (Outage & { readonly retryAtMs: number }) | null> = new Map();
   lastError: { readonly message: string; readonly atMs: number } | null = null;
+  readonly sparkplug: SparkplugCounts = { metrics: 0, gaps: 0, rebirths: 0 };
   #stuck: DeadLetter | null = null;
   readonly #counts: FlowCounts = { done: 0, filtered: 0, dead: 0, dropped: 0, loop: 0 };
   readonly #reader: Reader;

@@ -4,10 +4,11 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Reader } from '@godwit/broker';
 import { Serializer, sleep } from '@godwit/runtime';
 import { defaultBytesMax, type FlowSettings, readerOf } from '../config/settings.ts';
+import type { ProtobufDecoder } from '../decode/protobuf-decoder.ts';
 import type { DeadLetter, FlowCounts, FlowJob, FlowRunner, Outage } from '../run/flow-port.ts';
 import { decodeMessage } from '../run/queued-message.ts';
 import type { DeadLetters } from './dead-letters.ts';
-import { type FlowLog, FlowMonitor } from './flow-monitor.ts';
+import { type FlowLog, FlowMonitor, type SparkplugCounts } from './flow-monitor.ts';
 import { type FlowHost, type FlowParts, ReaderPort } from './reader-port.ts';
 import type { SavedFlow } from './saved-state.ts';
 
@@ -37,6 +38,10 @@ export interface FlowStatus
   readonly deadBytes: number;
   readonly stuck: StuckMessage | null;
   readonly counts: FlowCounts;
+  /** Present if the flow has this key. */
+  readonly decode?: FlowSettings['decode'];
+  /** Present if the flow decodes Sparkplug. */
+  readonly sparkplug?: Readonly<SparkplugCounts>;
   readonly error: string | null;
   readonly lastError: FlowMonitor['lastError'];
   readonly retryInSeconds: number | null;
@@ -55,6 +60,8 @@ export class Flow {
   settings: FlowSettings | null = null;
   /** Why the flow cannot run with the configuration in use; null if it can. */
   fault: string | null = null;
+  /** The decoder for viewing; null unless the flow decodes Protobuf and its files could be loaded. */
+  protobuf: ProtobufDecoder | null = null;
   readonly #saved: SavedFlow;
   readonly #runner: FlowRunner;
   readonly #turns = new Serializer();
@@ -73,6 +80,7 @@ export class Flow {
       log,
       reader,
       dead,
+      births: null,
       monitor: new FlowMonitor(reader, host.clock, log),
       sentUpTo: reader.stats.lastNumber,
       latest: null,
@@ -150,6 +158,7 @@ export class Flow {
       payload = null,
       key = null,
       changed = null,
+      decode,
       bytesMax = defaultBytesMax,
     } = this.settings ?? {};
     const { waitingMessages, waitingBytes } = reader.stats;
@@ -174,6 +183,8 @@ export class Flow {
       deadBytes: dead.bytes,
       stuck: monitor.stuck && shown(monitor.stuck),
       counts: monitor.counts,
+      ...(decode && { decode }),
+      ...(decode === 'sparkplug' && { sparkplug: { ...monitor.sparkplug } }),
       error: this.fault ?? this.#saved.pauseReason ?? outage?.message ?? null,
       lastError: monitor.lastError,
       retryInSeconds: outage

@@ -1,5 +1,6 @@
 /** All flows of one broker: follows the configuration, and does what operators ask for. */
 import type { Broker } from '@godwit/broker';
+import { topicMatchesFilter } from '@godwit/protocol';
 import {
   type Clock,
   type Random,
@@ -15,6 +16,7 @@ import { hideSecret, readRemote } from '../config/read-remote.ts';
 import { parseRemoteUrl } from '../config/remote-address.ts';
 import {
   allFlows,
+  type FlowSettings,
   type FlowsInUse,
   type FlowsSettings,
   type RemoteSettings,
@@ -22,9 +24,11 @@ import {
   remoteOf,
   shownToOf,
 } from '../config/settings.ts';
-import { type Trial, tryFlow } from '../config/try-flow.ts';
+import { type Trial, tryDecoding, tryFlow } from '../config/try-flow.ts';
+import type { BirthSource } from '../decode/decoder.ts';
 import type { RemoteConfig } from '../remotes/remote.ts';
-import type { Endpoint } from '../rules/endpoint.ts';
+import { type Endpoint, parseEndpoint } from '../rules/endpoint.ts';
+import { formatJson } from '../rules/exact-json.ts';
 import type { RuleTexts } from '../rules/rule.ts';
 import type { FlowMessage } from '../rules/variables.ts';
 import type { FlowJob, FlowRunner } from '../run/flow-port.ts';
@@ -34,7 +38,7 @@ import { DeadLetters, type StoredLetter } from './dead-letters.ts';
 import { Flow, type FlowStatus } from './flow.ts';
 import { alarmsOf, type FlowAlarm } from './flow-alarms.ts';
 import type { FlowLog, FlowSample } from './flow-monitor.ts';
-import type { FlowHost } from './reader-port.ts';
+import { certificateOf, type FlowHost } from './reader-port.ts';
 import { SavedState } from './saved-state.ts';
 import { StateTopics } from './state-topics.ts';
 
@@ -51,6 +55,9 @@ export interface FlowsOptions {
   /** Replaces the worker thread. */
   readonly runner?: FlowRunner;
 }
+
+/** Viewing runs in the broker's thread, so it decodes fewer values than a flow. */
+const viewedValuesMax = 5000;
 
 const copyAdvice =
   'the data was copied, restored or moved; run "godwit ctl flows continue" if this broker ' +
@@ -125,6 +132,7 @@ export class Flows {
             ),
         );
       }
+      for (const flow of flows) await this.#prepareDecoding(flow, wanted.get(flow.name), settings);
       this.#settings = settings;
       for (const entry of Object.entries(settings.remotes ?? {})) this.#knownRemotes.set(...entry);
       this.#flows.clear();
@@ -136,6 +144,7 @@ export class Flows {
       // On a full disk each flow reports the error and tries again.
       await this.#host.state.save().catch(() => {});
       await this.#assignJobs();
+      await this.#deleteUnusedBirths();
     });
   }
 
@@ -208,6 +217,41 @@ export class Flows {
     return tryFlow(this.#settings, { ...settings, ...changes }, message);
   }
 
+  /** Like {@link test}, and also for a flow with `decode`. */
+  async trial(name: string, changes: Partial<RuleTexts>, message: FlowMessage): Promise<Trial> {
+    const { settings } = this.#get(name);
+    if (settings?.decode === undefined) return this.test(name, changes, message);
+    const flow = { ...settings, ...changes };
+    return await tryDecoding(this.#settings, flow, message, this.birthsFor(flow, message));
+  }
+
+  /** The births for a trial: those that a flow of this name knows, and the broker's certificates. */
+  birthsFor(flow: FlowSettings, { topic: tried }: FlowMessage): BirthSource {
+    const [, group, , name] = tried.split('/');
+    const settled = { number: 0, timeMs: 0 };
+    return {
+      births: async () => {
+        const stored = await this.#flows.get(flow.name)?.parts.births?.current();
+        return {
+          events: stored?.events.filter(({ node }) => node === `${group}/${name}`) ?? [],
+          settled,
+        };
+      },
+      certificate: topic => certificateOf(this.#host.broker, flow, topic),
+    };
+  }
+
+  /** A payload as JSON, by the first Protobuf flow that reads its topic; null if that fails. */
+  decoded(topic: string, payload: Uint8Array): string | null {
+    const flow = this.#flows.values().find(({ protobuf, settings }) => {
+      if (protobuf === null || settings === null) return false;
+      const { remote, place } = parseEndpoint(settings.from);
+      return remote === null && topicMatchesFilter(topic, place);
+    });
+    const decoded = flow?.protobuf!.decode({ payload, retain: false }, viewedValuesMax);
+    return decoded?.result === 'decoded' ? formatJson(decoded.values[0].payload) : null;
+  }
+
   /** Lets copied data flow: as the same broker (`continue`), or with an identity of its own (`new`). */
   decide(decision: 'continue' | 'new'): Promise<void> {
     return this.#turns.run(async () => {
@@ -240,6 +284,7 @@ export class Flows {
       await flow.parts.dead.clear();
       await broker.readers.remove(name);
       this.#flows.delete(name);
+      await this.#deleteUnusedBirths();
       return saved.source;
     });
     return source === null || this.isCopy ? null : this.#endSession(name, source);
@@ -260,6 +305,37 @@ export class Flows {
     }
   }
 
+  async #prepareDecoding(
+    flow: Flow,
+    wanted: FlowSettings | undefined,
+    { flows = [] }: FlowsInUse,
+  ): Promise<void> {
+    if (wanted?.decode === 'sparkplug' && flow.parts.births === null) {
+      const { BirthLog } = await import('./birth-log.ts');
+      const { streams } = this.#options.engine;
+      flow.parts.births = await BirthLog.open(streams!, flow.name, flow.parts.reader);
+    }
+    // A flow that the checks have refused must not read its file.
+    if (wanted?.decode !== 'protobuf' || !flows.includes(wanted)) flow.protobuf = null;
+    else {
+      const { openProtobuf } = await import('../decode/protobuf-decoder.ts');
+      // The run reads the files itself, and reports what is wrong with them.
+      flow.protobuf = await openProtobuf(wanted.proto!, wanted.type!).catch(() => null);
+    }
+  }
+
+  /** A flow that reads on without decoding misses births, so the ones that it knew would mislead. */
+  async #deleteUnusedBirths(): Promise<void> {
+    const streams = this.#options.engine.streams!;
+    const isUnused = (flow: Flow | undefined): boolean =>
+      flow === undefined || (flow.settings !== null && flow.settings.decode !== 'sparkplug');
+    for (const flow of this.#flows.values()) if (isUnused(flow)) flow.parts.births = null;
+    for (const name of await streams.names()) {
+      if (!name.startsWith('births-') || !isUnused(this.#flows.get(name.slice(7)))) continue;
+      await (await streams.open(name, 1024 * 1024)).trim(Number.MAX_SAFE_INTEGER);
+    }
+  }
+
   #get(name: string): Flow {
     const flow = this.#flows.get(name);
     if (flow === undefined) throw new RangeError(`there is no flow ${JSON.stringify(name)}`);
@@ -270,7 +346,7 @@ export class Flows {
     await Promise.all(this.#flows.values().map(flow => flow.assign(this.#jobOf(flow))));
   }
 
-  #jobOf({ settings: flow, fault }: Flow): FlowJob | null {
+  #jobOf({ settings: flow, fault, protobuf }: Flow): FlowJob | null {
     if (flow === null || fault !== null || this.#isClosed || this.isCopy) return null;
     const settings = this.#settings;
     const source = remoteOf(settings, flow.from) ?? null;
@@ -286,6 +362,7 @@ export class Flows {
       isOneWay: isOneWay(flow, settings),
       conflicts: idConflictsOf(flow, settings),
       brokerId,
+      protoDigest: protobuf?.digest,
     };
   }
 

@@ -2,10 +2,12 @@
 import type { Broker, MessageInit, PublishedDurably, ReadBatch, Reader } from '@godwit/broker';
 import { type Clock, sleep } from '@godwit/runtime';
 import { defaultBytesMax, type FlowSettings } from '../config/settings.ts';
+import type { StoredBirths } from '../decode/decoder.ts';
 import type { BatchBounds, Position, Role } from '../remotes/remote.ts';
 import { parseEndpoint } from '../rules/endpoint.ts';
 import type { DeadLetter, FlowCounts, FlowPort, Outage, Start } from '../run/flow-port.ts';
 import { decodeMessage } from '../run/queued-message.ts';
+import type { BirthLog } from './birth-log.ts';
 import type { DeadLetters } from './dead-letters.ts';
 import type { FlowLog, FlowMonitor } from './flow-monitor.ts';
 import type { SavedState } from './saved-state.ts';
@@ -27,6 +29,8 @@ export interface FlowParts extends FlowHost {
   readonly reader: Reader;
   readonly dead: DeadLetters;
   readonly monitor: FlowMonitor;
+  /** Null unless the flow decodes Sparkplug. */
+  births: BirthLog | null;
   /** The highest number that the target can have got from this data. */
   sentUpTo: number;
   /** The last message that was read, unless it was large. */
@@ -41,6 +45,18 @@ const latestBytesMax = 65_536;
 const stepMessagesMax = 5000;
 const stepBytesMax = 1024 * 1024;
 
+/** The certificate for the topic of a birth. This broker has none for the nodes of a remote. */
+export async function certificateOf(
+  broker: Broker,
+  { from }: FlowSettings,
+  topic: string,
+): Promise<Uint8Array | null> {
+  if (parseEndpoint(from).remote !== null) return null;
+  const found = await broker.inspector.findRetained(`$sparkplug/certificates/${topic}`);
+  // Without the copy, the buffer around the payload would be cloned for the flows' thread.
+  return found === undefined ? null : new Uint8Array(found.payload);
+}
+
 export class ReaderPort implements FlowPort {
   readonly #parts: FlowParts;
   readonly #flow: FlowSettings;
@@ -48,6 +64,7 @@ export class ReaderPort implements FlowPort {
   /** Ends the reads of the current connection. */
   #reads = new AbortController();
   #warnedAt = -1;
+  #connection = 0;
 
   constructor(parts: FlowParts, flow: FlowSettings, stop: AbortSignal) {
     this.#parts = parts;
@@ -65,6 +82,7 @@ export class ReaderPort implements FlowPort {
     this.#stop.throwIfAborted();
     this.#reads.abort();
     this.#reads = new AbortController();
+    const connection = ++this.#connection;
     reader.again();
     if (stored !== undefined) this.#compare(stored);
     await state.save();
@@ -74,6 +92,7 @@ export class ReaderPort implements FlowPort {
     this.#parts.isResumed = false;
     return {
       epoch,
+      connection,
       isIdle: waitingMessages === 0,
       lastNumber,
       isResumed,
@@ -133,11 +152,35 @@ export class ReaderPort implements FlowPort {
     upTo: number,
     counts: Partial<FlowCounts>,
     written: [string, number][],
+    progress?: Parameters<FlowPort['done']>[3],
   ): Promise<void> {
-    const { dead, reader, monitor } = this.#parts;
+    const { dead, reader, monitor, births } = this.#parts;
     if (written.length > 0) await dead.noteWritten(written);
-    reader.done(upTo);
+    if (progress === undefined) reader.done(upTo);
+    else {
+      // A newer connection has loaded the births already, so it has to see these messages too.
+      if (progress.connection !== this.#connection || this.#reads.signal.aborted) return;
+      await births!.done(upTo, progress.events);
+      monitor.sparkplug.metrics += progress.metrics;
+      monitor.sparkplug.gaps += progress.gaps;
+    }
     monitor.count(counts);
+  }
+
+  births(): Promise<StoredBirths> {
+    return this.#parts.births!.current();
+  }
+
+  certificate(topic: string): Promise<Uint8Array | null> {
+    return certificateOf(this.#parts.broker, this.#flow, topic);
+  }
+
+  async askForBirths(commands: readonly MessageInit[]): Promise<void> {
+    const { count } = await this.publish(commands);
+    this.#parts.monitor.sparkplug.rebirths += count;
+    for (const { topic } of commands.slice(0, count)) {
+      this.#parts.log('info', 'asked a node for a new birth', { topic });
+    }
   }
 
   add(messages: readonly MessageInit[]): Promise<number> {

@@ -5,7 +5,7 @@ import { parseEndpoint } from './endpoint.ts';
 import { entriesOf, formatJson, formatText, isJsonObject, resultLengthMax } from './exact-json.ts';
 import { Expression, MissingFieldError, RuleSyntaxError } from './expression.ts';
 import { parseTemplate, shapeOf, type Template } from './template.ts';
-import { type FlowMessage, Variables } from './variables.ts';
+import { type DecodedValue, type FlowMessage, Variables } from './variables.ts';
 
 /** The keys of a flow that hold expressions. */
 export interface RuleTexts {
@@ -20,6 +20,7 @@ export interface RuleTexts {
 export interface RuleSettings extends RuleTexts {
   /** Replaces the retain flag of each message. */
   readonly retain?: boolean | undefined;
+  readonly decode?: 'sparkplug' | 'protobuf' | undefined;
 }
 
 /** One record that a rule has made. */
@@ -35,6 +36,8 @@ export interface Sent {
   readonly properties: PublishProperties;
   /** The value of `changed` as JSON; null without that key, and for a deletion. */
   readonly changed: string | null;
+  /** The record says that a value is no longer current, so `changed` and `everySeconds` let it pass. */
+  readonly isStale: boolean;
 }
 
 /** A message is sent as one or more records, or as none. */
@@ -42,7 +45,16 @@ export type Verdict =
   | { readonly result: 'sent'; readonly records: readonly Sent[] }
   | { readonly result: 'filtered' | 'dead'; readonly reason: string };
 
+/** The records of a message so far. */
+interface Made {
+  readonly records: Sent[];
+  bytes: number;
+}
+
 const itemsMax = 20_000;
+/** Upper bound on the records of one message. The death of a large Sparkplug node has many. */
+export const recordsMax = 200_000;
+const undecoded: readonly DecodedValue[] = [{ payload: undefined }];
 
 export class Rule {
   readonly template: Template;
@@ -50,6 +62,8 @@ export class Rule {
   readonly shape: string;
   /** The place is an MQTT topic, here or at a remote. */
   readonly isTopic: boolean;
+  readonly isSparkplug: boolean;
+  readonly #decodes: boolean;
   readonly #replaces: boolean;
   readonly #retain: boolean | undefined;
   readonly #escape: ((value: string) => string) | undefined;
@@ -67,16 +81,19 @@ export class Rule {
     const hasItems = Boolean(settings.each);
     const compile = (key: keyof RuleTexts, text = settings[key]): Expression | null =>
       text ? new Expression(key, text, 0, hasItems && key !== 'each') : null;
+    const wholeValue = hasItems ? 'item' : settings.decode && 'payload';
     const { place } = parseEndpoint(settings.to);
     this.template = parseTemplate(place, settings.to.length - place.length, hasItems);
     this.shape = shapeOf(this.template);
     this.isTopic = kind === null || kind.schemes.includes('mqtt');
     this.#replaces = kind?.replaces?.(this.shape) ?? false;
+    this.isSparkplug = settings.decode === 'sparkplug';
+    this.#decodes = settings.decode !== undefined;
     this.#retain = settings.retain;
     this.#escape = kind?.escape;
     this.#each = compile('each');
     this.#when = compile('when');
-    this.#payload = compile('payload', settings.payload || (hasItems ? 'item' : ''));
+    this.#payload = compile('payload', settings.payload || wholeValue);
     this.#key = compile('key');
     this.#changed = compile('changed');
     if (this.#when !== null && !['bool', 'dyn'].includes(this.#when.type)) {
@@ -96,56 +113,83 @@ export class Rule {
     return this.#replaces || (this.isTopic && (this.#retain ?? retain));
   }
 
-  /** Whether the message deletes a retained message. */
+  /** Whether the message deletes a retained message. An empty Protobuf message has its defaults. */
   isDeletion({ retain, payload }: FlowMessage): boolean {
-    return payload.length === 0 && (retain || this.#retain === true);
+    return payload.length === 0 && (retain || (this.#retain === true && !this.#decodes));
   }
 
-  apply(message: FlowMessage): Verdict {
-    const variables = new Variables(message);
+  /**
+   * If one value or item fails, the whole message does, so that a retry repeats no other record.
+   * @param values what `decode` has made of the message
+   */
+  apply(message: FlowMessage, values: readonly DecodedValue[] = undecoded): Verdict {
+    const made: Made = { records: [], bytes: 0 };
+    let reason: string | null = null;
     try {
-      if (this.#each !== null) return this.#applyToItems(message, variables);
-      const reason = this.#mismatch(message, variables);
-      if (reason !== null) return { result: 'filtered', reason };
-      return { result: 'sent', records: [this.#send(message, variables)] };
+      for (const value of values) {
+        const variables = new Variables(message, value.payload);
+        if (this.#each !== null) reason = this.#applyToItems(message, variables, value, made);
+        else {
+          reason = this.#mismatch(message, variables);
+          if (reason === null) this.#add(made, this.#send(message, variables, value));
+        }
+      }
     } catch (error) {
       return { result: 'dead', reason: (error as Error).message };
     }
+    if (made.records.length > 0) return { result: 'sent', records: made.records };
+    return { result: 'filtered', reason: reason ?? 'each: there is no item' };
   }
 
-  /** The keys of a dead letter: the topic, if `key` fails too. */
-  keysOf(message: FlowMessage): string[] {
-    const variables = new Variables(message);
-    const keyOf = (): string => this.#key?.evaluate(variables, formatText) ?? message.topic;
+  /** The keys of a dead letter: {@link fallbackKey}, if `decode` or `key` fails too. */
+  keysOf(message: FlowMessage, values?: readonly DecodedValue[]): string[] {
     const keys = new Set<string>();
     try {
-      if (!this.#key?.readsItem) keys.add(keyOf());
-      else for (const _ of this.#items(variables)) keys.add(keyOf());
+      for (const { payload, key = message.topic } of values ?? (this.#decodes ? [] : undecoded)) {
+        const variables = new Variables(message, payload);
+        const keyOf = (): string => this.#key?.evaluate(variables, formatText) ?? key;
+        if (!this.#key?.readsItem) keys.add(keyOf());
+        else for (const _ of this.#items(variables)) keys.add(keyOf());
+        if (keys.size > recordsMax) throw new RangeError('there are too many keys');
+      }
     } catch {
-      keys.add(message.topic);
+      keys.add(this.fallbackKey(message));
     }
-    return keys.size === 0 ? [message.topic] : [...keys];
+    return keys.size === 0 ? [this.fallbackKey(message)] : [...keys];
   }
 
-  /** If one item fails, the whole message does, so that a retry repeats no other item. */
-  #applyToItems(message: FlowMessage, variables: Variables): Verdict {
-    if (this.isDeletion(message))
-      return { result: 'filtered', reason: 'each: a deletion has no items' };
+  /** Stands for the keys of a message that cannot be read: its topic, or its Sparkplug node. */
+  fallbackKey({ topic }: FlowMessage): string {
+    return this.isSparkplug ? topic.split('/', 4).toSpliced(2, 1).join('/') : topic;
+  }
+
+  /** Returns why the last item, or the whole message, is filtered out; else null. */
+  #applyToItems(
+    message: FlowMessage,
+    variables: Variables,
+    value: DecodedValue,
+    made: Made,
+  ): string | null {
+    if (this.isDeletion(message)) return 'each: a deletion has no items';
     const testsItems = this.#when?.readsItem === true;
     let reason = testsItems ? null : this.#mismatch(message, variables);
-    if (reason !== null) return { result: 'filtered', reason };
-    const records: Sent[] = [];
-    let bytes = 0;
+    if (reason !== null) return reason;
     for (const _ of this.#items(variables)) {
       reason = testsItems ? this.#mismatch(message, variables) : null;
-      if (reason !== null) continue;
-      const sent = this.#send(message, variables);
-      records.push(sent);
-      bytes += sent.payload.length + sent.place.length + sent.key.length;
-      if (bytes > resultLengthMax) throw new RangeError('each: the records are larger than 16 MiB');
+      if (reason === null) this.#add(made, this.#send(message, variables, value));
     }
-    if (records.length > 0) return { result: 'sent', records };
-    return { result: 'filtered', reason: reason ?? 'each: there is no item' };
+    return reason;
+  }
+
+  #add(made: Made, sent: Sent): void {
+    made.records.push(sent);
+    if (this.#each === null && !this.isSparkplug) return;
+    const key = this.#each === null ? 'decode' : 'each';
+    made.bytes += sent.payload.length + sent.place.length + sent.key.length;
+    if (made.bytes > resultLengthMax)
+      throw new RangeError(`${key}: the records are larger than 16 MiB`);
+    if (made.records.length > recordsMax)
+      throw new RangeError(`${key}: there are more than ${recordsMax} records`);
   }
 
   /** Sets `item` and `index` for each step of the caller's loop. */
@@ -168,11 +212,13 @@ export class Rule {
     }
   }
 
-  #send(message: FlowMessage, variables: Variables): Sent {
+  #send(message: FlowMessage, variables: Variables, { key: given, age }: DecodedValue): Sent {
     const place = this.#place(variables);
-    const key = this.#key?.evaluate(variables, formatText) ?? message.topic;
-    const throttleKey = this.#each && !this.#key ? `${key}\0${variables.index}` : key;
-    const retain = this.#retain ?? message.retain;
+    const key = this.#key?.evaluate(variables, formatText) ?? given ?? message.topic;
+    let throttleKey = this.#each && !this.#key ? `${key}\0${variables.index}` : key;
+    // A value of the past must neither replace the current one nor hold it back.
+    if (age === 'historical') throttleKey += '\0historical';
+    const retain = age !== 'historical' && (this.#retain ?? message.retain);
     let { payload, properties } = message;
     let changed: string | null = null;
     let byteFields: Sent['byteFields'];
@@ -186,7 +232,8 @@ export class Rule {
         properties = made.isJson ? { ...rest, contentType: 'application/json' } : rest;
       }
     }
-    return { place, key, throttleKey, payload, byteFields, retain, properties, changed };
+    const isStale = age === 'stale';
+    return { place, key, throttleKey, payload, byteFields, retain, properties, changed, isStale };
   }
 
   #place(variables: Variables): string {

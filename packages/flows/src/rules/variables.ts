@@ -14,6 +14,16 @@ export interface FlowMessage {
   readonly timeMs: number;
 }
 
+/** One value of `payload` that the key `decode` has made of a message. */
+export interface DecodedValue {
+  /** Undefined for a deletion. */
+  readonly payload: unknown;
+  /** The key, unless the flow has `key`; by default the topic. */
+  readonly key?: string;
+  /** A `historical` value is never retained. A `stale` one is never throttled. */
+  readonly age?: 'current' | 'historical' | 'stale';
+}
+
 const payloadBytesMax = 1024 * 1024;
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true });
 
@@ -27,7 +37,9 @@ export class Variables {
   readonly #message: FlowMessage;
   #payload: unknown;
 
-  constructor(message: FlowMessage) {
+  /** @param decoded replaces the parsed payload */
+  constructor(message: FlowMessage, decoded?: unknown) {
+    this.#payload = decoded;
     this.topic = message.topic;
     this.retain = message.retain;
     this.#message = message;

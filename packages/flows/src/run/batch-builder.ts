@@ -1,6 +1,7 @@
 /** Turns queued messages into records for the target. */
 import type { ReadBatch } from '@godwit/broker';
 import type { Clock } from '@godwit/runtime';
+import type { Decoded, Decoder } from '../decode/decoder.ts';
 import type { FlowRecord, Position } from '../remotes/remote.ts';
 import type { Rule, Sent } from '../rules/rule.ts';
 import type { Throttle } from '../rules/throttle.ts';
@@ -18,6 +19,8 @@ export interface BuiltRecord extends FlowRecord {
 export interface Failure {
   readonly message: QueuedMessage;
   readonly reason: string;
+  /** No change of the rule would help, so a streak of such failures does not pause the flow. */
+  readonly isCertain?: boolean;
 }
 
 export interface Batch {
@@ -49,9 +52,16 @@ export class BatchBuilder {
   /** The target's position when the connection began; null if it is of another epoch. */
   readonly #stored: Position | null;
   readonly #keepsPositions: boolean;
+  readonly #decoder: Decoder | null;
   #position: Position;
 
-  constructor(parts: RuleParts, start: Start, stored: Position | null | undefined) {
+  constructor(
+    parts: RuleParts,
+    start: Start,
+    stored: Position | null | undefined,
+    decoder: Decoder | null,
+  ) {
+    this.#decoder = decoder;
     this.#parts = parts;
     this.#start = start;
     this.#stored = stored?.epoch === start.epoch ? stored : null;
@@ -64,7 +74,7 @@ export class BatchBuilder {
     return this.#stored !== null && number <= this.#stored.number && timeMs <= this.#stored.timeMs;
   }
 
-  build(parts: readonly ReadBatch[]): Batch {
+  async build(parts: readonly ReadBatch[]): Promise<Batch> {
     const { epoch, buried } = this.#start;
     const batch: Batch = {
       records: [],
@@ -80,7 +90,10 @@ export class BatchBuilder {
         // Without positions the time is the message's own, so a repeat has the same id.
         const timeMs = Math.max(part.timesMs[i], this.#latestMs(number));
         this.#position = { epoch, number, timeMs };
-        if (!buried.has(number)) this.#add(batch, messageAt(part, i));
+        const message = messageAt(part, i);
+        // A birth still names the data after it when it is a dead letter itself.
+        const decoded = this.#decoder && (await this.#decoder.decode(message));
+        if (!buried.has(number)) this.#add(batch, message, decoded);
       }
     }
     batch.upTo = this.#position;
@@ -97,13 +110,23 @@ export class BatchBuilder {
     );
   }
 
-  #add(batch: Batch, message: QueuedMessage): void {
+  #add(batch: Batch, message: QueuedMessage, decoded: Decoded | null): void {
     const { rule, marks } = this.#parts;
-    const verdict = marks.hasReturned(message.properties) ? null : rule.apply(message);
-    if (verdict === null) batch.loop.push(message.number);
-    else if (verdict.result === 'sent') this.#send(batch, message, verdict.records);
+    if (marks.hasReturned(message.properties)) {
+      batch.loop.push(message.number);
+      return;
+    }
+    if (decoded?.result === 'decoded') message.values = decoded.values;
+    const isRefused = decoded !== null && decoded.result !== 'decoded';
+    const verdict = isRefused ? decoded : rule.apply(message, message.values);
+    if (verdict.result === 'sent') this.#send(batch, message, verdict.records);
     else if (verdict.result === 'filtered') batch.filtered.push(message.number);
-    else batch.failed.push({ message, reason: verdict.reason });
+    else
+      batch.failed.push({
+        message,
+        reason: verdict.reason,
+        isCertain: isRefused && rule.isSparkplug,
+      });
   }
 
   #send(batch: Batch, message: QueuedMessage, records: readonly Sent[]): void {
@@ -141,11 +164,11 @@ export class BatchBuilder {
     if (list.length === length) (isEcho ? batch.loop : batch.filtered).push(message.number);
   }
 
-  /** Retries and deletions are never throttled. */
-  #passes(message: QueuedMessage, { throttleKey, changed }: Sent): boolean {
+  /** Retries, deletions and stale values are never throttled. */
+  #passes(message: QueuedMessage, { throttleKey, changed, isStale }: Sent): boolean {
     const { rule, throttle } = this.#parts;
     if (isRetry(message)) return true;
-    if (!rule.isDeletion(message))
+    if (!isStale && !rule.isDeletion(message))
       return throttle.passes(message.number, throttleKey, changed, message.timeMs);
     throttle.forget(throttleKey);
     return true;

@@ -1,4 +1,5 @@
 /** Writes the batches of one connection, stores their dead letters, and releases their messages. */
+import type { Decoder } from '../decode/decoder.ts';
 import type { Position, Target } from '../remotes/remote.ts';
 import { toRemoteError } from '../remotes/remote-error.ts';
 import { digest, evictOldest } from '../rules/throttle.ts';
@@ -15,7 +16,12 @@ export interface BatchWriterParts extends RuleParts {
   readonly port: FlowPort;
   readonly attempt: Attempt;
   readonly histories: Map<string, KeyHistory>;
+  readonly decoder: Decoder | null;
+  /** `Start.connection`. */
+  readonly connection: number;
 }
+
+type Keyed = Pick<BuiltRecord, 'key' | 'message'> & { readonly isFallback?: boolean };
 
 export class BatchWriter {
   readonly #parts: BatchWriterParts;
@@ -80,7 +86,7 @@ export class BatchWriter {
   }
 
   async #release(upTo: number): Promise<void> {
-    const { port, throttle, evidence } = this.#parts;
+    const { port, throttle, evidence, decoder, connection } = this.#parts;
     const { records, present, filtered, loop } = this.#batch;
     const after = this.#releasedUpTo;
     const isDue = (number: number): boolean => number > after && number <= upTo;
@@ -93,7 +99,13 @@ export class BatchWriter {
       loop: loop.filter(isDue).length,
     };
     this.#releasedUpTo = Math.max(after, upTo);
-    await port.done(upTo, counts, this.#noteWritten(written));
+    const progress = decoder?.takeProgress?.(upTo);
+    await port.done(
+      upTo,
+      counts,
+      this.#noteWritten(written),
+      progress && { ...progress, connection },
+    );
     throttle.commit(upTo);
     evidence.forget(upTo);
   }
@@ -126,7 +138,7 @@ export class BatchWriter {
   #letterOf({ message, reason }: Failure): DeadLetter {
     const { rule, attempt } = this.#parts;
     const { number, origin, timeMs, packet } = message;
-    const [key, ...others] = rule.keysOf(message).map(digest);
+    const [key, ...others] = rule.keysOf(message, message.values).map(digest);
     const moreKeys = others.length > 0 && rule.replaces(message) ? others : undefined;
     // Without the copy, the packet's whole batch would be cloned for the broker's thread.
     return {
@@ -144,20 +156,33 @@ export class BatchWriter {
   #outdated({ records, present }: Batch): Failure[] {
     const { rule, histories } = this.#parts;
     if (!records.some(({ message }) => isRetry(message))) return [];
-    const newest = new Map(present.map(({ key, message }) => [key, message.origin]));
-    return records.flatMap(({ key, message }) => {
+    const newest = new Map(this.#keyed(present).map(({ key, message }) => [key, message.origin]));
+    return this.#keyed(records).flatMap(({ key, message, isFallback }) => {
       if (!rule.replaces(message)) return [];
       const written = Math.max(newest.get(key) ?? 0, histories.get(digest(key))?.written ?? 0);
       newest.set(key, Math.max(written, message.origin));
       if (!isRetry(message) || written <= message.origin) return [];
-      return [{ message, reason: 'not retried: its key has a newer value' }];
+      if (!isFallback) return [{ message, reason: 'not retried: its key has a newer value' }];
+      const wasUnread = (histories.get(digest(key))?.dead ?? 0) >= message.origin;
+      return wasUnread ? [{ message, reason: 'not retried: its sender has newer values' }] : [];
+    });
+  }
+
+  /** The records' keys. A message that could not be decoded left only its fallback key. */
+  #keyed(records: readonly BuiltRecord[]): readonly Keyed[] {
+    const { rule, decoder } = this.#parts;
+    if (decoder === null) return records;
+    return records.flatMap((record, at): Keyed[] => {
+      const { message } = record;
+      if (message === records[at - 1]?.message) return [record];
+      return [record, { message, key: rule.fallbackKey(message), isFallback: true }];
     });
   }
 
   #noteWritten(records: readonly BuiltRecord[]): [string, number][] {
     const { rule, histories } = this.#parts;
     const notes = new Map<string, number>();
-    for (const { key, message } of histories.size === 0 ? [] : records) {
+    for (const { key, message } of histories.size === 0 ? [] : this.#keyed(records)) {
       const history = rule.replaces(message) ? histories.get(digest(key)) : undefined;
       if (history === undefined || history.written > Math.min(history.dead, message.origin))
         continue;

@@ -23,7 +23,7 @@ const recordsPerWriteMax = 1000;
 /** After this many failures of a suspect, the next record of its own key may test the target. */
 const triesBeforeOvertaking = 4;
 /** Above the number of records that one message can have. */
-const idsPerMessage = 32_768;
+const idsPerMessage = 262_144;
 
 interface Suspect {
   readonly reason: string;
@@ -53,6 +53,8 @@ export class Evidence {
   readonly #stored = new Set<number>();
   /** Refusals of messages up to this number are no part of a streak. */
   #excusedUpTo = 0;
+  /** The ids of records count from this message, which keeps them below 2^53. */
+  #firstNumber = 0;
 
   /** No record of an unfinished batch has an outcome. */
   get isEmpty(): boolean {
@@ -66,9 +68,15 @@ export class Evidence {
 
   /** Forgets the messages up to `number`, which are done. */
   forget(number: number): void {
+    const end = (number + 1 - this.#firstNumber) * idsPerMessage;
     for (const ids of [this.#suspects, this.#stored]) {
-      for (const id of ids.keys()) if (id < (number + 1) * idsPerMessage) ids.delete(id);
+      for (const id of ids.keys()) if (id < end) ids.delete(id);
     }
+    if (this.isEmpty) this.#firstNumber = Math.max(this.#firstNumber, number);
+  }
+
+  #idOf({ message, index }: BuiltRecord): number {
+    return (message.number - this.#firstNumber) * idsPerMessage + index;
   }
 
   /** Returns null if the messages that the rule has failed on are dead letters. */
@@ -79,7 +87,7 @@ export class Evidence {
       streak.accepted();
       return null;
     }
-    const counted = failed.filter(failure => !this.#isExcused(failure));
+    const counted = failed.filter(failure => !failure.isCertain && !this.#isExcused(failure));
     for (const { message } of counted) streak.refused(message.topic, message.number);
     if (counted.length === 0 || !streak.isLong) return null;
     return { ...counted[0], streak: `the rule failed on ${streak.length} messages in a row` };
@@ -120,7 +128,7 @@ export class Evidence {
     const recovered: BuiltRecord[] = [];
     for (const outcome of outcomes) {
       const record = outcome.record as BuiltRecord;
-      const id = idOf(record);
+      const id = this.#idOf(record);
       if (outcome.reason === undefined) {
         if (this.#noteSuccess(id)) recovered.push(record);
         continue;
@@ -138,7 +146,7 @@ export class Evidence {
   }
 
   isStored(record: BuiltRecord): boolean {
-    return this.#stored.has(idOf(record));
+    return this.#stored.has(this.#idOf(record));
   }
 
   /** The suspects to try again: the oldest one of each key. @param open the records not yet stored */
@@ -210,7 +218,7 @@ export class Evidence {
   }
 
   #suspectOf(record: BuiltRecord): Suspect | undefined {
-    const suspect = this.#suspects.get(idOf(record));
+    const suspect = this.#suspects.get(this.#idOf(record));
     return suspect?.tries ? suspect : undefined;
   }
 
@@ -256,17 +264,13 @@ export class Evidence {
     outcomes: readonly Outcome[],
     batch: readonly BuiltRecord[],
   ): void {
-    const newest = new Map(recovered.map(record => [record.key, idOf(record)]));
+    const newest = new Map(recovered.map(record => [record.key, this.#idOf(record)]));
     const justSent = new Set(outcomes.map(({ record }) => record));
     for (const record of batch) {
-      const isLater = idOf(record) > (newest.get(record.key) ?? Infinity);
-      if (isLater && !justSent.has(record)) this.#stored.delete(idOf(record));
+      const isLater = this.#idOf(record) > (newest.get(record.key) ?? Infinity);
+      if (isLater && !justSent.has(record)) this.#stored.delete(this.#idOf(record));
     }
   }
-}
-
-function idOf({ message, index }: BuiltRecord): number {
-  return message.number * idsPerMessage + index;
 }
 
 export function failureOf({ record, reason = '' }: Outcome): Failure {

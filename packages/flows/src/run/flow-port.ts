@@ -4,6 +4,7 @@
  */
 import type { MessageInit, PublishedDurably, ReadBatch } from '@godwit/broker';
 import type { FlowSettings, RemoteSettings } from '../config/settings.ts';
+import type { BirthSource, DecodeProgress } from '../decode/decoder.ts';
 import type { BatchBounds, Position, Role } from '../remotes/remote.ts';
 
 /** Everything that one run of a flow needs to know. A change of it starts a new run. */
@@ -14,6 +15,8 @@ export interface FlowJob {
   /** Null for this broker. */
   readonly target: RemoteSettings | null;
   readonly brokerId: string;
+  /** Changes with the flow's `.proto` files. */
+  readonly protoDigest?: string | undefined;
   /** Another flow writes to the remote that this one reads from. */
   readonly hasWayBack: boolean;
   /** The flow goes from remote to remote, and no chain of flows leads back to its source. */
@@ -49,6 +52,8 @@ export interface KeyHistory {
 /** Where a new connection to the target starts. */
 export interface Start {
   readonly epoch: string;
+  /** Counts the connections of this run. */
+  readonly connection: number;
   readonly isIdle: boolean;
   /** The number of the newest message. */
   readonly lastNumber: number;
@@ -70,7 +75,7 @@ export interface Outage {
   readonly stuck?: DeadLetter | undefined;
 }
 
-export interface FlowPort {
+export interface FlowPort extends BirthSource {
   /** Goes back to the first message that is not done. @param stored absent if the target keeps none */
   rewind(stored: Position | null | undefined): Promise<Start>;
   /** Waits for messages. Null after a later `rewind` or the end of the run. */
@@ -80,7 +85,14 @@ export interface FlowPort {
   /** Stores dead letters durably. */
   bury(letters: readonly DeadLetter[]): Promise<void>;
   /** Releases the messages up to `upTo`. @param written new values of `KeyHistory.written` */
-  done(upTo: number, counts: Partial<FlowCounts>, written: [string, number][]): Promise<void>;
+  done(
+    upTo: number,
+    counts: Partial<FlowCounts>,
+    written: [string, number][],
+    progress?: DecodeProgress & Pick<Start, 'connection'>,
+  ): Promise<void>;
+  /** Publishes and counts commands that ask Sparkplug nodes for a new birth. */
+  askForBirths(commands: readonly MessageInit[]): Promise<void>;
   /** Queues messages from the source durably. Resolves with how many there was room for. */
   add(messages: readonly MessageInit[]): Promise<number>;
   publish(messages: readonly MessageInit[]): Promise<PublishedDurably>;

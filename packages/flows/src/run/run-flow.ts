@@ -5,7 +5,9 @@
 import type { ReadBatch } from '@godwit/broker';
 import { type Clock, sleep } from '@godwit/runtime';
 import { parseRemoteUrl } from '../config/remote-address.ts';
-import type { RemoteSettings } from '../config/settings.ts';
+import type { FlowSettings, RemoteSettings } from '../config/settings.ts';
+import { openDecoder } from '../decode/decoder.ts';
+import type { Rebirths } from '../decode/rebirths.ts';
 import type { RemoteKind, Source, SourceRecord, Target } from '../remotes/remote.ts';
 import { parseEndpoint } from '../rules/endpoint.ts';
 import { Rule } from '../rules/rule.ts';
@@ -38,11 +40,23 @@ export function localRunner(
   };
 }
 
-function runTarget(run: Run, kind: RemoteKind | null): Promise<void> {
+/** The parts of a flow's target that outlive its connections. */
+interface TargetParts extends RuleParts {
+  readonly flow: FlowSettings;
+  readonly evidence: Evidence;
+  readonly rebirths: Rebirths | null;
+}
+
+async function runTarget(run: Run, kind: RemoteKind | null): Promise<void> {
   const { job, port, clock } = run;
   const rule = new Rule(job.flow, kind);
   const throttle = new Throttle(job.flow.everySeconds);
-  const parts = { rule, throttle, marks: new LoopMarks(job), evidence: new Evidence(), clock };
+  const { flow } = job;
+  const rebirths = flow.rebirth
+    ? new (await import('../decode/rebirths.ts')).Rebirths(clock)
+    : null;
+  const marks = new LoopMarks(job);
+  const parts = { flow, rule, throttle, marks, evidence: new Evidence(), rebirths, clock };
   // An MQTT broker would end the source's connection for a second one with its client identifier.
   const sharesBroker = rule.isTopic && job.source !== null && job.source.url === job.target?.url;
   const name = sharesBroker ? `${job.flow.name}__out` : job.flow.name;
@@ -65,25 +79,33 @@ async function drain(
   target: Target,
   attempt: Attempt,
   port: FlowPort,
-  parts: RuleParts & { readonly evidence: Evidence },
+  parts: TargetParts,
   looksAhead: boolean,
 ): Promise<void> {
   const { signal } = attempt;
   const stored = await target.position?.();
   signal.throwIfAborted();
   const start = await port.rewind(stored);
+  const decoder = await openDecoder(parts.flow, port);
   signal.throwIfAborted();
   if (start.isIdle) attempt.up(false);
   parts.throttle.rollBack();
-  const builder = new BatchBuilder(parts, start, stored);
-  const { histories } = start;
-  const writer = new BatchWriter({ ...parts, target, port, attempt, histories }, stored ?? null);
+  const builder = new BatchBuilder(parts, start, stored, decoder);
+  const { histories, connection } = start;
+  const writer = new BatchWriter(
+    { ...parts, target, port, attempt, histories, decoder, connection },
+    stored ?? null,
+  );
   let isBehind = false;
   const next = async (readUpTo = 0): Promise<Batch | null> => {
     const read = await readFor(target, port, readUpTo);
     if (read.length === 0 || signal.aborted) return null;
     isBehind = read[0].ends.length === batchMessagesMax || read[0].bytes.length > batchBytesMax / 2;
-    return builder.build(read);
+    const batch = await builder.build(read);
+    const unborn = decoder?.endBatch?.();
+    const commands = unborn && !isBehind ? parts.rebirths?.commandsFor(unborn) : undefined;
+    if (commands?.length) await port.askForBirths(commands);
+    return batch;
   };
   let batch = await next(looksAhead ? start.lastNumber : 0);
   if (start.isResumed) parts.evidence.excuse(Math.min(start.lastNumber, batch?.upTo.number ?? 0));

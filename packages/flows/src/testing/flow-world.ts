@@ -129,6 +129,7 @@ export class FlowWorld {
   /** The next runs, this many, break down as if their thread had died. */
   breakdowns = 0;
   broker!: Broker;
+  engine!: LocalEngine;
   flows!: Flows;
   #list: readonly FlowSettings[] = [];
   #life = 0;
@@ -167,6 +168,7 @@ export class FlowWorld {
     const data = await this.run(DataDirectory.open(this.disk));
     const engine = new LocalEngine({ clock, random, data, limits: { segmentBytes: 262_144 } });
     Object.assign(engine, { isCurrent: () => this.isCurrent });
+    this.engine = engine;
     const readers = readersOf({ flows: this.#list });
     this.broker = new Broker({ engine, clock, random, readers, memoryBytes: () => 0 });
     await this.run(this.broker.start());

@@ -46,7 +46,7 @@ export async function checkConfig(layers: Layers): Promise<Config> {
     faults.push(...(await schemaIssues(data, layers)));
     if (data.flows !== undefined || data.remotes !== undefined) {
       const { flowIssues } = await import('./flow-issues.ts');
-      faults.push(...flowIssues(data, (path, offset) => layers.placeIn(path, offset)));
+      faults.push(...(await flowIssues(data, (path, offset) => layers.placeIn(path, offset))));
     }
   }
   const issues = [...layers.issues, ...faults];

@@ -40,6 +40,22 @@ const flow = z.strictObject({
   name: text.describe('Identifies the flow and its waiting messages: `[a-z][a-z0-9_-]{0,31}`.'),
   from: text.describe('A topic filter of this broker, or `REMOTE:PLACE`.'),
   to: text.describe('A topic of this broker, or `REMOTE:PLACE`. Expressions stand in braces.'),
+  decode: z
+    .enum(['sparkplug', 'protobuf'])
+    .optional()
+    .describe(
+      'Decodes the payload for the expressions. With `sparkplug`, each metric is a record of its own.',
+    ),
+  rebirth: z
+    .boolean()
+    .optional()
+    .describe(
+      'Sparkplug: asks a node with unknown metrics for a new birth, at most once a minute. Off by default.',
+    ),
+  proto: file.describe(
+    'Protobuf: the `.proto` file. A stored flow may only name one that a flow of this file names.',
+  ),
+  type: text.optional().describe('Protobuf: the full name of the message, as `plant.Reading`.'),
   each: text
     .optional()
     .describe(

@@ -421,6 +421,7 @@ export class HomeServer {
       inUse: () => this,
       apply: () => this.#applySettings(),
       impactOf: rules => this.#access.impactOf(rules),
+      flows: () => this.#flows,
     });
     await this.#mergeSettings();
   }

@@ -45,12 +45,18 @@ export async function mergeSettings(
   let config: MergedConfig = file;
   for (const [path, kind] of kinds) {
     const unused = kind.whyUnused?.(file);
+    const refuse = (setting: Setting, error: SettingError): void => {
+      refused.set(setting, error);
+      if (path === 'flows') failedFlows.push([setting.value as FlowSettings, error.message]);
+    };
     const usable = (byKind.get(path) ?? []).filter(setting => {
       const place = placeOf(kind, setting.name);
       const why = place === null ? unused : `it is in ${place}, and only the file can change it`;
       const error = why ? new SettingError(409, why) : setting.error;
+      const issue = error === undefined ? kind.refusal?.(setting.value, file) : null;
       if (error !== undefined) refused.set(setting, error);
-      return error === undefined;
+      else if (issue) refuse(setting, invalid([issue]));
+      return error === undefined && !issue;
     });
     if (usable.length === 0) continue;
     const all = withValues(config, kind, usable);
@@ -58,10 +64,7 @@ export async function mergeSettings(
       config = all;
       continue;
     }
-    config = await addOneByOne(config, kind, usable, (setting, error) => {
-      refused.set(setting, error);
-      if (path === 'flows') failedFlows.push([setting.value as FlowSettings, error.message]);
-    });
+    config = await addOneByOne(config, kind, usable, refuse);
   }
   return { config: failedFlows.length === 0 ? config : { ...config, failedFlows }, refused };
 }

@@ -26,6 +26,8 @@ export interface SettingKind<Value = unknown> {
   size?(value: Value): number;
   /** Why `config` leaves no use for any setting of this kind; null if there is one. */
   whyUnused?(config: Config): string | null;
+  /** Why a stored value may not join the file's configuration, although it is valid; else null. */
+  refusal?(value: Value, file: Config): FieldIssue | null;
   /** The faults of a configuration whose `list` has stored values. Paths begin with the list. */
   faults?(config: Config): Promise<readonly ConfigFault[]>;
 }
@@ -50,7 +52,19 @@ const flows: SettingKind<FlowSettings> = {
   list: 'flows',
   countMax: flowsMax,
   parse: (name, document) => parseTable('flows', withName(name, document)),
-  faults: async config => (await import('@godwit/flows')).checkFlows(config),
+  // Whoever may store a flow must not learn anything about the machine's other files.
+  refusal: ({ proto }, file) =>
+    proto === undefined || file.flows?.some(flow => flow.proto === proto)
+      ? null
+      : {
+          field: 'proto',
+          message:
+            'proto: a stored flow may only name a file that a flow of the configuration names',
+        },
+  async faults(config) {
+    const { checkFlows, checkProtoFiles } = await import('@godwit/flows');
+    return [...checkFlows(config), ...(await checkProtoFiles(config))];
+  },
 };
 
 function streamKind(noun: 'stream' | 'queue'): SettingKind {

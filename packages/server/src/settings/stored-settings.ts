@@ -15,7 +15,7 @@ import type {
 } from '@godwit/admin';
 import type { AclRule } from '@godwit/auth';
 import { settingsFormat } from '@godwit/broker';
-import type { FlowSettings } from '@godwit/flows';
+import type { FlowSettings, Flows } from '@godwit/flows';
 import { Serializer } from '@godwit/runtime';
 import type { Engine } from '@godwit/storage';
 import type { Config } from '../config/config.ts';
@@ -42,6 +42,7 @@ export interface SettingsHost {
   /** Puts the settings into force. It calls {@link StoredSettings.merge}. */
   apply(): Promise<void>;
   impactOf(rules: readonly AclRule[]): Promise<RuleImpact>;
+  flows?(): Flows | null;
 }
 
 type Write = readonly [key: string, setting: Setting | null];
@@ -165,12 +166,19 @@ export class StoredSettings implements SettingStore {
 
   async flowTrial(name: string, document: SettingDocument): ReturnType<SettingStore['flowTrial']> {
     await this.#loadKinds();
-    const { tryFlow } = await import('@godwit/flows');
+    const { tryDecoding } = await import('@godwit/flows');
     const setting = this.#writeOf({ kind: 'flows', name, document })[1]!;
-    const config = { ...this.#host.inUse().config, flows: [] };
-    const { refused } = await mergeSettings(this.#kinds, config, [setting], () => null);
+    const flow = setting.value as FlowSettings;
+    const file = this.#host.inUse().config;
+    const issue = this.#kinds.get('flows')!.refusal!(flow, file);
+    if (issue !== null) throw invalid([issue]);
+    // The trial ignores the file's flows, against which `refusal` has been checked above.
+    const config = { ...file, flows: [] };
+    const kinds = new Map([['flows', { ...this.#kinds.get('flows')!, refusal: () => null }]]);
+    const { refused } = await mergeSettings(kinds, config, [setting], () => null);
     for (const error of refused.values()) throw error;
-    return message => tryFlow(config, setting.value as FlowSettings, message);
+    return message =>
+      tryDecoding(config, flow, message, this.#host.flows?.()?.birthsFor(flow, message));
   }
 
   async #loadKinds(): Promise<void> {

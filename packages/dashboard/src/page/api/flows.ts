@@ -8,6 +8,8 @@ export interface Flow extends Readonly<Record<(typeof ruleKeys)[number], string 
   readonly name: string;
   readonly from: string | null;
   readonly isStored: boolean;
+  readonly decode?: string;
+  readonly sparkplug?: Readonly<Record<'metrics' | 'gaps' | 'rebirths', number>>;
   readonly state: 'starting' | 'flowing' | 'waiting' | 'failed' | 'paused' | 'gone';
   readonly waitingMessages: number;
   readonly waitingBytes: number;
@@ -62,6 +64,8 @@ export const flowsApi = {
   deadLetters: (flow: string, limit: number, signal: AbortSignal) =>
     request<{ items: DeadLetter[] }>('GET', '/dead-letters', { query: { flow, limit }, signal }),
   deleteDeadLetters: (name: string) => request<unknown>('DELETE', `${pathOf(name)}/dead-letters`),
+  decode: (messages: readonly { topic: string; payloadBase64: string }[]) =>
+    request<{ items: (string | null)[] }>('POST', '/flows/decode', { body: { messages } }),
   remotes: (signal: AbortSignal) =>
     request<{ items: { name: string; scheme: string }[] }>('GET', '/remotes', { signal }),
   /** Without `message`, the broker takes the last one of the flow `name`, or a retained one. */

@@ -56,6 +56,10 @@ const rule: readonly SettingSpec[] = [
   },
 ];
 const options: readonly SettingSpec[] = [
+  { key: 'decode', label: 'Decode', kind: ['sparkplug', 'protobuf'] },
+  { key: 'rebirth', label: 'Ask Sparkplug nodes for births', kind: [true, false] },
+  { key: 'proto', label: 'Protobuf file of a configured flow' },
+  { key: 'type', label: 'Protobuf message' },
   { key: 'each', label: 'A record for each item of', isLong: true },
   { key: 'key', label: 'Key', isLong: true, placeholder: 'The topic' },
   { key: 'changed', label: 'Only if this has changed', isLong: true },
@@ -156,7 +160,9 @@ function Trial({ version, isNew, document, form, remotes }: Props) {
   const hadIssues = useRef(false);
   const attempt = async (signal: AbortSignal): Promise<readonly Fact[]> => {
     if (from === '') return [['Message', 'Fill in From to see its latest message.']];
-    const message = topic || payload ? { topic, payload } : latestOf(tail, from);
+    // A sample is text, so the broker has to take an encoded message itself.
+    const latest = flow.decode ? undefined : latestOf(tail, from);
+    const message = topic || payload ? { topic, payload } : latest;
     if (!flow.to)
       return [['Message', message ? `${message.topic} ${message.payload}` : 'None yet.']];
     const body = { flow, ...(!isNew && { name: version.name }), ...(message && { message }) };

@@ -70,6 +70,7 @@ function factsOf(flow: Flow): Fact[] {
     ['Filtered out', count(flow.counts.filtered)],
     ['Dropped', count(flow.counts.dropped)],
     ['Loops stopped', count(flow.counts.loop)],
+    ...(flow.sparkplug ? [['Gaps in seq', count(flow.sparkplug.gaps)] as const] : []),
   ];
 }
 

@@ -1,4 +1,5 @@
-/** The pages that change the broker's setup, and a topic's history. They are downloaded on demand. */
+/** Downloaded on demand: the pages that change the broker's setup, a topic's history, and decoders. */
+export { Decoders } from '../live/decoders.ts';
 export { Audit } from './audit.tsx';
 export { Bans } from './bans.tsx';
 export { ClientLimits } from './client-limits.tsx';

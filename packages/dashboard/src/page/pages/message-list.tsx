@@ -4,6 +4,7 @@ import { longPayload, shortPayload } from '../format/payload.ts';
 import { clockTime } from '../format/times.ts';
 import { bytes } from '../format/units.ts';
 import type { Received } from '../live/tail.ts';
+import { decoded } from './decoded.ts';
 import './message-list.css';
 
 interface Props {
@@ -25,6 +26,7 @@ export function MessageList({ messages, isOfOneTopic = false }: Props) {
 
 function MessageRow({ atMs, message }: Received) {
   const { topic, payload, retain } = message;
+  const shown = decoded(topic, payload);
   const isOpen = useSignal(false);
   return (
     <li>
@@ -36,11 +38,11 @@ function MessageRow({ atMs, message }: Received) {
         <summary>
           <time class="quiet">{clockTime(atMs)}</time>
           <span class="topic">{topic}</span>
-          <span class="payload">{shortPayload(payload) || <i class="quiet">empty</i>}</span>
+          <span class="payload">{shortPayload(shown) || <i class="quiet">empty</i>}</span>
         </summary>
         {isOpen.value && (
           <>
-            <pre>{longPayload(payload)}</pre>
+            <pre>{longPayload(shown)}</pre>
             <p class="quiet small">
               {[
                 bytes(payload.length),

@@ -8,6 +8,7 @@ import type { Value } from '../live/pulse.ts';
 import type { Tail } from '../live/tail.ts';
 import { Strip } from '../parts/strip.tsx';
 import { place, refine } from '../router.ts';
+import { decodedOrPending } from './decoded.ts';
 
 /** The charts shown until the user chooses. */
 const chartsAtFirst = 6;
@@ -29,8 +30,10 @@ export function TopicNumbers({ tail, earlier }: Props) {
   useSignalEffect(() => {
     const fresh = tail.messages.value.filter(({ number }) => number > seen.current).reverse();
     for (const { number, atMs, message } of fresh) {
+      const payload = decodedOrPending(message.topic, message.payload);
+      if (payload === undefined) break;
       seen.current = number;
-      history.add(atMs, numbersOf(message.payload));
+      history.add(atMs, numbersOf(payload));
     }
     if (fresh.length > 0) version.value = version.peek() + 1;
   });

@@ -15,6 +15,7 @@ import { attempt } from '../parts/notices.tsx';
 import { ask } from '../parts/question.tsx';
 import { linkTo, place } from '../router.ts';
 import { mayWrite } from '../session.ts';
+import { decoded } from './decoded.ts';
 import { MessageList } from './message-list.tsx';
 import { onDemand } from './on-demand.tsx';
 import './topic.css';
@@ -48,7 +49,9 @@ function Details({ name }: { readonly name: string }) {
     const values = pulse.of(name)?.values ?? [];
     return values.some(({ isCut }) => isCut) ? [] : values;
   }, []);
-  const [last, previous] = latestPayloads(tail.messages.value, earlier);
+  const [last, previous] = latestPayloads(tail.messages.value, earlier)
+    .slice(0, 2)
+    .map(payload => decoded(name, payload));
   const streams = useResource(name, signal => streamsApi.streams(signal, name));
   // Of several streams, the one that reaches back furthest.
   const [stream] = (streams.data?.items ?? []).toSorted(

@@ -20,6 +20,7 @@ import { SearchField } from '../parts/search-field.tsx';
 import { Empty, Failed, Loading } from '../parts/states.tsx';
 import { linkTo, place } from '../router.ts';
 import { mayWrite } from '../session.ts';
+import { decoded } from './decoded.ts';
 import './topics.css';
 
 /** The highest message rate per second that a browser keeps up with. */
@@ -260,7 +261,9 @@ function Now({ path, message, total, pulse, children }: NowProps) {
   const atSeconds = last ? last.atMs / 1000 : (message?.setAtSeconds ?? 0);
   return (
     <>
-      <td class="value">{shortPayload(payload)}</td>
+      <td class="value">
+        {shortPayload(last?.isCut === false ? decoded(path, payload) : payload)}
+      </td>
       <td class="number minor">
         {atSeconds > 0 && duration(systemClock.wallMs() / 1000 - atSeconds)}
       </td>

@@ -1,0 +1,113 @@
+/** Loads a message type from a `.proto` file and its imports, with the optional package protobufjs. */
+import { createHash } from 'node:crypto';
+import { readFile, stat } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import { dirname, join, resolve } from 'node:path';
+import { nearest } from '@godwit/runtime';
+import type { Namespace, Type } from 'protobufjs';
+import { needing } from '../remotes/connecting.ts';
+import { RemoteError } from '../remotes/remote-error.ts';
+
+const filesMax = 1000;
+const fileBytesMax = 4 * 1024 * 1024;
+
+/** The key `proto` or `type` of a flow is wrong. */
+export class ProtoError extends RemoteError {
+  readonly key: 'proto' | 'type';
+  readonly reason: string;
+
+  constructor(key: ProtoError['key'], reason: string) {
+    super('failed', `${key}: ${reason}`);
+    this.key = key;
+    this.reason = reason;
+  }
+}
+
+export interface ProtoType {
+  readonly type: Type;
+  /** Changes when one of the files does. */
+  readonly digest: string;
+}
+
+/** @throws ProtoError */
+export async function loadProtoType(file: string, typeName: string): Promise<ProtoType> {
+  const { root, digest } = await loadFiles(resolve(file)).catch(error => {
+    throw new ProtoError('proto', (error as Error).message);
+  });
+  const types = new Map(typesIn(root).map(type => [type.fullName.slice(1), type]));
+  const type = types.get(typeName.replace(/^\./, ''));
+  if (type !== undefined) return { type, digest };
+  const names = [...types.keys()];
+  const meant = names.find(name => name.endsWith(`.${typeName}`)) ?? nearest(typeName, names);
+  const hint = meant
+    ? `did you mean ${meant}?`
+    : `it has ${names.slice(0, 10).join(', ') || 'none'}`;
+  throw new ProtoError('type', `${file} has no message ${typeName}; ${hint}`);
+}
+
+async function loadFiles(main: string): Promise<{ root: Namespace; digest: string }> {
+  const { default: protobuf } = await needing('protobufjs', import('protobufjs'));
+  const library = dirname(createRequire(import.meta.url).resolve('protobufjs/package.json'));
+  const root = new protobuf.Root();
+  const hash = createHash('sha256');
+  // The loop also visits the files that it adds.
+  const files = new Set([main]);
+  for (const file of files) {
+    if (files.size > filesMax) throw new Error(`${main} imports more than ${filesMax} files`);
+    const builtIn = protobuf.common.get(file);
+    if (builtIn) {
+      root.addJSON(builtIn.nested!);
+      continue;
+    }
+    const text = await readText(file);
+    hash.update(text);
+    let parsed: ReturnType<typeof protobuf.parse>;
+    try {
+      parsed = protobuf.parse(text, root, { keepCase: true });
+    } catch (error) {
+      throw new Error(`${file}: ${(error as Error).message}`);
+    }
+    for (const name of [...(parsed.imports ?? []), ...(parsed.weakImports ?? [])]) {
+      const folders = [...foldersAbove(main), dirname(file), library];
+      const found = protobuf.common.get(name) ? name : await findFile(name, folders);
+      if (found !== null) files.add(found);
+      else if (parsed.imports?.includes(name)) {
+        throw new Error(`${file} imports ${name}, which is not in ${dirname(main)} or above it`);
+      }
+    }
+  }
+  root.resolveAll();
+  return { root, digest: hash.digest('base64') };
+}
+
+/** protoc finds imports from the root of a tree, which may be any folder above the file. */
+function foldersAbove(path: string): string[] {
+  const folder = dirname(path);
+  return folder === path ? [] : [folder, ...foldersAbove(folder)];
+}
+
+async function findFile(name: string, folders: readonly string[]): Promise<string | null> {
+  for (const path of folders.map(folder => join(folder, name))) {
+    if ((await stat(path).catch(() => null))?.isFile()) return path;
+  }
+  return null;
+}
+
+async function readText(file: string): Promise<string> {
+  const stats = await stat(file);
+  if (!stats.isFile() || stats.size > fileBytesMax) {
+    throw new Error(`${file} is not a file of at most 4 MiB`);
+  }
+  const bytes = await readFile(file);
+  // Windows PowerShell writes UTF-16. The decoder drops the byte order mark.
+  return new TextDecoder(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : 'utf-8').decode(
+    bytes,
+  );
+}
+
+function typesIn({ nestedArray = [] }: Partial<Namespace>): Type[] {
+  return nestedArray.flatMap(one => [
+    ...('fieldsArray' in one ? [one as Type] : []),
+    ...typesIn(one as Partial<Namespace>),
+  ]);
+}

@@ -1,0 +1,17 @@
+/** The entry `@godwit/protocol/sparkplug`: reads the topics and payloads of Sparkplug B. */
+export {
+  type Definition,
+  MetricNames,
+  type NamedMetric,
+  UnknownMetricError,
+} from './sparkplug/metric-names.ts';
+export { readPayload, type SparkplugPayload } from './sparkplug/payload.ts';
+export {
+  birthTopic,
+  certificatesPrefix,
+  parseSparkplugTopic,
+  type SparkplugTopic,
+} from './sparkplug/topic.ts';
+export { dateOf, type MetricValue, shortestFloat } from './sparkplug/values.ts';
+export { SparkplugViewer, type ViewedMessage, valueJson } from './sparkplug/viewer.ts';
+export { SparkplugError, whole } from './sparkplug/wire-reader.ts';
