@@ -1,6 +1,7 @@
 /** Shows what a flow would make of a message. It sends nothing and connects to nothing. */
 import { topicMatchesFilter } from '@godwit/protocol';
-import { type BirthSource, type Decoded, openDecoder } from '../decode/decoder.ts';
+import type { BirthSource, Decoded } from '../decode/decoder.ts';
+import { openDecoder } from '../decode/open-decoder.ts';
 import { RemoteError } from '../remotes/remote-error.ts';
 import { parseEndpoint } from '../rules/endpoint.ts';
 import { Rule } from '../rules/rule.ts';

@@ -1,4 +1,4 @@
-/** The key `decode` of a flow: what a decoder does, and the loading of the one that a flow names. */
+/** The key `decode` of a flow: the contract between a running flow and its decoder. */
 import type { RuleSettings } from '../rules/rule.ts';
 import type { DecodedValue, FlowMessage } from '../rules/variables.ts';
 
@@ -62,17 +62,4 @@ export interface Decoder {
   takeProgress?(upTo: number): DecodeProgress;
   /** Ends a batch. Returns `GROUP/NODE` of each node that lacks a birth, with the latest such arrival. */
   endBatch?(): ReadonlyMap<string, number>;
-}
-
-/** Null for a flow without `decode`. @throws RemoteError if a file or package is missing */
-export async function openDecoder(
-  flow: DecodeSettings,
-  source: BirthSource,
-): Promise<Decoder | null> {
-  if (flow.decode === undefined) return null;
-  if (flow.decode === 'protobuf') {
-    return (await import('./protobuf-decoder.ts')).openProtobuf(flow.proto!, flow.type!);
-  }
-  const { SparkplugDecoder } = await import('./sparkplug-decoder.ts');
-  return new SparkplugDecoder(await source.births(), topic => source.certificate(topic));
 }

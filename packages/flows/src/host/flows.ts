@@ -248,7 +248,7 @@ export class Flows {
       const { remote, place } = parseEndpoint(settings.from);
       return remote === null && topicMatchesFilter(topic, place);
     });
-    const decoded = flow?.protobuf!.decode({ payload, retain: false }, viewedValuesMax);
+    const decoded = flow?.protobuf?.decode({ payload, retain: false }, viewedValuesMax);
     return decoded?.result === 'decoded' ? formatJson(decoded.values[0].payload) : null;
   }
 

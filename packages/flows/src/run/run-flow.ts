@@ -6,7 +6,7 @@ import type { ReadBatch } from '@godwit/broker';
 import { type Clock, sleep } from '@godwit/runtime';
 import { parseRemoteUrl } from '../config/remote-address.ts';
 import type { FlowSettings, RemoteSettings } from '../config/settings.ts';
-import { openDecoder } from '../decode/decoder.ts';
+import { openDecoder } from '../decode/open-decoder.ts';
 import type { Rebirths } from '../decode/rebirths.ts';
 import type { RemoteKind, Source, SourceRecord, Target } from '../remotes/remote.ts';
 import { parseEndpoint } from '../rules/endpoint.ts';
