@@ -9,7 +9,7 @@ import { checkShareMap, type ShareMap } from '@godwit/broker';
 import { UNFINISHED_MARKER, unfinishedError } from '@godwit/storage-local';
 
 export const mapName = 'homes.json';
-/** A hard link to the `godwit.json` by which flows knew the data before it was divided. */
+/** A hard link to the `godwit.json` by which flows know the data, also after its format is raised. */
 export const identityName = 'godwit.id';
 /** The staging folder. It is inside the data directory, which may be its own file system. */
 export const stagingName = 'import.new';

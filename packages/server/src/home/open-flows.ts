@@ -1,6 +1,6 @@
 /** Connects a server to its flows. The package of flows is loaded only when there is one. */
 import { existsSync } from 'node:fs';
-import { stat } from 'node:fs/promises';
+import { link, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Broker, BrokerOptions } from '@godwit/broker';
@@ -56,6 +56,9 @@ export async function openFlows(
 
 /** The inode alone is not enough: a file that is deleted and restored often gets the same one. */
 async function dataIdOf(dataDir: string): Promise<string> {
+  // A later raise of the data format replaces godwit.json, which must not look like a copy. The link
+  // may exist already. Where links are impossible, flows pause after such a raise and say what to do.
+  await link(join(dataDir, 'godwit.json'), join(dataDir, identityName)).catch(() => {});
   const name = existsSync(join(dataDir, identityName)) ? identityName : 'godwit.json';
   const { ino, birthtimeNs } = await stat(join(dataDir, name), { bigint: true });
   return `${ino}-${birthtimeNs}`;
