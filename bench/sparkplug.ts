@@ -72,9 +72,14 @@ async function measure(format: Format, target: string): Promise<number[]> {
     while (flows.list()[0].state === 'starting') await sleep(50);
     await flows.setPaused('tags', true);
     for (let seq = 0; seq < messagesPerNode; seq += 1) {
-      const [kind, payload] = [seq === 0 && format !== 'json' ? 'NBIRTH' : 'NDATA', payloadOf(format, seq)];
+      const [kind, payload] = [
+        seq === 0 && format !== 'json' ? 'NBIRTH' : 'NDATA',
+        payloadOf(format, seq),
+      ];
       const topics = Array.from({ length: nodes }, (_, at) => `spBv1.0/hall/${kind}/node${at}`);
-      await server.broker.publishDurably(topics.map(topic => ({ topic, payload, qos: 0, retain: false })));
+      await server.broker.publishDurably(
+        topics.map(topic => ({ topic, payload, qos: 0, retain: false })),
+      );
     }
     await sleep(1000);
     const [cpu, startMs] = [process.cpuUsage(), performance.now()];
@@ -95,7 +100,10 @@ const median = (values: number[]): number => values.toSorted((a, b) => a - b)[va
 for (const target of process.argv.length > 2 ? process.argv.slice(2) : ['files', 'topics']) {
   const runs: number[][] = [];
   for (let round = 0; round < rounds; round += 1) {
-    const [[cpu, clock], [json]] = [await measure('sparkplug', target), await measure('json', target)];
+    const [[cpu, clock], [json]] = [
+      await measure('sparkplug', target),
+      await measure('json', target),
+    ];
     runs.push([cpu, clock, json / cpu]);
   }
   const [cpu, clock, ratio] = [0, 1, 2].map(at => median(runs.map(run => run[at])));

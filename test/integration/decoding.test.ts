@@ -82,7 +82,9 @@ test('running flows decode, count, answer trials, and follow a changed .proto fi
   await client.publishAsync('spBv1.0/g/NDATA/n', data, { qos: 1 });
   const counted = /^godwit_flow_sparkplug_metrics_total\{flow="tags"\} 2$/m;
   await eventually(async () => assert.match(await site.api('/metrics'), counted));
-  const trial = await site.api('/api/v1/flows/tags/test', 'POST', { rule: { to: 'x/{payload.type}' } });
+  const trial = await site.api('/api/v1/flows/tags/test', 'POST', {
+    rule: { to: 'x/{payload.type}' },
+  });
   assert.equal(JSON.parse(trial).to, 'x/Int8');
   await client.publishAsync('reading/a', reading, { qos: 1 });
   await eventually(async () => assert.equal((await site.items('/flows'))[1].counts.done, 1));
@@ -92,7 +94,7 @@ test('running flows decode, count, answer trials, and follow a changed .proto fi
   const expected = ['plant/Temp 1', 'plant/Temp -2', 'json {"temp_c":-3}', 'json {"celsius":-3}'];
   await eventually(() => assert.deepEqual(lines, expected));
   site.write('reading.proto', 'message {');
-  await assert.rejects(site.api('/api/v1/config/reload', 'POST'), /flows.1.proto: .*reading.proto/);
+  assert.match(await site.api('/api/v1/config/reload', 'POST'), /flows.1.proto: .*reading.proto/);
 });
 
 test('a stored flow may use only a .proto file of the configuration', async () => {
@@ -108,7 +110,10 @@ test('a stored flow may use only a .proto file of the configuration', async () =
   await site.api('/api/v1/flows/own', 'PUT', { ...flow, proto });
   await client.publishAsync('own', reading, { qos: 1 });
   await eventually(() => assert.deepEqual(lines, ['json {"temp_c":-3}']));
-  const trial = await site.api('/api/v1/flows/try', 'POST', { name: 'own', flow: { ...flow, proto } });
+  const trial = await site.api('/api/v1/flows/try', 'POST', {
+    name: 'own',
+    flow: { ...flow, proto },
+  });
   assert.equal(JSON.parse(trial).payload, '{"temp_c":-3}');
   await site.start(config.slice(0, config.lastIndexOf('[[flows]]')));
   const stored = (await site.items('/flows')).find(({ name }) => name === 'own');

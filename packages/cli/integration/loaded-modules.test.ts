@@ -14,6 +14,7 @@ test('a broker with its defaults loads no schema, admin port, flows or cluster',
   serving.kill('SIGTERM');
   const loaded = (await serving.outcome).stderr.split('\n');
   ok(loaded.some(url => url.includes('/packages/broker/')));
-  const unneeded = /\/(node_modules\/(zod|hono|ajv|re2js)|packages\/(admin|flows|cluster-nats))\//;
+  const unneeded =
+    /\/(node_modules\/(zod|hono|ajv|re2js|protobufjs)|packages\/(admin|flows|cluster-nats|protocol\/src\/sparkplug))\//;
   deepEqual(loaded.filter(url => unneeded.test(url)).slice(0, 3), []);
 });

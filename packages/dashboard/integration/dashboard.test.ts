@@ -11,7 +11,7 @@ import { dashboardFolder } from '@godwit/dashboard';
 import { until } from '@godwit/testkit';
 import type { Browser, Cookie } from 'playwright-core';
 import { chromiumMissing, type Look, Visitor } from './browser.ts';
-import { testFlowPages } from './flow-pages.ts';
+import { testDecoding, testFlowPages } from './flow-pages.ts';
 import { doorkeeper, Godwit, reader, root, user } from './godwit.ts';
 import { Plant, staff, staffPassword } from './plant.ts';
 import { testSettingPages } from './setting-pages.ts';
@@ -133,6 +133,7 @@ suite('dashboard', { skip: chromiumMissing }, () => {
   }
 
   testFlowPages(() => browser);
+  testDecoding(() => browser);
   const shared = { signedIn, mqttUrl: () => godwit.mqttUrl };
   testTopicPages(shared);
   testSettingPages(shared);

@@ -1,13 +1,18 @@
 /** The pages for flows, in Debian's chromium, with a flow to a webhook. */
 import { deepEqual, equal } from 'node:assert/strict';
 import { once } from 'node:events';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect } from '@godwit/client/node';
+import { until } from '@godwit/testkit';
+import { protobufBytes, sparkplugBytes } from '@godwit/testkit/sparkplug';
 import type { Browser } from 'playwright-core';
 import { Visitor } from './browser.ts';
-import { Godwit, user } from './godwit.ts';
+import { Godwit, reader, user } from './godwit.ts';
 
 export function testFlowPages(browser: () => Browser): void {
   test('a flow is watched, retried, paused and skipped, and a rule is tried', async () => {
@@ -70,6 +75,44 @@ when = "payload.value > 80"
     await see('0 messages');
     await click('Resume');
     await see('hot is resumed');
+    deepEqual(visitor.complaints, []);
+  });
+}
+
+export function testDecoding(browser: () => Browser): void {
+  test('Sparkplug and Protobuf are shown decoded and charted, also to a reader', async t => {
+    const folder = await mkdtemp(join(tmpdir(), 'godwit-proto-'));
+    t.after(() => rm(folder, { recursive: true }));
+    await writeFile(join(folder, 'r.proto'), 'syntax = "proto3"; message R { int32 litres = 1; }');
+    await using godwit = await Godwit.start(`
+[sparkplug]
+aware = true
+[[flows]]
+name = "tanks"
+from = "tank/+"
+to = "out"
+decode = "protobuf"
+proto = "${folder}/r.proto"
+type = "R"
+`);
+    await using client = await connect(godwit.mqttUrl);
+    const birth = sparkplugBytes([{ name: 'Oil', alias: 1, type: 2, value: 0 }], { timeMs: 1 });
+    await client.publish('spBv1.0/g/NBIRTH/n', birth, { qos: 1 });
+    const look = { width: 1360, height: 850, colorScheme: 'light' } as const;
+    await using visitor = await Visitor.come(browser(), godwit.adminUrl, look);
+    const { page } = visitor;
+    await visitor.goTo('/');
+    await visitor.signIn(reader.name, reader.password);
+    const data = sparkplugBytes([{ alias: 1, value: -40 }], { timeMs: 2 });
+    for (const [topic, payload, text, chart] of [
+      ['spBv1.0/g/NDATA/n', data, '"Oil": -40', /^metrics.Oil value -40/],
+      ['tank/a', protobufBytes([[1, 77]]), '"litres": 77', /^litres value 77/],
+    ] as const) {
+      await visitor.goTo(`/topic?name=${topic}`);
+      const figure = page.getByRole('figure', { name: chart });
+      await until(() => client.publish(topic, payload, { qos: 1 }).then(() => figure.isVisible()));
+      await page.getByText(text).waitFor();
+    }
     deepEqual(visitor.complaints, []);
   });
 }

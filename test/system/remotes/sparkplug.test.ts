@@ -11,7 +11,12 @@ import { scratchFolder } from '../../support/remotes/server-process.ts';
 import { becomes, example, startFlowBroker } from './support/flow-broker.ts';
 import { javaOptions } from './support/kafka.ts';
 
-const java = [...javaOptions, '-Dfile.encoding=UTF-8', '-cp', mavenClassPath('org.eclipse.tahu:tahu-edge:1.0.14')];
+const java = [
+  ...javaOptions,
+  '-Dfile.encoding=UTF-8',
+  '-cp',
+  mavenClassPath('org.eclipse.tahu:tahu-edge:1.0.14'),
+];
 const kills = Number(process.env.KILLS ?? 2);
 
 async function startEdge(t: TestContext, url: string) {
@@ -55,7 +60,9 @@ test("every data type has Tahu's value, and is stale after the node's death", as
   const expected = Object.entries(values);
   assert.equal(new Set(expected.map(([, [type]]) => type)).size, 31);
   const got = (): unknown[] =>
-    lines.map(line => line.slice(4).split(/ (.*)/s)).map(([name, json]) => [name, parseExactly(json)]);
+    lines
+      .map(line => line.slice(4).split(/ (.*)/s))
+      .map(([name, json]) => [name, parseExactly(json)]);
   await becomes(got, [...expected, ...expected]);
   edge.kill();
   const stale = expected.map(([name, [type]]) => [name, [type, 'stale']]);
@@ -146,5 +153,7 @@ test(`no wrong name and no double row in ${kills} kills, with backlogs and chang
   assert.equal(await count('count(*) - count(distinct value)'), 0);
   assert.equal(await count('count(*) - 7 * count(distinct value / 10)'), 0);
   assert.equal((await broker.flows())[0].deadLetters, 0);
-  console.log(`Sparkplug: ${await count('count(*)')} rows, ${edge.births()} births, ${kills} kills`);
+  console.log(
+    `Sparkplug: ${await count('count(*)')} rows, ${edge.births()} births, ${kills} kills`,
+  );
 });
