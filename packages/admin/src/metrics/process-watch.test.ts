@@ -7,9 +7,9 @@ test('the event loop is sampled often only while there is traffic', async t => {
   const [clock, metrics] = [new VirtualClock(), { bytesReceived: 0, bytesSent: 0 }];
   const watch = new ProcessWatch(clock, metrics);
   t.after(() => watch.close());
-  await clock.advance(1000);
+  await clock.advance(2000);
   equal(watch.loopDelay.count, 2);
-  for (let ms = 0; ms < 1500; ms += 10) {
+  for (let ms = 0; ms < 2000; ms += 10) {
     metrics.bytesReceived += 1;
     await clock.advance(10);
   }

@@ -6,7 +6,7 @@ import type { Clock, Timer } from '@godwit/runtime';
 /** Interval between two samples of the event loop delay. */
 const sampleMs = 20;
 /** The interval while no bytes come or go, because waking up is most of an idle broker's work. */
-const idleSampleMs = 500;
+const idleSampleMs = 1000;
 const secondBounds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5];
 
 type Traffic = Readonly<Pick<Metrics, 'bytesReceived' | 'bytesSent'>>;
