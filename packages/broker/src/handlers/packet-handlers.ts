@@ -13,7 +13,8 @@ import { type ConnectContext, ConnectHandler } from './connect.ts';
 import { onDisconnect } from './disconnect.ts';
 import { FastLane } from './fast-lane.ts';
 import { type PublishContext, PublishHandler } from './publish.ts';
-import { autoSubscribe, onSubscribe, onUnsubscribe, type SubscribeContext } from './subscribe.ts';
+import { autoSubscribe, onSubscribe, type SubscribeContext } from './subscribe.ts';
+import { onUnsubscribe } from './unsubscribe.ts';
 
 interface HandlerContext extends ConnectContext, PublishContext, SubscribeContext {}
 

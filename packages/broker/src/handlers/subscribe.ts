@@ -1,9 +1,7 @@
-/** Handles SUBSCRIBE and UNSUBSCRIBE from a client. */
+/** Handles SUBSCRIBE from a client. */
 
 import { isDeepStrictEqual } from 'node:util';
 import {
-  decodePacket,
-  type Packet,
   PacketType,
   type ParsedFilter,
   ProtocolError,
@@ -12,7 +10,6 @@ import {
   ReasonCode,
   type SubscribePacket,
   type SubscriptionRequest,
-  type UnsubscribePacket,
 } from '@godwit/protocol';
 import type { Connection } from '../connection/connection.ts';
 import { Phase } from '../connection/phase.ts';
@@ -23,7 +20,6 @@ import type { HookRunner } from '../hooks/hook-runner.ts';
 import type { SubscribeAnswer } from '../hooks/hook-types.ts';
 import type { AsyncHooks } from '../hooks/hooks.ts';
 import { type Turns, Work } from '../load/turns.ts';
-import { AnswerTooLarge } from '../metrics/limit-hits.ts';
 import type { Metrics } from '../metrics/metrics.ts';
 import { causeOf } from '../refusals/causes.ts';
 import type { Retained } from '../retained/retained.ts';
@@ -33,14 +29,13 @@ import type { Router } from '../routing/router.ts';
 import { splitFilter } from '../routing/split-filter.ts';
 import type { Subscription, SubscriptionOptions } from '../routing/subscription.ts';
 import { autoSubscriptions, rewriteFilter, type TopicRules } from '../routing/topic-rules.ts';
-import { quotedTopic } from '../routing/topic-text.ts';
 import { retainedWalk } from '../session/retained-feed.ts';
 import type { Session } from '../session/session.ts';
 import { feedsPerSessionMax } from '../session/session-feeds.ts';
 import type { Features } from '../settings/features.ts';
 import type { Limits } from '../settings/limits.ts';
-import { feedFilter } from '../streams/feed-filter.ts';
 import type { FeedRequest, Feeds } from '../streams/feeds.ts';
+import { decode, invalidFilter, requireRoom } from './filter-packets.ts';
 import { inParts } from './in-parts.ts';
 
 export interface SubscribeContext {
@@ -225,68 +220,6 @@ function handle(
   return subscribe(context, connection, requests, identifier, verdicts as number[], answers);
 }
 
-export function onUnsubscribe(
-  context: SubscribeContext,
-  connection: Connection,
-): void | Promise<void> {
-  const { packetId, filters } = decode(connection) as UnsubscribePacket;
-  const removed = filters.map(() => ReasonCode.success);
-  requireRoom(connection, { type: PacketType.unsuback, packetId, reasonCodes: removed });
-  const reasonCodes: number[] = [];
-  return inParts(
-    connection,
-    filters,
-    part => unsubscribe(context, connection, part, reasonCodes),
-    () => {
-      connection.send({ type: PacketType.unsuback, packetId, reasonCodes });
-    },
-  );
-}
-
-function unsubscribe(
-  context: SubscribeContext,
-  connection: Connection,
-  filters: readonly string[],
-  reasonCodes: number[],
-): void | Promise<void> {
-  const session = connection.session!;
-  const { hooks, hookRunner, durability, turns } = context;
-  turns.add(filters.length * Work.unsubscribe);
-  const removals: Promise<void>[] = [];
-  const codes = filters.map(given => {
-    const { mountPoint } = connection;
-    const plain = mountFilter(mountPoint, given);
-    const ruled = rewriteFilter(context.topicRules, given);
-    // A stored subscription may be older than the rewrite rule, or outlive the last stream.
-    const filter =
-      [plain, feedFilter(ruled, mountPoint)].find(one => one && session.subscriptions.get(one)) ??
-      mountFilter(mountPoint, ruled);
-    if (parseTopicFilter(filter) === null) return invalidFilter(connection, filter);
-    const subscription = session.subscriptions.get(filter);
-    if (subscription === undefined) return ReasonCode.noSubscriptionExisted;
-    session.unsubscribe(subscription);
-    if (session.durable !== null) {
-      removals.push(durability!.records.removeSubscription(session, filter));
-    }
-    const { client } = connection;
-    hookRunner.watch('onUnsubscribe', client, hooks.onUnsubscribe?.(hookClient(client), filter));
-    return ReasonCode.success;
-  });
-  reasonCodes.push(...codes);
-  return removals.length > 0 ? Promise.all(removals).then(() => {}) : undefined;
-}
-
-/** Throws before any change if the answer is too large for the client. [MQTT-3.1.2-24] */
-function requireRoom(connection: Connection, answer: Packet): void {
-  if (connection.takes(answer)) return;
-  throw new AnswerTooLarge();
-}
-
-function decode(connection: Connection): Packet {
-  const { bytes, header, bodyStart, end } = connection.reader;
-  return decodePacket(bytes, header, bodyStart, end, connection.version);
-}
-
 /** The SUBACK reason code for an invalid, unsupported or oversized filter; otherwise undefined. */
 function refusal(
   context: SubscribeContext,
@@ -348,15 +281,6 @@ function ask(
     // Reject instead of throwing, so that the pending answers for other filters are handled too.
     return Promise.reject(error);
   }
-}
-
-/** Refuses an invalid filter. Before 5.0 that ends the connection. */
-function invalidFilter(connection: Connection, filter: string): number {
-  if (connection.withProperties) return ReasonCode.topicFilterInvalid;
-  throw new ProtocolError(
-    ReasonCode.topicFilterInvalid,
-    `topic filter is not valid: ${quotedTopic(filter)}`,
-  );
 }
 
 /** Subscribes to the filters in order, and collects the results for one SUBACK. [MQTT-3.8.4-5] */

@@ -1,0 +1,26 @@
+/** What the handlers of SUBSCRIBE and UNSUBSCRIBE have in common. */
+
+import { decodePacket, type Packet, ProtocolError, ReasonCode } from '@godwit/protocol';
+import type { Connection } from '../connection/connection.ts';
+import { AnswerTooLarge } from '../metrics/limit-hits.ts';
+import { quotedTopic } from '../routing/topic-text.ts';
+
+/** Throws before any change if the answer is too large for the client. [MQTT-3.1.2-24] */
+export function requireRoom(connection: Connection, answer: Packet): void {
+  if (connection.takes(answer)) return;
+  throw new AnswerTooLarge();
+}
+
+export function decode(connection: Connection): Packet {
+  const { bytes, header, bodyStart, end } = connection.reader;
+  return decodePacket(bytes, header, bodyStart, end, connection.version);
+}
+
+/** Refuses an invalid filter. Before 5.0 that ends the connection. */
+export function invalidFilter(connection: Connection, filter: string): number {
+  if (connection.withProperties) return ReasonCode.topicFilterInvalid;
+  throw new ProtocolError(
+    ReasonCode.topicFilterInvalid,
+    `topic filter is not valid: ${quotedTopic(filter)}`,
+  );
+}
