@@ -11,8 +11,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { processUsage } from '@godwit/bench';
 import { sleep, systemClock } from '@godwit/runtime';
+import { freePort } from '@godwit/testkit/free-port';
 import { assemble } from '../tools/distribution/assemble.ts';
-import type { Broker, RunningBroker } from './broker-process.ts';
+import { type Broker, type RunningBroker, running } from './broker-process.ts';
 import { brokers, godwit } from './brokers.ts';
 import { measure } from './measurement.ts';
 import { pinned, serverCore } from './pinning.ts';
@@ -44,6 +45,13 @@ async function durableRate({ port }: RunningBroker): Promise<number> {
   const rate = (durableMessages * 1000) / (performance.now() - startMs);
   publisher.close();
   return rate;
+}
+
+async function bareServerRate(): Promise<number> {
+  const port = await freePort();
+  const args = [join(import.meta.dirname, 'synced-server.ts'), `${port}`, join(folder, 'bare')];
+  const server = await running(process.execPath, args, port);
+  return durableRate(server).finally(() => server.stop());
 }
 
 /** Calls of `write` and `fdatasync` a second, in a preallocated file. */
@@ -84,6 +92,16 @@ function restingMegabytes(args: readonly string[]): Promise<number> {
   });
 }
 
+/** With data and dashboard, after the request that loads the routes of the API. */
+async function usedMegabytes(): Promise<number> {
+  const port = await freePort();
+  return started([...full, '--admin', `${port}`], async pid => {
+    await (await fetch(`http://127.0.0.1:${port}/readyz`)).text();
+    await sleep(systemClock, 2000);
+    return processUsage(pid).rssBytes / 1e6;
+  });
+}
+
 /** Milliseconds of processor time a second, from the third second to the sixth. */
 async function idleMs(pid: number): Promise<number> {
   await sleep(systemClock, 2000);
@@ -114,8 +132,14 @@ const rows: readonly [title: string, ours: Figure, baseline: Figure][] = [
     () => withBroker(installed, durableRate, { keeps: true }),
     syncRate,
   ],
+  [
+    'the same, beside a server that only writes and answers',
+    () => withBroker(installed, durableRate, { keeps: true }),
+    bareServerRate,
+  ],
   ['MB at rest', () => restingMegabytes(plain), () => restingMegabytes(emptyServer)],
   ['MB with data and dashboard', () => restingMegabytes(full), () => restingMegabytes(emptyServer)],
+  ['MB after a first request', usedMegabytes, () => restingMegabytes(emptyServer)],
   ['ms to start', () => startMs(plain), () => startMs(emptyServer)],
   ['ms to start with data and dashboard', () => startMs(full), () => startMs(emptyServer)],
   [
