@@ -6,6 +6,7 @@ import { Fleet, printed } from './fleet.ts';
 import { busiestServer } from './log-server-load.ts';
 import { token as adminToken, type Machine } from './machine.ts';
 import { NumberedLoad } from './numbered-load.ts';
+import { renewCertificate } from './renewal.ts';
 import { clientOf, type Site, until } from './site.ts';
 import { type Trials, within } from './trial.ts';
 
@@ -146,6 +147,12 @@ export const machineTrials: Trials = {
     const [first, , third] = fleet.members;
     match(await fleet.run(third, ...printed('cluster leave')), /^1 .*needs three machines/);
     await replace(running, first, 'm4');
+    await expectNoLoss(running);
+  }),
+
+  renewal: trial(async running => {
+    await Promise.all(running.fleet.members.map(renewCertificate));
+    await restart(running, running.fleet.members[2]);
     await expectNoLoss(running);
   }),
 
