@@ -122,7 +122,7 @@ export const logServerTrials: Trials = {
     }
     for (const { name } of site.machines)
       await site.problem(home, new RegExp(`node ${name}: .*have no data`));
-    await site.problem(home, /has the newest copy/);
+    await site.problem(home, /copies of the data were last written on \w at /);
     // As the manual says, the data comes from the last home: a standby may lack the last writes.
     equal(site.takeovers, 1);
     cpSync(home.path('data/copy'), home.path('rescued'), {

@@ -16,7 +16,7 @@ const failedChecksMax = 4;
 
 export const lostLogsAlarm: string =
   'the log servers have no data of this cluster, but nodes have copies; ' +
-  'bring the newest back with "godwit cluster adopt"';
+  'bring back that of the last home with "godwit cluster adopt"';
 
 /** Resolves when the node may take part, or stops. Rejects with `ClusterRefusal`. */
 export async function joinCluster(parts: HomeParts): Promise<void> {

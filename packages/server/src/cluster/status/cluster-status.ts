@@ -59,7 +59,7 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     }),
     ...reports.flatMap(({ node, alarms }) => alarms.map(alarm => `node ${node}: ${alarm}`)),
     ...reports.flatMap(report => differences(report, home ?? reports[0])),
-    (record === undefined || record.phase === 'adopting') && newestCopy(reports),
+    (record === undefined || record.phase === 'adopting') && copyTimes(reports),
   ].filter(problem => problem !== false);
   const { name, node } = cluster;
   const status = {
@@ -163,7 +163,7 @@ function serverStatuses(
     const isNeeded =
       replicas.needed.has(name) ||
       usable.filter(other => other !== server).length < servers.length / 2;
-    const known = isLeader ? 'clients wait 4 to 10 s' : 'clients notice nothing';
+    const known = isLeader ? 'clients wait for an election' : 'clients notice nothing';
     const harm = replicas.isComplete ? known : 'not known';
     const ifItDies = state === 'down' ? null : isNeeded ? 'the cluster stops' : harm;
     return { url, name, version, state, isLeader, roomBytes, ifItDies };
@@ -180,9 +180,10 @@ function differences(report: NodeReport, reference: NodeReport): string[] {
   return report.version === reference.version ? settings : [`the version ${where}`, ...settings];
 }
 
-function newestCopy(reports: readonly NodeReport[]): string | false {
-  const [newest] = reports.toSorted((a, b) => (b.copyUpdatedAtMs ?? 0) - (a.copyUpdatedAtMs ?? 0));
-  if (newest.copyUpdatedAtMs === null) return false;
-  const time = new Date(newest.copyUpdatedAtMs).toISOString();
-  return `node ${newest.node} has the newest copy of the data, from ${time}`;
+/** A standby writes after the home, so the latest time does not show the most complete copy. */
+function copyTimes(reports: readonly NodeReport[]): string | false {
+  const times = reports.flatMap(({ node, copyUpdatedAtMs: ms }) =>
+    ms === null ? [] : `${node} at ${new Date(ms).toISOString()}`,
+  );
+  return times.length > 0 && `the copies of the data were last written on ${times.join(', on ')}`;
 }
