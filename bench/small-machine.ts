@@ -51,7 +51,9 @@ async function bareServerRate(): Promise<number> {
   const port = await freePort();
   const args = [join(import.meta.dirname, 'synced-server.ts'), `${port}`, join(folder, 'bare')];
   const server = await running(process.execPath, args, port);
-  return durableRate(server).finally(() => server.stop());
+  const rate = await durableRate(server);
+  await server.stop();
+  return rate;
 }
 
 /** Calls of `write` and `fdatasync` a second, in a preallocated file. */
