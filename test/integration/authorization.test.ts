@@ -127,6 +127,11 @@ suite('access rules', { timeout: suiteMs }, () => {
     }
   }
 
+  test('godwit explain says so when it has read no configuration', async () => {
+    const { stderr } = await execute(process.execPath, [godwit, 'explain', 'publish', 'a']);
+    match(stderr, /^no configuration file was read; add -c FILE/);
+  });
+
   test('filters, topics, QoS; the server and godwit explain agree', async () => {
     const questions = [
       ['ada', 'subscribe', 'home/ada/#', 'acl.toml:4'],

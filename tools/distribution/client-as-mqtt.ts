@@ -5,14 +5,14 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { assembleClient } from './client-package.ts';
-import { type Manifest, readManifest, writeManifest } from './workspace.ts';
+import { type Manifest, readManifest, version, writeManifest } from './workspace.ts';
 
 const readme = `# @godwit/mqtt
 
 The Godwit MQTT client with the API of MQTT.js 5. Install it under the name \`mqtt\`, and change no import:
 
 \`\`\`sh
-npm install mqtt@npm:@godwit/mqtt
+npm install mqtt@file:./godwit-mqtt-${version}.tgz
 \`\`\`
 
 The guide "Coming from MQTT.js" lists the differences.

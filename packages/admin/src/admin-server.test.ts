@@ -60,11 +60,15 @@ suite('the admin listener', () => {
 
   test('changes nothing before what is stored has been read', async t => {
     const audit: object[] = [];
-    const broker = { inspector: { phase: 'starting' }, load: { state: 'normal' } };
+    const broker = {
+      inspector: { phase: 'starting', storage: 'stalled' },
+      load: { state: 'normal' },
+    };
     const system = systemOf(broker, audit);
     const { call } = await adminBench(t, { system });
     equal((await call('/livez')).status, 200);
-    equal((await call('/readyz')).status, 503);
+    const ready = await call('/readyz');
+    deepEqual([ready.status, await ready.text()], [503, 'not ready: starting\n']);
     equal((await call('/api/v1/status')).status, 200);
     equal((await call('/api/v1/messages', post({ topic: 'x' }))).status, 503);
     const address = '127.0.0.1';

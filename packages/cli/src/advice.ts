@@ -64,7 +64,7 @@ export function adviceFor(error: MqttError, { flags, values }: Invocation): stri
     case ReasonCode.badUserNameOrPassword:
     case ReasonCode.notAuthorized:
       if (error.code !== ErrorCode.connectRefused)
-        return 'the access rules forbid it; "godwit explain" names the rule';
+        return 'the access rules forbid it; "godwit ctl explain" names the rule';
       return (values.username ?? url.username) ? 'check -u and -P' : 'give a login with -u and -P';
     case ReasonCode.unsupportedProtocolVersion:
       return older;

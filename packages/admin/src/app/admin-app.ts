@@ -90,7 +90,10 @@ function addHealth(app: AdminApp, { broker, cluster, isListening }: AdminSystem,
       ...(phase === 'running' ? [] : [phase]),
       ...(phase === 'running' && isListening?.() === false ? ['not listening'] : []),
       ...(broker.drains.refusal(cluster?.control?.node) ? ['draining'] : []),
-      ...(storage === 'ready' ? [] : [`storage is ${storage}`]),
+      // Storage counts as stalled until it has been read, which is no fault.
+      ...(storage === 'ready' || (storage === 'stalled' && phase === 'starting')
+        ? []
+        : [`storage is ${storage}`]),
       ...(state === 'normal' ? [] : [`${state}, ${reasons.join(', ')}`]),
       ...view.threadFaults(),
     ];

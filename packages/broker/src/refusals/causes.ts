@@ -48,7 +48,7 @@ export const causes: Readonly<Record<RefusalCause, CauseInfo>> = {
   },
   not_authorized: {
     reason: 'The client is not authorized.',
-    advice: 'Check its login and the access rules with godwit explain.',
+    advice: 'Check its login and the access rules with godwit ctl explain.',
     codes: [ReasonCode.notAuthorized],
   },
   auth_method: {

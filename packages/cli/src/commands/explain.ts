@@ -87,6 +87,11 @@ async function ask(
     say(`${authenticator}: ${verdict}: ${why}`);
   }
   say(answer.why);
+  if (file === undefined && set === undefined) {
+    process.stderr.write(
+      'no configuration file was read; add -c FILE, or ask the server with "godwit ctl explain"\n',
+    );
+  }
   if (config.acl.store) {
     process.stderr.write(
       'stored users and rule sets are left out; "godwit ctl explain" knows them\n',
