@@ -101,6 +101,8 @@ export interface FlowRecord extends SourceRecord {
   readonly index?: number;
   /** The arrival of the message. Unlike `position.timeMs`, it goes back when the clock does. */
   readonly timeMs?: number;
+  /** The rule has written the payload as JSON on one line, so a target need not check it. */
+  readonly isJson?: boolean;
   /** The fields of the payload that the rule has made of bytes, which JSON has as base64. */
   readonly byteFields?: readonly string[] | undefined;
 }

@@ -6,6 +6,7 @@ import { formatTime } from './times.ts';
 export const resultLengthMax: number = 16 * 1024 * 1024;
 
 const needsReviver = /\d{16}|constructor/;
+const needsEscape = /[^ !#-[\]-\ud7ff]/;
 const startsLikeJson = /^\s*[-\d{["tfn]/;
 
 /** Whole numbers beyond 2^53 become BigInt. @throws SyntaxError */
@@ -43,11 +44,18 @@ export function isJsonObject(value: unknown): value is object {
 /** The fields of an object or a list. A field whose value is an absent optional is left out. */
 export function entriesOf(object: object): [string, unknown][] {
   const entries: [string, unknown][] = [];
-  for (const [name, value] of object instanceof Map ? object : Object.entries(object)) {
-    if (!(value instanceof Optional)) entries.push([String(name), value]);
-    else if (value.hasValue()) entries.push([String(name), value.value()]);
-  }
+  forEachField(object, (name, value) => entries.push([name, value]));
   return entries;
+}
+
+/** Like {@link entriesOf}, without making a list. */
+export function forEachField(object: object, take: (name: string, value: unknown) => void): void {
+  const isMap = object instanceof Map;
+  for (const name of isMap ? object.keys() : Object.keys(object)) {
+    const value = isMap ? object.get(name) : (object as Record<string, unknown>)[name];
+    if (typeof value !== 'object' || !(value instanceof Optional)) take(String(name), value);
+    else if (value.hasValue()) take(String(name), value.value());
+  }
 }
 
 /** A value without the quotes of JSON. @throws RangeError for null, a list or an object */
@@ -61,20 +69,25 @@ export function formatText(value: unknown): string {
 
 /** @throws RangeError for a value that JSON cannot hold, or a result that is too long */
 export function formatJson(value: unknown): string {
+  if (typeof value !== 'object') return formatScalar(value);
   let text = '';
   if (Array.isArray(value)) {
     for (const item of value) text = bounded(`${text}${text && ','}${formatJson(item)}`);
     return `[${text}]`;
   }
   if (!isJsonObject(value)) return formatScalar(value);
-  for (const [key, item] of entriesOf(value)) {
-    text = bounded(`${text}${text && ','}${JSON.stringify(key)}:${formatJson(item)}`);
-  }
+  forEachField(value, (name, item) => {
+    text = bounded(`${text}${text && ','}${quoted(name)}:${formatJson(item)}`);
+  });
   return `{${text}}`;
 }
 
+function quoted(text: string): string {
+  return needsEscape.test(text) ? JSON.stringify(text) : `"${text}"`;
+}
+
 function formatScalar(value: unknown): string {
-  if (typeof value === 'string') return JSON.stringify(value);
+  if (typeof value === 'string') return quoted(value);
   if (value instanceof Date) return `"${formatTime(value)}"`;
   if (value === null || typeof value === 'boolean' || Number.isFinite(value)) return String(value);
   if (value instanceof Uint8Array) return `"${Buffer.from(value).toString('base64')}"`;

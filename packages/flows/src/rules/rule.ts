@@ -2,7 +2,14 @@
 import { isValidTopicName, type PublishProperties } from '@godwit/protocol';
 import type { RemoteKind } from '../remotes/remote.ts';
 import { parseEndpoint } from './endpoint.ts';
-import { entriesOf, formatJson, formatText, isJsonObject, resultLengthMax } from './exact-json.ts';
+import {
+  entriesOf,
+  forEachField,
+  formatJson,
+  formatText,
+  isJsonObject,
+  resultLengthMax,
+} from './exact-json.ts';
 import { Expression, MissingFieldError, RuleSyntaxError } from './expression.ts';
 import { parseTemplate, shapeOf, type Template } from './template.ts';
 import { type DecodedValue, type FlowMessage, Variables } from './variables.ts';
@@ -32,6 +39,8 @@ export interface Sent {
   readonly payload: Uint8Array;
   /** The fields of the payload that are bytes, which JSON has as base64. */
   readonly byteFields: readonly string[] | undefined;
+  /** The rule has written the payload as JSON. */
+  readonly isJson: boolean;
   readonly retain: boolean;
   readonly properties: PublishProperties;
   /** The value of `changed` as JSON; null without that key, and for a deletion. */
@@ -72,6 +81,9 @@ export class Rule {
   readonly #payload: Expression | null;
   readonly #key: Expression | null;
   readonly #changed: Expression | null;
+  #latestRetyped:
+    | { given: PublishProperties; isJson: boolean; made: PublishProperties }
+    | undefined;
 
   /**
    * @param kind the kind of the target; null for this broker
@@ -222,18 +234,40 @@ export class Rule {
     let { payload, properties } = message;
     let changed: string | null = null;
     let byteFields: Sent['byteFields'];
+    let isJson = false;
     if (!this.isDeletion(message)) {
       changed = this.#changed?.evaluate(variables, formatJson) ?? null;
       const made = this.#payload?.evaluate(variables, toPayload);
       if (made !== undefined) {
-        const { contentType: _type, payloadFormatIndicator: _format, ...rest } = properties;
         payload = made.bytes;
         byteFields = made.byteFields;
-        properties = made.isJson ? { ...rest, contentType: 'application/json' } : rest;
+        isJson = made.isJson;
+        properties = this.#retyped(properties, isJson);
       }
     }
     const isStale = age === 'stale';
-    return { place, key, throttleKey, payload, byteFields, retain, properties, changed, isStale };
+    return {
+      place,
+      key,
+      throttleKey,
+      payload,
+      byteFields,
+      isJson,
+      retain,
+      properties,
+      changed,
+      isStale,
+    };
+  }
+
+  /** The properties of a payload that the rule has made. The records of one message share them. */
+  #retyped(given: PublishProperties, isJson: boolean): PublishProperties {
+    if (this.#latestRetyped?.given !== given || this.#latestRetyped.isJson !== isJson) {
+      const { contentType: _type, payloadFormatIndicator: _format, ...rest } = given;
+      const made = isJson ? { ...rest, contentType: 'application/json' } : rest;
+      this.#latestRetyped = { given, isJson, made };
+    }
+    return this.#latestRetyped.made;
   }
 
   #place(variables: Variables): string {
@@ -276,8 +310,10 @@ function toPayload(value: unknown): { bytes: Uint8Array; isJson: boolean; byteFi
   if (value instanceof Uint8Array) return { bytes: value, isJson: false };
   if (typeof value === 'string') return { bytes: Buffer.from(value), isJson: false };
   let byteFields: string[] | undefined;
-  for (const [name, field] of isJsonObject(value) ? entriesOf(value) : []) {
-    if (field instanceof Uint8Array) byteFields = [...(byteFields ?? []), name];
+  if (isJsonObject(value)) {
+    forEachField(value, (name, field) => {
+      if (field instanceof Uint8Array) byteFields = [...(byteFields ?? []), name];
+    });
   }
   return { bytes: Buffer.from(formatJson(value)), isJson: true, byteFields };
 }

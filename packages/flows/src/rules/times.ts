@@ -1,4 +1,5 @@
 /** Times in expressions: from text or an epoch, to the nanosecond, whatever the machine's time zone. */
+import { isoTime } from '../remotes/iso-time.ts';
 
 /** A time that may have digits beyond its milliseconds. */
 interface ExactDate extends Date {
@@ -51,7 +52,7 @@ export function nanosOf(time: ExactDate): bigint {
 
 /** ISO 8601 in UTC, with three, six or nine digits after the second. */
 export function formatTime(time: ExactDate): string {
-  const text = time.toISOString();
+  const text = isoTime(time.getTime());
   if (!time.nanos) return text;
   return `${text.slice(0, -1)}${String(time.nanos).padStart(6, '0').replace(/000$/, '')}Z`;
 }

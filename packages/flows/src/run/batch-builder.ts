@@ -1,5 +1,6 @@
 /** Turns queued messages into records for the target. */
 import type { ReadBatch } from '@godwit/broker';
+import type { PublishProperties } from '@godwit/protocol';
 import type { Clock } from '@godwit/runtime';
 import type { Decoded, Decoder } from '../decode/decoder.ts';
 import type { FlowRecord, Position } from '../remotes/remote.ts';
@@ -116,9 +117,15 @@ export class BatchBuilder {
       batch.loop.push(message.number);
       return;
     }
-    if (decoded?.result === 'decoded') message.values = decoded.values;
+    const values = decoded?.result === 'decoded' ? decoded.values : undefined;
     const isRefused = decoded !== null && decoded.result !== 'decoded';
-    const verdict = isRefused ? decoded : rule.apply(message, message.values);
+    const verdict = isRefused ? decoded : rule.apply(message, values);
+    if (values !== undefined && verdict.result !== 'filtered') {
+      message.keys =
+        verdict.result === 'sent'
+          ? verdict.records.map(({ key }) => key)
+          : rule.keysOf(message, values);
+    }
     if (verdict.result === 'sent') this.#send(batch, message, verdict.records);
     else if (verdict.result === 'filtered') batch.filtered.push(message.number);
     else
@@ -137,12 +144,16 @@ export class BatchBuilder {
     const { length } = list;
     const secondsLeft = this.#secondsLeft(message);
     let isEcho = false;
+    let [unmarked, marked]: (PublishProperties | undefined)[] = [];
     for (let index = 0; index < records.length; index += 1) {
       const sent = records[index];
-      const { place, key, throttleKey, payload, byteFields, retain } = sent;
+      const { place, key, throttleKey, payload, byteFields, isJson, retain } = sent;
       if (marks.isEcho(message.properties, place)) isEcho = true;
       else if (!(secondsLeft === 0 && rule.isTopic) && this.#passes(message, sent)) {
-        const marked = marks.mark(sent.properties, topic);
+        if (marked === undefined || sent.properties !== unmarked) {
+          unmarked = sent.properties;
+          marked = marks.mark(unmarked, topic);
+        }
         const properties =
           secondsLeft === null ? marked : { ...marked, messageExpiryInterval: secondsLeft };
         list.push({
@@ -152,6 +163,7 @@ export class BatchBuilder {
           throttleKey,
           payload,
           byteFields,
+          isJson,
           retain,
           properties,
           position,

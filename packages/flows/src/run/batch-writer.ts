@@ -138,7 +138,7 @@ export class BatchWriter {
   #letterOf({ message, reason }: Failure): DeadLetter {
     const { rule, attempt } = this.#parts;
     const { number, origin, timeMs, packet } = message;
-    const [key, ...others] = rule.keysOf(message, message.values).map(digest);
+    const [key, ...others] = [...new Set(message.keys ?? rule.keysOf(message))].map(digest);
     const moreKeys = others.length > 0 && rule.replaces(message) ? others : undefined;
     // Without the copy, the packet's whole batch would be cloned for the broker's thread.
     return {

@@ -4,15 +4,15 @@
  */
 import type { MessageInit, ReadBatch } from '@godwit/broker';
 import { decodePacket, isValidTopicName, type PublishPacket } from '@godwit/protocol';
-import type { DecodedValue, FlowMessage } from '../rules/variables.ts';
+import type { FlowMessage } from '../rules/variables.ts';
 
 export interface QueuedMessage extends FlowMessage {
   readonly number: number;
   /** The number that the message had when it was first queued; below `number` for a retry. */
   readonly origin: number;
   readonly packet: Uint8Array;
-  /** What the key `decode` has made of the payload. */
-  values?: readonly DecodedValue[];
+  /** The keys of a decoded message, which cannot be worked out again once the births have changed. */
+  keys?: readonly string[];
 }
 
 const wrapped = /^\$flow\/(\d+)\/(\d+)\/(.*)$/s;

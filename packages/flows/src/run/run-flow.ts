@@ -23,6 +23,8 @@ import { toQueued } from './queued-message.ts';
 
 const batchMessagesMax = 1000;
 const batchBytesMax = 1024 * 1024;
+/** Decoded records take many times the bytes of their messages, so such a flow reads that much less. */
+const decodedGrowth = 16;
 /** A flow that is held reads up to this many batches as one, to find a message that succeeds. */
 const lookAheadBatchesMax = 16;
 
@@ -96,11 +98,13 @@ async function drain(
     { ...parts, target, port, attempt, histories, decoder, connection },
     stored ?? null,
   );
+  const growth = decoder === null ? 1 : decodedGrowth;
   let isBehind = false;
   const next = async (readUpTo = 0): Promise<Batch | null> => {
-    const read = await readFor(target, port, readUpTo);
+    const read = await readFor(target, port, readUpTo, growth);
     if (read.length === 0 || signal.aborted) return null;
-    isBehind = read[0].ends.length === batchMessagesMax || read[0].bytes.length > batchBytesMax / 2;
+    isBehind =
+      read[0].ends.length === batchMessagesMax || read[0].bytes.length > batchBytesMax / growth / 2;
     const batch = await builder.build(read);
     const unborn = decoder?.endBatch?.();
     const commands = unborn && !isBehind ? parts.rebirths?.commandsFor(unborn) : undefined;
@@ -122,11 +126,16 @@ async function drain(
 }
 
 /** @param readUpTo further batches are read until this message is among them */
-async function readFor({ batch }: Target, port: FlowPort, readUpTo: number): Promise<ReadBatch[]> {
-  if (batch !== undefined) return port.collect(batch);
+async function readFor(
+  { batch }: Target,
+  port: FlowPort,
+  readUpTo: number,
+  growth: number,
+): Promise<ReadBatch[]> {
+  if (batch !== undefined) return port.collect({ ...batch, bytesMax: batch.bytesMax / growth });
   const batches: ReadBatch[] = [];
   for (;;) {
-    const read = await port.read(batchMessagesMax, batchBytesMax);
+    const read = await port.read(batchMessagesMax, batchBytesMax / growth);
     if (read === null) return [];
     batches.push(read);
     if (read.numbers.at(-1)! >= readUpTo || batches.length === lookAheadBatchesMax) return batches;
