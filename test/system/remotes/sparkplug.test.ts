@@ -149,10 +149,12 @@ test(`no wrong name and no double row in ${kills} kills, with backlogs and chang
   }
   edge.kill();
   await broker.until(flow => flow.waitingMessages === 0);
-  assert.equal(await count("count(*) filter (where metric != 'm' || value % 10)"), 0);
-  assert.equal(await count('count(*) - count(distinct value)'), 0);
-  assert.equal(await count('count(*) - 7 * count(distinct value / 10)'), 0);
-  assert.equal((await broker.flows())[0].deadLetters, 0);
+  const found = {
+    wrongNames: await db.sql("select * from tags where metric != 'm' || value % 10"),
+    notOnce: await db.sql('select value / 10, count(*) from tags group by 1 having count(*) != 7'),
+    deadLetters: (await broker.flows())[0].deadLetters,
+  };
+  assert.deepEqual(found, { wrongNames: [], notOnce: [], deadLetters: 0 });
   console.log(
     `Sparkplug: ${await count('count(*)')} rows, ${edge.births()} births, ${kills} kills`,
   );

@@ -17,6 +17,8 @@ import org.eclipse.tahu.mqtt.*;
 class EdgeNode implements MetricHandler, ClientCallback {
   final EdgeNodeDescriptor node = new EdgeNodeDescriptor("plant", "edge");
   EdgeClient client;
+  // Tahu's own lock, which it holds while it reconnects and sends its births.
+  Object lock;
   volatile boolean isBorn;
   long bdSeq = -1, births, count;
 
@@ -28,6 +30,9 @@ class EdgeNode implements MetricHandler, ClientCallback {
         new MqttServerUrl(args[0]), null, null, 60, edge.getDeathTopic());
     edge.client = new EdgeClient(edge, edge.node, List.of("press", "types"), null, true, 0L,
         List.of(server), edge, null);
+    var lock = EdgeClient.class.getDeclaredField("clientLock");
+    lock.setAccessible(true);
+    edge.lock = lock.get(edge.client);
     new Thread(edge.client).start();
     for (var input = new Scanner(System.in); input.hasNextLine(); ) {
       switch (input.nextLine()) {
@@ -72,8 +77,8 @@ class EdgeNode implements MetricHandler, ClientCallback {
   void keepCounting() {
     try {
       for (;; Thread.sleep(5)) {
-        // A rebirth must not come between the choice of the aliases and the PUBLISH.
-        synchronized (this) {
+        // Tahu chooses the aliases before it takes its lock, so it could send old ones after a new birth.
+        synchronized (lock) {
           if (!isBorn || !client.isConnected()) continue;
           count += 10;
           var data = payload();
@@ -174,8 +179,10 @@ class EdgeNode implements MetricHandler, ClientCallback {
     }
   }
 
-  synchronized void rebirth() {
-    if (isBorn && client.isConnected()) publishBirthSequence();
+  void rebirth() {
+    synchronized (lock) {
+      if (isBorn && client.isConnected()) publishBirthSequence();
+    }
   }
 
   public boolean hasMetric(SparkplugDescriptor descriptor, String name) { return true; }
