@@ -20,7 +20,7 @@ const table = z.strictObject({
     .min(1)
     .max(pathLengthMax)
     .optional()
-    .describe('A JSON Schema of draft-07 or 2020-12. It is read again when it changes.'),
+    .describe('A JSON Schema of a draft from 04 to 2020-12. It is read again when it changes.'),
   schema: z
     .string()
     .min(1)

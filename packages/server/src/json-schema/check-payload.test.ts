@@ -35,7 +35,7 @@ test('an error names the place and the rule, and quotes no value of the payload'
     ['{}', "must have required property 'celsius'"],
     ['{"celsius":1,"__proto__":1}', '/__proto__: is not allowed'],
     ['{"celsius":1,"unit":{"valueOf":1}}', '/unit: must be one of "C",{"a":1,"b":2}'],
-    ['{"celsius":1,"id":"A"}', '/id: must match a schema in anyOf'],
+    ['{"celsius":1,"id":"A"}', '/id: must match pattern "^[a-z]+$"'],
     ['{"celsius":1,"tags":{"a~b":[1,"1",1.0]}}', '/tags/a~b: must have no duplicate items'],
     ['{"celsius":1 secret', 'is not JSON at position 13'],
     ['secret', 'is not JSON'],
@@ -51,7 +51,50 @@ test('an error names the place and the rule, and quotes no value of the payload'
   equal(checker({ required: ['toString'] })('{}'), "must have required property 'toString'");
 });
 
-test('both drafts are read, also with a byte order mark and unknown keywords', () => {
+test('an optional value has the error of its schema; a real choice names no branch', () => {
+  const optional = (schema: object) => ({ anyOf: [schema, { type: 'null' }] });
+  const nested = checker(
+    optional({ properties: { a: optional({ type: 'number', minimum: 0 }) }, type: 'object' }),
+  );
+  equal(nested('{"a":-1}'), '/a: must be >= 0');
+  const choice = checker({ anyOf: [{ type: 'number' }, { type: 'string' }, { type: 'null' }] });
+  equal(choice('true'), 'must match a schema in anyOf');
+});
+
+test('the older drafts that generators write keep their meaning', () => {
+  const of = (draft: string, schema: object) =>
+    checker({ $schema: `http://json-schema.org/${draft}schema#`, ...schema });
+  const old = of('draft-04/', {
+    id: 'http://example.com/reading',
+    properties: {
+      id: { enum: [{ id: 'a' }] },
+      enum: { $ref: '#level' },
+    },
+    definitions: {
+      level: {
+        id: '#level',
+        minimum: 0,
+        exclusiveMinimum: true,
+        maximum: 9,
+        exclusiveMaximum: false,
+      },
+    },
+  });
+  deepEqual(['{"id":{"id":"a"},"enum":9}', '{"enum":0}', '{"enum":10}'].map(old), [
+    null,
+    '/enum: must be > 0',
+    '/enum: must be <= 9',
+  ]);
+  const quicktype = { $ref: '#/definitions/T', definitions: { T: { type: 'object' } } };
+  equal(of('draft-06/', quicktype)('1'), 'must be object');
+  const tuple = { items: [{ type: 'string' }], dependentRequired: { a: ['b'] } };
+  equal(of('draft/2019-09/', tuple)('[1]'), '/0: must be string');
+  match(of('draft/2019-09/', tuple)('{"a":1}')!, /must have property b/);
+  throws(() => of('draft/2019-09/', { $recursiveRef: '#' }), /not supported/);
+  equal(of('', { prefixItems: [{ const: 2 }] })('[1]'), '/0: must be 2');
+});
+
+test('draft-07 and 2020-12 are read, also with a byte order mark and unknown keywords', () => {
   const $schema = 'https://json-schema.org/draft-07/schema#';
   equal(checker({ $schema, items: [{ type: 'string' }] })('[1]'), '/0: must be string');
   equal(checker({ prefixItems: [{ const: 2 }], unit: 'C' })('[1]'), '/0: must be 2');
@@ -62,7 +105,7 @@ test('an unusable schema is refused with its cause', () => {
   const cases: [unknown, RegExp][] = [
     [[], /not a JSON object/],
     [{ type: 'numbr' }, /not a JSON Schema of 2020-12: \/type must be one of/],
-    [{ $schema: 'http://json-schema.org/draft-04/schema#' }, /expected draft-07 or 2020-12/],
+    [{ $schema: 'http://json-schema.org/draft-03/schema#' }, /expected a draft from 04 to 2020-12/],
     [{ $ref: 'other.json' }, /\$ref "other.json" is not within the schema/],
     [{ $ref: '#/$defs/a', $defs: { a: { $ref: '#/$defs/a' } } }, /loop/],
     [{ $async: true }, /\$async is not supported/],

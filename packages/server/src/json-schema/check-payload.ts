@@ -42,9 +42,21 @@ function syntaxFault(text: string, { message }: Error): string {
   return position === undefined ? 'is not JSON' : `is not JSON at position ${position}`;
 }
 
-/** A check stops at its first error. Any errors before that are those of the branches it has tried. */
+/**
+ * A check stops at its first error. Any errors before that are those of the branches it has tried.
+ * Generators write an optional value as `anyOf` a schema and null; that schema's error says more.
+ */
+function causeOf(errors: readonly ErrorObject[]): ErrorObject {
+  const last = errors.at(-1)!;
+  if (last.keyword !== 'anyOf') return last;
+  const causes = errors.filter(
+    ({ keyword, params }) => keyword !== 'anyOf' && params.type !== 'null',
+  );
+  return causes.length === 1 ? causes[0] : last;
+}
+
 function errorText(errors: readonly ErrorObject[]): string {
-  const { instancePath, message, params, keyword } = errors.at(-1)!;
+  const { instancePath, message, params, keyword } = causeOf(errors);
   const member: unknown = params.additionalProperty ?? params.propertyName;
   const path = member === undefined ? instancePath : `${instancePath}/${member}`;
   const isExtra = keyword === 'additionalProperties' || keyword === 'false schema';

@@ -1,6 +1,8 @@
 /** Compiles a JSON Schema with ajv, so that neither compiling nor any check can take long. */
 import { _, Ajv, type KeywordCxt, MissingRefError, Name, type Options } from 'ajv';
+import { Ajv2019 } from 'ajv/dist/2019.js';
 import { Ajv2020 } from 'ajv/dist/2020.js';
+import { upgradeDraft04 } from './draft-04.ts';
 import { useLinearKeywords } from './linear-keywords.ts';
 import { linearPatterns } from './linear-patterns.ts';
 import { depthMax, isTooDeep } from './nesting.ts';
@@ -15,7 +17,14 @@ const textLengthMax = 131_072;
 /** Upper bound on the subschemas and names that ajv writes code for. Each nests the code deeper. */
 const partsMax = 1000;
 
-const drafts = { 'draft-07': Ajv, 'draft/2020-12': Ajv2020 } as const;
+/** Draft-07 only adds keywords to draft-06, and to a draft-04 that has been upgraded. */
+const drafts = {
+  'draft-04': Ajv,
+  'draft-06': Ajv,
+  'draft-07': Ajv,
+  'draft/2019-09': Ajv2019,
+  'draft/2020-12': Ajv2020,
+} as const;
 type Draft = keyof typeof drafts;
 
 /** The keywords for which ajv's answers depart from the standard. */
@@ -74,9 +83,12 @@ function parseSchema(text: string): [Draft, object | boolean] {
   const { $schema, ...schema } = parsed as Record<string, unknown>;
   if (schema.$async) throw new Error('the keyword $async is not supported');
   if ($schema === undefined) return ['draft/2020-12', schema];
-  const draft = /^https?:\/\/json-schema\.org\/(.*)\/schema#?$/.exec(String($schema))?.[1] ?? '';
+  const address = /^https?:\/\/json-schema\.org\/(?:(.*)\/)?schema#?$/.exec(String($schema));
+  // An address without a draft means the latest one.
+  const draft = address === null ? '' : (address[1] ?? 'draft/2020-12');
+  if (draft === 'draft-04') upgradeDraft04(schema);
   if (Object.hasOwn(drafts, draft)) return [draft as Draft, schema];
-  throw new Error(`its $schema is ${JSON.stringify($schema)}; expected draft-07 or 2020-12`);
+  throw new Error(`its $schema is ${JSON.stringify($schema)}; expected a draft from 04 to 2020-12`);
 }
 
 function newAjv(draft: Draft, options: Options): Ajv | Ajv2020 {
@@ -87,7 +99,7 @@ function newAjv(draft: Draft, options: Options): Ajv | Ajv2020 {
     validateFormats: false,
     strictNumbers: true,
     ownProperties: true,
-    ignoreKeywordsWithRef: draft === 'draft-07',
+    ignoreKeywordsWithRef: drafts[draft] === Ajv,
     // Copies of a `$ref` could multiply the code.
     inlineRefs: false,
     logger: false,
@@ -98,7 +110,7 @@ function newAjv(draft: Draft, options: Options): Ajv | Ajv2020 {
       process: code => code.replaceAll(nameEscape, ''),
     },
   });
-  // Ajv2020 tracks the members that it has seen, for keywords that are refused here.
+  // Ajv2019 and Ajv2020 track the members that they have seen, for keywords that are refused here.
   ajv.opts.unevaluated = false;
   useLinearKeywords(ajv);
   return ajv;
