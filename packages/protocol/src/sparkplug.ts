@@ -1,6 +1,7 @@
 /** The entry `@godwit/protocol/sparkplug`: reads the topics and payloads of Sparkplug B. */
 export {
   type Definition,
+  goodQuality,
   MetricNames,
   type NamedMetric,
   UnknownMetricError,

@@ -3,6 +3,7 @@ import type { Client, Message } from '@godwit/client';
 import {
   certificatesPrefix,
   dateOf,
+  goodQuality,
   type MetricValue,
   SparkplugViewer,
   type ViewedMessage,
@@ -88,13 +89,14 @@ function withJson(message: Message, toJson: () => string | null): Message {
 function jsonOf({ time, seq, metrics }: ViewedMessage): string {
   const object = (fields: Record<string, MetricValue>): MetricValue =>
     new Map(Object.entries(fields));
-  const list = metrics.map(({ name, type, value, timeMs, isHistorical }) =>
+  const list = metrics.map(({ name, type, value, timeMs, isHistorical, quality }) =>
     object({
       name,
       type,
       value,
       ...(timeMs !== null && { time: dateOf(timeMs) }),
       ...(isHistorical && { historical: true }),
+      ...(quality !== goodQuality && { quality }),
     }),
   );
   return valueJson(object({ time, seq, metrics: list }));

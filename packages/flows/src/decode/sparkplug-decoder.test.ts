@@ -96,7 +96,7 @@ test('each metric is a record with a key of its own; commands and STATE are filt
   equal(
     plant.payloads[2],
     '{"group":"g","node":"n","device":"d","metric":"b","type":"Int32","value":-5,' +
-      '"time":"1970-01-01T00:00:01.000Z","historical":false,"stale":false}',
+      '"time":"1970-01-01T00:00:01.000Z","quality":192,"historical":false,"stale":false}',
   );
   deepEqual([status.counts.done, status.counts.filtered], [2, 2]);
   deepEqual(status.sparkplug, { metrics: 3, gaps: 0, rebirths: 0 });
@@ -141,6 +141,19 @@ test('a historical value is not retained, and does not hold back the current one
   await plant.world.drained();
   equal(retained(), 'a=7');
   deepEqual(plant.payloads, ['a=0', 'a=7', 'a=7']);
+});
+
+test('a wildcard in a name is encoded in a topic, so the other metrics arrive and go stale', async () => {
+  const rule = { to: 'p/{payload.metric}', retain: true };
+  const plant = await Plant.start(rule);
+  const retained = (): string[] =>
+    ['p/Pump %231/rpm', 'p/L1%2BL2', 'p/Öl 5%'].map(topic =>
+      Buffer.from(plant.world.broker.inspector.retainedMessage(topic)!.payload).toString(),
+    );
+  await plant.birth(['Pump #1/rpm', 'L1+L2', 'Öl 5%']);
+  deepEqual(retained(), ['Pump #1/rpm=0', 'L1+L2=0', 'Öl 5%=0']);
+  await plant.death(1);
+  deepEqual(retained(), ['Pump #1/rpm=stale', 'L1+L2=stale', 'Öl 5%=stale']);
 });
 
 test('a new flow and a gap take the certificate, unless it is newer than the data', async () => {

@@ -326,11 +326,11 @@ function valuesOf(
   const { group, node, id } = arrival;
   const prefix = `${id}/${device}/`;
   let time: Date | undefined;
-  return metrics.map(({ name: metric, type, value, timeMs, isHistorical: historical }) => {
+  return metrics.map(({ name: metric, type, value, timeMs, isHistorical: historical, quality }) => {
     const ms = timeMs ?? stampOf(arrival);
     if (time?.getTime() !== ms) time = dateOf(ms);
     return {
-      payload: { group, node, device, metric, type, value, time, historical, stale },
+      payload: { group, node, device, metric, type, value, time, quality, historical, stale },
       key: prefix + metric,
       age: stale ? 'stale' : historical ? 'historical' : 'current',
     };

@@ -234,7 +234,12 @@ describe('the place of a rule', () => {
     assert.equal(apply({ to: '$aws/{topic + "}"}' }, 'x'), '$aws/site/a} x');
     assert.equal(apply({ to: 'local:a:b' }, 'x'), 'a:b x');
     assert.match(apply({ to: '{payload}' }, '$SYS/x'), /^dead: to: a topic may start/);
-    assert.match(apply({ to: 'a/{payload}' }, '#'), /^dead: to: .* not a valid topic/);
+    assert.match(
+      apply({ to: 'a/{payload}' }, '#'),
+      /^dead: to: .* not a valid topic: "a\/#" has "#"$/,
+    );
+    assert.match(apply({ to: '{payload.a}' }, '{"a": ""}'), /valid topic: it is empty$/);
+    assert.match(apply({ to: '{payload}' }, 'a'.repeat(65_536)), /a…" has more than 65535 bytes$/);
   });
 
   it('escapes values for the kind of remote', () => {

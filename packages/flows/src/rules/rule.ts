@@ -102,7 +102,7 @@ export class Rule {
     this.isSparkplug = settings.decode === 'sparkplug';
     this.#decodes = settings.decode !== undefined;
     this.#retain = settings.retain;
-    this.#escape = kind?.escape;
+    this.#escape = this.isSparkplug && this.isTopic ? encodeWildcards : kind?.escape;
     this.#each = compile('each');
     this.#when = compile('when');
     this.#payload = compile('payload', settings.payload || wholeValue);
@@ -280,12 +280,25 @@ export class Rule {
       }
     }
     if (!this.isTopic) return place;
-    if (!isValidTopicName(place)) throw new Error('to: the result is not a valid topic');
+    if (!isValidTopicName(place))
+      throw new Error(`to: the result is not a valid topic: ${topicFault(place)}`);
     if (place.startsWith('$') && !this.shape.startsWith('$')) {
       throw new Error('to: a topic may start with "$" only if `to` spells it out');
     }
     return place;
   }
+}
+
+/** Metrics have names like `Pump #1`, and one invalid topic would fail its node's births and deaths. */
+function encodeWildcards(value: string): string {
+  return value.replace(/[+#]/g, encodeURIComponent);
+}
+
+function topicFault(topic: string): string {
+  if (topic === '') return 'it is empty';
+  const shown = JSON.stringify(topic.length > 100 ? `${topic.slice(0, 100)}…` : topic);
+  const [character] = /[+#\0\p{Surrogate}]/u.exec(topic) ?? [];
+  return `${shown} has ${character ? JSON.stringify(character) : 'more than 65535 bytes'}`;
 }
 
 function toBoolean(value: unknown): boolean {

@@ -17,13 +17,18 @@ export interface NamedMetric {
   /** Null if neither the metric nor a template around it has a time. */
   readonly timeMs: number | null;
   readonly isHistorical: boolean;
+  /** The quality code: 0 is bad, 192 good and 500 stale. Some nodes send codes of their own. */
+  readonly quality: number;
 }
 
 /** A metric cannot be read without a birth that defines it. */
 export class UnknownMetricError extends SparkplugError {}
 
-type Instance = Pick<NamedMetric, 'name' | 'timeMs' | 'isHistorical'>;
+type Instance = Pick<NamedMetric, 'name' | 'timeMs' | 'isHistorical' | 'quality'>;
 
+/** The quality of a metric that names none. */
+export const goodQuality = 192;
+const staleQuality = 500;
 const nameLengthMax = 1024;
 const templateType = typeNames.indexOf('Template');
 
@@ -60,7 +65,7 @@ export class MetricNames {
     }
   }
 
-  /** Each metric with a null value. */
+  /** Each metric as stale, with a null value. */
   withoutValues(): NamedMetric[] {
     return [...this.#byName.values()]
       .filter(([, type]) => type !== templateType)
@@ -70,6 +75,7 @@ export class MetricNames {
         value: null,
         timeMs: null,
         isHistorical: false,
+        quality: staleQuality,
       }));
   }
 
@@ -88,11 +94,20 @@ export class MetricNames {
       const type = bornType || metric.type;
       const timeMs = metric.timeMs ?? instance?.timeMs ?? null;
       const isHistorical = metric.isHistorical || instance?.isHistorical === true;
+      const quality = metric.quality ?? instance?.quality ?? goodQuality;
       if (sent.field === 'template') {
-        for (const member of sent.value.members) add(member, { name, timeMs, isHistorical });
+        for (const member of sent.value.members)
+          add(member, { name, timeMs, isHistorical, quality });
       } else if (type !== templateType || sent.field !== 'none') {
         const value = valueOfMetric(metric, name, type, isLenient);
-        named.push({ name, type: typeNames[type] ?? 'Unknown', value, timeMs, isHistorical });
+        named.push({
+          name,
+          type: typeNames[type] ?? 'Unknown',
+          value,
+          timeMs,
+          isHistorical,
+          quality,
+        });
       }
     };
     for (const metric of metrics) add(metric, undefined);

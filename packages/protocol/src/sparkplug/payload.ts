@@ -1,6 +1,7 @@
 /**
  * The layout of a Sparkplug B payload (Sparkplug 3.0, chapter 6). Values stay as they were sent,
- * because only the birth may know their types. Properties, metadata and parameters are skipped.
+ * because only the birth may know their types. Metadata, parameters and all properties except
+ * `Quality` are skipped.
  */
 import { SparkplugError, type Whole, WireReader } from './wire-reader.ts';
 
@@ -39,6 +40,8 @@ export interface SentMetric {
   /** The number of the data type; 0 if it was left out. */
   type: number;
   isHistorical: boolean;
+  /** The property `Quality`; null if it was left out. */
+  quality: number | null;
   sent: SentValue;
 }
 
@@ -92,6 +95,7 @@ class PayloadReader extends WireReader {
       timeMs: null,
       type: 0,
       isHistorical: false,
+      quality: null,
       sent: none,
     };
     let isNull = false;
@@ -104,6 +108,7 @@ class PayloadReader extends WireReader {
       else if (tag === 4 * 8 + varint) metric.type = Number(this.varint());
       else if (tag === 5 * 8 + varint) metric.isHistorical = this.varint() !== 0;
       else if (tag === 7 * 8 + varint) isNull = this.varint() !== 0;
+      else if (tag === 9 * 8 + delimited) metric.quality = this.#quality();
       else {
         const sent = this.#scalar(tag - 9 * 8) ?? this.#compound(tag, depth);
         if (sent === null) this.skip(tag, metricFields);
@@ -113,6 +118,28 @@ class PayloadReader extends WireReader {
     this.leave(end);
     if (isNull) metric.sent = none;
     return metric;
+  }
+
+  /** Finds `Quality` in a property set, which is a list of names and a list of values. */
+  #quality(): number | null {
+    const names: string[] = [];
+    const values: (number | null)[] = [];
+    this.#fields(tag => {
+      if (tag === 1 * 8 + delimited) names.push(this.text());
+      else if (tag === 2 * 8 + delimited) values.push(this.#int32Property());
+      else this.skip(tag, [1, 2]);
+    });
+    return values[names.indexOf('Quality')] ?? null;
+  }
+
+  /** Null for a property whose value is not in the field for 32-bit integers. */
+  #int32Property(): number | null {
+    let value: number | null = null;
+    this.#fields(tag => {
+      if (tag === 3 * 8 + varint) value = Number(BigInt.asIntN(32, BigInt(this.varint())));
+      else this.skip(tag, [3]);
+    });
+    return value;
   }
 
   /** The six scalar fields have the numbers 1 to 6 in a data set, and 10 to 15 in a metric. */

@@ -94,13 +94,70 @@ test('members of templates are metrics, and definitions are none', () => {
       { alias: 1, value: 3 },
     ],
   });
-  const rpm = { name: 'A/rpm', type: 'Int16', timeMs: 7, isHistorical: false };
+  const rpm = { name: 'A/rpm', type: 'Int16', timeMs: 7, isHistorical: false, quality: 192 };
   deepEqual(names.read(data), [
     { ...rpm, value: -2 },
     { ...rpm, value: 3 },
   ]);
   deepEqual(names.read(birth), [{ ...rpm, timeMs: null, value: 5 }]);
-  deepEqual(names.withoutValues(), [{ ...rpm, timeMs: null, value: null }]);
+  deepEqual(names.withoutValues(), [{ ...rpm, timeMs: null, value: null, quality: 500 }]);
+});
+
+test('the quality is found among the properties; a member has that of its instance', () => {
+  const rated = (code: number): TestMetric['more'] => [
+    [
+      9,
+      [
+        [1, 'engHigh'],
+        [1, 'Quality'],
+        [1, 'engUnit'],
+        [
+          2,
+          [
+            [1, 3],
+            [3, 100],
+          ],
+        ],
+        [
+          2,
+          [
+            [1, 3],
+            [3, code],
+          ],
+        ],
+        [
+          2,
+          [
+            [1, 12],
+            [8, 'bar'],
+          ],
+        ],
+      ],
+    ],
+  ];
+  const plain = { name: 'a', type: 3, value: 1 };
+  const metrics = sent(
+    plain,
+    { ...plain, more: rated(0) },
+    { ...plain, more: rated(-2_147_483_136) },
+    {
+      ...plain,
+      more: [
+        [
+          9,
+          [
+            [1, 'engHigh'],
+            [2, [[3, 100]]],
+          ],
+        ],
+      ],
+    },
+    { name: 'A', value: [plain, { ...plain, more: rated(192) }], more: rated(500) },
+  );
+  deepEqual(
+    new MetricNames([]).read(metrics).map(({ quality }) => quality),
+    [192, 0, -2_147_483_136, 192, 500, 192],
+  );
 });
 
 test('an alias of two metrics names neither', () => {
