@@ -66,10 +66,7 @@ test('the older drafts that generators write keep their meaning', () => {
     checker({ $schema: `http://json-schema.org/${draft}schema#`, ...schema });
   const old = of('draft-04/', {
     id: 'http://example.com/reading',
-    properties: {
-      id: { enum: [{ id: 'a' }] },
-      enum: { $ref: '#level' },
-    },
+    properties: { id: { enum: [{ id: 'a' }] }, enum: { $ref: '#level' } },
     definitions: {
       level: {
         id: '#level',
