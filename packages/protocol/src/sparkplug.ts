@@ -13,6 +13,6 @@ export {
   parseSparkplugTopic,
   type SparkplugTopic,
 } from './sparkplug/topic.ts';
-export { dateOf, type MetricValue, shortestFloat } from './sparkplug/values.ts';
+export { dateOf, type MetricValue, shortestFloat, typeNames } from './sparkplug/values.ts';
 export { SparkplugViewer, type ViewedMessage, valueJson } from './sparkplug/viewer.ts';
 export { SparkplugError, whole } from './sparkplug/wire-reader.ts';

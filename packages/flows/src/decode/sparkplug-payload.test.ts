@@ -1,5 +1,16 @@
+/** Tests `@godwit/protocol/sparkplug`. That package cannot use the test kit, which depends on it. */
 import { deepEqual, equal, ok, throws } from 'node:assert/strict';
 import { test } from 'node:test';
+import {
+  MetricNames,
+  parseSparkplugTopic,
+  readPayload,
+  SparkplugError,
+  SparkplugViewer,
+  shortestFloat,
+  typeNames,
+  valueJson,
+} from '@godwit/protocol/sparkplug';
 import {
   type Fields,
   protobufBytes,
@@ -7,12 +18,6 @@ import {
   type TestMetric,
 } from '@godwit/testkit/sparkplug';
 import fc from 'fast-check';
-import { MetricNames } from './metric-names.ts';
-import { readPayload } from './payload.ts';
-import { parseSparkplugTopic } from './topic.ts';
-import { shortestFloat, typeNames } from './values.ts';
-import { SparkplugViewer, valueJson } from './viewer.ts';
-import { SparkplugError } from './wire-reader.ts';
 
 const hex = (text: string): Uint8Array => Buffer.from(text.replaceAll(' ', ''), 'hex');
 const sent = (...metrics: TestMetric[]) => readPayload(sparkplugBytes(metrics)).metrics;
