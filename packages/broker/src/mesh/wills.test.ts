@@ -59,6 +59,22 @@ for (const home of ['a', 'b']) {
   }
 }
 
+for (const qos of [0, 1] as const) {
+  test(`after a crash, a will with QoS ${qos} reaches another home`, async () => {
+    const world = await meshWorld(['a', 'b']);
+    const monitor = await world.lasting(world.keyOn('b', 'monitor'));
+    await subscribe(monitor, 'tele/#');
+    await world.connected(world.keyOn('a', 'plug'), {
+      will: { ...willOf('tele/state').will, qos },
+    });
+    await syncAll(world);
+    world.crash('a');
+    await world.start('a');
+    await world.heal();
+    deepEqual(await textsAt(monitor), ['Offline']);
+  });
+}
+
 test('a dead home does not hold up a client whose will is meant for it', async () => {
   const world = await meshWorld(['a', 'b']);
   await subscribe(await world.lasting(world.keyOn('b', 'monitor')), 'tele/#');

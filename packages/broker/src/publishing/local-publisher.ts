@@ -120,17 +120,17 @@ export class LocalPublisher {
     return distributed.reasonCode === ReasonCode.success;
   }
 
-  /** @returns a promise if the will has to wait for the end of a move, or for room in the log */
+  /** @returns a promise if the will has to wait for other homes, or for room in the log */
   #finishWill(pending: PendingWill, isAllowed: boolean): Promise<void> | undefined {
     const { will, client } = pending;
     const { durability, hookRunner, homes } = this.#context;
     // The will stays on record for the next start.
     if (hookRunner.isStopped) return undefined;
-    if (homes?.isHeld(will)) {
-      return new Promise(done =>
-        homes.afterPause(() => done(this.#finishWill(pending, isAllowed))),
-      );
-    }
+    const again = (): Promise<void> | undefined => this.#finishWill(pending, isAllowed);
+    // QoS 0 is dropped for homes that are not linked yet, so at a start such a will waits for them.
+    if (homes?.isHeld({ ...will, qos: 1 }))
+      return new Promise(done => homes.afterPause(() => done(again())));
+    if (will.qos === 0 && homes?.catchingUp) return homes.catchingUp.then(again);
     let storing: Promise<void> | undefined;
     if (isAllowed) {
       this.#context.metrics.willsPublished += 1;
