@@ -204,6 +204,8 @@ function slowlyChecked() {
 test('a long list of slow checks is published in parts', async () => {
   const messages = Array.from({ length: 9 }, () => publishOf('site/a', '1'));
   const { world } = slowlyChecked();
+  // A broker with an engine takes no message before it has started.
+  await world.settle();
   const publishing = world.broker.publishDurably(messages);
   await world.settle();
   deepEqual(await publishing, { count: 4, fault: null });
