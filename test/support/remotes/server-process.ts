@@ -2,7 +2,7 @@
 
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -95,6 +95,8 @@ export class ServerProcess {
     for (const id of [pid, ...(stdout?.match(/\d+/g) ?? [])]) {
       try {
         process.kill(Number(id), signal);
+        // The signal stops one thread first, and the others may still answer a request.
+        while (signal === 'SIGSTOP' && hasRunningThread(Number(id)));
       } catch {
         // The process has just ended.
       }
@@ -114,4 +116,11 @@ export class ServerProcess {
     timer.cancel();
     return code;
   }
+}
+
+/** @throws if the process has ended, or the system has no `/proc` */
+function hasRunningThread(pid: number): boolean {
+  return readdirSync(`/proc/${pid}/task`).some(thread =>
+    /^State:\s+[RS]/m.test(readFileSync(`/proc/${pid}/task/${thread}/status`, 'utf8')),
+  );
 }
