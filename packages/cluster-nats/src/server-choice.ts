@@ -17,6 +17,7 @@ export class ServerChoice {
   readonly #pool: ServerPool;
   readonly #clock: Clock;
   #preferredUrl = '';
+  #firstHolder: string | undefined;
 
   constructor(pool: ServerPool, clock: Clock, holders: () => readonly string[] = () => []) {
     this.holders = holders;
@@ -85,6 +86,9 @@ export class ServerChoice {
     const { open } = this.#pool;
     if (open.length === 0) throw new Error('no server is reachable');
     const holders = this.holders();
+    // Staying with the previous server would leave new machines without their part of the reads.
+    if (holders[0] !== this.#firstHolder) this.#preferredUrl = '';
+    this.#firstHolder = holders[0];
     const holding = holders.flatMap(name => open.find(one => one.name === name) ?? []);
     const among = holding.length > 0 ? holding : open;
     const at = Math.max(

@@ -8,16 +8,14 @@ import type { Machine } from './machine.ts';
 import { clientOf, until } from './site.ts';
 
 const devices = 1_200;
+/** Few enough that no log is trimmed meanwhile, which would hide what was stored. */
 const seconds = 20;
 /** The time that the cluster gets to place its homes and the leaders of their logs. */
 const settleMs = 30_000;
-const loads = {
-  '1 kB, 1,200 a second': { payload: Buffer.alloc(1_000, 'x'), pauseMs: 1_000 },
-  '32 kB, 120 a second': { payload: Buffer.alloc(32_000, 'x'), pauseMs: 10_000 },
-};
+const payload = Buffer.alloc(1_000, 'x');
 const tickMs = 10;
 
-interface ServerWork {
+export interface ServerWork {
   readonly storedBytes: number;
   readonly storedRecords: number;
   readonly receivedBytes: number;
@@ -25,13 +23,10 @@ interface ServerWork {
 }
 
 /**
- * Each device has a durable session, and sends QoS 1 messages to the next device's own topic.
- * @returns for each load and figure, that of the server that has most of it
+ * Each device has a durable session, and sends a QoS 1 message a second to the next device's own topic.
+ * @returns for each figure, that of the server that has most of it
  */
-export async function busiestServer(
-  fleet: Fleet,
-  login: IClientOptions,
-): Promise<Map<string, number>> {
+export async function busiestServer(fleet: Fleet, login: IClientOptions): Promise<ServerWork> {
   await sleep(clock, settleMs);
   let received = 0;
   const clients: MqttClient[] = [];
@@ -48,30 +43,23 @@ export async function busiestServer(
   }
   await Promise.all(clients.map((client, n) => client.subscribeAsync(`devices/${n}`, { qos: 1 })));
   const read = () => Promise.all(fleet.members.map(machine => workOf(fleet, machine)));
-  const figures = new Map<string, number>();
-  for (const [name, { payload, pauseMs }] of Object.entries(loads)) {
-    const rounds = (seconds * 1000) / pauseMs;
-    const before = await read();
-    received = 0;
-    await Promise.all(
-      clients.map(async (client, n) => {
-        const startMs = clock.monotonicMs() + (n * pauseMs) / devices;
-        for (let round = 0; round < rounds; round += 1) {
-          await sleep(clock, Math.max(0, startMs + round * pauseMs - clock.monotonicMs()));
-          await client.publishAsync(`devices/${(n + 1) % devices}`, payload, { qos: 1 });
-        }
-      }),
-    );
-    await until('all have arrived', () => received >= devices * rounds);
-    const after = await read();
-    for (const key of Object.keys(after[0]) as (keyof ServerWork)[])
-      figures.set(
-        `${name}: ${key}`,
-        Math.max(...after.map((work, at) => work[key] - before[at][key])),
-      );
-  }
+  const before = await read();
+  await Promise.all(
+    clients.map(async (client, n) => {
+      const startMs = clock.monotonicMs() + (n * 1000) / devices;
+      for (let second = 0; second < seconds; second += 1) {
+        await sleep(clock, Math.max(0, startMs + second * 1000 - clock.monotonicMs()));
+        await client.publishAsync(`devices/${(n + 1) % devices}`, payload, { qos: 1 });
+      }
+    }),
+  );
+  await until('all have arrived', () => received >= devices * seconds);
+  const after = await read();
   await Promise.all(clients.map(client => client.endAsync()));
-  return figures;
+  const most = (key: keyof ServerWork): number =>
+    Math.max(...after.map((work, at) => work[key] - before[at][key]));
+  const keys = Object.keys(after[0]) as (keyof ServerWork)[];
+  return Object.fromEntries(keys.map(key => [key, most(key)])) as unknown as ServerWork;
 }
 
 async function workOf(fleet: Fleet, machine: Machine): Promise<ServerWork> {

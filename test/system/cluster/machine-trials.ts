@@ -3,7 +3,7 @@ import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { argon2Hash } from '@godwit/auth';
 import { Fleet, printed } from './fleet.ts';
-import { busiestServer } from './log-server-load.ts';
+import { busiestServer, type ServerWork } from './log-server-load.ts';
 import { token as adminToken, type Machine } from './machine.ts';
 import { NumberedLoad } from './numbered-load.ts';
 import { renewCertificate } from './renewal.ts';
@@ -189,8 +189,8 @@ export const machineTrials: Trials = {
     await Promise.all(['m4', 'm5', 'm6'].map(join));
     await fleet.healthy();
     const six = await busiestServer(fleet, login);
-    const rows = Array.from(six, ([key, value]) => {
-      return { key, three: three.get(key), six: value, ratio: value / three.get(key)! };
+    const rows = (Object.keys(six) as (keyof ServerWork)[]).map(key => {
+      return { key, three: three[key], six: six[key], ratio: six[key] / three[key] };
     });
     console.table(rows);
     deepEqual(

@@ -6,6 +6,8 @@ import { type FileExtent, type LogPosition, noteOperation } from './log-position
 import { ASKS_MAX, type LogRecord, lastRecord, type ReplicatedLog } from './replicated-log.ts';
 import { withFile } from './whole-files.ts';
 
+const FOLLOWED_BATCHES_MAX = 4;
+
 /** The copy cannot be continued; a new one has to be built in an empty folder. */
 export class StaleCopyError extends Error {
   override readonly name: string = 'StaleCopyError';
@@ -70,12 +72,7 @@ export class FileLogReader {
    */
   async catchUp(files: Disk, signal?: AbortSignal, isThorough = false): Promise<void> {
     const isNew = this.term === 0 || this.#isResuming;
-    if (!isNew && !isThorough) {
-      // Asking for the last record would download it again at every call, also from an idle log.
-      const records = await this.#log.read(this.number + 1);
-      if (records.length === 0) return;
-      await this.#applyBatch(files, records, Number.POSITIVE_INFINITY);
-    }
+    if (!isNew && !isThorough && (await this.#follow(files))) return;
     const last = await this.#last(isThorough ? Number.POSITIVE_INFINITY : 1);
     if (isNew) {
       const { keepFrom } = decodeFileRecord(last.bytes);
@@ -90,6 +87,19 @@ export class FileLogReader {
   /** Applies the records up to number `end`, and no later one. Fails like `catchUp`. */
   advanceTo(files: Disk, end: number): Promise<void> {
     return this.#read(files, end, end);
+  }
+
+  /**
+   * Reads on without asking for the last record, which would be downloaded again at every call.
+   * @returns false if a few batches have not reached the end, or a record is missing
+   */
+  async #follow(files: Disk): Promise<boolean> {
+    for (let batch = 0; batch < FOLLOWED_BATCHES_MAX; batch += 1) {
+      const records = await this.#log.read(this.number + 1);
+      if (records[0]?.number !== this.number + 1) return records.length === 0;
+      await this.#applyBatch(files, records, Number.POSITIVE_INFINITY);
+    }
+    return false;
   }
 
   /** Every file that was created before `keepFrom` has been removed since. */

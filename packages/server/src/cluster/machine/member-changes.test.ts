@@ -104,6 +104,7 @@ test('each home has three servers, all servers have equally many, and few logs m
       new Set(servers.map(one => sets.filter(set => set.includes(one)).length)),
       new Set([3]),
     );
+    deepEqual(sets.map(([leader]) => leader).sort(), servers.toSorted());
     const moves = sets.flatMap((set, home) =>
       set.filter(one => holders[home]?.includes(one) === false),
     );

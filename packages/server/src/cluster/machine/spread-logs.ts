@@ -31,16 +31,26 @@ export function spreadLogs(before: Holders, homes: number, servers: readonly str
     count(busiest, -1);
     count(idlest, 1);
   }
-  return Object.fromEntries(withLeadersFirst(sets).entries());
+  return Object.fromEntries(withLeadersFirst(sets, servers.length).entries());
 }
 
-/** A leader has more work than a follower, so each server should come first equally often. */
-function withLeadersFirst(sets: readonly string[][]): string[][] {
+/** The first server leads and serves the standbys, so each should come first equally often. */
+function withLeadersFirst(sets: readonly string[][], serverCount: number): string[][] {
+  const leadsMax = Math.ceil(sets.length / serverCount);
   const leaders: string[] = [];
-  const leads = (server: string): number => leaders.filter(one => one === server).length;
-  return sets.map(set => {
-    const sorted = set.toSorted((a, b) => leads(a) - leads(b));
-    leaders.push(sorted[0]);
-    return sorted;
-  });
+  const ledBy = (server: string): number[] =>
+    leaders.flatMap((leader, home) => (leader === server ? home : []));
+  /** Gives the home a leader with room. It may first move other homes to make that room. */
+  const place = (home: number, tried: Set<string>): boolean => {
+    const leader =
+      sets[home].find(server => ledBy(server).length < leadsMax) ??
+      sets[home].find(
+        server =>
+          !tried.has(server) && ledBy(server).some(other => place(other, tried.add(server))),
+      );
+    if (leader !== undefined) leaders[home] = leader;
+    return leader !== undefined;
+  };
+  for (const [home, set] of sets.entries()) if (!place(home, new Set())) leaders[home] = set[0];
+  return sets.map((set, home) => [leaders[home], ...set.filter(one => one !== leaders[home])]);
 }
