@@ -12,14 +12,20 @@ const flowValuesMax = 1_000_000;
 
 type Message = Readonly<Record<string, unknown>>;
 
+/** It names no type of protobufjs, so that programs compile without that optional package. */
+export interface ProtobufDecoder {
+  /** Changes when one of the `.proto` files does. */
+  readonly digest: string;
+  decode(message: Pick<FlowMessage, 'payload' | 'retain'>, valuesMax?: number): Decoded;
+}
+
 /** @throws ProtoError */
 export async function openProtobuf(file: string, typeName: string): Promise<ProtobufDecoder> {
   const { type, digest } = await loadProtoType(file, typeName);
-  return new ProtobufDecoder(type, digest);
+  return new TypeDecoder(type, digest);
 }
 
-export class ProtobufDecoder {
-  /** Changes when one of the `.proto` files does. */
+class TypeDecoder implements ProtobufDecoder {
   readonly digest: string;
   readonly #type: Type;
   #values = 0;
