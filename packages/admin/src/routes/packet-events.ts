@@ -3,7 +3,7 @@ import type { TraceFilter } from '@godwit/broker';
 import type { AdminSystem } from '../admin-system.ts';
 import type { EventSource } from '../http/events.ts';
 
-/** The matching packets of one broker, without an end. */
+/** Sends an event for each packet that matches `filter`, until the reader stops it. */
 export function packetEvents({ broker }: AdminSystem, filter: TraceFilter): EventSource {
   return send => broker.tracer.start(filter, ({ direction, ...data }) => send(direction, data));
 }

@@ -16,7 +16,7 @@ export function decode(connection: Connection): Packet {
   return decodePacket(bytes, header, bodyStart, end, connection.version);
 }
 
-/** Refuses an invalid filter. Before 5.0 that ends the connection. */
+/** Refuses an invalid filter. Before MQTT 5.0, that ends the connection. */
 export function invalidFilter(connection: Connection, filter: string): number {
   if (connection.withProperties) return ReasonCode.topicFilterInvalid;
   throw new ProtocolError(

@@ -63,7 +63,7 @@ function sparkplugDecoding(): Decoding {
   };
 }
 
-/** The certificates of the nodes whose messages match `filter`, and their births if it leaves them out. */
+/** The extra filters that bring the births of the Sparkplug nodes which `filter` covers. */
 function birthFilters(filter: string): string[] {
   const levels = filter.replace(/^\$share\/[^/]+\//, '').split('/');
   const [namespace, group, kind, node] = [0, 1, 2, 3].map(at =>

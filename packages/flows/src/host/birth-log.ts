@@ -36,7 +36,7 @@ export class BirthLog {
   /** The place of the latest event. */
   #latest: StoredBirths['settled'] = this.#settled;
   #bytesLeft = slackBytes;
-  /** The stream has events that are not in force, so the next write has to be a rewrite. */
+  /** The stored log has births or deaths that no longer apply, so the next write replaces it. */
   #hasLeftovers = false;
 
   static async open(streams: Streams, flow: string, reader: Reader): Promise<BirthLog> {

@@ -20,7 +20,7 @@ import { threadsIssues } from './threads-rules.ts';
 const shownLengthMax = 60;
 /** Upper bound on the names listed in an error message. */
 const listedMax = 32;
-/** A configuration is checked too rarely to repay the compiling of its schema. */
+/** Compiling the schema would take longer than the few checks of a configuration. */
 const once = { jitless: true };
 
 /** @throws ConfigError listing every issue */

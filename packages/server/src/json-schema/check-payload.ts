@@ -1,4 +1,4 @@
-/** Parses one payload as JSON, checks it against a compiled schema, and words the first error. */
+/** Parses one payload as JSON, checks it against a compiled schema, and describes the first error. */
 import type { ErrorObject } from 'ajv';
 import type { Validator } from './compile-schema.ts';
 import { depthMax, isTooDeep } from './nesting.ts';

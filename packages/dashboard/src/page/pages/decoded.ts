@@ -2,7 +2,7 @@
 import { signal } from '@preact/signals';
 import type { Decoders } from '../live/decoders.ts';
 
-/** Null if the download failed. */
+/** The code that decodes payloads: undefined until it is downloaded, and null if that failed. */
 const decoders = signal<Decoders | null | undefined>(undefined);
 let isLoading = false;
 
