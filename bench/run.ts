@@ -1,28 +1,29 @@
 /**
  * The benchmark suite: Godwit and other brokers, one after the other, round after round, under the
- * same load; studies of what a single run cannot show; and the micro-benchmarks, by name.
+ * same load; studies of what a single run cannot show; and single features, by name.
  *
  *     npm run bench -- [scenario or study…] [--against mosquitto,aedes] [--quick] [--markdown]
- *     npm run bench -- client [rounds] | codec | filter-tree [filters] | storage-local [directory]
- *     npm run bench -- history [--add]
+ *     npm run bench -- feature [arguments]
  */
+import { spawnSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
 import { loadavg } from 'node:os';
-import { resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { type Broker, productOf } from './broker-process.ts';
-import { brokers, godwit } from './brokers.ts';
-import { type Compared, compare, machine, print, save } from './comparison.ts';
-import type { Times } from './measurement.ts';
-import { shortNumber, table } from './report.ts';
-import { scenarios } from './scenarios.ts';
-import { crowd } from './studies/crowd.ts';
-import { durable } from './studies/durable.ts';
-import { large } from './studies/large.ts';
-import { slowReaders } from './studies/slow-readers.ts';
-import { subscriptions } from './studies/subscriptions.ts';
-import { tlsStorm } from './studies/tls-storm.ts';
-import { topics } from './studies/topics.ts';
-import { runStudy, type Study } from './study.ts';
+import { type Compared, compare, machine, print, save } from './suite/comparison.ts';
+import { scenarios } from './suite/scenarios.ts';
+import { crowd } from './suite/studies/crowd.ts';
+import { durable } from './suite/studies/durable.ts';
+import { large } from './suite/studies/large.ts';
+import { slowReaders } from './suite/studies/slow-readers.ts';
+import { subscriptions } from './suite/studies/subscriptions.ts';
+import { tlsStorm } from './suite/studies/tls-storm.ts';
+import { topics } from './suite/studies/topics.ts';
+import { runStudy, type Study } from './suite/study.ts';
+import { type Broker, productOf } from './support/broker-process.ts';
+import { brokers, godwit } from './support/brokers.ts';
+import type { Times } from './support/measurement.ts';
+import { shortNumber, table } from './support/report.ts';
 
 const studies: readonly Study[] = [
   subscriptions,
@@ -33,26 +34,17 @@ const studies: readonly Study[] = [
   durable,
   tlsStorm,
 ];
-/** Micro-benchmarks: programs of their own beside this one. */
-const parts: readonly string[] = [
-  'client',
-  'cluster',
-  'cluster-costs',
-  'codec',
-  'filter-tree',
-  'history',
-  'peer-filters',
-  'remotes',
-  'bad-rows',
-  'storage-local',
-  'threads',
-];
+/** Each file in `features` is a program that measures one feature. */
+const features: readonly string[] = readdirSync(new URL('features', import.meta.url))
+  .filter(file => file.endsWith('.ts'))
+  .map(file => basename(file, '.ts'));
 
 const usage = `Usage: npm run bench -- [scenario or study…] [options]
-       npm run bench -- client [rounds] | codec | filter-tree [filters] | storage-local [directory]
-       npm run bench -- cluster [bin/godwit.js of an installed package]
-       npm run bench -- peer-filters | remotes | bad-rows | history [--add]
-       npm run bench -- threads [row…] [--baseline folder] [--spread] [--rounds n]
+       npm run bench -- feature [arguments]
+       npm run bench -- performance-page [options]
+
+Features; the head of each file in bench/features names its arguments:
+  ${features.join('\n  ')}
 
 Scenarios, all of them by default:
 ${scenarios.map(({ name, title }) => `  ${name.padEnd(21)}${title}`).join('\n')}
@@ -195,9 +187,13 @@ async function runSuite(args: readonly string[]): Promise<void> {
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
 
 const [name = ''] = process.argv.slice(2);
-if (parts.includes(name)) {
+if (features.includes(name)) {
   process.argv.splice(2, 1);
-  await import(`./${name}.ts`);
+  await import(`./features/${name}.ts`);
+} else if (name === 'performance-page') {
+  const script = join(import.meta.dirname, 'suite/performance-page.sh');
+  const { status } = spawnSync('sh', [script, ...process.argv.slice(3)], { stdio: 'inherit' });
+  process.exitCode = status ?? 1;
 } else {
   try {
     await runSuite(process.argv.slice(2));

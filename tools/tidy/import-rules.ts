@@ -91,6 +91,8 @@ export function importDirection(file: SourceFile): string[] {
 
 /** A package is imported by name, and only what its manifest exports. */
 export function noDeepImports(file: SourceFile, tree: Tree): string[] {
+  // A kept declaration joins many source files, whose imports do not start from its own folder.
+  if (file.path.endsWith('.d.ts')) return [];
   return file.imports.flatMap(({ specifier, line }) => {
     if (specifier.startsWith('.')) {
       const home = /^packages\/[^/]+\//.exec(file.path)?.[0];

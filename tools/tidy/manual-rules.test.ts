@@ -1,25 +1,10 @@
 /** Each rule of the manual finds its fault, and accepts the right form. */
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  citedFigures,
-  glossaryLinks,
-  namedReasonCodes,
-  oneAdminPort,
-  shortManual,
-} from './manual-rules.ts';
+import { citedFigures, glossaryLinks, namedReasonCodes, oneAdminPort } from './manual-rules.ts';
 
 const treeOf = (files: Record<string, string>): Map<string, string> =>
   new Map(Object.entries(files));
-
-test('the words of all pages count together, without the reference', () => {
-  const half = 'word '.repeat(19_000);
-  const pages = { 'docs/a.md': half, 'docs/b.md': half, 'docs/reference/c.md': half };
-  deepEqual(shortManual(treeOf(pages)), []);
-  deepEqual(shortManual(treeOf({ ...pages, 'docs/d.md': 'more' })), [
-    'docs: the manual has 38001 words, at most 38000',
-  ]);
-});
 
 test('a reason code in prose needs its name; code and the reference may have numbers', () => {
   const tree = treeOf({

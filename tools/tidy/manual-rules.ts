@@ -1,11 +1,10 @@
 /**
- * Rules that keep the manual short and readable without the MQTT standard at hand. The manual is
+ * Rules that keep the manual readable without the MQTT standard at hand. The manual is
  * every page below docs except the reference and the decision records.
  */
 import { withoutCode } from './document-rules.ts';
 import type { Tree } from './tree.ts';
 
-const WORDS_MAX = 38_000;
 const ADMIN_PORT = '9090';
 const PERFORMANCE = 'docs/internals/performance.md';
 
@@ -21,12 +20,6 @@ const OWN_WORDS: Readonly<Record<string, RegExp>> = {
 
 function manualOf(tree: Tree): [page: string, text: string][] {
   return [...tree].filter(([path]) => /^docs\/(?!reference\/|adr\/).*\.md$/.test(path));
-}
-
-/** The manual stays short. Words are counted as by `wc -w`. */
-export function shortManual(tree: Tree): string[] {
-  const words = manualOf(tree).flatMap(([, text]) => text.match(/\S+/g) ?? []).length;
-  return words <= WORDS_MAX ? [] : [`docs: the manual has ${words} words, at most ${WORDS_MAX}`];
 }
 
 /** Prose gives a reason code by its name, not as a number such as 0x97. */

@@ -1,6 +1,6 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { fileHead, fileLength, pathNames } from './shape-rules.ts';
+import { fileHead, fileLength, folderSize, pathNames } from './shape-rules.ts';
 import { SourceFile } from './source-file.ts';
 
 const PATH = 'packages/broker/src/x.ts';
@@ -18,6 +18,13 @@ suite('shape rules', () => {
     match(fileHead(new SourceFile(PATH, 'f();'))[0], /say at the head/);
     deepEqual(fileHead(new SourceFile(PATH, "export { a, type B } from './a.ts';")), []);
     deepEqual(fileHead(new SourceFile('packages/broker/src/x.test.ts', 'f();')), []);
+  });
+
+  test('folderSize counts the source files of each folder, without tests', () => {
+    const files = (count: number, ending: string): [string, string][] =>
+      Array.from({ length: count }, (_, at) => [`a/f${at}${ending}`, '']);
+    deepEqual(folderSize(new Map([...files(28, '.ts'), ...files(5, '.test.ts')])), []);
+    match(folderSize(new Map(files(29, '.ts')))[0], /^a: 29 files, at most 28/);
   });
 
   test('pathNames asks for kebab-case and for names that say something', () => {

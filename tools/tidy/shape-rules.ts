@@ -1,11 +1,13 @@
 /**
- * Rules for file names, file length and header comments. The formatter checks line length, and the
+ * Rules for file names, file length, folder size and header comments. The formatter checks line length, and the
  * linter checks function length.
  */
+import { dirname } from 'node:path/posix';
 import type { SourceFile } from './source-file.ts';
 import type { Tree } from './tree.ts';
 
 const FILE_LINES_MAX = 600;
+const FOLDER_FILES_MAX = 28;
 const FILE_NAME = /^[a-z0-9]+(-[a-z0-9]+)*(\.[a-z0-9-]+)*$/;
 const EMPTY_NAMES = /^(utils?|common|helpers?|core|lib|misc|shared)$/;
 
@@ -43,4 +45,15 @@ export function pathNames(tree: Tree): string[] {
       ...(empty === undefined ? [] : [`${path}: name '${empty}' after what it holds`]),
     ];
   });
+}
+
+/** A folder of source files stays small enough to be taken in at a glance. Tests do not count. */
+export function folderSize(tree: Tree): string[] {
+  const sources = [...tree.keys()].filter(path => /(?<!\.test|\.d)\.(tsx?|js|mjs)$/.test(path));
+  return [...Map.groupBy(sources, path => dirname(path))]
+    .filter(([, files]) => files.length > FOLDER_FILES_MAX)
+    .map(
+      ([folder, { length }]) =>
+        `${folder}: ${length} files, at most ${FOLDER_FILES_MAX}; sort them into folders`,
+    );
 }

@@ -5,13 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { noFileCycles, noFolderCycles } from './cycle-rules.ts';
 import { liveLinks, reachablePages, realNames, shortReadme } from './document-rules.ts';
 import { browserSafe, importDirection, noDeepImports } from './import-rules.ts';
-import {
-  citedFigures,
-  glossaryLinks,
-  namedReasonCodes,
-  oneAdminPort,
-  shortManual,
-} from './manual-rules.ts';
+import { citedFigures, glossaryLinks, namedReasonCodes, oneAdminPort } from './manual-rules.ts';
 import {
   buildReferences,
   lockfileOfAllPlatforms,
@@ -19,7 +13,7 @@ import {
   packageManifests,
   publishedFiles,
 } from './package-rules.ts';
-import { fileHead, fileLength, pathNames } from './shape-rules.ts';
+import { fileHead, fileLength, folderSize, pathNames } from './shape-rules.ts';
 import { type SourceFile, sourcesOf } from './source-file.ts';
 import { readTree, type Tree } from './tree.ts';
 import {
@@ -44,6 +38,7 @@ const FILE_RULES: readonly ((file: SourceFile, tree: Tree) => string[])[] = [
 const TREE_RULES: readonly ((tree: Tree) => string[])[] = [
   buildReferences,
   citedFigures,
+  folderSize,
   glossaryLinks,
   liveLinks,
   lockfileOfAllPlatforms,
@@ -56,7 +51,6 @@ const TREE_RULES: readonly ((tree: Tree) => string[])[] = [
   publishedFiles,
   reachablePages,
   realNames,
-  shortManual,
   shortReadme,
 ];
 

@@ -42,7 +42,7 @@ import type { Reader, Readers } from './reader/reader.ts';
 import { ReaderTable } from './reader/reader-table.ts';
 import type { RefusalLog } from './refusals/refusal-log.ts';
 import { admitsTopic, controlCharacterFault } from './routing/control-characters.ts';
-import { type PayloadSchema, PayloadSchemas } from './routing/payload-schemas.ts';
+import { type PayloadSchema, PayloadSchemas } from './schemas/payload-schemas.ts';
 import { type AckLevel, checkAckLevel, checkQuorum } from './settings/ack-level.ts';
 import type { ClientLimitRule } from './settings/client-limits.ts';
 import type { Features } from './settings/features.ts';

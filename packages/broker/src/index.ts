@@ -111,7 +111,6 @@ export {
   refusalKinds,
 } from './refusals/refusal-log.ts';
 export { mountPointFault } from './routing/mount-point.ts';
-export type { PayloadSchema } from './routing/payload-schemas.ts';
 export { isReserved, presenceMarker, presencePrefix } from './routing/reserved-topic.ts';
 export { type SharedStrategyName, sharedStrategyNames } from './routing/shared-strategy.ts';
 export {
@@ -121,6 +120,7 @@ export {
   type TopicRules,
   topicRuleFaults,
 } from './routing/topic-rules.ts';
+export type { PayloadSchema } from './schemas/payload-schemas.ts';
 export type { Departure, LeaveReason } from './session/departure.ts';
 export { type SessionTakeover, sessionTakeovers } from './session/session-owner.ts';
 export { type AckLevel, type AckRule, ackLevels } from './settings/ack-level.ts';

@@ -24,7 +24,6 @@ import { Flusher } from './output/flusher.ts';
 import { OutboundBudget } from './output/outbound-budget.ts';
 import { SlabPool } from './output/slab-pool.ts';
 import { Presence } from './presence/presence.ts';
-import { BirthCertificates } from './publishing/birth-certificates.ts';
 import { RefusalLog } from './refusals/refusal-log.ts';
 import { Retained } from './retained/retained.ts';
 import type { OtherHomes } from './routing/other-homes.ts';
@@ -41,6 +40,7 @@ import { ClientLimitTable } from './settings/client-limits.ts';
 import { type Features, resolveFeatures } from './settings/features.ts';
 import { type Limits, resolveLimits } from './settings/limits.ts';
 import { type QueueFullPolicy, queueFullPolicies } from './settings/queue-full-policy.ts';
+import { Births } from './sparkplug/births.ts';
 import type { Feeds } from './streams/feeds.ts';
 import { SteadyClock } from './time/steady-clock.ts';
 import { TimerWheel } from './time/timer-wheel.ts';
@@ -94,7 +94,7 @@ export interface BrokerParts {
   /** Null while presence is off. */
   presence: Presence | null;
   /** Null unless the broker is aware of Sparkplug. */
-  certificates: BirthCertificates | null;
+  births: Births | null;
 }
 
 /** Memory kept for output blocks that are not in use, in bytes. */
@@ -163,7 +163,7 @@ export function newContext(options: BrokerOptions): BrokerParts {
     homes: null,
     feeds: null,
     presence: null,
-    certificates: null,
+    births: null,
   };
   configureTopics(parts, options);
   configureStorage(parts, options);
@@ -186,8 +186,8 @@ function configureTopics(parts: BrokerParts, { presence, sparkplug, topics }: Br
   }
   if (sparkplug?.aware) {
     if (!features.retain) throw new RangeError('sparkplug.aware: needs features.retain');
-    parts.certificates = new BirthCertificates(parts);
-    router.hasCertificates = true;
+    parts.births = new Births(parts);
+    router.hasBirths = true;
   }
   router.stampRules = topics?.stamp ?? [];
   router.hasDelayed = Boolean(topicRules?.delayMaxSeconds);

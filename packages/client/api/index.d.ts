@@ -7,24 +7,24 @@ export { bytes, type Codec, json, text } from './codec/codec.ts';
 export { connect, createClient, type ServerUrls } from './connect.ts';
 export { type Delivered, ErrorCode, MqttError, type MqttErrorInit, PublishError, SubscribeError, } from './errors.ts';
 export type { SessionStore } from './journal/journal.ts';
-export type { Message } from './message.ts';
+export type { Message } from './message/message.ts';
+export type { Subscription } from './message/subscription.ts';
 export { type Metrics, metrics } from './middleware/metrics.ts';
 export type { InboundMessage, Middleware, OutboundMessage, PublishNext, } from './middleware/middleware.ts';
-export type { Attempt, ClientOptions, Credentials, QueueOptions, ReconnectOptions, SessionOptions, TopicAliasOptions, WillOptions, } from './options.ts';
+export type { ClientStream, Transport } from './network/transport.ts';
+export type { Attempt, ClientOptions, Credentials, QueueOptions, ReconnectOptions, SessionOptions, TopicAliasOptions, WillOptions, } from './options/options.ts';
 export { RequestError, ResponseError } from './request/request-error.ts';
 export { Requester, type RequesterOptions } from './request/requester.ts';
 export { type Responder, type RespondFunction, type RespondInit, respond, } from './request/responder.ts';
 export type { ServerSettings } from './server-settings.ts';
 export { type ReadStreamOptions, readStream, type StreamEntry, type StreamReader, type StreamStart, } from './streams/read-stream.ts';
 export { type Job, type QueueWorker, type WorkQueueOptions, workQueue, } from './streams/work-queue.ts';
-export type { Subscription } from './subscription.ts';
 export { fromDotted, toDotted } from './topic/dotted.ts';
 export { InvalidPayloadError } from './topic/invalid-payload-error.ts';
 export type { SchemaIssue, SchemaResult, StandardSchema } from './topic/standard-schema.ts';
 export type { TopicParams } from './topic/topic-template.ts';
 export type { TypedSubscription } from './topic/typed-subscription.ts';
 export { type OnInvalid, type TopicOptions, type TypedMessage, type TypedSubscribeInit, type TypedTopic, topic, } from './topic/typed-topic.ts';
-export type { ClientStream, Transport } from './transport.ts';
 
 // auth/auth-method.d.ts
 import type { Awaitable } from '../call-options.ts';
@@ -106,7 +106,7 @@ import { type AuthPacket, type AuthProperties } from '@godwit/protocol/client';
 import type { Clock } from '@godwit/runtime';
 import type { Settle } from '../call.ts';
 import { MqttError } from '../errors.ts';
-import type { ClientStream } from '../transport.ts';
+import type { ClientStream } from '../network/transport.ts';
 import type { AuthMethod } from './auth-method.ts';
 export interface AuthenticationHandlers {
     send(packet: AuthPacket): boolean;
@@ -193,7 +193,7 @@ export declare class SubscribeError extends MqttError {
     constructor(refused: ReadonlyMap<string, number>, reasonString?: string);
 }
 
-// transport.d.ts
+// network/transport.d.ts
 import type { ByteStream } from '@godwit/transport';
 export type ClientStream = Pick<ByteStream, 'open' | 'write' | 'end' | 'destroy'> & Partial<Pick<ByteStream, 'pause' | 'resume'>>;
 export type Transport = (url: URL, options: {
@@ -204,9 +204,9 @@ export type Transport = (url: URL, options: {
 import type { QoS } from '@godwit/protocol/client';
 import type { CallOptions, CloseOptions, PublishCallOptions, PublishInit, PublishResult, SubscribeInit } from './call-options.ts';
 import type { MqttError, PublishError } from './errors.ts';
-import type { Message } from './message.ts';
+import type { Message } from './message/message.ts';
+import type { Subscription } from './message/subscription.ts';
 import type { ServerSettings } from './server-settings.ts';
-import type { Subscription } from './subscription.ts';
 export interface ClientStats {
     readonly queued: number;
     readonly queuedBytes: number;
@@ -257,9 +257,9 @@ export interface Client extends AsyncDisposable {
     close(options?: CloseOptions): Promise<void>;
 }
 
-// message.d.ts
+// message/message.d.ts
 import { type PublishPacket, type QoS } from '@godwit/protocol/client';
-import type { PublishInit, UserProperties } from './call-options.ts';
+import type { PublishInit, UserProperties } from '../call-options.ts';
 import { type Receipt } from './receipt.ts';
 export declare class Message implements Readonly<PublishInit> {
     #private;
@@ -283,7 +283,7 @@ export declare class Message implements Readonly<PublishInit> {
     abandon(): void;
 }
 
-// receipt.d.ts
+// message/receipt.d.ts
 export declare const abandoned = 256;
 export declare class Receipt {
     #private;
@@ -297,6 +297,21 @@ export declare class Receipt {
     get isAnswered(): boolean;
     share(): this;
     answer(reasonCode: number): void;
+}
+
+// message/subscription.d.ts
+import type { QoS } from '@godwit/protocol/client';
+import type { Awaitable, CallOptions, EachOptions } from '../call-options.ts';
+import type { Message } from './message.ts';
+export interface Subscription extends AsyncIterable<Message, undefined>, AsyncDisposable {
+    readonly granted: ReadonlyMap<string, QoS>;
+    readonly refused: ReadonlyMap<string, number>;
+    readonly dropped: number;
+    each(handle: (message: Message) => Awaitable<void>, options?: EachOptions<Message>): Promise<void>;
+    [Symbol.asyncIterator](): AsyncIterableIterator<Message, undefined>;
+    toReadable(): ReadableStream<Message>;
+    unsubscribe(options?: CallOptions): Promise<void>;
+    [Symbol.asyncDispose](): Promise<void>;
 }
 
 // server-settings.d.ts
@@ -321,21 +336,6 @@ export declare function serverSettings(connect: ConnectPacket, connack: ConnackP
 export declare function supportedBy(server: ServerSettings, packet: SubscribePacket | UnsubscribePacket): SubscribePacket | UnsubscribePacket;
 export declare function notSupported(what: string): MqttError;
 
-// subscription.d.ts
-import type { QoS } from '@godwit/protocol/client';
-import type { Awaitable, CallOptions, EachOptions } from './call-options.ts';
-import type { Message } from './message.ts';
-export interface Subscription extends AsyncIterable<Message, undefined>, AsyncDisposable {
-    readonly granted: ReadonlyMap<string, QoS>;
-    readonly refused: ReadonlyMap<string, number>;
-    readonly dropped: number;
-    each(handle: (message: Message) => Awaitable<void>, options?: EachOptions<Message>): Promise<void>;
-    [Symbol.asyncIterator](): AsyncIterableIterator<Message, undefined>;
-    toReadable(): ReadableStream<Message>;
-    unsubscribe(options?: CallOptions): Promise<void>;
-    [Symbol.asyncDispose](): Promise<void>;
-}
-
 // codec/codec.d.ts
 export interface Codec<T = unknown> {
     readonly contentType?: string;
@@ -350,19 +350,19 @@ export declare function bytes(): Codec<Uint8Array>;
 // connect.d.ts
 import type { CallOptions } from './call-options.ts';
 import type { Client } from './client.ts';
-import type { ClientOptions } from './options.ts';
+import type { ClientOptions } from './options/options.ts';
 export type ServerUrls = string | URL | readonly (string | URL)[];
 export declare function connect(urls: ServerUrls, options?: ClientOptions & CallOptions): Promise<Client>;
 export declare function createClient(urls: ServerUrls, options?: ClientOptions): Client;
 
-// options.d.ts
+// options/options.d.ts
 import type { Clock, Random } from '@godwit/runtime';
-import type { EnhancedAuth } from './auth/enhanced-auth.ts';
-import type { Awaitable, PublishInit, UserProperties } from './call-options.ts';
-import type { MqttError } from './errors.ts';
-import type { SessionStore } from './journal/journal.ts';
-import type { Middleware } from './middleware/middleware.ts';
-import type { Transport } from './transport.ts';
+import type { EnhancedAuth } from '../auth/enhanced-auth.ts';
+import type { Awaitable, PublishInit, UserProperties } from '../call-options.ts';
+import type { MqttError } from '../errors.ts';
+import type { SessionStore } from '../journal/journal.ts';
+import type { Middleware } from '../middleware/middleware.ts';
+import type { Transport } from '../network/transport.ts';
 export interface Credentials {
     username?: string;
     password?: string | Uint8Array;
@@ -536,7 +536,7 @@ export declare function metrics(): Metrics;
 // request/request-error.d.ts
 import type { UserProperties } from '../call-options.ts';
 import { MqttError } from '../errors.ts';
-import type { Message } from '../message.ts';
+import type { Message } from '../message/message.ts';
 export declare const failureProperties: UserProperties;
 export declare function isFailure({ userProperties }: Message): boolean;
 export declare class ResponseError extends Error {
@@ -551,7 +551,7 @@ export declare class RequestError extends MqttError {
 import { type Clock, type Random } from '@godwit/runtime';
 import type { CallOptions, PublishInit } from '../call-options.ts';
 import type { Client } from '../client.ts';
-import type { Message } from '../message.ts';
+import type { Message } from '../message/message.ts';
 export interface RequesterOptions {
     responseTopic?: string;
     outstandingMax?: number;
@@ -569,8 +569,8 @@ export declare class Requester {
 // request/responder.d.ts
 import type { Awaitable, CallOptions, SubscribeInit } from '../call-options.ts';
 import type { Client } from '../client.ts';
-import type { Message } from '../message.ts';
-import type { Subscription } from '../subscription.ts';
+import type { Message } from '../message/message.ts';
+import type { Subscription } from '../message/subscription.ts';
 export interface RespondInit extends Omit<SubscribeInit, 'ack'> {
     concurrency?: number;
     onError?(error: unknown, request: Message): void;
@@ -591,7 +591,7 @@ export declare class Responder implements AsyncDisposable {
 import type { CallOptions } from '../call-options.ts';
 import type { Client } from '../client.ts';
 import { type Codec } from '../codec/codec.ts';
-import type { Message } from '../message.ts';
+import type { Message } from '../message/message.ts';
 export type StreamStart = 'earliest' | 'latest' | `-${number}${'s' | 'm' | 'h' | 'd'}` | Date | {
     readonly offset: number;
 };
@@ -617,7 +617,7 @@ export declare function readStream<T = Uint8Array>(client: Client, name: string,
 import type { Awaitable, CallOptions } from '../call-options.ts';
 import type { Client } from '../client.ts';
 import { type Codec } from '../codec/codec.ts';
-import type { Message } from '../message.ts';
+import type { Message } from '../message/message.ts';
 export interface Job<T> {
     readonly topic: string;
     readonly value: T;
@@ -692,8 +692,8 @@ export {};
 // topic/typed-subscription.d.ts
 import type { QoS } from '@godwit/protocol/client';
 import type { Awaitable, CallOptions, EachOptions } from '../call-options.ts';
-import type { Message } from '../message.ts';
-import type { Subscription } from '../subscription.ts';
+import type { Message } from '../message/message.ts';
+import type { Subscription } from '../message/subscription.ts';
 import { InvalidPayloadError } from './invalid-payload-error.ts';
 export declare class TypedSubscription<M> implements AsyncIterable<M>, AsyncDisposable {
     #private;
@@ -712,7 +712,7 @@ export declare class TypedSubscription<M> implements AsyncIterable<M>, AsyncDisp
 import type { CallOptions, PublishCallOptions, PublishInit, PublishResult, SubscribeInit } from '../call-options.ts';
 import type { Client } from '../client.ts';
 import type { Codec } from '../codec/codec.ts';
-import type { Message } from '../message.ts';
+import type { Message } from '../message/message.ts';
 import { InvalidPayloadError } from './invalid-payload-error.ts';
 import type { StandardSchema } from './standard-schema.ts';
 import { type TopicParams } from './topic-template.ts';

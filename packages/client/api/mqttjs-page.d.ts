@@ -13,18 +13,18 @@ export { connect, connectAsync } from './connect.ts';
 export { DefaultMessageIdProvider, type IMessageIdProvider, UniqueMessageIdProvider, } from './message-id-providers.ts';
 export type { IClientOptions, IStream } from './mqtt-client.ts';
 export { MQTTJS_VERSION, MqttClient, MqttClient as Client, type StreamBuilder, } from './mqtt-client.ts';
-export type { BaseMqttProtocol, ConnectOptions, IClientReconnectOptions, MqttProtocol, MqttProtocolWithUnix, Timer, TimerVariant, } from './options.ts';
-export type { IAckPacket, IAuthPacket, IConnackPacket, IDisconnectPacket, IPublishPacket, ISubackPacket, ISubscriptionGrant, Packet, } from './packets.ts';
-export type { MqttJsPayload } from './payload.ts';
-export type { MqttJsProperties } from './properties.ts';
+export type { BaseMqttProtocol, ConnectOptions, IClientReconnectOptions, MqttProtocol, MqttProtocolWithUnix, Timer, TimerVariant, } from './options/options.ts';
+export type { IAckPacket, IAuthPacket, IConnackPacket, IDisconnectPacket, IPublishPacket, ISubackPacket, ISubscriptionGrant, Packet, } from './packets/packets.ts';
+export type { MqttJsProperties } from './packets/properties.ts';
+export type { MqttJsPayload } from './payload/payload.ts';
 export { ErrorWithReasonCode, ErrorWithSubackPacket, ReasonCodes } from './reason-error.ts';
 export { type IStore, Store, type StoredPacket } from './store.ts';
-export type { ISecureClientOptions, TlsOptions, TransportOptions } from './transport-options.ts';
+export type { ISecureClientOptions, TlsOptions, TransportOptions, } from './transport-options.ts';
 
 // mqttjs/call-arguments.d.ts
 import type { ConnectPacket, QoS } from '@godwit/protocol/client';
 import type { CloseOptions } from '../call-options.ts';
-import { type MqttJsProperties } from './properties.ts';
+import { type MqttJsProperties } from './packets/properties.ts';
 export interface IClientPublishOptions {
     qos?: QoS;
     retain?: boolean;
@@ -125,10 +125,10 @@ export interface PublishResult {
     readonly userProperties?: readonly UserProperty[];
 }
 
-// mqttjs/properties.d.ts
+// mqttjs/packets/properties.d.ts
 import type { Properties } from '@godwit/protocol/client';
-import type { PublishInit } from '../call-options.ts';
-import type { Bytes } from './payload.ts';
+import type { PublishInit } from '../../call-options.ts';
+import type { Bytes } from '../payload/payload.ts';
 export interface MqttJsProperties {
     payloadFormatIndicator?: boolean;
     messageExpiryInterval?: number;
@@ -149,7 +149,7 @@ export declare function copyProperties(properties: MqttJsProperties): MqttJsProp
 export declare function binaryData(data: Uint8Array | string | undefined): Uint8Array | undefined;
 export declare function mqttJsProperties(properties?: Properties): PublishProperties | undefined;
 
-// mqttjs/payload.d.ts
+// mqttjs/payload/payload.d.ts
 export type MqttJsPayload = Uint8Array & {
     toString(encoding?: string): string;
 };
@@ -159,8 +159,8 @@ export type MessagePayload = typeof globalThis extends Record<'Buffer', {
 export type Bytes = any;
 
 // mqttjs/callbacks.d.ts
-import type { IAckPacket, IConnackPacket, IDisconnectPacket, IPublishPacket, ISubackPacket, ISubscriptionGrant, Packet } from './packets.ts';
-import type { MessagePayload } from './payload.ts';
+import type { IAckPacket, IConnackPacket, IDisconnectPacket, IPublishPacket, ISubackPacket, ISubscriptionGrant, Packet } from './packets/packets.ts';
+import type { MessagePayload } from './payload/payload.ts';
 export type DoneCallback = (error?: Error) => void;
 export type PacketCallback = (error?: Error, packet?: IAckPacket) => void;
 export type ClientSubscribeCallback = (error: Error | null, granted?: ISubscriptionGrant[], packet?: ISubackPacket) => void;
@@ -192,9 +192,9 @@ export interface MqttClientEventCallbacks {
     outgoingEmpty(): void;
 }
 
-// mqttjs/packets.d.ts
+// mqttjs/packets/packets.d.ts
 import type { QoS } from '@godwit/protocol/client';
-import type { Bytes } from './payload.ts';
+import type { Bytes } from '../payload/payload.ts';
 import type { PublishProperties } from './properties.ts';
 type UserProperties = Record<string, string | string[]>;
 interface BasePacket {
@@ -312,10 +312,10 @@ export declare function connectAsync(url?: string | URL | IClientOptions | null,
 // mqttjs/mqtt-client.d.ts
 import { type Filters, type IClientPublishOptions, type IClientSubscribeOptions, type IClientUnsubscribeProperties, type IDisconnectOptions, type Payload } from './call-arguments.ts';
 import type { ClientSubscribeCallback, DoneCallback, GenericCallback, MqttClientEventCallbacks, PacketCallback } from './callbacks.ts';
-import { ConnectionStream } from './connection-stream.ts';
+import { ConnectionStream } from './connection/connection-stream.ts';
 import { Emitter } from './emitter.ts';
-import { type ConnectOptions, type IClientReconnectOptions } from './options.ts';
-import type { IAckPacket, IAuthPacket, IConnackPacket, IPublishPacket, ISubscriptionGrant, Packet } from './packets.ts';
+import { type ConnectOptions, type IClientReconnectOptions } from './options/options.ts';
+import type { IAckPacket, IAuthPacket, IConnackPacket, IPublishPacket, ISubscriptionGrant, Packet } from './packets/packets.ts';
 import { type IStore } from './store.ts';
 export declare const MQTTJS_VERSION: string;
 export type IStream = object;
@@ -368,9 +368,9 @@ export declare class MqttClient extends Emitter<MqttClientEventCallbacks> {
 }
 export {};
 
-// mqttjs/connection-stream.d.ts
-import type { ClientStream, Transport } from '../transport.ts';
-import { Emitter } from './emitter.ts';
+// mqttjs/connection/connection-stream.d.ts
+import type { ClientStream, Transport } from '../../network/transport.ts';
+import { Emitter } from '../emitter.ts';
 export declare class ConnectionStream extends Emitter {
     #private;
     closed: boolean;
@@ -381,7 +381,7 @@ export declare class ConnectionStream extends Emitter {
     finish(error: Error | undefined): void;
 }
 
-// transport.d.ts
+// network/transport.d.ts
 import type { ByteStream } from '@godwit/transport';
 export type ClientStream = Pick<ByteStream, 'open' | 'write' | 'end' | 'destroy'> & Partial<Pick<ByteStream, 'pause' | 'resume'>>;
 export type Transport = (url: URL, options: {
@@ -427,14 +427,14 @@ export declare class Emitter<Events = Record<string, Listener>> {
 }
 export {};
 
-// mqttjs/options.d.ts
-import type { ClientOptions } from '../options.ts';
-import type { AckHandler } from './callbacks.ts';
-import { type IMessageIdProvider } from './message-id-providers.ts';
-import type { IAuthPacket } from './packets.ts';
-import { type MqttJsProperties } from './properties.ts';
-import type { IStore } from './store.ts';
-import type { TransportOptions } from './transport-options.ts';
+// mqttjs/options/options.d.ts
+import type { ClientOptions } from '../../options/options.ts';
+import type { AckHandler } from '../callbacks.ts';
+import { type IMessageIdProvider } from '../message-id-providers.ts';
+import type { IAuthPacket } from '../packets/packets.ts';
+import { type MqttJsProperties } from '../packets/properties.ts';
+import type { IStore } from '../store.ts';
+import type { TransportOptions } from '../transport-options.ts';
 export type MqttProtocol = 'mqtt' | 'mqtts' | 'tcp' | 'ssl' | 'tls' | 'ws' | 'wss' | 'wx' | 'wxs' | 'ali' | 'alis' | MqttProtocolWithUnix;
 export type BaseMqttProtocol = 'mqtt' | 'mqtts' | 'tcp' | 'ssl' | 'ws' | 'wss' | 'wx' | 'wxs' | 'ali' | 'alis';
 export type MqttProtocolWithUnix = `${BaseMqttProtocol}+unix`;
@@ -520,14 +520,14 @@ export declare function clientOptions(options: ConnectOptions, clientId: string)
 export declare function unsupported(what: string): TypeError;
 export declare function expiryMs(seconds: number | undefined): number | 'never' | undefined;
 
-// options.d.ts
+// options/options.d.ts
 import type { Clock, Random } from '@godwit/runtime';
-import type { EnhancedAuth } from './auth/enhanced-auth.ts';
-import type { Awaitable, PublishInit, UserProperties } from './call-options.ts';
-import type { MqttError } from './errors.ts';
-import type { SessionStore } from './journal/journal.ts';
-import type { Middleware } from './middleware/middleware.ts';
-import type { Transport } from './transport.ts';
+import type { EnhancedAuth } from '../auth/enhanced-auth.ts';
+import type { Awaitable, PublishInit, UserProperties } from '../call-options.ts';
+import type { MqttError } from '../errors.ts';
+import type { SessionStore } from '../journal/journal.ts';
+import type { Middleware } from '../middleware/middleware.ts';
+import type { Transport } from '../network/transport.ts';
 export interface Credentials {
     username?: string;
     password?: string | Uint8Array;
@@ -615,7 +615,7 @@ import { type AuthPacket, type AuthProperties } from '@godwit/protocol/client';
 import type { Clock } from '@godwit/runtime';
 import type { Settle } from '../call.ts';
 import { MqttError } from '../errors.ts';
-import type { ClientStream } from '../transport.ts';
+import type { ClientStream } from '../network/transport.ts';
 import type { AuthMethod } from './auth-method.ts';
 export interface AuthenticationHandlers {
     send(packet: AuthPacket): boolean;
@@ -827,8 +827,8 @@ export declare function isBuiltInProvider({ constructor: type }: IMessageIdProvi
 // mqttjs/store.d.ts
 import type { QoS } from '@godwit/protocol/client';
 import { Emitter, type Listener } from './emitter.ts';
-import type { Packet } from './packets.ts';
-import type { MqttJsProperties } from './properties.ts';
+import type { Packet } from './packets/packets.ts';
+import type { MqttJsProperties } from './packets/properties.ts';
 export interface StoredPacket {
     readonly cmd: string;
     readonly messageId: number;
@@ -906,7 +906,7 @@ export {};
 
 // mqttjs/reason-error.d.ts
 import { MqttError } from '../errors.ts';
-import type { IAckPacket, ISubackPacket } from './packets.ts';
+import type { IAckPacket, ISubackPacket } from './packets/packets.ts';
 export declare class ErrorWithReasonCode extends Error {
     readonly code: number;
     constructor(message: string, code: number, cause?: MqttError);

@@ -14,9 +14,9 @@ export declare function createClient(urls: ServerUrls, options?: NodeClientOptio
 import type { QoS } from '@godwit/protocol/client';
 import type { CallOptions, CloseOptions, PublishCallOptions, PublishInit, PublishResult, SubscribeInit } from './call-options.ts';
 import type { MqttError, PublishError } from './errors.ts';
-import type { Message } from './message.ts';
+import type { Message } from './message/message.ts';
+import type { Subscription } from './message/subscription.ts';
 import type { ServerSettings } from './server-settings.ts';
-import type { Subscription } from './subscription.ts';
 export interface ClientStats {
     readonly queued: number;
     readonly queuedBytes: number;
@@ -175,9 +175,9 @@ export declare class SubscribeError extends MqttError {
     constructor(refused: ReadonlyMap<string, number>, reasonString?: string);
 }
 
-// message.d.ts
+// message/message.d.ts
 import { type PublishPacket, type QoS } from '@godwit/protocol/client';
-import type { PublishInit, UserProperties } from './call-options.ts';
+import type { PublishInit, UserProperties } from '../call-options.ts';
 import { type Receipt } from './receipt.ts';
 export declare class Message implements Readonly<PublishInit> {
     #private;
@@ -201,7 +201,7 @@ export declare class Message implements Readonly<PublishInit> {
     abandon(): void;
 }
 
-// receipt.d.ts
+// message/receipt.d.ts
 export declare const abandoned = 256;
 export declare class Receipt {
     #private;
@@ -215,6 +215,21 @@ export declare class Receipt {
     get isAnswered(): boolean;
     share(): this;
     answer(reasonCode: number): void;
+}
+
+// message/subscription.d.ts
+import type { QoS } from '@godwit/protocol/client';
+import type { Awaitable, CallOptions, EachOptions } from '../call-options.ts';
+import type { Message } from './message.ts';
+export interface Subscription extends AsyncIterable<Message, undefined>, AsyncDisposable {
+    readonly granted: ReadonlyMap<string, QoS>;
+    readonly refused: ReadonlyMap<string, number>;
+    readonly dropped: number;
+    each(handle: (message: Message) => Awaitable<void>, options?: EachOptions<Message>): Promise<void>;
+    [Symbol.asyncIterator](): AsyncIterableIterator<Message, undefined>;
+    toReadable(): ReadableStream<Message>;
+    unsubscribe(options?: CallOptions): Promise<void>;
+    [Symbol.asyncDispose](): Promise<void>;
 }
 
 // server-settings.d.ts
@@ -239,37 +254,22 @@ export declare function serverSettings(connect: ConnectPacket, connack: ConnackP
 export declare function supportedBy(server: ServerSettings, packet: SubscribePacket | UnsubscribePacket): SubscribePacket | UnsubscribePacket;
 export declare function notSupported(what: string): MqttError;
 
-// subscription.d.ts
-import type { QoS } from '@godwit/protocol/client';
-import type { Awaitable, CallOptions, EachOptions } from './call-options.ts';
-import type { Message } from './message.ts';
-export interface Subscription extends AsyncIterable<Message, undefined>, AsyncDisposable {
-    readonly granted: ReadonlyMap<string, QoS>;
-    readonly refused: ReadonlyMap<string, number>;
-    readonly dropped: number;
-    each(handle: (message: Message) => Awaitable<void>, options?: EachOptions<Message>): Promise<void>;
-    [Symbol.asyncIterator](): AsyncIterableIterator<Message, undefined>;
-    toReadable(): ReadableStream<Message>;
-    unsubscribe(options?: CallOptions): Promise<void>;
-    [Symbol.asyncDispose](): Promise<void>;
-}
-
 // connect.d.ts
 import type { CallOptions } from './call-options.ts';
 import type { Client } from './client.ts';
-import type { ClientOptions } from './options.ts';
+import type { ClientOptions } from './options/options.ts';
 export type ServerUrls = string | URL | readonly (string | URL)[];
 export declare function connect(urls: ServerUrls, options?: ClientOptions & CallOptions): Promise<Client>;
 export declare function createClient(urls: ServerUrls, options?: ClientOptions): Client;
 
-// options.d.ts
+// options/options.d.ts
 import type { Clock, Random } from '@godwit/runtime';
-import type { EnhancedAuth } from './auth/enhanced-auth.ts';
-import type { Awaitable, PublishInit, UserProperties } from './call-options.ts';
-import type { MqttError } from './errors.ts';
-import type { SessionStore } from './journal/journal.ts';
-import type { Middleware } from './middleware/middleware.ts';
-import type { Transport } from './transport.ts';
+import type { EnhancedAuth } from '../auth/enhanced-auth.ts';
+import type { Awaitable, PublishInit, UserProperties } from '../call-options.ts';
+import type { MqttError } from '../errors.ts';
+import type { SessionStore } from '../journal/journal.ts';
+import type { Middleware } from '../middleware/middleware.ts';
+import type { Transport } from '../network/transport.ts';
 export interface Credentials {
     username?: string;
     password?: string | Uint8Array;
@@ -357,7 +357,7 @@ import { type AuthPacket, type AuthProperties } from '@godwit/protocol/client';
 import type { Clock } from '@godwit/runtime';
 import type { Settle } from '../call.ts';
 import { MqttError } from '../errors.ts';
-import type { ClientStream } from '../transport.ts';
+import type { ClientStream } from '../network/transport.ts';
 import type { AuthMethod } from './auth-method.ts';
 export interface AuthenticationHandlers {
     send(packet: AuthPacket): boolean;
@@ -389,7 +389,7 @@ export declare function call<T>({ clock, closeError }: {
 export declare function uncaught(error: unknown): void;
 export declare function soon(callback: () => void): void;
 
-// transport.d.ts
+// network/transport.d.ts
 import type { ByteStream } from '@godwit/transport';
 export type ClientStream = Pick<ByteStream, 'open' | 'write' | 'end' | 'destroy'> & Partial<Pick<ByteStream, 'pause' | 'resume'>>;
 export type Transport = (url: URL, options: {
@@ -495,8 +495,8 @@ export interface Middleware {
 // node-transport.d.ts
 import { type TlsClientOptions } from '@godwit/transport/connect';
 import type { ServerUrls } from './connect.ts';
-import type { ClientOptions } from './options.ts';
-import type { Transport } from './transport.ts';
+import type { Transport } from './network/transport.ts';
+import type { ClientOptions } from './options/options.ts';
 export interface NodeClientOptions extends ClientOptions {
     tls?: TlsClientOptions;
     headers?: Readonly<Record<string, string>>;

@@ -88,7 +88,7 @@ import { type AuthPacket, type AuthProperties } from '@godwit/protocol/client';
 import type { Clock } from '@godwit/runtime';
 import type { Settle } from '../call.ts';
 import { MqttError } from '../errors.ts';
-import type { ClientStream } from '../transport.ts';
+import type { ClientStream } from '../network/transport.ts';
 import type { AuthMethod } from './auth-method.ts';
 export interface AuthenticationHandlers {
     send(packet: AuthPacket): boolean;
@@ -175,7 +175,7 @@ export declare class SubscribeError extends MqttError {
     constructor(refused: ReadonlyMap<string, number>, reasonString?: string);
 }
 
-// transport.d.ts
+// network/transport.d.ts
 import type { ByteStream } from '@godwit/transport';
 export type ClientStream = Pick<ByteStream, 'open' | 'write' | 'end' | 'destroy'> & Partial<Pick<ByteStream, 'pause' | 'resume'>>;
 export type Transport = (url: URL, options: {

@@ -9,9 +9,9 @@ import type {
   SubscribeInit,
 } from './call-options.ts';
 import type { MqttError, PublishError } from './errors.ts';
-import type { Message } from './message.ts';
+import type { Message } from './message/message.ts';
+import type { Subscription } from './message/subscription.ts';
 import type { ServerSettings } from './server-settings.ts';
-import type { Subscription } from './subscription.ts';
 
 export interface ClientStats {
   /** Messages that wait for a connection or for a slot in the server's window. */

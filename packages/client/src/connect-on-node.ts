@@ -7,10 +7,10 @@
 import type { CallOptions } from './call-options.ts';
 import type { Client } from './client.ts';
 import { connect as connectOver, createClient as createOver, type ServerUrls } from './connect.ts';
+import { nodeWebSocket } from './network/node-web-socket.ts';
+import { nodeOptionIn } from './network/web-socket-transport.ts';
 import { type NodeClientOptions, nodeTransport } from './node-transport.ts';
-import { nodeWebSocket } from './node-web-socket.ts';
-import type { ClientOptions } from './options.ts';
-import { nodeOptionIn } from './web-socket-transport.ts';
+import type { ClientOptions } from './options/options.ts';
 
 export async function connect(
   urls: ServerUrls,

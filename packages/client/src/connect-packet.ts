@@ -10,7 +10,8 @@ import * as packetType from '@godwit/protocol/packet-types';
 import type { Random } from '@godwit/runtime';
 import type { CloseOptions } from './call-options.ts';
 import * as limits from './limits.ts';
-import type { ClientOptions, Credentials, WillOptions } from './options.ts';
+import type { ClientOptions, Credentials, WillOptions } from './options/options.ts';
+import { checks } from './options/settings.ts';
 import {
   definedProperties,
   expirySeconds,
@@ -19,7 +20,6 @@ import {
   publishPacket,
   seconds,
 } from './publish-packet.ts';
-import { checks } from './settings.ts';
 
 /**
  * Builds CONNECT without credentials.

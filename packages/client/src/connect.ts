@@ -2,9 +2,13 @@
 
 import type { CallOptions } from './call-options.ts';
 import type { Client } from './client.ts';
-import type { ClientOptions } from './options.ts';
+import {
+  nodeOptionIn,
+  requireWebSocket,
+  webSocketTransport,
+} from './network/web-socket-transport.ts';
+import type { ClientOptions } from './options/options.ts';
 import { SessionClient } from './session-client.ts';
-import { nodeOptionIn, requireWebSocket, webSocketTransport } from './web-socket-transport.ts';
 
 /** One server, or several for failover, in the order in which they are tried. */
 export type ServerUrls = string | URL | readonly (string | URL)[];

@@ -5,7 +5,7 @@
 import { channel, tracingChannel } from 'node:diagnostics_channel';
 import type { Client } from './client.ts';
 import type { Middleware } from './middleware/middleware.ts';
-import type { ClientOptions } from './options.ts';
+import type { ClientOptions } from './options/options.ts';
 import type { ServerSettings } from './server-settings.ts';
 
 const up = channel('godwit:client:up');

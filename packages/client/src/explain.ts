@@ -4,9 +4,9 @@
  */
 
 import { reasonCodeName } from '@godwit/protocol/client';
-import { checkClose, checkSettings } from './check-settings.ts';
 import { type ErrorCode, wording } from './errors.ts';
-import { checks } from './settings.ts';
+import { checkClose, checkSettings } from './options/check-settings.ts';
+import { checks } from './options/settings.ts';
 import { counterparts, knownNames } from './unknown-names.ts';
 
 /** The sentence for each code. `$` stands for the detail, `%` for the reason. */

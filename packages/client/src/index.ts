@@ -30,7 +30,8 @@ export {
   SubscribeError,
 } from './errors.ts';
 export type { SessionStore } from './journal/journal.ts';
-export type { Message } from './message.ts';
+export type { Message } from './message/message.ts';
+export type { Subscription } from './message/subscription.ts';
 export { type Metrics, metrics } from './middleware/metrics.ts';
 export type {
   InboundMessage,
@@ -38,6 +39,7 @@ export type {
   OutboundMessage,
   PublishNext,
 } from './middleware/middleware.ts';
+export type { ClientStream, Transport } from './network/transport.ts';
 export type {
   Attempt,
   ClientOptions,
@@ -47,7 +49,7 @@ export type {
   SessionOptions,
   TopicAliasOptions,
   WillOptions,
-} from './options.ts';
+} from './options/options.ts';
 export { RequestError, ResponseError } from './request/request-error.ts';
 export { Requester, type RequesterOptions } from './request/requester.ts';
 export {
@@ -70,7 +72,6 @@ export {
   type WorkQueueOptions,
   workQueue,
 } from './streams/work-queue.ts';
-export type { Subscription } from './subscription.ts';
 export { fromDotted, toDotted } from './topic/dotted.ts';
 export { InvalidPayloadError } from './topic/invalid-payload-error.ts';
 export type { SchemaIssue, SchemaResult, StandardSchema } from './topic/standard-schema.ts';
@@ -84,4 +85,3 @@ export {
   type TypedTopic,
   topic,
 } from './topic/typed-topic.ts';
-export type { ClientStream, Transport } from './transport.ts';

@@ -2,9 +2,9 @@
 import { checkServerUrl, connectUrl, type TlsClientOptions } from '@godwit/transport/connect';
 import type { ServerUrls } from './connect.ts';
 import * as limits from './limits.ts';
-import type { ClientOptions } from './options.ts';
-import type { Transport } from './transport.ts';
-import { webSocketTransport } from './web-socket-transport.ts';
+import type { Transport } from './network/transport.ts';
+import { webSocketTransport } from './network/web-socket-transport.ts';
+import type { ClientOptions } from './options/options.ts';
 
 /** Options for Node's transports. They are ignored if the option `transport` is set. */
 export interface NodeClientOptions extends ClientOptions {

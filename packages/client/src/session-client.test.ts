@@ -4,7 +4,7 @@ import { type ConnectPacket, type Packet, PacketType, ReasonCode } from '@godwit
 import { createClient } from './connect.ts';
 import { ErrorCode, type PublishError } from './errors.ts';
 import './explain.ts';
-import type { ClientOptions } from './options.ts';
+import type { ClientOptions } from './options/options.ts';
 import { meet, stage } from './testing/scripted-server.ts';
 
 /** Answers nothing but CONNECT. */

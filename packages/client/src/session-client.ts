@@ -25,17 +25,17 @@ import { Session } from './engine/session.ts';
 import { MqttError, PublishError } from './errors.ts';
 import type { SessionStore } from './journal/journal.ts';
 import * as limits from './limits.ts';
+import type { Subscription } from './message/subscription.ts';
 import type { PublishNext } from './middleware/middleware.ts';
-import type { ClientOptions } from './options.ts';
+import type { Transport } from './network/transport.ts';
+import { onWake } from './network/wake.ts';
+import type { ClientOptions } from './options/options.ts';
+import { urlCredentials } from './options/url-credentials.ts';
 import { asBytes, withResolvers } from './portable.ts';
 import { publisher } from './publisher.ts';
+import { Subscriptions } from './receiving/subscriptions.ts';
 import type { ServerSettings } from './server-settings.ts';
-import type { Subscription } from './subscription.ts';
-import { Subscriptions } from './subscriptions.ts';
-import type { Transport } from './transport.ts';
 import { warnOfUnknownNames } from './unknown-names.ts';
-import { urlCredentials } from './url-credentials.ts';
-import { onWake } from './wake.ts';
 
 /** Options with an internal addition for the MQTT.js entry. */
 export interface EngineOptions extends ClientOptions {

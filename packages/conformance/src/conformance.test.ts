@@ -2,7 +2,7 @@ import { fail } from 'node:assert/strict';
 import { before, suite, test } from 'node:test';
 import { SeededRandom } from '@godwit/testkit';
 import type { ConformanceCase } from './case/conformance-case.ts';
-import { connackCases } from './cases/connack.ts';
+import { connackCases } from './cases/connect/connack.ts';
 import { cases } from './cases/index.ts';
 import { lackingSubscribeCases } from './cases/subscribe.ts';
 import { failureText } from './runner/report.ts';

@@ -11,7 +11,7 @@ import { after, before, describe, test } from 'node:test';
 import type { Packet } from '../src/packet/packet.ts';
 import { PacketType, type ProtocolVersion } from '../src/packet/packet-type.ts';
 import type { SubscriptionRequest } from '../src/packet/packets.ts';
-import { type Properties, ruleOf } from '../src/packet/property.ts';
+import { type Properties, ruleOf } from '../src/packet/properties/property.ts';
 import { samplesOf } from '../src/packet/testing/packet-samples.ts';
 import { TcpCapture } from './tcp-capture.ts';
 

@@ -5,7 +5,8 @@ export {
   encodeClientPacket,
   type ServerPacket,
 } from './packet/client-codec.ts';
-export { checkInteger } from './packet/field-writer.ts';
+export { checkInteger } from './packet/fields/field-writer.ts';
+export { checkTopicName, hasWildcard } from './packet/fields/topic-field.ts';
 export { fixedHeaderEnd, remainingLength } from './packet/frame.ts';
 export { PacketType, type ProtocolVersion, type QoS } from './packet/packet-type.ts';
 export type {
@@ -24,7 +25,7 @@ export type {
   UnsubscribePacket,
   Will,
 } from './packet/packets.ts';
-export type { Properties, UserProperty } from './packet/property.ts';
+export type { Properties, UserProperty } from './packet/properties/property.ts';
 export { ProtocolError, protocolViolation } from './packet/protocol-error.ts';
 export { reasonCodeName } from './packet/reason-code-name.ts';
 export { isReasonCodeOf } from './packet/reason-list.ts';
@@ -41,6 +42,5 @@ export {
   unspecifiedError,
   useAnotherServer,
 } from './packet/reasons.ts';
-export { checkTopicName, hasWildcard } from './packet/topic-field.ts';
 export { filterForm, parseTopicFilter } from './topic/topic-filter.ts';
 export { isValidTopicName } from './topic/topic-name.ts';

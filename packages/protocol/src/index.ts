@@ -13,8 +13,12 @@ export {
   encodeClientPacket,
   type ServerPacket,
 } from './packet/client-codec.ts';
-export { copyBytes } from './packet/copy-bytes.ts';
-export { variableByteIntegerLength, writeVariableByteInteger } from './packet/field-writer.ts';
+export { copyBytes } from './packet/fields/copy-bytes.ts';
+export {
+  variableByteIntegerLength,
+  writeVariableByteInteger,
+} from './packet/fields/field-writer.ts';
+export { decodeUtf8, utf8Length, validateUtf8, writeUtf8 } from './packet/fields/utf8.ts';
 export { type FrameMemory, FrameReader } from './packet/frame.ts';
 export { decodePacket, encodePacket, type Packet } from './packet/packet.ts';
 export { PacketType, type ProtocolVersion, type QoS } from './packet/packet-type.ts';
@@ -44,7 +48,7 @@ export type {
   Will,
   WillProperties,
 } from './packet/packets.ts';
-export type { Properties, UserProperty } from './packet/property.ts';
+export type { Properties, UserProperty } from './packet/properties/property.ts';
 export { ProtocolError } from './packet/protocol-error.ts';
 export { decodePublishProperties } from './packet/publish.ts';
 export {
@@ -57,7 +61,6 @@ export { PublishView } from './packet/publish-view.ts';
 export { ReasonCode } from './packet/reason-code.ts';
 export { reasonCodeName, reasonCodeText } from './packet/reason-code-name.ts';
 export { isReasonCodeOf } from './packet/reason-list.ts';
-export { decodeUtf8, utf8Length, validateUtf8, writeUtf8 } from './packet/utf8.ts';
 export { saslPrep } from './sasl/sasl-prep.ts';
 export { FilterTree } from './topic/filter-tree.ts';
 export { type ParsedFilter, parseTopicFilter, topicMatchesFilter } from './topic/topic-filter.ts';

@@ -4,9 +4,9 @@
  */
 import type { AdminServer } from '@godwit/admin';
 import { type Clock, systemClock } from '@godwit/runtime';
+import { demandsThreads } from './config/checks/threads-rules.ts';
 import type { Config } from './config/config.ts';
 import type { LoadedConfig } from './config/config-sources.ts';
-import { demandsThreads } from './config/threads-rules.ts';
 import { HomeServer, type OpenedHome, openHome } from './home/home-server.ts';
 import type { ServerHost } from './home/server-host.ts';
 import { FrontEnd } from './listeners/front-end.ts';

@@ -1,21 +1,21 @@
 /** All trials of a cluster. As a program, it runs the one that it is given, inside `runIsolated`. */
 
 import { systemClock } from '@godwit/runtime';
-import { balancerTrials } from './balancer-trials.ts';
-import { damageTrials } from './damage-trials.ts';
-import { doorTrials } from './door-trials.ts';
-import { flowTrials } from './flow-trials.ts';
-import { homeTrials } from './home-trials.ts';
-import { homesTrials } from './homes-trials.ts';
-import { logServerTrials } from './log-server-trials.ts';
-import { machineTrials } from './machine-trials.ts';
-import { maintenanceTrials } from './maintenance-trials.ts';
-import { presenceTrials } from './presence-trials.ts';
-import { setupTrials } from './setup-trials.ts';
 import { Site } from './site.ts';
-import { streamTrials } from './stream-trials.ts';
 import type { Trials } from './trial.ts';
-import { viewTrials } from './view-trials.ts';
+import { balancerTrials } from './trials/balancer-trials.ts';
+import { damageTrials } from './trials/damage-trials.ts';
+import { doorTrials } from './trials/door-trials.ts';
+import { flowTrials } from './trials/flow-trials.ts';
+import { homeTrials } from './trials/home-trials.ts';
+import { homesTrials } from './trials/homes-trials.ts';
+import { logServerTrials } from './trials/log-server-trials.ts';
+import { machineTrials } from './trials/machine-trials.ts';
+import { maintenanceTrials } from './trials/maintenance-trials.ts';
+import { presenceTrials } from './trials/presence-trials.ts';
+import { setupTrials } from './trials/setup-trials.ts';
+import { streamTrials } from './trials/stream-trials.ts';
+import { viewTrials } from './trials/view-trials.ts';
 
 export const trials: Trials = {
   ...setupTrials,

@@ -14,8 +14,8 @@ import { Problem } from '../http/problem.ts';
 import { apiPrefix, type Route, type RouteInput, routeName } from '../http/route.ts';
 import { metricsText } from '../metrics/metric.ts';
 import { apiRoutes } from '../routes/api-routes.ts';
+import { type TraceQuery, traceEvents, traceQuery } from '../routes/events/trace-events.ts';
 import { statsEvents } from '../routes/stats-routes.ts';
-import { type TraceQuery, traceEvents, traceQuery } from '../routes/trace-events.ts';
 import { openApi } from './open-api.ts';
 import type { View } from './view.ts';
 

@@ -6,8 +6,8 @@ import type { TraceFilter } from '@godwit/broker';
 import { systemRandom, type Timer } from '@godwit/runtime';
 import type { AdminSystem } from '../admin-system.ts';
 import type { EventSource } from '../http/events.ts';
-import { clientEvents } from '../routes/client-events.ts';
-import { packetEvents } from '../routes/packet-events.ts';
+import { clientEvents } from '../routes/events/client-events.ts';
+import { packetEvents } from '../routes/events/packet-events.ts';
 import type { HomeCalls, Procedure } from './home-calls.ts';
 
 const pollMs = 200;

@@ -12,7 +12,7 @@ import type { RouteInput } from '../http/route.ts';
 import { measuredHome } from '../metrics/home-metrics.ts';
 import { measure } from '../metrics/measure.ts';
 import { ProcessWatch } from '../metrics/process-watch.ts';
-import { settingsOf } from '../routes/setting-routes.ts';
+import { settingsOf } from '../routes/settings/setting-routes.ts';
 import type { RuleImpact, SettingChange } from '../setting-store.ts';
 import { AlarmPublisher } from '../stats/alarm-publisher.ts';
 import { type Alarm, alarmsOf } from '../stats/alarms.ts';

@@ -2,7 +2,7 @@
 import type { BanRequest } from '@godwit/broker';
 import type { ConfigReport } from '../configuration.ts';
 import type { RouteInput } from '../http/route.ts';
-import { isDry, ruleSetKind } from '../routes/setting-routes.ts';
+import { isDry, ruleSetKind } from '../routes/settings/setting-routes.ts';
 import type { RuleImpact, SettingChange, SettingDocument } from '../setting-store.ts';
 import { firstHome, type HomeAnswer } from './home-calls.ts';
 import { distinct, type HomeRequest, isNotFound, sumOf } from './home-request.ts';

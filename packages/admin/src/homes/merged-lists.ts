@@ -10,7 +10,7 @@ import {
   type TrafficQuery,
 } from '@godwit/broker';
 import type { Page, PageQuery } from '../http/pager.ts';
-import { banList } from '../routes/ban-routes.ts';
+import { banList } from '../routes/settings/ban-routes.ts';
 import { chainedPage } from './chained-page.ts';
 import { firstHome } from './home-calls.ts';
 import { type AtHome, distinct, type HomeRequest, itemsOf, sumOf } from './home-request.ts';

@@ -1,10 +1,8 @@
 /** The list of all API routes. */
 
 import type { Route } from '../http/route.ts';
-import { banRoutes } from './ban-routes.ts';
 import { clientRoutes } from './client-routes.ts';
 import { clusterRoutes } from './cluster-routes.ts';
-import { configRoutes } from './config-routes.ts';
 import { diagnosisRoutes } from './diagnosis-routes.ts';
 import { explainRoutes } from './explain-routes.ts';
 import { flowRoutes } from './flow-routes.ts';
@@ -13,13 +11,15 @@ import { loginRoutes } from './login-routes.ts';
 import { maintenanceRoutes } from './maintenance-routes.ts';
 import { messageRoutes } from './message-routes.ts';
 import { queueRoutes } from './queue-routes.ts';
-import { ruleSetRoutes } from './rule-set-routes.ts';
-import { schemaRoutes } from './schema-routes.ts';
 import { serverRoutes } from './server-routes.ts';
-import { settingRoutes } from './setting-routes.ts';
+import { banRoutes } from './settings/ban-routes.ts';
+import { configRoutes } from './settings/config-routes.ts';
+import { ruleSetRoutes } from './settings/rule-set-routes.ts';
+import { schemaRoutes } from './settings/schema-routes.ts';
+import { settingRoutes } from './settings/setting-routes.ts';
+import { userRoutes } from './settings/user-routes.ts';
 import { statsRoutes } from './stats-routes.ts';
 import { streamRoutes } from './stream-routes.ts';
-import { userRoutes } from './user-routes.ts';
 
 export const apiRoutes: readonly Route[] = [
   ...loginRoutes,

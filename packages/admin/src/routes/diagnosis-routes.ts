@@ -15,7 +15,7 @@ import { type Route, route } from '../http/route.ts';
 import type { SettingName } from '../setting-store.ts';
 import { home } from './home-field.ts';
 import { pageOf, pageQuery } from './paging.ts';
-import { changeSettings } from './setting-routes.ts';
+import { changeSettings } from './settings/setting-routes.ts';
 
 const name = z.string().max(65_535);
 const client = { home, clientId: z.string(), username: z.string().nullable(), address: z.string() };

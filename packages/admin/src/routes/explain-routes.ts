@@ -7,7 +7,7 @@ import { questionKinds } from '../explanation.ts';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
 import { pageOf, pageQuery } from './paging.ts';
-import { refusable, ruleSetKind, settingDocument, settingsOf } from './setting-routes.ts';
+import { refusable, ruleSetKind, settingDocument, settingsOf } from './settings/setting-routes.ts';
 
 const text = z.string().max(65_535);
 

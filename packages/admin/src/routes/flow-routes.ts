@@ -15,7 +15,7 @@ import {
   settingsOf,
   storedFields,
   storedShape,
-} from './setting-routes.ts';
+} from './settings/setting-routes.ts';
 
 const shownPayloadBytesMax = 1024;
 const text = z.string().nullable();

@@ -1,8 +1,8 @@
 /** Listing work queues, and handling their waiting jobs and dead letters. */
 import { z } from 'zod';
 import { type Route, route } from '../http/route.ts';
-import { definitionRoutes, named, withOrigin } from './definition-routes.ts';
 import { done } from './done.ts';
+import { definitionRoutes, named, withOrigin } from './settings/definition-routes.ts';
 import { nextCursor, shownMessage, storedMessageShape } from './stored-message.ts';
 
 const setting = z.int().nullable();

@@ -4,8 +4,8 @@ import { topicMatchesFilter } from '@godwit/protocol';
 import { z } from 'zod';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
-import { definitionRoutes, named, withOrigin } from './definition-routes.ts';
 import { done } from './done.ts';
+import { definitionRoutes, named, withOrigin } from './settings/definition-routes.ts';
 import { nextCursor, shownMessage, storedMessageShape } from './stored-message.ts';
 
 const topic = z.string().min(1).max(65_535);

@@ -4,7 +4,7 @@ import type { OtherHomes, RemoteWalk, Verdict } from '../routing/other-homes.ts'
 import { isLocalTopic } from '../routing/reserved-topic.ts';
 import type { Route } from '../routing/route.ts';
 import { sharesOf } from '../shares/share-map.ts';
-import type { OpenJobs } from './jobs/open-jobs.ts';
+import type { OpenCopies } from './group-copies/open-copies.ts';
 import type { PeerTable } from './peers/peer-table.ts';
 import type { RetainedSearches } from './search/retained-search.ts';
 import type { Barriers } from './traffic/barriers.ts';
@@ -18,7 +18,7 @@ export class HomeRouting implements OtherHomes {
   readonly #forwarder: Forwarder;
   readonly #barriers: Barriers;
   readonly #searches: RetainedSearches;
-  readonly #jobs: OpenJobs;
+  readonly #copies: OpenCopies;
   readonly #held: (() => void)[] = [];
 
   constructor(
@@ -26,9 +26,9 @@ export class HomeRouting implements OtherHomes {
     forwarder: Forwarder,
     barriers: Barriers,
     searches: RetainedSearches,
-    jobs: OpenJobs,
+    copies: OpenCopies,
   ) {
-    this.#jobs = jobs;
+    this.#copies = copies;
     this.#table = table;
     this.#forwarder = forwarder;
     this.#barriers = barriers;
@@ -105,22 +105,22 @@ export class HomeRouting implements OtherHomes {
   }
 
   acknowledged(message: Message, groupFilter: string): void {
-    this.#jobs.acknowledged(message, groupFilter);
+    this.#copies.acknowledged(message, groupFilter);
   }
 
   keeps(topic: string): boolean {
-    return this.#table.keeperOf(topic) !== undefined;
+    return this.#table.retainingPeer(topic) !== undefined;
   }
 
   admitsRetained({ topic, account, payloadSize }: Message): boolean {
-    if (payloadSize === 0 || !this.#table.keeperOf(topic)!.fullAccounts.includes(account))
+    if (payloadSize === 0 || !this.#table.retainingPeer(topic)!.fullAccounts.includes(account))
       return true;
     this.#table.context.metrics.retainedRefused += 1;
     return false;
   }
 
   afterKept(topic: string, call: () => void): void {
-    this.#table.keeperOf(topic)!.queue.afterConfirmed(call);
+    this.#table.retainingPeer(topic)!.queue.afterConfirmed(call);
   }
 
   filtersKnown(): Promise<unknown> {

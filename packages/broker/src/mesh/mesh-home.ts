@@ -5,9 +5,9 @@ import type { ByteStream } from '@godwit/transport';
 import type { OtherHomes } from '../routing/other-homes.ts';
 import type { Mesh, MeshOptions, MeshService, MeshStatus } from '../shares/mesh-types.ts';
 import { checkShareMap, type ShareMap, sharesOf, withMove } from '../shares/share-map.ts';
+import { KeptCopies } from './group-copies/kept-copies.ts';
+import { OpenCopies } from './group-copies/open-copies.ts';
 import { HomeRouting } from './home-routing.ts';
-import { KeptJobs } from './jobs/kept-jobs.ts';
-import { OpenJobs } from './jobs/open-jobs.ts';
 import { ShareMover } from './moves/share-mover.ts';
 import { ShareTransit, type TransitHandlers } from './moves/share-transit.ts';
 import { WillTransfer } from './moves/will-transfer.ts';
@@ -64,10 +64,10 @@ export class MeshHome implements Mesh {
     const barriers = new Barriers(table, local, requests);
     const pages = new RetainedPages(table, requests, barriers);
     const searches = new RetainedSearches(table, pages, barriers);
-    const keptJobs = new KeptJobs(table, requests);
-    const openJobs = new OpenJobs(table, requests, keptJobs);
+    const keptCopies = new KeptCopies(table, requests);
+    const openCopies = new OpenCopies(table, requests, keptCopies);
     const forwarder: Forwarder = new Forwarder(table);
-    const peerDelivery: PeerDelivery = new PeerDelivery(table, local, forwarder, openJobs, {
+    const peerDelivery: PeerDelivery = new PeerDelivery(table, local, forwarder, openCopies, {
       onLive: message => searches.onLive(message),
       onKept: handlers.onKept,
     });
@@ -75,7 +75,7 @@ export class MeshHome implements Mesh {
     this.#table = table;
     this.#requests = requests;
     this.#barriers = barriers;
-    this.#links = new PeerLinks(table, local, requests, keptJobs, {
+    this.#links = new PeerLinks(table, local, requests, keptCopies, {
       onMap: map => this.#adopt(map),
       onStranger: () => this.#poll(),
       onUnlinked: ({ name }) => pages.onUnlinked(name),
@@ -88,7 +88,7 @@ export class MeshHome implements Mesh {
       new WillTransfer(table, requests, handlers.publishWill),
       next => this.#replace(next),
     );
-    this.#routing = new HomeRouting(table, forwarder, barriers, searches, openJobs);
+    this.#routing = new HomeRouting(table, forwarder, barriers, searches, openCopies);
     context.retained.restoresAll = true;
     context.router.observer = {
       count: (subscription, change) => local.count(subscription, change),

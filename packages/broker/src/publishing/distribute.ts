@@ -25,7 +25,7 @@ export interface DistributeContext {
   readonly homes: OtherHomes | null;
   readonly durability: Durability | null;
   /** Null unless the broker is aware of Sparkplug. */
-  readonly certificates: { keep(birth: Message, route: Route): void } | null;
+  readonly births: { keep(birth: Message, route: Route): void } | null;
 }
 
 /** The result of distributing a message. */
@@ -82,7 +82,7 @@ export function distribute(
   if (isRetained && accepted !== Accepted.refused) {
     retained.put(message, Math.floor(clock.calendarMs() / 1000));
   }
-  if (route.isBirth) context.certificates!.keep(message, route);
+  if (route.isBirth) context.births!.keep(message, route);
   if (accepted === Accepted.refused) return unstored;
   // The acknowledgement of a birth also waits for its copy.
   const isStored = accepted === Accepted.offered || (route.isBirth && durability !== null);

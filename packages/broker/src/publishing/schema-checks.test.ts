@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { PacketType, ReasonCode } from '@godwit/protocol';
 import type { RawClient } from '@godwit/testkit';
 import type { BrokerOptions } from '../options/broker-options.ts';
-import type { PayloadSchema } from '../routing/payload-schemas.ts';
+import type { PayloadSchema } from '../schemas/payload-schemas.ts';
 import { durableWorld } from '../testing/durable-world.ts';
 import { published, textsAt } from '../testing/mesh-clients.ts';
 import { meshWorld } from '../testing/mesh-world.ts';

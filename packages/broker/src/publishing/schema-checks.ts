@@ -5,9 +5,9 @@ import { encodeUserProperties, type MessageInit } from '../message/encode-messag
 import { Message } from '../message/message.ts';
 import type { Metrics } from '../metrics/metrics.ts';
 import type { RefusalLog, RefusedClient } from '../refusals/refusal-log.ts';
-import type { PayloadSchema } from '../routing/payload-schemas.ts';
 import { rejectedPrefix } from '../routing/reserved-topic.ts';
 import { printable } from '../routing/topic-text.ts';
+import type { PayloadSchema } from '../schemas/payload-schemas.ts';
 import { isStampName } from './stamper.ts';
 
 export interface SchemaContext {

@@ -18,7 +18,7 @@ export const clientEventsPrefix = '$SYS/brokers/';
 /** Messages that a schema has refused appear below this prefix. See `Router.schemas`. */
 export const rejectedPrefix = '$rejected/';
 
-/** A broker that is aware of Sparkplug owns this tree. See `Router.hasCertificates`. */
+/** A broker that is aware of Sparkplug owns this tree. See `Router.hasBirths`. */
 export const sparkplugPrefix = '$sparkplug/';
 
 /** The copy of a Sparkplug birth has this prefix before the birth's topic. */

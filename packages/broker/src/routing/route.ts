@@ -3,10 +3,10 @@
  * equals the router's; otherwise it needs `Router.refresh`.
  */
 
+import type { PayloadSchema } from '../schemas/payload-schemas.ts';
 import type { AckLevel } from '../settings/ack-level.ts';
 import { placesOf } from './filter-changes.ts';
 import type { PlainQoS } from './interest.ts';
-import type { PayloadSchema } from './payload-schemas.ts';
 import { isReserved } from './reserved-topic.ts';
 import type { SharedGroup } from './shared-group.ts';
 import type { Subscription } from './subscription.ts';

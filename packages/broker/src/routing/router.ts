@@ -6,12 +6,12 @@
 import { copyBytes, decodeUtf8, FilterTree, validateTopicName } from '@godwit/protocol';
 import type { Message } from '../message/message.ts';
 import { Metrics } from '../metrics/metrics.ts';
+import type { PayloadSchema, PayloadSchemas } from '../schemas/payload-schemas.ts';
 import type { AckLevel } from '../settings/ack-level.ts';
 import { FilterChanges } from './filter-changes.ts';
 import { hashBytes } from './hash-bytes.ts';
 import { Interest } from './interest.ts';
 import { joinSubscriptions } from './join-subscriptions.ts';
-import type { PayloadSchema, PayloadSchemas } from './payload-schemas.ts';
 import type { Receiver } from './receiver.ts';
 import {
   delayedPrefix,
@@ -57,7 +57,7 @@ export class Router {
   /** Presence is on, so clients may not publish to its topics. Set before they connect. */
   hasPresence = false;
   /** Sparkplug births are copied to topics that are closed to clients. Set before they connect. */
-  hasCertificates = false;
+  hasBirths = false;
   /** Set before clients connect. */
   stampRules: readonly StampRule[] = [];
   /** Called when a shared subscription loses a message. */
@@ -177,7 +177,7 @@ export class Router {
   isClosed(topic: string): boolean {
     if (this.#hasFeeds && isFeedTopic(topic)) return true;
     if (this.#schemas !== null && topic.startsWith(rejectedPrefix)) return true;
-    if (this.hasCertificates && topic.startsWith(sparkplugPrefix)) return true;
+    if (this.hasBirths && topic.startsWith(sparkplugPrefix)) return true;
     return this.isPrivate(topic) || (this.hasPresence && topic.startsWith(presencePrefix));
   }
 
@@ -201,7 +201,7 @@ export class Router {
       copyBytes(bytes, start, end, own, 0);
       route = new Route(topic, own, hash, this.#ackLevelOf(topic), this.isClosed(topic));
       if (this.stampRules.length > 0) route.stamp = stampRuleOf(this.stampRules, topic);
-      if (this.hasCertificates) route.isBirth = isBirthTopic(topic);
+      if (this.hasBirths) route.isBirth = isBirthTopic(topic);
       this.refresh(route);
       this.#routes.offer(route);
     } else this.refresh(route);

@@ -9,15 +9,15 @@ import type { Session } from '../session/session.ts';
 import { type FeedSource, SessionFeeds } from '../session/session-feeds.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import { type FeedFilter, parseFeedFilter } from './feed-filter.ts';
-import type { KeeperPort, Position } from './keeper-port.ts';
 import { PageSource } from './page-source.ts';
 import { QueueFeed, type QueueFeedHost } from './queue-feed.ts';
 import { parseStart, type Start } from './start.ts';
+import type { Position, StorePort } from './store-port.ts';
 import { StreamFeed, type StreamFeedHost, type StreamState } from './stream-feed.ts';
 import type { StreamDefinitions } from './stream-options.ts';
 import { WorkerLink } from './worker-link.ts';
 
-/** The pause after a failed call to the keeper. */
+/** The pause after a failed call to the stream store. */
 const retryMs = 250;
 
 export interface FeedsContext {
@@ -46,12 +46,12 @@ export class Feeds implements FeedSource<Session>, StreamFeedHost, QueueFeedHost
   readonly link: WorkerLink;
   readonly reading: Set<StreamFeed> = new Set();
   readonly #context: FeedsContext;
-  readonly #port: KeeperPort;
+  readonly #port: StorePort;
   /** Positions that are on their way to the disk. */
   readonly #saves = new Map<StreamFeed, Promise<void>>();
   #isStopped = false;
 
-  constructor(context: FeedsContext, port: KeeperPort) {
+  constructor(context: FeedsContext, port: StorePort) {
     const pause = (): Promise<void> =>
       new Promise(go => this.#isStopped || context.clock.after(retryMs, go));
     this.#context = context;
@@ -109,7 +109,7 @@ export class Feeds implements FeedSource<Session>, StreamFeedHost, QueueFeedHost
     this.#saves.set(feed, saved);
   }
 
-  /** Runs once a second: stores positions, tells the keeper of them, and retries after a full disk. */
+  /** Runs once a second: stores positions, tells the stream store of them, and retries after a full disk. */
   tick(): void {
     const rows = new Map<string, [string, number, number]>();
     for (const feed of this.reading) {
@@ -124,7 +124,7 @@ export class Feeds implements FeedSource<Session>, StreamFeedHost, QueueFeedHost
     if (rows.size > 0) this.#port.report([...rows.values()]).catch(() => {});
   }
 
-  /** Resolves when positions are stored and the keeper has the workers' answers. */
+  /** Resolves when positions are stored and the stream store has the workers' answers. */
   flush(): Promise<unknown> {
     return Promise.all([...this.#saves.values(), this.link.told]);
   }
@@ -193,7 +193,7 @@ export class Feeds implements FeedSource<Session>, StreamFeedHost, QueueFeedHost
     });
     if (start === 'earliest') return since(0);
     if (start === 'latest') {
-      // While the keeper is away, the present time has to stand for its newest message.
+      // While the stream store is away, the present time has to stand for its newest message.
       const now = since(this.#context.clock.calendarMs());
       return await this.#port.latest(name).catch(() => now);
     }

@@ -3,8 +3,8 @@
  * them. Their times never fall, so a time is found by binary search.
  */
 import type { QueueReader, ReaderOwner } from '../reader/queue-reader.ts';
-import type { Page, Position } from './keeper-port.ts';
 import { OldestTime } from './oldest-time.ts';
+import type { Page, Position } from './store-port.ts';
 import type { StreamOptions } from './stream-options.ts';
 import type { StreamInfo } from './stream-types.ts';
 import { Wakeup } from './wakeup.ts';

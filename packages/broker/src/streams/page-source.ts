@@ -1,7 +1,7 @@
 /** Fetches pages of streams for the subscribers of one home. Those at the same place share a fetch. */
 import type { UserProperty } from '@godwit/protocol';
 import type { Message } from '../message/message.ts';
-import type { KeeperPort, Page, Position } from './keeper-port.ts';
+import type { Page, Position, StorePort } from './store-port.ts';
 import { viewAt, withProperties } from './stored-packet.ts';
 
 /** A page whose messages are built once for all its subscribers. */
@@ -29,13 +29,13 @@ export class SharedPage {
 }
 
 export class PageSource {
-  readonly #port: KeeperPort;
+  readonly #port: StorePort;
   readonly #retryPause: () => Promise<void>;
   readonly #fetches = new Map<string, Promise<SharedPage | null>>();
   #isPaused = false;
 
   /** @param retryPause resolves when a failed call should be tried again */
-  constructor(port: KeeperPort, retryPause: () => Promise<void>) {
+  constructor(port: StorePort, retryPause: () => Promise<void>) {
     this.#port = port;
     this.#retryPause = retryPause;
   }

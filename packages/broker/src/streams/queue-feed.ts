@@ -1,11 +1,11 @@
-/** One subscription to a work queue. It sends the worker its jobs, and the keeper their results. */
+/** One subscription to a work queue. It sends the worker its jobs, and the stream store their results. */
 import { PacketType, publishFrameSize, reasonCodeName } from '@godwit/protocol';
 import type { Message } from '../message/message.ts';
 import type { Subscription } from '../routing/subscription.ts';
 import { Outcome } from '../session/outcome.ts';
 import type { Session } from '../session/session.ts';
 import { type Feed, neverAnswered } from '../session/session-feeds.ts';
-import type { Attempt, Offer, Result, WorkerEvent } from './keeper-port.ts';
+import type { Attempt, Offer, Result, WorkerEvent } from './store-port.ts';
 import { viewOf, withProperties } from './stored-packet.ts';
 import type { LinkedWorker, WorkerLink } from './worker-link.ts';
 

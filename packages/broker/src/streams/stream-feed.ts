@@ -10,9 +10,9 @@ import { hasControlCharacter } from '../routing/topic-text.ts';
 import { Outcome } from '../session/outcome.ts';
 import type { Session } from '../session/session.ts';
 import type { Feed } from '../session/session-feeds.ts';
-import type { Position } from './keeper-port.ts';
 import type { PageSource, SharedPage } from './page-source.ts';
 import { placeProperties } from './place-properties.ts';
+import type { Position } from './store-port.ts';
 import { matches, viewAt } from './stored-packet.ts';
 
 /** Messages that are sent before other clients get their turn. One that is left out counts 1/8. */

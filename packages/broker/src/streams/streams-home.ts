@@ -9,10 +9,10 @@ import type { MeshHome } from '../mesh/mesh-home.ts';
 import type { ReaderTable } from '../reader/reader-table.ts';
 import { Feeds, type FeedsContext } from './feeds.ts';
 import { history, replay } from './history.ts';
-import { Keeper } from './keeper.ts';
-import { remoteKeeper, serveKeeper } from './remote-keeper.ts';
+import { remoteStore, serveStore } from './remote-store.ts';
 import { series } from './series.ts';
 import { type StreamDefinitions, streamFaults } from './stream-options.ts';
+import { StreamStore } from './stream-store.ts';
 import type { Queues, Streams } from './stream-types.ts';
 
 export class StreamsHome {
@@ -23,8 +23,8 @@ export class StreamsHome {
   readonly #context: FeedsContext;
   readonly #mesh: MeshHome | undefined;
   /** Stays empty on all homes but one. */
-  readonly #keeper: Keeper;
-  readonly #isKeeper: boolean;
+  readonly #streamStore: StreamStore;
+  readonly #hasStore: boolean;
   /** The definitions for the start; null once the broker has started. */
   #initial: StreamDefinitions | null;
   readonly #reauthorize: () => Promise<unknown>;
@@ -45,16 +45,16 @@ export class StreamsHome {
     reauthorize: () => Promise<unknown>,
   ) {
     const { streams, queues, streamsHome = '0' } = options;
-    const keeper = new Keeper(context.clock, readers);
+    const streamStore = new StreamStore(context.clock, readers);
     this.#context = context;
     this.#mesh = mesh;
-    this.#keeper = keeper;
-    this.#isKeeper = mesh === undefined || mesh.self === streamsHome;
+    this.#streamStore = streamStore;
+    this.#hasStore = mesh === undefined || mesh.self === streamsHome;
     this.#initial = { streams, queues };
     this.#reauthorize = reauthorize;
     this.#check(this.#initial);
-    if (mesh?.self === streamsHome) serveKeeper(mesh, home => keeper.portFor(home));
-    const port = this.#isKeeper ? keeper.portFor('') : remoteKeeper(mesh!, streamsHome);
+    if (mesh?.self === streamsHome) serveStore(mesh, home => streamStore.portFor(home));
+    const port = this.#hasStore ? streamStore.portFor('') : remoteStore(mesh!, streamsHome);
     this.feeds = context.durability === null ? null : new Feeds(context, port);
     this.streams = this.#streamCalls(readers);
     this.queues = this.#queueCalls();
@@ -75,7 +75,7 @@ export class StreamsHome {
   /** Hands out no more messages, so that a closing broker's clients can finish theirs. */
   pause(): void {
     this.feeds?.pages.pause();
-    this.#keeper.pause();
+    this.#streamStore.pause();
   }
 
   /** Resolves when the positions and answers of the clients that have left are passed on. */
@@ -87,7 +87,7 @@ export class StreamsHome {
     this.#isStopped = true;
     this.#timer?.cancel();
     this.feeds?.stop();
-    this.#keeper.stop();
+    this.#streamStore.stop();
   }
 
   #check(definitions: StreamDefinitions): void {
@@ -119,14 +119,14 @@ export class StreamsHome {
 
   async #apply(definitions: StreamDefinitions): Promise<void> {
     const { durability, router } = this.#context;
-    const keeper = this.#keeper;
+    const streamStore = this.#streamStore;
     if (this.feeds === null) return;
     // Any home may now store a subscription that an older version would misread.
     if (hasAny(definitions)) await durability!.engine.useFormat?.(settingsFormat);
-    if (this.#isKeeper) await keeper.configure(definitions);
+    if (this.#hasStore) await streamStore.configure(definitions);
     this.feeds.definitions = definitions;
     router.hasFeeds = hasAny(definitions);
-    const isNeeded = router.hasFeeds || keeper.streams.size + keeper.queues.size > 0;
+    const isNeeded = router.hasFeeds || streamStore.streams.size + streamStore.queues.size > 0;
     if (isNeeded && this.#timer === null) this.#keepTicking();
   }
 
@@ -135,7 +135,7 @@ export class StreamsHome {
     this.#timer = this.#context.clock.after(1000, () => {
       this.#keepTicking();
       this.feeds!.tick();
-      this.#keeper.tick(home => home === '' || this.#isLinked(home));
+      this.#streamStore.tick(home => home === '' || this.#isLinked(home));
     });
   }
 
@@ -151,11 +151,11 @@ export class StreamsHome {
 
   #streamCalls(readers: ReaderTable): Streams {
     const { clock } = this.#context;
-    const keeper = this.#keeper;
-    const named = (name: string) => found(keeper.streams, 'stream', name);
+    const streamStore = this.#streamStore;
+    const named = (name: string) => found(streamStore.streams, 'stream', name);
     return {
       configure: definitions => this.#configure(definitions),
-      list: () => keeper.listStreams(),
+      list: () => streamStore.listStreams(),
       history: async (name, query = {}) => history(named(name), clock, query),
       series: async (name, query) => series(named(name), clock, query),
       replay: async (name, reader, range) => replay(named(name), clock, readers.get(reader), range),
@@ -164,10 +164,10 @@ export class StreamsHome {
   }
 
   #queueCalls(): Queues {
-    const keeper = this.#keeper;
-    const named = (name: string) => found(keeper.queues, 'queue', name);
+    const streamStore = this.#streamStore;
+    const named = (name: string) => found(streamStore.queues, 'queue', name);
     return {
-      list: () => Array.from(keeper.queues.values(), queue => queue.info()),
+      list: () => Array.from(streamStore.queues.values(), queue => queue.info()),
       deadLetters: async (name, query = {}) => named(name).dead.page(query),
       retry: name => this.#durably(() => named(name).dead.retry()),
       purge: name => this.#durably(() => named(name).purge()),
@@ -186,7 +186,7 @@ export class StreamsHome {
   }
 
   #remove(kind: 'stream' | 'queue', name: string, definition: object | null): Promise<void> {
-    if (definition === null) return this.#keeper.remove(kind, name);
+    if (definition === null) return this.#streamStore.remove(kind, name);
     throw new RangeError(`the ${kind} ${name} is still defined; remove its definition first`);
   }
 }

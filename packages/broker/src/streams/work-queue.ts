@@ -6,10 +6,10 @@ import type { OutboundProgress } from '../format/progress-mark.ts';
 import type { QueueReader, ReaderOwner } from '../reader/queue-reader.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import { DeadLetters } from './dead-letters.ts';
-import type { Attempt, Offer, Result } from './keeper-port.ts';
 import { idOf } from './kept-stream.ts';
 import { OldestTime } from './oldest-time.ts';
 import { type Job as AnyJob, OpenJobs } from './open-jobs.ts';
+import type { Attempt, Offer, Result } from './store-port.ts';
 import type { QueueSettings } from './stream-options.ts';
 import type { QueueInfo } from './stream-types.ts';
 

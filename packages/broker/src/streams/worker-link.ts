@@ -1,11 +1,11 @@
 /**
- * Connects the workers of one home to the keeper. One call at a time carries what they did, and one
+ * Connects the workers of one home to the stream store. One call at a time carries what they did, and one
  * waits for their jobs. After any failed call, all workers join again on a new link.
  */
 import type { Random } from '@godwit/runtime';
-import type { KeeperPort, Offer, WorkerEvent } from './keeper-port.ts';
+import type { Offer, StorePort, WorkerEvent } from './store-port.ts';
 
-/** Upper bound on the successes that are kept for a keeper that cannot be reached. */
+/** Upper bound on the successes that are kept for a stream store that cannot be reached. */
 const keptAnswersMax = 65_536;
 
 export interface LinkedWorker {
@@ -19,7 +19,7 @@ export interface LinkedWorker {
 export class WorkerLink {
   /** The connected workers by their numbers. */
   readonly workers: Map<number, LinkedWorker> = new Map();
-  readonly #port: KeeperPort;
+  readonly #port: StorePort;
   readonly #random: Random;
   readonly #pause: () => Promise<void>;
   #events: WorkerEvent[] = [];
@@ -31,13 +31,13 @@ export class WorkerLink {
   #lastWorker = 0;
 
   /** @param pause resolves when a failed call should be tried again */
-  constructor(port: KeeperPort, random: Random, pause: () => Promise<void>) {
+  constructor(port: StorePort, random: Random, pause: () => Promise<void>) {
     this.#port = port;
     this.#random = random;
     this.#pause = pause;
   }
 
-  /** Resolves when the keeper has had all events so far, or a call has failed. */
+  /** Resolves when the stream store has had all events so far, or a call has failed. */
   get told(): Promise<unknown> {
     return Promise.resolve(this.#link === null ? null : this.#telling);
   }

@@ -1,8 +1,8 @@
 /**
- * The workers of all homes, as the keeper sees them. Each home tells it what its workers did, and
+ * The workers of all homes, as the stream store sees them. Each home tells it what its workers did, and
  * pulls their jobs. When a home's link ends, its workers count as lost.
  */
-import type { Offer, WorkerEvent } from './keeper-port.ts';
+import type { Offer, WorkerEvent } from './store-port.ts';
 import { Wakeup } from './wakeup.ts';
 import type { Worker, WorkQueue } from './work-queue.ts';
 

@@ -60,10 +60,11 @@ export function ctlCommand(): CliCommand {
   return { parser, run: () => chosen() };
 }
 
-function add(parser: Command, { usage, summary, options = [] }: CtlCommand): Command {
+function add(parser: Command, { usage, alias, summary, options = [] }: CtlCommand): Command {
   const command = addAccessOptions(parser.command(usage))
     .description(summary)
     .option('--json', 'print what the server answers');
+  if (alias !== undefined) command.alias(alias);
   for (const { flags, summary, parse } of options) {
     if (parse === undefined) command.option(flags, summary);
     else command.option(flags, summary, parse);

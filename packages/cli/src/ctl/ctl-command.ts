@@ -15,6 +15,8 @@ export interface CtlOption {
 export interface CtlCommand {
   /** The command and its arguments, such as `kick <clientId>`. */
   readonly usage: string;
+  /** Another name that runs the command. */
+  readonly alias?: string;
   readonly summary: string;
   readonly options?: readonly CtlOption[];
   /** @returns the exit code; no value means 0 */
@@ -88,6 +90,8 @@ export async function readList(
 
 interface Listing {
   readonly usage: string;
+  /** Another name that runs the command. */
+  readonly alias?: string;
   readonly summary: string;
   /** The API path, or a function that builds it from the arguments. */
   readonly path: string | ((given: readonly string[]) => string);

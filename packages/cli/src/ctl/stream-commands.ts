@@ -127,7 +127,8 @@ export async function replayInto(api: AdminClient, flow: string, values: CtlValu
 
 function removal(kind: 'stream' | 'queue', summary: string): CtlCommand {
   return {
-    usage: `${kind}-remove <name>`,
+    usage: `remove-${kind} <name>`,
+    alias: `${kind}-remove`,
     summary,
     async run(api, [name], { json }) {
       const answer = (await api.call('DELETE', `/${kind}s/${encodeURIComponent(name)}`)) as Row;

@@ -16,7 +16,7 @@ import type { Settle } from '../call.ts';
 import type { Awaitable } from '../call-options.ts';
 import { MqttError } from '../errors.ts';
 import * as limits from '../limits.ts';
-import type { ClientStream } from '../transport.ts';
+import type { ClientStream } from '../network/transport.ts';
 import type { AuthExchange, AuthMethod } from './auth-method.ts';
 
 /** The part of a connection that authentication uses. */

@@ -4,7 +4,7 @@ import { PacketType, type QoS } from '@godwit/protocol';
 import { bytes, hex } from '@godwit/testkit';
 import { createClient } from '../connect.ts';
 import { ErrorCode } from '../errors.ts';
-import type { ClientOptions } from '../options.ts';
+import type { ClientOptions } from '../options/options.ts';
 import { accepting, meet, outcome, stage } from '../testing/scripted-server.ts';
 
 /** The bytes of CONNECT. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { type Packet, PacketType, type ProtocolVersion } from '@godwit/protocol';
-import type { Message } from '../message.ts';
+import type { Message } from '../message/message.ts';
 import { accepting, type Meeting, meet, outcome, publish } from '../testing/scripted-server.ts';
 
 const versions = [3, 4, 5] as const;

@@ -3,7 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { type Packet, PacketType } from '@godwit/protocol';
 import type { VirtualClock } from '@godwit/testkit';
 import type { Client } from '../client.ts';
-import type { ClientOptions } from '../options.ts';
+import type { ClientOptions } from '../options/options.ts';
 import { answering, ScriptedNetwork, welcoming } from '../testing/scripted-network.ts';
 import { outcome, publish, type Script, type ScriptedServer } from '../testing/scripted-server.ts';
 

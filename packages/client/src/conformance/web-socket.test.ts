@@ -9,7 +9,7 @@ import { type WebSocket, WebSocketServer } from 'ws';
 import { connect } from '../connect.ts';
 import { ErrorCode } from '../errors.ts';
 import { connect as connectOnNode } from '../node.ts';
-import type { ClientOptions } from '../options.ts';
+import type { ClientOptions } from '../options/options.ts';
 import { publish } from '../testing/scripted-server.ts';
 
 const host = '127.0.0.1';

@@ -1,7 +1,7 @@
 /** Computes reconnect delays: exponential, with jitter so that clients do not retry together. */
 import type { Random } from '@godwit/runtime';
 import * as limits from '../limits.ts';
-import type { ReconnectOptions } from '../options.ts';
+import type { ReconnectOptions } from '../options/options.ts';
 
 /** Returns a function that gives the next delay in milliseconds, 1 to `maxMs`. */
 export function backoff(options: ReconnectOptions, random: Pick<Random, 'uint32'>): () => number {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { PacketType, ReasonCode } from '@godwit/protocol';
 import { connect } from '../connect.ts';
 import { ErrorCode, type MqttError } from '../errors.ts';
-import type { Attempt } from '../options.ts';
+import type { Attempt } from '../options/options.ts';
 import { answering, ScriptedNetwork, steady, welcoming } from '../testing/scripted-network.ts';
 import { outcome } from '../testing/scripted-server.ts';
 

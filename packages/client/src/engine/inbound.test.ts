@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Packet, PacketType, ReasonCode } from '@godwit/protocol';
 import { ErrorCode } from '../errors.ts';
-import type { Message } from '../message.ts';
+import type { Message } from '../message/message.ts';
 import { meet, publish } from '../testing/scripted-server.ts';
 
 /** Answers nothing but CONNECT and SUBSCRIBE, so that the test sees every step. */

@@ -15,7 +15,7 @@ import {
 } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import { Fifo } from '../fifo.ts';
-import { abandoned, Receipt } from '../receipt.ts';
+import { abandoned, Receipt } from '../message/receipt.ts';
 import type { ArrivedPublish } from './arrivals.ts';
 import type { Session } from './session.ts';
 

@@ -3,7 +3,7 @@
  * while the transport is busy.
  */
 import { writeBufferBytesMax } from '../limits.ts';
-import type { ClientStream } from '../transport.ts';
+import type { ClientStream } from '../network/transport.ts';
 import type { Session } from './session.ts';
 
 /** The writing side of one stream. It writes only after the session's changes are stored. */

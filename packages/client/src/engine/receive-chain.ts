@@ -1,8 +1,8 @@
 /** Passes a received message through the middleware to the subscriptions. */
 import { implementationSpecificError } from '@godwit/protocol/client';
 import { uncaught } from '../call.ts';
+import { Receipt } from '../message/receipt.ts';
 import type { InboundMessage, Middleware } from '../middleware/middleware.ts';
-import { Receipt } from '../receipt.ts';
 import type { Deliver } from './inbound.ts';
 
 /** Wraps `deliver` in the middleware. Returns it unchanged if no step has `receive`. */

@@ -4,7 +4,7 @@ import { gzipSync } from 'node:zlib';
 import { PacketType, type PublishPacket, ReasonCode } from '@godwit/protocol';
 import { systemClock } from '@godwit/runtime';
 import { ErrorCode, type PublishError } from '../errors.ts';
-import type { ClientOptions } from '../options.ts';
+import type { ClientOptions } from '../options/options.ts';
 import { meet, outcome, publish } from '../testing/scripted-server.ts';
 import { encodings, webCoder } from './coder.ts';
 import { compress } from './compress.ts';

@@ -5,9 +5,9 @@ import { parseTopicFilter } from '@godwit/protocol/client';
 import type { CloseOptions } from '../call-options.ts';
 import { disconnectPacket } from '../connect-packet.ts';
 import { asBytes } from '../portable.ts';
-import { expiryMs } from './options.ts';
+import { expiryMs } from './options/options.ts';
+import { type MqttJsProperties, publishInit } from './packets/properties.ts';
 import { platform } from './platform.ts';
-import { type MqttJsProperties, publishInit } from './properties.ts';
 
 export interface IClientPublishOptions {
   qos?: QoS;

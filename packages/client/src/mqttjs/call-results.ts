@@ -2,7 +2,7 @@
 import { soon } from '../call.ts';
 import type { MqttClientEventCallbacks } from './callbacks.ts';
 import type { Emitter } from './emitter.ts';
-import { type ConnectOptions, defaults } from './options.ts';
+import { type ConnectOptions, defaults } from './options/options.ts';
 import { isForCallbackOnly, refusedPackets, toMqttJsError } from './reason-error.ts';
 
 /** The part of an `MqttClient` that reports errors. */

@@ -8,8 +8,8 @@ import type {
   ISubackPacket,
   ISubscriptionGrant,
   Packet,
-} from './packets.ts';
-import type { MessagePayload } from './payload.ts';
+} from './packets/packets.ts';
+import type { MessagePayload } from './payload/payload.ts';
 
 export type DoneCallback = (error?: Error) => void;
 export type PacketCallback = (error?: Error, packet?: IAckPacket) => void;

@@ -1,8 +1,8 @@
 /** The functions that create an MQTT.js-compatible client. */
 
+import { serverUrls, withUrl } from './connection/server-urls.ts';
 import { type IClientOptions, MqttClient } from './mqtt-client.ts';
-import { givenOptions } from './options.ts';
-import { serverUrls, withUrl } from './server-urls.ts';
+import { givenOptions } from './options/options.ts';
 
 /**
  * Starts connecting and returns the client. Without a URL it uses the address in the options, or

@@ -4,11 +4,11 @@
 import { isReasonCodeOf } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import { uncaught } from '../call.ts';
-import { abandoned } from '../receipt.ts';
+import { abandoned } from '../message/receipt.ts';
 import type { DoneCallback } from './callbacks.ts';
-import type { ConnectOptions } from './options.ts';
-import type { IPublishPacket } from './packets.ts';
-import type { MessagePayload } from './payload.ts';
+import type { ConnectOptions } from './options/options.ts';
+import type { IPublishPacket } from './packets/packets.ts';
+import type { MessagePayload } from './payload/payload.ts';
 
 /** The part of an `MqttClient` that receives messages. */
 interface Receiver {

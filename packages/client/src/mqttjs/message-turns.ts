@@ -5,8 +5,8 @@
 import { soon, uncaught } from '../call.ts';
 import { Fifo } from '../fifo.ts';
 import * as limits from '../limits.ts';
+import { abandoned } from '../message/receipt.ts';
 import type { InboundMessage } from '../middleware/middleware.ts';
-import { abandoned } from '../receipt.ts';
 
 /** Handles a message, then calls `done` with a reason code or `abandoned`. */
 type Handle = (message: InboundMessage, done: (reasonCode: number) => void) => void;

@@ -31,11 +31,11 @@ import type {
   MqttClientEventCallbacks,
   PacketCallback,
 } from './callbacks.ts';
-import { ConnectionEvents } from './connection-events.ts';
-import { ConnectionStream } from './connection-stream.ts';
-import { Connector } from './connector.ts';
+import { ConnectionEvents } from './connection/connection-events.ts';
+import { ConnectionStream } from './connection/connection-stream.ts';
+import { Connector } from './connection/connector.ts';
+import { Endpoint } from './connection/endpoint.ts';
 import { Emitter } from './emitter.ts';
-import { Endpoint } from './endpoint.ts';
 import { handleMessage } from './handle-message.ts';
 import { MessageTurns } from './message-turns.ts';
 import {
@@ -43,7 +43,8 @@ import {
   defaults,
   givenOptions,
   type IClientReconnectOptions,
-} from './options.ts';
+} from './options/options.ts';
+import { PassedOptions } from './options/passed-options.ts';
 import { type OutgoingMessage, OutgoingMessages } from './outgoing-messages.ts';
 import { publishShape } from './packet-shapes.ts';
 import type {
@@ -53,13 +54,12 @@ import type {
   IPublishPacket,
   ISubscriptionGrant,
   Packet,
-} from './packets.ts';
-import { PassedOptions } from './passed-options.ts';
-import { copyProperties, publishInit } from './properties.ts';
+} from './packets/packets.ts';
+import { copyProperties, publishInit } from './packets/properties.ts';
+import { TopicAliases } from './packets/topic-aliases.ts';
 import { refusedPackets } from './reason-error.ts';
 import { called, type IStore } from './store.ts';
 import { SubscribedFilters, type SubscribeResult } from './subscribed-filters.ts';
-import { TopicAliases } from './topic-aliases.ts';
 
 /** The version of MQTT.js whose behavior this entry follows. */
 export const MQTTJS_VERSION: string = '5.16.0';

@@ -52,7 +52,7 @@ export type {
   MqttProtocolWithUnix,
   Timer,
   TimerVariant,
-} from './options.ts';
+} from './options/options.ts';
 export type {
   IAckPacket,
   IAuthPacket,
@@ -62,9 +62,13 @@ export type {
   ISubackPacket,
   ISubscriptionGrant,
   Packet,
-} from './packets.ts';
-export type { MqttJsPayload } from './payload.ts';
-export type { MqttJsProperties } from './properties.ts';
+} from './packets/packets.ts';
+export type { MqttJsProperties } from './packets/properties.ts';
+export type { MqttJsPayload } from './payload/payload.ts';
 export { ErrorWithReasonCode, ErrorWithSubackPacket, ReasonCodes } from './reason-error.ts';
 export { type IStore, Store, type StoredPacket } from './store.ts';
-export type { ISecureClientOptions, TlsOptions, TransportOptions } from './transport-options.ts';
+export type {
+  ISecureClientOptions,
+  TlsOptions,
+  TransportOptions,
+} from './transport-options.ts';

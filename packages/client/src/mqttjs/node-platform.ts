@@ -2,9 +2,9 @@
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { duplexStream } from '@godwit/transport/connect';
+import { nodeWebSocket } from '../network/node-web-socket.ts';
 import { createClient } from '../node.ts';
-import { nodeWebSocket } from '../node-web-socket.ts';
-import { nodeConnection } from './node-connection.ts';
+import { nodeConnection } from './connection/node-connection.ts';
 import { platform } from './platform.ts';
 
 platform.createClient = createClient;

@@ -6,9 +6,9 @@ import type {
   SubscriptionRequest,
 } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
-import type { IPublishPacket, ISubscriptionGrant, Packet } from './packets.ts';
+import type { IPublishPacket, ISubscriptionGrant, Packet } from './packets/packets.ts';
+import { mqttJsProperties } from './packets/properties.ts';
 import { platform } from './platform.ts';
-import { mqttJsProperties } from './properties.ts';
 import { returnCodeOf } from './reason-error.ts';
 
 /** The `cmd` of each packet type, from type 1 on. */

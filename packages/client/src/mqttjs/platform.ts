@@ -3,12 +3,12 @@
  */
 import type { Client } from '../client.ts';
 import { createClient } from '../connect.ts';
+import type { ClientStream, Transport } from '../network/transport.ts';
+import { requireWebSocket, webSocketTransport } from '../network/web-socket-transport.ts';
 import type { EngineOptions } from '../session-client.ts';
-import type { ClientStream, Transport } from '../transport.ts';
-import { requireWebSocket, webSocketTransport } from '../web-socket-transport.ts';
 import { warnOfNodeOptions } from './node-options.ts';
-import { PagePayload } from './page-payload.ts';
-import type { MqttJsPayload } from './payload.ts';
+import { PagePayload } from './payload/page-payload.ts';
+import type { MqttJsPayload } from './payload/payload.ts';
 import type { TransportOptions } from './transport-options.ts';
 
 interface Platform {

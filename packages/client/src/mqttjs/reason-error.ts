@@ -3,7 +3,7 @@
 import { reasonCodeName } from '@godwit/protocol/client';
 import { type ErrorCode, MqttError } from '../errors.ts';
 import { isError } from '../portable.ts';
-import type { IAckPacket, ISubackPacket } from './packets.ts';
+import type { IAckPacket, ISubackPacket } from './packets/packets.ts';
 
 /** The server refused something; `code` is its reason code, or the return code of MQTT 3.x. */
 export class ErrorWithReasonCode extends Error {

@@ -3,8 +3,8 @@
 import type { QoS } from '@godwit/protocol/client';
 import { soon } from '../call.ts';
 import { Emitter, type Listener } from './emitter.ts';
-import type { Packet } from './packets.ts';
-import type { MqttJsProperties } from './properties.ts';
+import type { Packet } from './packets/packets.ts';
+import type { MqttJsProperties } from './packets/properties.ts';
 
 export interface StoredPacket {
   /** 'publish'. Other packets that MQTT.js has left in a store are discarded. */

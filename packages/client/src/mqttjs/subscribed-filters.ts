@@ -15,10 +15,10 @@ import {
   qosOf,
   validateTopics,
 } from './call-arguments.ts';
-import type { ConnectOptions } from './options.ts';
+import type { ConnectOptions } from './options/options.ts';
 import { packetShape, subscriptionShape } from './packet-shapes.ts';
-import type { ISubackPacket, ISubscriptionGrant, Packet } from './packets.ts';
-import { publishInit } from './properties.ts';
+import type { ISubackPacket, ISubscriptionGrant, Packet } from './packets/packets.ts';
+import { publishInit } from './packets/properties.ts';
 import { ErrorWithSubackPacket, ReasonCodes } from './reason-error.ts';
 
 type Entry = [filter: string, options: IClientSubscribeOptions];

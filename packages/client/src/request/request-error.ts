@@ -2,7 +2,7 @@
 
 import type { UserProperties } from '../call-options.ts';
 import { MqttError } from '../errors.ts';
-import type { Message } from '../message.ts';
+import type { Message } from '../message/message.ts';
 
 const name = 'response-status';
 const failure = 'error';

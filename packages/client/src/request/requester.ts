@@ -10,7 +10,7 @@ import { milliseconds } from '../check.ts';
 import type { Client } from '../client.ts';
 import { MqttError } from '../errors.ts';
 import * as limits from '../limits.ts';
-import type { Message } from '../message.ts';
+import type { Message } from '../message/message.ts';
 import { withResolvers } from '../portable.ts';
 import { needsVersion5 } from '../publish-packet.ts';
 import { warnOfUnknownNames } from '../unknown-names.ts';

@@ -2,8 +2,8 @@
 
 import type { Awaitable, CallOptions, SubscribeInit } from '../call-options.ts';
 import type { Client } from '../client.ts';
-import type { Message } from '../message.ts';
-import type { Subscription } from '../subscription.ts';
+import type { Message } from '../message/message.ts';
+import type { Subscription } from '../message/subscription.ts';
 import { failureProperties, ResponseError } from './request-error.ts';
 
 export interface RespondInit extends Omit<SubscribeInit, 'ack'> {

@@ -1,6 +1,6 @@
 /** What readers of streams and workers of queues share. */
 import type { Client } from '../client.ts';
-import type { Message } from '../message.ts';
+import type { Message } from '../message/message.ts';
 import { needsVersion5 } from '../publish-packet.ts';
 
 /**

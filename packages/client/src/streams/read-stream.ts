@@ -1,8 +1,9 @@
 /** Reads a stream of a Godwit broker: its past messages, and then the live ones. */
+
 import type { CallOptions } from '../call-options.ts';
 import type { Client } from '../client.ts';
 import { bytes, type Codec } from '../codec/codec.ts';
-import type { Message } from '../message.ts';
+import type { Message } from '../message/message.ts';
 import { checkedName, lastProperty } from './feed-names.ts';
 
 /** Where reading begins. A `Date` and a time ago such as `-2h` name the first message since then. */

@@ -3,8 +3,8 @@ import { checkInteger } from '@godwit/protocol/client';
 import type { Awaitable, CallOptions } from '../call-options.ts';
 import type { Client } from '../client.ts';
 import { bytes, type Codec } from '../codec/codec.ts';
-import { Inbox } from '../inbox.ts';
-import type { Message } from '../message.ts';
+import type { Message } from '../message/message.ts';
+import { Inbox } from '../receiving/inbox.ts';
 import { checkedName, lastProperty } from './feed-names.ts';
 
 export interface Job<T> {

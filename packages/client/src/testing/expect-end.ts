@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { PacketType, type ProtocolVersion } from '@godwit/protocol';
 import { ErrorCode } from '../errors.ts';
-import type { ClientOptions } from '../options.ts';
+import type { ClientOptions } from '../options/options.ts';
 import { type Meeting, meet } from './scripted-server.ts';
 
 /** Sends bytes to a client that has just connected; see {@link expectEnded}. */

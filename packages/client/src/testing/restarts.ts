@@ -3,7 +3,7 @@ import type { TestContext } from 'node:test';
 import { type ConnackPacket, PacketType } from '@godwit/protocol';
 import { SeededRandom } from '@godwit/testkit';
 import type { Client } from '../client.ts';
-import type { ClientOptions, SessionOptions } from '../options.ts';
+import type { ClientOptions, SessionOptions } from '../options/options.ts';
 import { tableStore } from '../store/table-store.ts';
 import { CrashTable } from './crash-table.ts';
 import { ScriptedNetwork, welcoming } from './scripted-network.ts';

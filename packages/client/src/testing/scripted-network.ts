@@ -13,8 +13,8 @@ import { SeededRandom, VirtualClock } from '@godwit/testkit';
 import { memoryPair } from '@godwit/transport';
 import type { Client } from '../client.ts';
 import { createClient, type ServerUrls } from '../connect.ts';
-import type { ClientOptions } from '../options.ts';
-import type { Transport } from '../transport.ts';
+import type { Transport } from '../network/transport.ts';
+import type { ClientOptions } from '../options/options.ts';
 import { type Script, ScriptedServer } from './scripted-server.ts';
 
 /** No jitter, so that the times of a test are round. */

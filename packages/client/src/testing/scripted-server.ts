@@ -17,8 +17,8 @@ import { type PacketOf, SeededRandom, VirtualClock } from '@godwit/testkit';
 import { type ByteStream, memoryPair } from '@godwit/transport';
 import type { Client } from '../client.ts';
 import { createClient } from '../connect.ts';
-import type { ClientOptions } from '../options.ts';
-import type { Transport } from '../transport.ts';
+import type { Transport } from '../network/transport.ts';
+import type { ClientOptions } from '../options/options.ts';
 
 /** What to send for a packet; undefined leaves it to the server. */
 export type Script = (packet: Packet) => readonly Packet[] | undefined;

@@ -1,9 +1,9 @@
 /** Decodes and validates the messages of a typed topic, and filters out invalid ones. */
 import type { QoS } from '@godwit/protocol/client';
 import type { Awaitable, CallOptions, EachOptions } from '../call-options.ts';
-import type { Message } from '../message.ts';
-import { readable } from '../readable.ts';
-import type { Subscription } from '../subscription.ts';
+import type { Message } from '../message/message.ts';
+import type { Subscription } from '../message/subscription.ts';
+import { readable } from '../receiving/readable.ts';
 import { InvalidPayloadError } from './invalid-payload-error.ts';
 
 /** Wraps a {@link Subscription} and yields typed messages `M`. */

@@ -9,7 +9,7 @@ import type {
 } from '../call-options.ts';
 import type { Client } from '../client.ts';
 import type { Codec } from '../codec/codec.ts';
-import type { Message } from '../message.ts';
+import type { Message } from '../message/message.ts';
 import { InvalidPayloadError } from './invalid-payload-error.ts';
 import type { StandardSchema } from './standard-schema.ts';
 import { type TopicParams, TopicTemplate } from './topic-template.ts';

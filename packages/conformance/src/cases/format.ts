@@ -5,7 +5,7 @@ import { bytes, hex } from '@godwit/testkit';
 import type { CaseClient } from '../case/case-client.ts';
 import type { CaseContext } from '../case/case-context.ts';
 import type { ConformanceCase } from '../case/conformance-case.ts';
-import { connectBytes } from './connect-bytes.ts';
+import { connectBytes } from './connect/connect-bytes.ts';
 import { packetBytes, prefixed, propertyBlock, propertyId } from './packet-bytes.ts';
 
 const { malformedPacket } = ReasonCode;

@@ -1,15 +1,14 @@
 /** All cases, in the order of the specification. */
 import type { ConformanceCase } from '../case/conformance-case.ts';
-import { acknowledgementCases } from './acknowledgement.ts';
-import { authCases } from './auth.ts';
-import { connackCases } from './connack.ts';
-import { clientIdentifierCases, connectCases } from './connect.ts';
-import { connectLimitsCases } from './connect-limits.ts';
-import { connectSessionCases } from './connect-session.ts';
-import { connectWillCases } from './connect-will.ts';
+import { authCases } from './connect/auth.ts';
+import { connackCases } from './connect/connack.ts';
+import { clientIdentifierCases, connectCases } from './connect/connect.ts';
+import { connectLimitsCases } from './connect/connect-limits.ts';
+import { connectSessionCases } from './connect/connect-session.ts';
+import { connectWillCases } from './connect/connect-will.ts';
+import { enhancedAuthCases } from './connect/enhanced-auth.ts';
 import { deliveryCases } from './delivery.ts';
 import { disconnectCases } from './disconnect.ts';
-import { enhancedAuthCases } from './enhanced-auth.ts';
 import { flowControlCases } from './flow-control.ts';
 import {
   fixedHeaderCases,
@@ -18,14 +17,15 @@ import {
   variableByteIntegerCases,
 } from './format.ts';
 import { pingCases } from './ping.ts';
-import { publishCases } from './publish.ts';
-import { publishExpiryCases } from './publish-expiry.ts';
-import { publishOverlapCases } from './publish-overlap.ts';
-import { publishPropertiesCases } from './publish-properties.ts';
-import { publishRetainCases } from './publish-retain.ts';
-import { qosReceiverCases } from './qos-receiver.ts';
-import { qosSenderCases } from './qos-sender.ts';
-import { redeliveryCases } from './redelivery.ts';
+import { acknowledgementCases } from './publish/acknowledgement.ts';
+import { publishCases } from './publish/publish.ts';
+import { publishExpiryCases } from './publish/publish-expiry.ts';
+import { publishOverlapCases } from './publish/publish-overlap.ts';
+import { publishPropertiesCases } from './publish/publish-properties.ts';
+import { publishRetainCases } from './publish/publish-retain.ts';
+import { qosReceiverCases } from './publish/qos-receiver.ts';
+import { qosSenderCases } from './publish/qos-sender.ts';
+import { redeliveryCases } from './publish/redelivery.ts';
 import { sessionCases } from './session.ts';
 import { sharedDeliveryCases, sharedSubscriptionCases } from './shared-subscriptions.ts';
 import { stringCases } from './strings.ts';

@@ -3,7 +3,7 @@ import { equal } from 'node:assert/strict';
 import { encodePacket, PacketType } from '@godwit/protocol';
 import { bytes } from '@godwit/testkit';
 import type { ConformanceCase } from '../case/conformance-case.ts';
-import { connectBytes } from './connect-bytes.ts';
+import { connectBytes } from './connect/connect-bytes.ts';
 import { packetBytes, prefixed, propertyBlock } from './packet-bytes.ts';
 
 export const sessionCases: readonly ConformanceCase[] = [

@@ -3,7 +3,7 @@ import { PacketType } from '@godwit/protocol';
 import { bytes } from '@godwit/testkit';
 import type { CaseClient } from '../case/case-client.ts';
 import type { CaseContext } from '../case/case-context.ts';
-import { connectBytes } from './connect-bytes.ts';
+import { connectBytes } from './connect/connect-bytes.ts';
 import { packetBytes, prefixed, propertyBlock, propertyId } from './packet-bytes.ts';
 
 export interface StringField {

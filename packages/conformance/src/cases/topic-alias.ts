@@ -6,7 +6,7 @@ import type { CaseContext } from '../case/case-context.ts';
 import type { ConformanceCase } from '../case/conformance-case.ts';
 import { collectMessages, textOf } from './collect-messages.ts';
 import { kept, resume } from './kept-session.ts';
-import { publishBytes } from './publish-bytes.ts';
+import { publishBytes } from './publish/publish-bytes.ts';
 
 const { malformedPacket, protocolError, topicAliasInvalid } = ReasonCode;
 

@@ -6,7 +6,7 @@ import type { CaseClient } from '../case/case-client.ts';
 import type { CaseContext } from '../case/case-context.ts';
 import type { ConformanceCase } from '../case/conformance-case.ts';
 import { collectMessages, textOf } from './collect-messages.ts';
-import { connectBytes } from './connect-bytes.ts';
+import { connectBytes } from './connect/connect-bytes.ts';
 import { expectFiltersRefused } from './filter-refusal.ts';
 import { packetBytes, prefixed, propertyBlock } from './packet-bytes.ts';
 

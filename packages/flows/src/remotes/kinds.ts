@@ -1,13 +1,13 @@
 /** Finds the kind of a remote by the scheme of its URL. Importing this file loads no library. */
-import { fileKind } from './file-kind.ts';
-import { httpKind } from './http-kind.ts';
-import { kafkaKind } from './kafka-kind.ts';
-import { mqttKind } from './mqtt-kind.ts';
-import { natsKind } from './nats-kind.ts';
-import { redisKind } from './redis-kind.ts';
+import { fileKind } from './file/file-kind.ts';
+import { s3Kind } from './file/s3-kind.ts';
+import { httpKind } from './http/http-kind.ts';
+import { kafkaKind } from './kafka/kafka-kind.ts';
+import { mqttKind } from './mqtt/mqtt-kind.ts';
+import { natsKind } from './nats/nats-kind.ts';
+import { redisKind } from './redis/redis-kind.ts';
 import type { RemoteKind } from './remote.ts';
-import { s3Kind } from './s3-kind.ts';
-import { mysqlKind, postgresKind } from './table-kinds.ts';
+import { mysqlKind, postgresKind } from './sql/table-kinds.ts';
 
 const kinds: readonly RemoteKind[] = [
   fileKind,

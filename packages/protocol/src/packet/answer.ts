@@ -3,8 +3,8 @@
  * SUBACK, UNSUBACK, DISCONNECT and AUTH. They are of one shape, of which each leaves out something:
  * identifier, reason code, properties, reason codes of filters.
  */
-import type { FieldReader } from './field-reader.ts';
-import type { FieldWriter } from './field-writer.ts';
+import type { FieldReader } from './fields/field-reader.ts';
+import type { FieldWriter } from './fields/field-writer.ts';
 import type { PacketType, ProtocolVersion } from './packet-type.ts';
 import { auth, connack, disconnect, suback, unsuback } from './packet-types.ts';
 import type {
@@ -15,8 +15,8 @@ import type {
   SubackPacket,
   UnsubackPacket,
 } from './packets.ts';
-import type { Properties } from './property.ts';
-import { readProperties, writeProperties } from './property-codec.ts';
+import type { Properties } from './properties/property.ts';
+import { readProperties, writeProperties } from './properties/property-codec.ts';
 import { malformed, protocolViolation } from './protocol-error.ts';
 import { isReasonCodeOf } from './reason-list.ts';
 

@@ -4,8 +4,8 @@
  */
 import { decodeAnswer, writeReason } from './answer.ts';
 import { writeConnect } from './connect.ts';
-import { FieldReader } from './field-reader.ts';
-import { FieldWriter } from './field-writer.ts';
+import { FieldReader } from './fields/field-reader.ts';
+import { FieldWriter } from './fields/field-writer.ts';
 import { requiredFlags } from './frame.ts';
 import type { PacketType, ProtocolVersion } from './packet-type.ts';
 import {

@@ -6,16 +6,16 @@ import {
   willFlag,
   willRetainFlag,
 } from './connect-flags.ts';
-import type { FieldReader } from './field-reader.ts';
-import type { FieldWriter } from './field-writer.ts';
+import type { FieldReader } from './fields/field-reader.ts';
+import type { FieldWriter } from './fields/field-writer.ts';
+import { emptyTopicName, hasWildcard } from './fields/topic-field.ts';
 import type { ProtocolVersion, QoS } from './packet-type.ts';
 import * as packetType from './packet-types.ts';
 import type { ConnectPacket, Will } from './packets.ts';
-import { willContext } from './property.ts';
-import { readProperties, writeProperties } from './property-codec.ts';
+import { willContext } from './properties/property.ts';
+import { readProperties, writeProperties } from './properties/property-codec.ts';
 import { malformed, ProtocolError } from './protocol-error.ts';
 import { topicNameInvalid, unsupportedProtocolVersion } from './reasons.ts';
-import { emptyTopicName, hasWildcard } from './topic-field.ts';
 
 /** Mosquitto's bridges set this bit in the protocol level of 3.1 and 3.1.1. */
 const bridgeBit = 0x80;

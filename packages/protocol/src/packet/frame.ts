@@ -2,7 +2,7 @@
  * Splits a byte stream into control packets: any chunking in, whole packets out, without copying
  * but for a packet that is spread over chunks. Decodes only the fixed header.
  */
-import { writeVariableByteInteger } from './field-writer.ts';
+import { writeVariableByteInteger } from './fields/field-writer.ts';
 import type { ProtocolVersion } from './packet-type.ts';
 import { connect, publish, pubrel, subscribe, unsubscribe } from './packet-types.ts';
 import { malformed, ProtocolError } from './protocol-error.ts';

@@ -4,7 +4,7 @@ import { suite, test } from 'node:test';
 import { generate, parser, type Packet as TheirPacket } from 'mqtt-packet';
 import type { Packet } from './packet.ts';
 import { PacketType, type ProtocolVersion } from './packet-type.ts';
-import type { Properties, UserProperty } from './property.ts';
+import type { Properties, UserProperty } from './properties/property.ts';
 import { decode } from './testing/packet-harness.ts';
 import { samplesOf } from './testing/packet-samples.ts';
 

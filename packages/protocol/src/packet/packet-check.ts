@@ -3,7 +3,8 @@
  * built by hand. The writers check the ranges of single values.
  */
 import type { ClientPacket, ServerPacket } from './client-codec.ts';
-import { checkInteger } from './field-writer.ts';
+import { checkInteger } from './fields/field-writer.ts';
+import { checkTopicName } from './fields/topic-field.ts';
 import type { PacketType, ProtocolVersion } from './packet-type.ts';
 import * as packetType from './packet-types.ts';
 import type {
@@ -15,9 +16,8 @@ import type {
   SubscribePacket,
   UnsubackPacket,
 } from './packets.ts';
-import { lacksMethod } from './property-codec.ts';
+import { lacksMethod } from './properties/property-codec.ts';
 import { isReasonCodeOf } from './reason-list.ts';
-import { checkTopicName } from './topic-field.ts';
 
 /** @throws RangeError */
 export function checkPacket(packet: ClientPacket | ServerPacket, version: ProtocolVersion): void {

@@ -10,13 +10,13 @@ import {
   writer,
 } from './client-codec.ts';
 import { decodeConnect } from './connect.ts';
-import { copyBytes } from './copy-bytes.ts';
-import { FieldReader } from './field-reader.ts';
+import { copyBytes } from './fields/copy-bytes.ts';
+import { FieldReader } from './fields/field-reader.ts';
 import { checkPacket } from './packet-check.ts';
 import { PacketType, type ProtocolVersion } from './packet-type.ts';
 import type { AuthPacket, ConnackPacket, SubackPacket, UnsubackPacket } from './packets.ts';
-import type { Properties } from './property.ts';
-import { writeProperties } from './property-codec.ts';
+import type { Properties } from './properties/property.ts';
+import { writeProperties } from './properties/property-codec.ts';
 import { malformed, protocolViolation } from './protocol-error.ts';
 import { ReasonCode } from './reason-code.ts';
 import { decodeSubscribe, decodeUnsubscribe } from './subscribe.ts';

@@ -1,6 +1,6 @@
 /** The control packets as objects. Types only. */
 import type { PacketType, ProtocolVersion, QoS } from './packet-type.ts';
-import type { Properties } from './property.ts';
+import type { Properties } from './properties/property.ts';
 
 export type ConnectProperties = Pick<
   Properties,

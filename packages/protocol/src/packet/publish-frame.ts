@@ -4,8 +4,8 @@
  * packet identifier; QoS, DUP and RETAIN are patched into its first byte, the identifier at
  * `packetIdAt`. So one frame serves all receivers of a layout.
  */
-import { copyBytes } from './copy-bytes.ts';
-import { variableByteIntegerLength, writeVariableByteInteger } from './field-writer.ts';
+import { copyBytes } from './fields/copy-bytes.ts';
+import { variableByteIntegerLength, writeVariableByteInteger } from './fields/field-writer.ts';
 
 /** Where the parts of a message are; `PublishView` is one. */
 export interface PublishParts {

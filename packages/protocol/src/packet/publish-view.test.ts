@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import fc from 'fast-check';
+import { decodeUtf8 } from './fields/utf8.ts';
 import { FrameReader } from './frame.ts';
 import { decodePacket, encodePacket } from './packet.ts';
 import { PacketType, type ProtocolVersion } from './packet-type.ts';
@@ -10,7 +11,6 @@ import { packetIdOffset, publishFrameSize, writePublishHead } from './publish-fr
 import { PublishView } from './publish-view.ts';
 import { packetOf } from './testing/packet-arbitrary.ts';
 import { framed, wire } from './testing/packet-harness.ts';
-import { decodeUtf8 } from './utf8.ts';
 
 function viewOf(bytes: Uint8Array, version: ProtocolVersion): PublishView {
   const reader = new FrameReader(1_000_000);

@@ -3,10 +3,10 @@
  * serves all packets that are read one after the other.
  */
 
-import { truncated } from './field-scan.ts';
+import { truncated } from './fields/field-scan.ts';
 import type { ProtocolVersion, QoS } from './packet-type.ts';
+import { scanPublishProperties } from './properties/publish-properties.ts';
 import { malformed, protocolViolation } from './protocol-error.ts';
-import { scanPublishProperties } from './publish-properties.ts';
 
 const none = new Uint8Array(0);
 

@@ -1,13 +1,17 @@
 /** PUBLISH: an application message, with all its fields decoded. The hot path uses PublishView. */
-import { FieldReader } from './field-reader.ts';
-import type { FieldWriter } from './field-writer.ts';
+import { FieldReader } from './fields/field-reader.ts';
+import type { FieldWriter } from './fields/field-writer.ts';
+import { emptyTopicName } from './fields/topic-field.ts';
 import type { ProtocolVersion, QoS } from './packet-type.ts';
 import * as packetType from './packet-types.ts';
 import type { PublishPacket, PublishProperties } from './packets.ts';
-import { readProperties, readPropertiesToEnd, writeProperties } from './property-codec.ts';
+import {
+  readProperties,
+  readPropertiesToEnd,
+  writeProperties,
+} from './properties/property-codec.ts';
 import { malformed, protocolViolation } from './protocol-error.ts';
 import type { PublishParts } from './publish-frame.ts';
-import { emptyTopicName } from './topic-field.ts';
 
 export function decodePublish(
   reader: FieldReader,

@@ -1,10 +1,10 @@
 /** SUBSCRIBE and UNSUBSCRIBE: filters, and how their messages shall be delivered. */
-import type { FieldReader } from './field-reader.ts';
-import { checkInteger, type FieldWriter } from './field-writer.ts';
+import type { FieldReader } from './fields/field-reader.ts';
+import { checkInteger, type FieldWriter } from './fields/field-writer.ts';
 import type { ProtocolVersion, QoS } from './packet-type.ts';
 import * as packetType from './packet-types.ts';
 import type { SubscribePacket, SubscriptionRequest, UnsubscribePacket } from './packets.ts';
-import { readProperties, writeProperties } from './property-codec.ts';
+import { readProperties, writeProperties } from './properties/property-codec.ts';
 import { malformed, protocolViolation } from './protocol-error.ts';
 
 export function decodeSubscribe(reader: FieldReader, version: ProtocolVersion): SubscribePacket {

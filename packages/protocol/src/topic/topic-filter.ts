@@ -2,7 +2,7 @@
  * Topic filters: their grammar, shared ones included, and the plain definition of what they match.
  * The trees are tested against that definition.
  */
-import { hasWildcard } from '../packet/topic-field.ts';
+import { hasWildcard } from '../packet/fields/topic-field.ts';
 import { isValidTopicText } from './topic-name.ts';
 
 /** A valid topic filter, taken apart. */

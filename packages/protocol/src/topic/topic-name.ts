@@ -1,8 +1,9 @@
 /** Validates topic names, as text and as bytes. */
+
+import { containsWildcard, emptyTopicName, hasWildcard } from '../packet/fields/topic-field.ts';
+import { hasWireLength, isWellFormed, validateUtf8 } from '../packet/fields/utf8.ts';
 import { ProtocolError } from '../packet/protocol-error.ts';
 import { ReasonCode } from '../packet/reason-code.ts';
-import { containsWildcard, emptyTopicName, hasWildcard } from '../packet/topic-field.ts';
-import { hasWireLength, isWellFormed, validateUtf8 } from '../packet/utf8.ts';
 
 /**
  * Whether `topic` is a valid topic name: 1 to 65,535 bytes of UTF-8 without U+0000, lone

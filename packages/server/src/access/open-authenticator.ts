@@ -9,7 +9,7 @@ import {
 } from '@godwit/auth';
 import type { JwtKeySource } from '@godwit/auth/jwt';
 import type { AuthenticatorConfig } from '../config/config.ts';
-import { authoritiesOf, secretOf } from '../config/security-files.ts';
+import { authoritiesOf, secretOf } from '../config/files/security-files.ts';
 
 /**
  * @param gate limits concurrent password checks

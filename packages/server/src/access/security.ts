@@ -29,8 +29,8 @@ import type {
   Config,
   ListenerConfig,
 } from '../config/config.ts';
+import { readAcl } from '../config/files/security-files.ts';
 import { type Access, hasOwnAccess } from '../config/live-keys.ts';
-import { readAcl } from '../config/security-files.ts';
 import { isLocalClient } from '../loopback.ts';
 import { digestOfFiles } from '../reload/file-watch.ts';
 import { openAuthenticator } from './open-authenticator.ts';

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { AdminOptions, AdminUser } from '@godwit/admin';
 import { Gate, userOf } from '@godwit/auth';
-import { tokenHash, userHash } from '../config/admin-rules.ts';
+import { tokenHash, userHash } from '../config/checks/admin-rules.ts';
 import type { AdminConfig } from '../config/config.ts';
 import type { Log } from '../log/log.ts';
 

@@ -3,19 +3,19 @@
 import { streamFaults, topicRuleFaults } from '@godwit/broker';
 import { nearest } from '@godwit/runtime';
 import type { z } from 'zod';
-import { adminFaults } from './admin-rules.ts';
-import { clusterIssues } from './cluster-rules.ts';
+import { adminFaults } from './checks/admin-rules.ts';
+import { clusterIssues } from './checks/cluster-rules.ts';
+import { listenerFaults } from './checks/listener-rules.ts';
+import { securityIssues } from './checks/security-rules.ts';
+import { threadsIssues } from './checks/threads-rules.ts';
 import type { Config } from './config.ts';
 import { ConfigError, type ConfigIssue } from './config-error.ts';
 import { expandHomePaths } from './home-paths.ts';
 import { isNetwork } from './is-network.ts';
 import type { Layers } from './layers.ts';
-import { listenerFaults } from './listener-rules.ts';
 import { configSchema } from './schema.ts';
 import { expectation, nodeAt, type Path } from './schema-node.ts';
-import { securityIssues } from './security-rules.ts';
 import { hidden, shownValue } from './shown-config.ts';
-import { threadsIssues } from './threads-rules.ts';
 
 const shownLengthMax = 60;
 /** Upper bound on the names listed in an error message. */
@@ -45,7 +45,7 @@ export async function checkConfig(layers: Layers): Promise<Config> {
     faults.push(...adminIssues(data, layers));
     faults.push(...(await schemaIssues(data, layers)));
     if (data.flows !== undefined || data.remotes !== undefined) {
-      const { flowIssues } = await import('./flow-issues.ts');
+      const { flowIssues } = await import('./checks/flow-issues.ts');
       faults.push(...(await flowIssues(data, (path, offset) => layers.placeIn(path, offset))));
     }
   }
@@ -134,7 +134,7 @@ function streamIssues(config: Config, layers: Layers): ConfigIssue[] {
 
 async function schemaIssues({ schemas = [] }: Config, layers: Layers): Promise<ConfigIssue[]> {
   if (schemas.length === 0) return [];
-  const faults = await (await import('./payload-checks.ts')).schemaFaults(schemas, true);
+  const faults = await (await import('./checks/payload-checks.ts')).schemaFaults(schemas, true);
   return faults.map(({ path, message }) => ({
     place: layers.placeOf(path),
     message: `${path.join('.')} ${message}`,

@@ -5,8 +5,8 @@
 import { parse, TomlError } from 'smol-toml';
 import { ConfigError, type ConfigIssue } from './config-error.ts';
 import type { Path } from './schema-node.ts';
-import { textPosition } from './text-position.ts';
-import { pathKey, tomlLines } from './toml-lines.ts';
+import { textPosition } from './toml/text-position.ts';
+import { pathKey, tomlLines } from './toml/toml-lines.ts';
 
 type Table = Record<string, unknown>;
 

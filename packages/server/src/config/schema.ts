@@ -15,10 +15,6 @@ import {
   sharedStrategyNames,
 } from '@godwit/broker';
 import { z } from 'zod';
-import { admin } from './admin-schema.ts';
-import { authenticator, file } from './authenticator-schema.ts';
-import { clientLimits } from './client-limit-schema.ts';
-import { cluster } from './cluster-schema.ts';
 import {
   type AttributeConfig,
   attributeOrigins,
@@ -27,14 +23,18 @@ import {
   defaultSyncIntervalMs,
   pathLengthMax,
 } from './config.ts';
-import { flows, remotes } from './flow-schema.ts';
-import { listener } from './listener-schema.ts';
-import { schemas } from './payload-schema.ts';
-import { presence } from './presence-schema.ts';
-import { sparkplug } from './sparkplug-schema.ts';
-import { queues, streams } from './stream-schema.ts';
-import { threads } from './threads-schema.ts';
-import { topics } from './topic-schema.ts';
+import { admin } from './sections/admin-schema.ts';
+import { authenticator, file } from './sections/authenticator-schema.ts';
+import { clientLimits } from './sections/client-limit-schema.ts';
+import { cluster } from './sections/cluster-schema.ts';
+import { flows, remotes } from './sections/flow-schema.ts';
+import { listener } from './sections/listener-schema.ts';
+import { schemas } from './sections/payload-schema.ts';
+import { presence } from './sections/presence-schema.ts';
+import { sparkplug } from './sections/sparkplug-schema.ts';
+import { queues, streams } from './sections/stream-schema.ts';
+import { threads } from './sections/threads-schema.ts';
+import { topics } from './sections/topic-schema.ts';
 
 const listenersMax = 64;
 const ackRulesMax = 1024;

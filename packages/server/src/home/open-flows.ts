@@ -19,7 +19,7 @@ import type { MergedConfig } from '../settings/merge-settings.ts';
  */
 export async function checkedReaders(config: Config): Promise<BrokerOptions['readers']> {
   if (!config.flows?.length) return {};
-  const issues = await (await import('../config/flow-issues.ts')).flowIssues(config);
+  const issues = await (await import('../config/checks/flow-issues.ts')).flowIssues(config);
   if (issues.length > 0) throw new ConfigError(issues);
   return flowReaders(config);
 }

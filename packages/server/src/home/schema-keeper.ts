@@ -2,8 +2,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Broker, PayloadSchema } from '@godwit/broker';
 import { Serializer } from '@godwit/runtime';
+import { payloadCheck } from '../config/checks/payload-checks.ts';
 import type { SchemaConfig } from '../config/config.ts';
-import { payloadCheck } from '../config/payload-checks.ts';
 import type { FrontEnd } from '../listeners/front-end.ts';
 import type { FileWatch } from '../reload/file-watch.ts';
 

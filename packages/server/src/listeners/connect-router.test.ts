@@ -4,8 +4,8 @@ import type { Limits } from '@godwit/broker';
 import { type ConnectPacket, encodePacket, PacketType } from '@godwit/protocol';
 import { VirtualClock } from '@godwit/testkit';
 import { type ByteStream, memoryPair } from '@godwit/transport';
+import { routingIssues } from '../config/checks/routing-rules.ts';
 import { type AuthenticatorConfig, defaultConfig } from '../config/config.ts';
-import { routingIssues } from '../config/routing-rules.ts';
 import { ConnectRouter } from './connect-router.ts';
 
 const ignore = { onData() {}, onEnd() {}, onDrain() {}, onClose() {} };

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import type { ByteStream } from '@godwit/transport';
+import { HeldClock } from '@godwit/transport/held-clock';
 import { connectTcp, connectTls, connectUnix, connectWebSocket } from '@godwit/transport/node';
 import {
   certificatesMissing,
@@ -12,7 +13,6 @@ import {
 } from '@godwit/transport/test-certificates';
 import { type Config, defaultConfig, defaultListener } from '../config/config.ts';
 import { Server } from '../server.ts';
-import { SettlingClock } from '../testing/settling-clock.ts';
 
 const skip = await certificatesMissing();
 
@@ -43,7 +43,7 @@ suite('a server', { skip }, () => {
   let folder = '';
   let certificates: TestCertificates;
   const lines: string[] = [];
-  const clock = new SettlingClock();
+  const clock = new HeldClock();
   let server: Server;
 
   before(async () => {

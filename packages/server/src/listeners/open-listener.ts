@@ -61,9 +61,9 @@ async function secured(
   tls: TlsServerOptions,
   log: Log,
 ): Promise<OpenListener> {
-  const { certificateDates } = await import('../config/certificate-dates.ts');
+  const { certificateDates } = await import('../config/files/certificate-dates.ts');
   let certificates = certificateDates(config, tls);
-  const { tlsFilesOf } = await import('../config/tls-files.ts');
+  const { tlsFilesOf } = await import('../config/files/tls-files.ts');
   return {
     ...listener,
     files: tlsFilesOf(config),
@@ -78,7 +78,7 @@ async function secured(
 
 /** Imports the certificate code lazily, so that only TLS listeners pay for it. */
 async function tlsOptions(config: ListenerConfig, log: Log): Promise<TlsServerOptions> {
-  const { credentialsOf } = await import('../config/tls-files.ts');
+  const { credentialsOf } = await import('../config/files/tls-files.ts');
   const { minVersion, ciphers, curves, ca = config.caFolder, requireClientCert = false } = config;
   const credentials = credentialsOf(config);
   if (credentials.crl?.length) {

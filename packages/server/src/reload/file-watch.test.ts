@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, rename, rm, symlink, writeFile } from 'node:fs/promises
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
-import { SettlingClock } from '../testing/settling-clock.ts';
+import { HeldClock } from '@godwit/transport/held-clock';
 import { FileWatch } from './file-watch.ts';
 
 suite('FileWatch', () => {
@@ -14,7 +14,7 @@ suite('FileWatch', () => {
   after(() => rm(folder, { recursive: true }));
 
   test('tells of files that are written, replaced, or behind a link that is turned', async () => {
-    const clock = new SettlingClock();
+    const clock = new HeldClock();
     const file = join(folder, 'a.pem');
     const linked = join(folder, 'linked.pem');
     for (const version of ['1', '2']) {
@@ -56,7 +56,7 @@ suite('FileWatch', () => {
   });
 
   test('a folder that is not there cannot be watched', () => {
-    throws(() => new FileWatch([join(folder, 'none', 'a')], new SettlingClock(), () => {}), {
+    throws(() => new FileWatch([join(folder, 'none', 'a')], new HeldClock(), () => {}), {
       code: 'ENOENT',
     });
   });

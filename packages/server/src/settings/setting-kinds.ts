@@ -8,8 +8,8 @@ import { type ClientLimitRule, clientLimitRulesMax, streamFaults } from '@godwit
 import type { FlowSettings } from '@godwit/flows';
 import { checkTable } from '../config/check.ts';
 import type { Config, SchemaConfig } from '../config/config.ts';
-import { flowsMax } from '../config/flow-schema.ts';
-import { schemasMax } from '../config/payload-schema.ts';
+import { flowsMax } from '../config/sections/flow-schema.ts';
+import { schemasMax } from '../config/sections/payload-schema.ts';
 import { invalid } from './setting-error.ts';
 
 export interface SettingKind<Value = unknown> {
@@ -103,7 +103,7 @@ const schemas: SettingKind<SchemaConfig> = {
   },
   // A broken file must not push the stored schemas out of force.
   faults: async config =>
-    (await import('../config/payload-checks.ts')).schemaFaults(config.schemas ?? [], false),
+    (await import('../config/checks/payload-checks.ts')).schemaFaults(config.schemas ?? [], false),
 };
 
 /** By the kind's path below `/api/v1`, which is also the start of its stored keys. */

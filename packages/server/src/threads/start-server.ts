@@ -4,10 +4,10 @@
  */
 import { availableParallelism } from 'node:os';
 import { firstShareMap, type ShareMap } from '@godwit/broker';
+import { demandsThreads } from '../config/checks/threads-rules.ts';
 import type { Config } from '../config/config.ts';
 import { ConfigError } from '../config/config-error.ts';
 import type { LoadedConfig } from '../config/config-sources.ts';
-import { demandsThreads } from '../config/threads-rules.ts';
 import { isDivided } from '../data/home-folders.ts';
 import { warnOfMisplacedData } from '../data/misplaced-data.ts';
 import { StorageError } from '../data/storage-error.ts';

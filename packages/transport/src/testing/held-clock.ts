@@ -1,7 +1,4 @@
-/**
- * A clock for this package's tests: nothing is due before the test says so. That of the testkit,
- * which stands above this package, cannot be had here.
- */
+/** A test clock for code that waits for system events. Its timers run only on request. */
 import type { Clock, Timer } from '@godwit/runtime';
 
 export class HeldClock implements Clock {
@@ -26,7 +23,7 @@ export class HeldClock implements Clock {
     return { cancel: () => void this.timers.delete(call) };
   };
 
-  /** Resolves when as many are set. */
+  /** Resolves when at least `count` timers are pending. */
   async set(count: number): Promise<void> {
     while (this.timers.size < count) {
       await new Promise<void>(resolve => {
@@ -40,5 +37,11 @@ export class HeldClock implements Clock {
     const due = [...this.timers.keys()];
     this.timers.clear();
     for (const call of due) call();
+  }
+
+  /** Waits until a timer is pending, then fires all timers. */
+  async settled(): Promise<void> {
+    await this.set(1);
+    this.expire();
   }
 }

@@ -75,7 +75,7 @@ export class PeerTable {
   }
 
   /** The peer that keeps a topic's retained message; undefined if this home does. */
-  keeperOf(topic: string): Peer | undefined {
+  retainingPeer(topic: string): Peer | undefined {
     return isLocalTopic(topic) ? undefined : this.peers.get(homeOf(this.map, topic));
   }
 

@@ -91,9 +91,9 @@ export class Peer implements Receiver {
     this.#address(isStored);
   }
 
-  addressGroup(filter: string, member: number, isStored: boolean, job?: number): void {
+  addressGroup(filter: string, member: number, isStored: boolean, copyNumber?: number): void {
     this.#groups ??= [];
-    this.#groups.push(job === undefined ? [filter, member] : [filter, member, job]);
+    this.#groups.push(copyNumber === undefined ? [filter, member] : [filter, member, copyNumber]);
     this.#address(isStored);
   }
 

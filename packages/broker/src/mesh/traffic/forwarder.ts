@@ -47,7 +47,7 @@ export class Forwarder {
   #receiversOf({ qos, retain }: Message, { topic, subscriptions, groups }: Route): Peer[] {
     const { unknown, undecided } = this.#table;
     if (isBridgeState(topic)) return [...this.#table.peers.values()];
-    const found: (Receiver | null | undefined)[] = retain ? [this.#table.keeperOf(topic)] : [];
+    const found: (Receiver | null | undefined)[] = retain ? [this.#table.retainingPeer(topic)] : [];
     if (qos > 0) {
       if (unknown.length > 0) found.push(undecided, ...unknown);
       for (const { receiver } of subscriptions.concat(groups.flatMap(({ members }) => members))) {
@@ -60,7 +60,7 @@ export class Forwarder {
   /** Sends a message that the router has delivered. @returns whether an unknown peer may want it */
   forward(message: Message, { topic, groups }: Route): boolean {
     const table = this.#table;
-    if (message.retain) table.keeperOf(topic)?.addressRetained();
+    if (message.retain) table.retainingPeer(topic)?.addressRetained();
     const isForAll = isBridgeState(topic);
     if (isForAll) {
       for (const peer of table.peers.values()) {

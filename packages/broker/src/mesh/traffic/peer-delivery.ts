@@ -10,7 +10,7 @@ import { SharedBlock } from '../../message/shared-block.ts';
 import { noteWill } from '../../publishing/distribute.ts';
 import type { Route } from '../../routing/route.ts';
 import type { Subscription } from '../../routing/subscription.ts';
-import type { OpenJobs } from '../jobs/open-jobs.ts';
+import type { OpenCopies } from '../group-copies/open-copies.ts';
 import { commitLater, type MeshContext } from '../peers/mesh-context.ts';
 import type { Peer } from '../peers/peer.ts';
 import type { PeerTable } from '../peers/peer-table.ts';
@@ -43,7 +43,7 @@ export class PeerDelivery {
   readonly #context: MeshContext;
   readonly #local: LocalInterest;
   readonly #forwarder: Forwarder;
-  readonly #jobs: OpenJobs;
+  readonly #copies: OpenCopies;
   readonly #handlers: ArrivalHandlers;
   #reader = new FrameReader(packetBytesMax);
   readonly #view = new PublishView();
@@ -59,10 +59,10 @@ export class PeerDelivery {
     table: PeerTable,
     local: LocalInterest,
     forwarder: Forwarder,
-    jobs: OpenJobs,
+    copies: OpenCopies,
     handlers: ArrivalHandlers,
   ) {
-    this.#jobs = jobs;
+    this.#copies = copies;
     this.#table = table;
     this.#context = table.context;
     this.#local = local;
@@ -177,8 +177,9 @@ export class PeerDelivery {
     const { durability, metrics, clock } = this.#context;
     // A live message is sent byte for byte. A copy is sent with its remaining expiry interval.
     const isAged = ageMs > 0 && this.#message.expiresAtMs !== 0;
-    const hasJobs = envelope.groups?.some(([, , job]) => job !== undefined) === true;
-    const message = isAged || hasJobs ? this.#message.copy() : this.#message;
+    const hasCopies =
+      envelope.groups?.some(([, , copyNumber]) => copyNumber !== undefined) === true;
+    const message = isAged || hasCopies ? this.#message.copy() : this.#message;
     const isKept = envelope.keep !== undefined;
     message.account = envelope.keep ?? 0;
     durability?.acceptor.begin(message);
@@ -231,10 +232,13 @@ export class PeerDelivery {
     route: Route,
     { groups = [], except, hops = 0 }: Envelope,
   ): void {
-    for (const [filter, number, job] of groups) {
+    for (const [filter, number, copyNumber] of groups) {
       const member = this.#local.chosen(filter, number);
-      if (job !== undefined)
-        this.#jobs.add({ message, filter, from: from.name, number: job }, member?.receiver);
+      if (copyNumber !== undefined)
+        this.#copies.add(
+          { message, filter, from: from.name, number: copyNumber },
+          member?.receiver,
+        );
       if (member?.receiver.isReady && member.receiver.take(message, member)) continue;
       this.#forwarder.place(message, filter, null, hops + 1);
     }

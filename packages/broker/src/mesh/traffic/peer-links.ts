@@ -4,7 +4,7 @@ import type { ByteStream } from '@godwit/transport';
 import { ConfirmedStream } from '../../connection/confirmed-stream.ts';
 import { readUint48 } from '../../format/numbers.ts';
 import { checkShareMap, homesMax, type ShareMap } from '../../shares/share-map.ts';
-import type { KeptJobs } from '../jobs/kept-jobs.ts';
+import type { KeptCopies } from '../group-copies/kept-copies.ts';
 import type { Peer } from '../peers/peer.ts';
 import type { PeerTable } from '../peers/peer-table.ts';
 import type { Requests } from '../peers/requests.ts';
@@ -49,7 +49,7 @@ export class PeerLinks {
   readonly #table: PeerTable;
   readonly #local: LocalInterest;
   readonly #requests: Requests;
-  readonly #jobs: KeptJobs;
+  readonly #copies: KeptCopies;
   readonly #handlers: LinkHandlers;
   readonly #interests = new Map<Peer, RemoteInterest>();
   readonly #hashed: HashedFilters;
@@ -63,10 +63,10 @@ export class PeerLinks {
     table: PeerTable,
     local: LocalInterest,
     requests: Requests,
-    jobs: KeptJobs,
+    copies: KeptCopies,
     handlers: LinkHandlers,
   ) {
-    this.#jobs = jobs;
+    this.#copies = copies;
     this.#table = table;
     this.#local = local;
     this.#requests = requests;
@@ -88,7 +88,7 @@ export class PeerLinks {
   add(peer: Peer): void {
     this.#interests.set(
       peer,
-      new RemoteInterest(this.#table.context, peer, this.#jobs, this.#hashed),
+      new RemoteInterest(this.#table.context, peer, this.#copies, this.#hashed),
     );
     void this.#dial(peer, redialMinMs);
   }
@@ -218,7 +218,7 @@ export class PeerLinks {
     peer.inbox.suspend();
     this.#table.update();
     this.#requests.onUnlinked(peer.name);
-    this.#jobs.onUnlinked(peer);
+    this.#copies.onUnlinked(peer);
     this.#handlers.onUnlinked(peer);
   }
 

@@ -4,7 +4,7 @@ import type { Message } from '../../message/message.ts';
 import type { QueueGate } from '../../routing/queue-gate.ts';
 import type { DeliveryTerms, Receiver, SharedReceiver } from '../../routing/receiver.ts';
 import { Subscription } from '../../routing/subscription.ts';
-import type { KeptJobs } from '../jobs/kept-jobs.ts';
+import type { KeptCopies } from '../group-copies/kept-copies.ts';
 import type { MeshContext } from '../peers/mesh-context.ts';
 import type { Peer } from '../peers/peer.ts';
 import { type FilterRow, Flag, type MemberRow } from '../wire/announcements.ts';
@@ -74,8 +74,9 @@ export class RemoteMember implements SharedReceiver {
     if (!fits) return false;
     if (isQueued) this.load += 1;
     // A QoS 2 delivery may have begun, and then must not go to another member. [MQTT-4.8.2-5]
-    const job = Math.min(message.qos, qos) === 1 ? this.#interest.keep(message, filter) : undefined;
-    this.peer.addressGroup(filter, this.#number, this.isDurable, job);
+    const copyNumber =
+      Math.min(message.qos, qos) === 1 ? this.#interest.keep(message, filter) : undefined;
+    this.peer.addressGroup(filter, this.#number, this.isDurable, copyNumber);
     return true;
   }
 
@@ -95,12 +96,12 @@ export class RemoteInterest {
   readonly #members = new Map<number, Subscription<RemoteMember>>();
   /** For each group, the number of the peer's members that have `Flag.inMemory`. */
   readonly #inMemory = new Map<string, number>();
-  readonly #jobs: KeptJobs;
+  readonly #copies: KeptCopies;
   readonly #hashed: HashedFilters;
 
-  constructor(context: MeshContext, peer: Peer, jobs: KeptJobs, hashed: HashedFilters) {
+  constructor(context: MeshContext, peer: Peer, copies: KeptCopies, hashed: HashedFilters) {
     this.#hashed = hashed;
-    this.#jobs = jobs;
+    this.#copies = copies;
     this.#context = context;
     this.#peer = peer;
   }
@@ -142,11 +143,11 @@ export class RemoteInterest {
   }
 
   /**
-   * Keeps a copy of a job if the peer could give it to a member without a stored session.
-   * @returns the job's number; undefined if no copy is kept
+   * Keeps a copy of a message if the peer could give it to a member without a stored session.
+   * @returns the copy's number; undefined if no copy is kept
    */
   keep(message: Message, filter: string): number | undefined {
-    return this.#inMemory.has(filter) ? this.#jobs.keep(this.#peer, message, filter) : undefined;
+    return this.#inMemory.has(filter) ? this.#copies.keep(this.#peer, message, filter) : undefined;
   }
 
   clear(): void {

@@ -67,10 +67,10 @@ export interface Envelope {
   /** It is a will. */
   will?: true | undefined;
   /**
-   * Deliver it to these groups. `member` is the number of the preferred member; 0 for none. `job`
-   * is the number under which the sender keeps a copy until a member has acknowledged it.
+   * Deliver it to these groups. `member` is the number of the preferred member; 0 for none.
+   * `copyNumber` is the number under which the sender keeps a copy until a member has acknowledged it.
    */
-  groups?: [filter: string, member: number, job?: number][];
+  groups?: [filter: string, member: number, copyNumber?: number][];
   /** Deliver it to the groups that were discovered late, except these. */
   except?: string[];
   /** How often homes have passed it on for a group. */

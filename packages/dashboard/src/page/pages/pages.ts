@@ -2,20 +2,20 @@
 
 import type { ComponentType } from 'preact';
 import type { IconName } from '../parts/icon.tsx';
-import { Activity } from './activity.tsx';
-import { ClientPage } from './client.tsx';
-import { Clients } from './clients.tsx';
-import { Cluster } from './cluster.tsx';
-import { GroupPage } from './group.tsx';
-import { Live } from './live.tsx';
+import { Activity } from './clients/activity.tsx';
+import { ClientPage } from './clients/client.tsx';
+import { Clients } from './clients/clients.tsx';
+import { GroupPage } from './clients/group.tsx';
+import { Refused } from './clients/refused.tsx';
+import { SlowClients } from './clients/slow.tsx';
+import { Subscriptions } from './clients/subscriptions.tsx';
+import { Traffic } from './clients/traffic.tsx';
+import { Cluster } from './health/cluster.tsx';
+import { Overview } from './health/overview.tsx';
 import { onDemand } from './on-demand.tsx';
-import { Overview } from './overview.tsx';
-import { Refused } from './refused.tsx';
-import { SlowClients } from './slow.tsx';
-import { Subscriptions } from './subscriptions.tsx';
-import { Topic } from './topic.tsx';
-import { Topics } from './topics.tsx';
-import { Traffic } from './traffic.tsx';
+import { Live } from './topics/live.tsx';
+import { Topic } from './topics/topic.tsx';
+import { Topics } from './topics/topics.tsx';
 
 export interface PageEntry {
   readonly path: string;

@@ -5,7 +5,7 @@
 import fc from 'fast-check';
 import type { Packet } from '../packet.ts';
 import { PacketType, type ProtocolVersion } from '../packet-type.ts';
-import * as property from '../property.ts';
+import * as property from '../properties/property.ts';
 import { isReasonCodeOf } from '../reason-list.ts';
 
 const { propertyRules, willContext } = property;

@@ -1,7 +1,7 @@
 /** Packets of all types, for tests that hold them against other implementations or break them. */
 import { encodePacket, type Packet } from '../packet.ts';
 import { PacketType, type ProtocolVersion } from '../packet-type.ts';
-import type { UserProperty } from '../property.ts';
+import type { UserProperty } from '../properties/property.ts';
 import { decode } from './packet-harness.ts';
 
 const userProperties: UserProperty[] = [

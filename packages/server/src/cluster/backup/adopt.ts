@@ -16,7 +16,7 @@ import {
   uploadData,
 } from '@godwit/storage-local/replicated';
 import { type ClusterConfig, pemFiles } from '../../config/cluster-config.ts';
-import { readNodeCertificates } from '../../config/node-certificates.ts';
+import { readNodeCertificates } from '../../config/files/node-certificates.ts';
 import { readMarker } from '../../data/copy-marker.ts';
 import { folderOf, readShareMap } from '../../data/home-folders.ts';
 import { checkServers } from '../membership/check-servers.ts';

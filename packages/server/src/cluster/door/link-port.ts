@@ -11,7 +11,10 @@ import {
   type TlsListener,
 } from '@godwit/transport/node';
 import { parseAddress, pemFiles } from '../../config/cluster-config.ts';
-import { type NodeCertificates, readNodeCertificates } from '../../config/node-certificates.ts';
+import {
+  type NodeCertificates,
+  readNodeCertificates,
+} from '../../config/files/node-certificates.ts';
 import { ListenError } from '../../listeners/listen-error.ts';
 import type { FileWatch } from '../../reload/file-watch.ts';
 import type { Reloader } from '../../reload/reloader.ts';

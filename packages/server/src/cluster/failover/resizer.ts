@@ -6,7 +6,7 @@
 import { firstShareMap, type ShareStore, setHomes } from '@godwit/broker';
 import { Serializer, sleep } from '@godwit/runtime';
 import { FIRST_CLUSTER_FORMAT, type HomeLease } from '@godwit/storage-local/replicated';
-import { routingIssues } from '../../config/routing-rules.ts';
+import { routingIssues } from '../../config/checks/routing-rules.ts';
 import { foundHome, severalHomesFormat } from '../membership/found-home.ts';
 import { type Layout, newHomeKey, singleLayout } from '../membership/share-log.ts';
 import type { HomeParts } from './node-parts.ts';

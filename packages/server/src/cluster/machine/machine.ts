@@ -10,7 +10,6 @@ import { FrequentLog } from '../../log/frequent-log.ts';
 import { Log, type LogStream } from '../../log/log.ts';
 import { ClusterNode } from '../cluster-node.ts';
 import { ClusterRefusal } from '../membership/node-context.ts';
-import { Caretaker } from './caretaker.ts';
 import { FirstBroker, withoutCluster } from './first-broker.ts';
 import { LogServer } from './log-server.ts';
 import { MachineFolder } from './machine-folder.ts';
@@ -19,6 +18,7 @@ import { memberCalls } from './member-calls.ts';
 import { MemberList } from './member-list.ts';
 import { callMember, type MemberPort, openMemberPort } from './member-port.ts';
 import { addressOf, layoutOf, type Member, type Members, Port } from './members.ts';
+import { ReplicaBalancer } from './replica-balancer.ts';
 
 const stepMs = 500;
 const renewalCheckMs = 60_000;
@@ -56,7 +56,7 @@ export class Machine {
   readonly #logs: NatsLogs;
   readonly #server: LogServer;
   readonly #first: FirstBroker;
-  readonly #caretaker: Caretaker;
+  readonly #balancer: ReplicaBalancer;
   readonly #stopping = new AbortController();
   #source: LoadedConfig;
   #inbox: NodeInbox = {};
@@ -117,7 +117,7 @@ export class Machine {
     this.#server = new LogServer({ program: options.program, folder, own, clock, log });
     const alone = { start: () => this.#startAlone(), stop: () => this.#stopAlone() };
     this.#first = new FirstBroker({ ...alone, folder, list, logs, cluster, clock, log });
-    this.#caretaker = new Caretaker({
+    this.#balancer = new ReplicaBalancer({
       list,
       log,
       care: logs.care,
@@ -291,7 +291,7 @@ export class Machine {
       const { home, homes } = this.#node?.status() ?? {};
       const facts = `${this.#list.current.version} ${homes?.length}`;
       const isCalm = facts === calm.facts && clock.monotonicMs() < calm.untilMs;
-      if (home !== this.#own.name || isCalm || (await this.#caretaker.tend())) return;
+      if (home !== this.#own.name || isCalm || (await this.#balancer.tend())) return;
       calm = { facts, untilMs: clock.monotonicMs() + calmMs };
     });
   }
@@ -312,7 +312,7 @@ export class Machine {
     const missing = spreadReplicas - this.#list.current.machines.length;
     if (missing > 0) return `waiting for ${missing} more machine${missing > 1 ? 's' : ''}`;
     if (this.#node !== null)
-      return this.#caretaker.progress().catch(() => 'waiting for the log servers');
+      return this.#balancer.progress().catch(() => 'waiting for the log servers');
     const down = this.#logs.servers.filter(({ error }) => error !== null).map(({ url }) => url);
     return (
       this.#first.fault ??

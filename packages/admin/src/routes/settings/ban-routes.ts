@@ -1,0 +1,75 @@
+/** Routes for temporary and permanent bans. */
+import { type Ban, type BanRequest, banKinds } from '@godwit/broker';
+import { z } from 'zod';
+import type { List } from '../../http/pager.ts';
+import { Problem } from '../../http/problem.ts';
+import { type Route, route } from '../../http/route.ts';
+import { done } from '../done.ts';
+import { home } from '../home-field.ts';
+import { pageOf, pageQuery } from '../paging.ts';
+
+const banned = {
+  kind: z.enum(banKinds),
+  value: z
+    .string()
+    .min(1)
+    .max(65_535)
+    .describe('A client identifier, a user name, or an address or a network as `10.0.0.0/8`.'),
+};
+
+export function banList(bans: readonly Ban[], search = ''): List<Ban> {
+  const isWanted = ({ value, reason }: Ban): boolean =>
+    value.includes(search) || reason.includes(search);
+  return { name: 'bans', items: () => bans, isWanted };
+}
+
+export const banRoutes: readonly Route[] = [
+  route({
+    method: 'get',
+    path: '/bans',
+    summary: 'Bans that are in force, the oldest first.',
+    scope: 'read or access',
+    query: z.strictObject({
+      ...pageQuery,
+      search: z.string().optional().describe('Part of the value or the reason.'),
+    }),
+    answer: pageOf(
+      z.object({
+        ...banned,
+        home,
+        expiresAtMs: z.int().nullable().describe('Wall time; null: never.'),
+        reason: z.string(),
+      }),
+    ),
+    run: ({ query }, { broker }, { pager }) =>
+      pager.page(banList(broker.bans, query.search), query),
+  }),
+  route({
+    method: 'post',
+    path: '/bans',
+    summary: 'Adds or replaces a ban, and disconnects the matching clients (0x98).',
+    scope: 'write or access',
+    body: z.strictObject({
+      ...banned,
+      seconds: z.int().min(1).max(0xffffffff).optional().describe('For ever if not given.'),
+      reason: z.string().max(1024).optional().describe('For people; clients are not told.'),
+    }),
+    answer: z.object({ disconnected: z.int().describe('Connections that it ended.') }),
+    async run({ body, note }, { broker }) {
+      note(body);
+      return { disconnected: await done(broker.ban(body as BanRequest)) };
+    },
+  }),
+  route({
+    method: 'delete',
+    path: '/bans',
+    summary: 'Removes a ban.',
+    scope: 'write or access',
+    query: z.strictObject(banned),
+    async run({ query }, { broker }) {
+      if (!(await done(broker.unban(query.kind, query.value)))) {
+        throw new Problem(404, 'there is no such ban');
+      }
+    },
+  }),
+];

@@ -1,0 +1,119 @@
+/** Routes for the configuration: values and their sources, limits and their use, and reload. */
+import { optionalLimits } from '@godwit/broker';
+import { z } from 'zod';
+import type { AdminSystem } from '../../admin-system.ts';
+import type { ConfigReport, Configuration, ConfigValue } from '../../configuration.ts';
+import { Problem } from '../../http/problem.ts';
+import { type Route, route } from '../../http/route.ts';
+import { limitUses } from '../../stats/limit-uses.ts';
+import { done } from '../done.ts';
+
+const key = z.string().describe('As `limits.inflightMax`, `listeners.0.port`.');
+const isLive = z.boolean().describe('Whether a change applies without a restart.');
+
+const value = z.object({
+  key,
+  value: z.unknown().describe('`(hidden)` for a secret.'),
+  source: z
+    .string()
+    .nullable()
+    .describe('Its origin: `godwit.toml:12`, a variable, an option; null: a default.'),
+  isLive,
+  description: z.string(),
+});
+
+const report = z.object({
+  issues: z
+    .array(z.object({ place: z.string(), message: z.string() }))
+    .describe('Configuration errors. If there are any, nothing is applied.'),
+  changes: z.array(
+    z.object({
+      key,
+      before: z.unknown().describe('Null where there was none.'),
+      after: z.unknown(),
+      isLive: isLive.describe('False: it takes a restart.'),
+    }),
+  ),
+});
+
+export const configRoutes: readonly Route[] = [
+  route({
+    method: 'get',
+    path: '/config',
+    summary: 'The configuration in use, without secrets.',
+    scope: 'read',
+    answer: z.record(z.string(), z.unknown()),
+    run: (_, { configuration }) => configuration.shown(),
+  }),
+  route({
+    method: 'get',
+    path: '/config/values',
+    summary: 'Each configuration key with its value, meaning and origin.',
+    scope: 'read',
+    answer: z.object({ items: z.array(value) }),
+    run: async (_, { configuration }) => ({ items: await configuration.values() }),
+  }),
+  route({
+    method: 'get',
+    path: '/config/check',
+    summary: 'The changes that a reload would make, or the configuration’s errors.',
+    scope: 'read',
+    answer: report,
+    run: (_, system) => sourcesOf(system).check(),
+  }),
+  route({
+    method: 'post',
+    path: '/config/reload',
+    summary: 'Reads the configuration, certificates, users and rules again, as SIGHUP does.',
+    scope: 'write',
+    answer: report,
+    async run({ note }, system) {
+      const found: ConfigReport = await sourcesOf(system).reload();
+      note({ changed: found.changes.map(one => one.key), issues: found.issues.length });
+      return found;
+    },
+  }),
+  route({
+    method: 'get',
+    path: '/limits',
+    summary: 'The bounds, with how much of each is used and how often it was hit.',
+    scope: 'read',
+    answer: z.object({
+      items: z.array(
+        value.extend({
+          isBound: z.boolean().describe('False where the value is 0 and means that there is none.'),
+          used: z.number().nullable().describe('Null for a bound of one client or packet.'),
+          hits: z.int().nullable().describe('Since the start; null where nothing counts them.'),
+          counter: z.string().nullable().describe('What counts them; some bounds share one.'),
+        }),
+      ),
+    }),
+    async run(_, system) {
+      const [values, useOf] = await Promise.all([system.configuration.values(), limitUses(system)]);
+      const limits = values.filter(one => /^(limits\.|storage\.bytesMax$)/.test(one.key));
+      return {
+        items: limits.map(one => ({ ...one, isBound: isBound(one), ...useOf(one.key) })),
+      };
+    },
+  }),
+  route({
+    method: 'patch',
+    path: '/limits',
+    summary: 'Changes bounds, as `{ "inflightMax": 20 }`, until the configuration is read again.',
+    scope: 'write',
+    body: z.record(z.string(), z.int()),
+    async run({ body, note }, { configuration }) {
+      note(body);
+      await done(configuration.setLimits(body));
+    },
+  }),
+];
+
+function isBound({ key, value }: ConfigValue): boolean {
+  return value !== 0 || !optionalLimits.some(name => key === `limits.${name}`);
+}
+
+function sourcesOf({ configuration }: AdminSystem): NonNullable<Configuration['sources']> {
+  if (configuration.sources !== null) return configuration.sources;
+  throw new Problem(409, 'the configuration was built in code and cannot be reloaded');
+}

@@ -1,0 +1,77 @@
+/** The routes that streams and work queues have in common: show, store and remove one. */
+import type { Broker } from '@godwit/broker';
+import { z } from 'zod';
+import type { AdminSystem } from '../../admin-system.ts';
+import { Problem } from '../../http/problem.ts';
+import { type Route, route } from '../../http/route.ts';
+import { done } from '../done.ts';
+import {
+  changeSetting,
+  dryRunQuery,
+  putSetting,
+  storedFields,
+  storedShape,
+} from './setting-routes.ts';
+
+type Noun = 'stream' | 'queue';
+
+interface Listed {
+  readonly name: string;
+  readonly state: 'active' | 'gone';
+}
+
+/** @throws Problem 404 */
+export function named(broker: Broker, noun: Noun, name: string): Listed {
+  const all: readonly Listed[] = broker[`${noun}s`].list();
+  const found = all.find(one => one.name === name);
+  if (found === undefined) throw new Problem(404, `there is no ${noun} ${JSON.stringify(name)}`);
+  return found;
+}
+
+/** Adds whether the API has defined the stream or queue, and can change it. */
+export function withOrigin({ settings }: AdminSystem, noun: Noun, one: Listed): object {
+  return { ...one, isStored: settings?.get({ kind: `${noun}s`, name: one.name }) !== undefined };
+}
+
+export function definitionRoutes(noun: Noun, shape: z.ZodRawShape): Route[] {
+  const kind = `${noun}s` as const;
+  const path = `/${kind}/{name}`;
+  return [
+    route({
+      method: 'get',
+      path,
+      summary: `Shows one ${noun}.`,
+      scope: 'read',
+      answer: z.object({ ...shape, ...storedShape }),
+      run: async (input, system) => ({
+        ...withOrigin(system, noun, named(system.broker, noun, input.params.name)),
+        ...(await storedFields(input, system, kind)),
+      }),
+    }),
+    putSetting(kind, `Stores a ${noun} and starts it. A changed ${noun} keeps its messages.`),
+    route({
+      method: 'delete',
+      path,
+      summary: `Makes a stored ${noun} \`gone\`. Deletes a ${noun} that is gone, with its messages.`,
+      scope: 'write',
+      query: dryRunQuery,
+      answer: z.object({ state: z.enum(['gone', 'deleted']) }),
+      async run(input, system) {
+        const { broker, settings } = system;
+        const { name } = input.params;
+        if (settings?.get({ kind, name }) !== undefined) {
+          return { state: 'gone', ...(await changeSetting(input, system, kind, null)) };
+        }
+        if (named(broker, noun, name).state !== 'gone') {
+          const place = settings?.placeInFile({ kind, name }) ?? 'the configuration';
+          throw new Problem(409, `take the ${noun} ${name} out of ${place} and reload first`);
+        }
+        // The caller has read a stored definition, so the caller does not mean the messages.
+        if (input.call.req.header('if-match'))
+          throw new Problem(412, `the ${noun} ${name} is gone`);
+        if (!input.query.dryRun) await done(broker[kind].remove(name));
+        return { state: 'deleted' };
+      },
+    }),
+  ];
+}

@@ -1,0 +1,96 @@
+/** A received message and the ways to acknowledge it. */
+import { isReasonCodeOf, type PublishPacket, type QoS } from '@godwit/protocol/client';
+import * as packetType from '@godwit/protocol/packet-types';
+import type { PublishInit, UserProperties } from '../call-options.ts';
+import { abandoned, type Receipt } from './receipt.ts';
+
+const utf8 = new TextDecoder();
+
+/** A message of one subscription. Its bytes stay valid; the client never reuses them. */
+export class Message implements Readonly<PublishInit> {
+  declare readonly topic: string;
+  declare readonly payload: Uint8Array;
+  declare readonly qos: QoS;
+  /** Set for a retained message sent to a new subscription. See also `retainAsPublished`. */
+  declare readonly retain: boolean;
+  /** Whether the server has sent the message before, perhaps on a connection that broke. */
+  declare readonly dup: boolean;
+  declare readonly payloadFormatIndicator: 0 | 1 | undefined;
+  /** The remaining lifetime in milliseconds. */
+  declare readonly expiryMs: number | undefined;
+  declare readonly contentType: string | undefined;
+  declare readonly responseTopic: string | undefined;
+  declare readonly correlationData: Uint8Array | undefined;
+  declare readonly userProperties: UserProperties;
+  /** Undefined once the message is answered. */
+  #receipt: Receipt | null | undefined;
+
+  constructor(packet: PublishPacket, receipt?: Receipt | null) {
+    const { properties } = packet;
+    const expiry = properties?.messageExpiryInterval;
+    this.topic = packet.topic;
+    this.payload = packet.payload;
+    this.qos = packet.qos;
+    this.retain = packet.retain;
+    this.dup = packet.dup;
+    this.payloadFormatIndicator = properties?.payloadFormatIndicator;
+    this.expiryMs = expiry && expiry * 1000;
+    this.contentType = properties?.contentType;
+    this.responseTopic = properties?.responseTopic;
+    this.correlationData = properties?.correlationData;
+    this.userProperties = properties?.userProperties ?? [];
+    this.#receipt = receipt;
+  }
+
+  /** Whether `ack`, `nack` or `abandon` was called. Always true for QoS 0. */
+  get answered(): boolean {
+    return !this.#receipt;
+  }
+
+  /** The payload as UTF-8 text. Invalid bytes become U+FFFD. */
+  text(): string {
+    return utf8.decode(this.payload);
+  }
+
+  /**
+   * The payload as JSON.
+   * @throws SyntaxError
+   */
+  json<T = unknown>(): T {
+    return JSON.parse(this.text());
+  }
+
+  /**
+   * Acknowledges the message. Messages may be answered in any order; only the first answer counts.
+   */
+  ack(): void {
+    this.#answer(0);
+  }
+
+  /**
+   * Refuses the message with a reason code of 0x80 or above. The server will not send it again,
+   * unless it is a job of a work queue. In MQTT 3.x this is the same as `ack`.
+   * @throws RangeError if the code is not valid in PUBACK and PUBREC
+   */
+  nack(reasonCode: number): void {
+    // [MQTT-3.4.2-1] [MQTT-3.5.2-1]
+    if (!(reasonCode >= 0x80 && isReasonCodeOf(packetType.puback, reasonCode))) {
+      throw new RangeError(`reasonCode is ${reasonCode}; expected a PUBACK code from 0x80`);
+    }
+    this.#answer(reasonCode);
+  }
+
+  /**
+   * Leaves the message unacknowledged and lets later acknowledgements pass it. The server sends it
+   * again when the session is next resumed; until then it occupies a slot in `receiveMaximum`.
+   */
+  abandon(): void {
+    this.#answer(abandoned);
+  }
+
+  #answer(reasonCode: number): void {
+    const receipt = this.#receipt;
+    this.#receipt = undefined;
+    receipt?.answer(reasonCode);
+  }
+}

@@ -1,0 +1,52 @@
+/** The public interface of a subscription. Types only; `Inbox` implements it. */
+import type { QoS } from '@godwit/protocol/client';
+import type { Awaitable, CallOptions, EachOptions } from '../call-options.ts';
+import type { Message } from './message.ts';
+
+/**
+ * The messages of one `subscribe` call, in order. Iterate them, or use {@link Subscription.each}.
+ *
+ * ```ts
+ * for await (const message of subscription) console.log(message.topic, message.text());
+ * ```
+ * Asking for the next message acknowledges the previous one. Leaving the loop neither unsubscribes
+ * nor acknowledges: an unanswered message comes again in the next loop. Iteration continues across
+ * reconnects and ends after `unsubscribe` or `close`. If the client gives up or the server refuses
+ * a renewal, the loop gets the buffered messages and then throws.
+ */
+export interface Subscription extends AsyncIterable<Message, undefined>, AsyncDisposable {
+  /** The granted QoS of each filter, keyed as passed to `subscribe`. */
+  readonly granted: ReadonlyMap<string, QoS>;
+  /** The filters that the server refused, now or when renewing, with the reason code of each. */
+  readonly refused: ReadonlyMap<string, number>;
+  /**
+   * Messages dropped unread: QoS 0 beyond the subscription's bounds, and QoS 1 and 2 beyond
+   * `receiveMaximum` after a lost session.
+   */
+  readonly dropped: number;
+  /**
+   * Calls `handle` for each message, one at a time or `concurrency` of them, and acknowledges it
+   * when the call has returned. Resolves when the subscription has ended.
+   * @throws what `handle` threw, unless `onError` decides otherwise; the message comes again
+   * @throws MqttError when the client gave up, or the subscription was lost
+   */
+  each(
+    handle: (message: Message) => Awaitable<void>,
+    options?: EachOptions<Message>,
+  ): Promise<void>;
+  [Symbol.asyncIterator](): AsyncIterableIterator<Message, undefined>;
+  /**
+   * The messages as a web stream. As in a loop, each read acknowledges the previous message.
+   * Cancelling the stream does not unsubscribe.
+   */
+  toReadable(): ReadableStream<Message>;
+  /**
+   * Ends the subscription and refuses its unread messages (0x83). Later calls do nothing.
+   * @throws MqttError if the call ends early; the subscription still ends locally
+   */
+  unsubscribe(options?: CallOptions): Promise<void>;
+  /**
+   * Like `unsubscribe`, but does not wait while offline. The server is told after the reconnect.
+   */
+  [Symbol.asyncDispose](): Promise<void>;
+}

@@ -1,0 +1,41 @@
+/** Builds SUBSCRIBE from filters and options. */
+import { filterForm, type ProtocolVersion, type SubscribePacket } from '@godwit/protocol/client';
+import * as packetType from '@godwit/protocol/packet-types';
+import type { SubscribeInit } from '../call-options.ts';
+import { definedProperties, needsVersion5 } from '../publish-packet.ts';
+
+/** @returns the filter without `$share/…/` @throws RangeError when it is not valid */
+export function pathOf(filter: string): string {
+  const path = filterForm.exec(filter)?.[2];
+  if (!path) throw new RangeError(`not a topic filter: ${JSON.stringify(filter)}`);
+  return path;
+}
+
+/**
+ * @param filters the filters as sent, including `$share/…/`
+ * @param id the subscription identifier; not sent in MQTT 3.x or if the server lacks support
+ * @throws RangeError for invalid options
+ * @throws MqttError 'not-supported' for a feature that the protocol version lacks
+ */
+export function subscribePacket(
+  version: ProtocolVersion,
+  filters: readonly string[],
+  init: SubscribeInit,
+  id: number,
+): SubscribePacket {
+  const { qos = 0, noLocal = false, retainAsPublished = false, retainHandling = 0 } = init;
+  if (version < 5 && (noLocal || retainAsPublished || retainHandling)) {
+    throw needsVersion5('noLocal, retainAsPublished and retainHandling');
+  }
+  return {
+    type: packetType.subscribe,
+    packetId: 0,
+    subscriptions: filters.map(filter => {
+      return { filter, qos, noLocal, retainAsPublished, retainHandling };
+    }),
+    properties: {
+      ...definedProperties(version, { userProperties: init.userProperties }),
+      subscriptionIdentifiers: [id],
+    },
+  };
+}

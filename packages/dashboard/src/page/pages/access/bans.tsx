@@ -1,0 +1,158 @@
+/** The page for temporary and permanent bans. */
+import { systemClock } from '@godwit/runtime';
+import { useSignal } from '@preact/signals';
+import { type Ban, banKinds } from '../../api/answers.ts';
+import { api } from '../../api/api.ts';
+import { counted, duration } from '../../format/units.ts';
+import { useFormState, Wrong } from '../../parts/form-state.tsx';
+import { type Column, LongList } from '../../parts/long-list.tsx';
+import { attempt, notify } from '../../parts/notices.tsx';
+import { SideForm, textOf } from '../../parts/side-form.tsx';
+import { Empty } from '../../parts/states.tsx';
+import { TextField } from '../../parts/text-field.tsx';
+import { place } from '../../router.ts';
+import { mayGrant } from '../../session.ts';
+
+const columns = (lift: (ban: Ban) => Promise<void>): readonly Column<Ban>[] => [
+  {
+    title: 'Who',
+    width: 'minmax(8rem, 2fr)',
+    cell: ({ value }) => <span class="mono">{value}</span>,
+  },
+  {
+    title: 'Kind',
+    width: 'minmax(7.5rem, 1fr)',
+    isMinor: true,
+    cell: ({ kind }) => banKinds[kind],
+  },
+  {
+    title: 'Reason',
+    width: 'minmax(5rem, 2fr)',
+    isMinor: true,
+    cell: ({ reason }) => reason || <span class="quiet">–</span>,
+  },
+  {
+    title: 'Time left',
+    width: 'minmax(5rem, 1fr)',
+    cell: ({ expiresAtMs }) =>
+      expiresAtMs === null
+        ? 'for ever'
+        : duration(Math.max(0, expiresAtMs - systemClock.wallMs()) / 1000),
+  },
+  {
+    title: 'Action',
+    width: '3.5rem',
+    cell: ban =>
+      mayGrant.value && (
+        <button type="button" class="link" onClick={() => void lift(ban)}>
+          Lift<span class="hidden"> the ban of {ban.value}</span>
+        </button>
+      ),
+  },
+];
+
+export function Bans() {
+  const changes = useSignal(0);
+  const lift = async (ban: Ban): Promise<void> => {
+    if (await attempt(`${ban.value} may connect again`, () => api.unban(ban))) changes.value += 1;
+  };
+  return (
+    <>
+      <header class="head">
+        <h1>Bans</h1>
+      </header>
+      <div class="beside">
+        <section>
+          <LongList
+            label="Bans"
+            noun="ban"
+            list={String(changes.value)}
+            columns={columns(lift)}
+            keyOf={({ kind, value }) => `${kind} ${value}`}
+            load={(offset, limit, signal, cursor) => api.bans({ offset, limit, cursor }, signal)}
+            empty={
+              <Empty title="Nobody is banned">
+                A ban ends the connections it is for, and refuses new ones as Banned.
+              </Empty>
+            }
+          />
+        </section>
+        {mayGrant.value && (
+          <BanForm
+            key={changes.value}
+            changed={() => {
+              changes.value += 1;
+            }}
+          />
+        )}
+      </div>
+    </>
+  );
+}
+
+const spans = [
+  [600, '10 minutes'],
+  [3_600, '1 hour'],
+  [86_400, '1 day'],
+  [604_800, '1 week'],
+  [0, 'For ever'],
+] as const;
+
+function BanForm({ changed }: { readonly changed: () => void }) {
+  const asked = place.peek().query;
+  const form = useFormState();
+  const save = async (fields: FormData): Promise<void> => {
+    const kind = textOf(fields, 'kind') as Ban['kind'];
+    const value = textOf(fields, 'value');
+    const seconds = Number(textOf(fields, 'seconds')) || undefined;
+    await form.run(async () => {
+      const { disconnected } = await api.ban({
+        kind,
+        value,
+        seconds,
+        reason: textOf(fields, 'reason'),
+      });
+      notify(`${value} is banned, ${counted(disconnected, 'connection')} ended`);
+      changed();
+    }, 'value');
+  };
+  return (
+    <SideForm form={form} title="Ban" isWanted={asked.has('value')} onSubmit={save}>
+      <label class="field">
+        Kind
+        <select name="kind">
+          {Object.entries(banKinds).map(([kind, name]) => (
+            <option key={kind} value={kind} selected={kind === asked.get('kind')}>
+              {name}
+            </option>
+          ))}
+        </select>
+      </label>
+      <TextField
+        label="Who"
+        name="value"
+        value={asked.get('value')}
+        placeholder="press-7 or 10.0.0.0/8"
+        isRequired
+        isVerbatim
+      />
+      <label class="field">
+        For
+        <select name="seconds">
+          {spans.map(([seconds, name]) => (
+            <option key={seconds} value={seconds} selected={seconds === 3_600}>
+              {name}
+            </option>
+          ))}
+        </select>
+      </label>
+      <TextField label="Reason (clients do not see it)" name="reason" />
+      <Wrong />
+      <div class="actions">
+        <button type="submit" class="danger">
+          Ban
+        </button>
+      </div>
+    </SideForm>
+  );
+}

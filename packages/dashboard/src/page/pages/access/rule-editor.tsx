@@ -1,0 +1,134 @@
+/** Edits a list of access rules: those of a rule set, or a user's own. */
+import { useRef } from 'preact/hooks';
+import type { Document } from '../../api/settings.ts';
+import { Wrong } from '../../parts/form-state.tsx';
+import { Icon } from '../../parts/icon.tsx';
+import { MoreFields, SettingFields, type SettingSpec } from '../../parts/setting-fields.tsx';
+
+const actions = ['publish', 'subscribe', 'receive'];
+
+const topics: SettingSpec = {
+  key: 'topics',
+  label: 'Topics, one per line',
+  kind: 'list',
+  placeholder: 'site/%u/#',
+  hint: `%u: user, %c: client, \${name}: attribute`,
+  isRequired: true,
+};
+const anyOf = (key: string, label: string): SettingSpec => ({
+  key,
+  label,
+  kind: 'list',
+  placeholder: 'Any',
+});
+const usualClients = [anyOf('group', 'For the groups'), anyOf('user', 'For the users')];
+const otherClients: readonly SettingSpec[] = [
+  anyOf('clientId', 'Client identifiers'),
+  anyOf('address', 'Addresses'),
+  anyOf('commonName', 'Common names of certificates'),
+  anyOf('subjectAltName', 'Alternative names of certificates'),
+  { key: 'attributes', label: 'Attributes, as name=value', kind: 'pairs', placeholder: 'Any' },
+  { key: 'anonymous', label: 'Anonymous', kind: [true, false], placeholder: 'Any' },
+];
+const bounds: readonly SettingSpec[] = [
+  { key: 'qosMax', label: 'Highest QoS', kind: [0, 1, 2] },
+  { key: 'retain', label: 'Retain', kind: [true, false] },
+  { key: 'shared', label: 'Shared subscriptions', kind: [true, false] },
+];
+
+interface Props {
+  readonly rules: readonly Document[];
+  readonly onChange: (rules: readonly Document[]) => void;
+  /** Whether each rule says which clients it is for. */
+  readonly hasClients?: boolean;
+}
+
+export function RuleEditor({ rules, onChange, hasClients = false }: Props) {
+  // A rule keeps its key, and so the text in its fields, when an earlier rule is removed.
+  const keys = useRef(rules.map((_, at) => at));
+  const addButton = useRef<HTMLButtonElement>(null);
+  const add = (): void => {
+    keys.current.push((keys.current.at(-1) ?? 0) + 1);
+    onChange([...rules, { allow: ['publish'] }]);
+    requestAnimationFrame(() =>
+      addButton.current?.parentElement?.previousElementSibling?.querySelector('select')?.focus(),
+    );
+  };
+  const remove = (at: number): void => {
+    keys.current.splice(at, 1);
+    onChange(rules.toSpliced(at, 1));
+    addButton.current?.focus();
+  };
+  return (
+    <>
+      {rules.map((rule, at) => {
+        const fields = {
+          document: rule,
+          prefix: `rules.${at}.`,
+          onChange: (changed: Document) => onChange(rules.with(at, changed)),
+        };
+        return (
+          <fieldset class="rule" key={keys.current[at]} name={`rules.${at}`} tabIndex={-1}>
+            <legend>Rule {at + 1}</legend>
+            <Effect {...fields} />
+            <Wrong name={`rules.${at}`} />
+            <SettingFields {...fields} specs={hasClients ? [topics, ...usualClients] : [topics]} />
+            <MoreFields
+              {...fields}
+              title="More conditions"
+              specs={hasClients ? [...otherClients, ...bounds] : bounds}
+            />
+            <button
+              type="button"
+              class="plain remove"
+              aria-label={`Remove rule ${at + 1}`}
+              onClick={() => remove(at)}
+            >
+              <Icon name="bin" size={16} />
+            </button>
+          </fieldset>
+        );
+      })}
+      <div>
+        <button type="button" ref={addButton} onClick={add}>
+          Add a rule
+        </button>
+      </div>
+    </>
+  );
+}
+
+interface EffectProps {
+  readonly document: Document;
+  readonly onChange: (rule: Document) => void;
+}
+
+/** Chooses between allow and deny, and the actions. */
+function Effect({ document: { allow, deny, ...rest }, onChange }: EffectProps) {
+  const effect = deny === undefined ? 'allow' : 'deny';
+  const chosen = [allow ?? deny ?? []].flat();
+  const toggled = (action: string) =>
+    actions.filter(one => chosen.includes(one) !== (one === action));
+  return (
+    <div class="actions">
+      <select
+        aria-label="Effect"
+        value={effect}
+        onChange={event => onChange({ ...rest, [event.currentTarget.value]: chosen })}
+      >
+        <option value="allow">Allow</option>
+        <option value="deny">Deny</option>
+      </select>
+      {actions.map(action => (
+        <label key={action} class="inline">
+          <input
+            type="checkbox"
+            checked={chosen.includes(action)}
+            onChange={() => onChange({ ...rest, [effect]: toggled(action) })}
+          />
+          {action}
+        </label>
+      ))}
+    </div>
+  );
+}

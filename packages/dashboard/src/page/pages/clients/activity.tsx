@@ -1,0 +1,71 @@
+/** The activity page: connects, disconnects and subscriptions as they happen. */
+import { useSignal } from '@preact/signals';
+import { apiUrl } from '../../api/request.ts';
+import { clockTime } from '../../format/times.ts';
+import { useStream } from '../../live/stream.ts';
+import { SimpleTable } from '../../parts/simple-table.tsx';
+import { linkTo } from '../../router.ts';
+
+const eventsShown = 100;
+
+interface ClientEvent {
+  readonly number: number;
+  readonly event: string;
+  readonly time: string;
+  readonly clientId: string;
+  readonly filter?: string;
+}
+
+const eventNames = ['connected', 'disconnected', 'subscribed', 'unsubscribed'];
+
+export function Activity() {
+  const events = useSignal<readonly ClientEvent[]>([]);
+  const isOver = useSignal(false);
+  useStream(
+    apiUrl('/events'),
+    eventNames,
+    (data, event) => {
+      const number = (events.value[0]?.number ?? 0) + 1;
+      const one = { ...data, number, event } as unknown as ClientEvent;
+      events.value = [one, ...events.value].slice(0, eventsShown);
+    },
+    () => {
+      isOver.value = true;
+    },
+  );
+  return (
+    <>
+      <header class="head">
+        <h1>Activity</h1>
+      </header>
+      {events.value.length === 0 ? (
+        <p class="quiet">
+          {isOver.value
+            ? 'The event stream has ended. Reload the page to continue.'
+            : 'New connections and subscriptions appear here.'}
+        </p>
+      ) : (
+        <SimpleTable
+          label="What clients did, the newest first"
+          rows={events.value}
+          keyOf={({ number }) => number}
+          columns={[
+            { title: 'Time', cell: ({ time }) => clockTime(Date.parse(time)) },
+            {
+              title: 'Client',
+              cell: ({ clientId }) => <a href={linkTo('/client', { id: clientId })}>{clientId}</a>,
+            },
+            {
+              title: 'Event',
+              cell: ({ event, filter }) => (
+                <>
+                  {event} {filter !== undefined && <code>{filter}</code>}
+                </>
+              ),
+            },
+          ]}
+        />
+      )}
+    </>
+  );
+}

@@ -1,0 +1,71 @@
+/** Shows a live trace of one client's packets on request. */
+import { useSignal } from '@preact/signals';
+import { apiUrl } from '../../api/request.ts';
+import { clockTime } from '../../format/times.ts';
+import { useStream } from '../../live/stream.ts';
+import './client-trace.css';
+
+interface Traced {
+  readonly number: number;
+  readonly time: string;
+  readonly direction: string;
+  readonly packet: Readonly<Record<string, unknown>>;
+}
+
+const packetsMax = 1_000;
+const shownMax = 200;
+
+export function ClientTrace({ id }: { readonly id: string }) {
+  const isOn = useSignal(false);
+  const packets = useSignal<readonly Traced[]>([]);
+  const on = isOn.value;
+  useStream(
+    on ? apiUrl('/trace', { clientId: id, packets: packetsMax }) : undefined,
+    ['received', 'sent'],
+    (data, direction) => {
+      const number = (packets.value[0]?.number ?? 0) + 1;
+      const traced = { ...data, direction, number } as Traced;
+      packets.value = [traced, ...packets.value].slice(0, shownMax);
+    },
+    () => {
+      isOn.value = false;
+    },
+  );
+  const toggle = (): void => {
+    if (!on) packets.value = [];
+    isOn.value = !on;
+  };
+  return (
+    <section>
+      <div class="section-head">
+        <h2>Packets</h2>
+        <button type="button" aria-pressed={on} onClick={toggle}>
+          {on ? 'Stop' : 'Watch'}
+        </button>
+      </div>
+      {packets.value.length === 0 ? (
+        <p class="quiet">{on ? 'None yet.' : 'See each packet that it sends and gets.'}</p>
+      ) : (
+        <ol class="packets" aria-label="Packets, the newest first">
+          {packets.value.map(({ number, time, direction, packet: { type, ...fields } }) => (
+            <li key={number}>
+              <time class="quiet">{clockTime(Date.parse(time))}</time>
+              <span class={direction}>
+                {direction === 'received' ? 'from client' : 'to client'}
+              </span>
+              <b>{String(type)}</b>
+              <code>{fieldsText(fields)}</code>
+            </li>
+          ))}
+        </ol>
+      )}
+    </section>
+  );
+}
+
+function fieldsText(fields: Readonly<Record<string, unknown>>): string {
+  return Object.entries(fields)
+    .filter(([, value]) => value !== undefined && value !== false && value !== null)
+    .map(([name, value]) => `${name}: ${typeof value === 'string' ? value : JSON.stringify(value)}`)
+    .join('  ');
+}

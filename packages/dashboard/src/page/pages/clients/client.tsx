@@ -1,0 +1,228 @@
+/** The page of one client: its connection, subscriptions and queue. */
+
+import type { Session } from '../../api/answers.ts';
+import { api } from '../../api/api.ts';
+import { ago } from '../../format/times.ts';
+import { bytes, count, duration } from '../../format/units.ts';
+import { useResource } from '../../live/resource.ts';
+import { type Fact, Facts } from '../../parts/facts.tsx';
+import { Listed } from '../../parts/listed.tsx';
+import { attempt } from '../../parts/notices.tsx';
+import { ask } from '../../parts/question.tsx';
+import { SimpleTable } from '../../parts/simple-table.tsx';
+import { Empty, Failed, Loading } from '../../parts/states.tsx';
+import { goTo, linkTo, place } from '../../router.ts';
+import { mayWrite } from '../../session.ts';
+import { ClientAttributes } from './client-attributes.tsx';
+import { ClientDeparture } from './client-departure.tsx';
+import { ClientTrace } from './client-trace.tsx';
+import { protocolNames } from './protocol-names.ts';
+
+const refreshMs = 2_000;
+const rowsMax = 50;
+
+export function ClientPage() {
+  const id = place.value.query.get('id') ?? '';
+  const client = useResource(id, signal => api.client(id, signal), refreshMs);
+  const { data, error } = client;
+  return (
+    <>
+      <p class="trail">
+        <a href={linkTo('/clients')}>Clients</a>
+      </p>
+      <header class="head">
+        <h1>{id}</h1>
+        {data && mayWrite.value && <Actions client={data} changed={client.reload} />}
+      </header>
+      {data !== undefined && !data?.isConnected && (
+        <ClientDeparture id={id} departure={data?.departure ?? null} />
+      )}
+      {error !== undefined && <Failed why={error} retry={client.reload} />}
+      {data === undefined && error === undefined && <Loading />}
+      {data === null && (
+        <Empty title="No session">
+          This client's session has ended, or it has never connected.
+        </Empty>
+      )}
+      {data && <Details client={data} />}
+    </>
+  );
+}
+
+interface ActionProps {
+  readonly client: Session;
+  readonly changed: () => Promise<void>;
+}
+
+function Actions({ client, changed }: ActionProps) {
+  const { clientId, isConnected } = client;
+  const disconnect = async (): Promise<void> => {
+    if (await attempt('Disconnected', () => api.disconnect(clientId))) await changed();
+  };
+  const end = async (): Promise<void> => {
+    const text = 'Its subscriptions and the messages that wait for it are lost.';
+    if (!(await ask(`End the session of ${clientId}?`, text, 'End session'))) return;
+    if (await attempt('The session is over', () => api.endSession(clientId))) goTo('/clients');
+  };
+  return (
+    <div class="actions">
+      {isConnected && (
+        <button type="button" onClick={() => void disconnect()}>
+          Disconnect
+        </button>
+      )}
+      <a class="button" href={linkTo('/client-limits', { kind: 'clientId', value: clientId })}>
+        Limit
+      </a>
+      <a class="button" href={linkTo('/bans', { kind: 'clientId', value: clientId })}>
+        Ban
+      </a>
+      <button type="button" class="danger" onClick={() => void end()}>
+        End session
+      </button>
+    </div>
+  );
+}
+
+function Details({ client }: { readonly client: Session }) {
+  const { clientId, connection } = client;
+  return (
+    <>
+      <Facts facts={factsOf(client)} />
+      <Subscriptions id={clientId} />
+      <ClientAttributes id={clientId} />
+      <Waiting id={clientId} />
+      {connection !== null && <ClientTrace id={clientId} />}
+    </>
+  );
+}
+
+function factsOf(client: Session): readonly Fact[] {
+  const { connection, expirySeconds } = client;
+  const kept = expirySeconds === null ? 'for ever' : duration(expirySeconds);
+  return [
+    ...connectionFacts(connection),
+    ['Session', expirySeconds === 0 ? 'ends with the connection' : `kept ${kept}`],
+    ['On disk', client.isDurable ? 'yes' : 'no'],
+    ['Will', client.hasWill ? 'yes' : 'no'],
+    ['Waiting', `${count(client.queuedMessages)}, ${bytes(client.queuedBytes)}`],
+    ['In flight', count(client.inflightMessages)],
+    ['Unread', bytes(connection?.outboundBytes ?? 0)],
+    ...(client.home === undefined ? [] : [['Home', String(client.home)] as const]),
+  ];
+}
+
+function connectionFacts(connection: Session['connection']): readonly Fact[] {
+  if (connection === null) return [['Connected', 'no']];
+  return [
+    ['Connected', `for ${duration(connection.connectedSeconds)}`],
+    ['Last packet', ago(connection.silentSeconds)],
+    ['Keep-alive timeout', silenceText(connection.silentSecondsMax)],
+    ['Address', `${connection.remoteAddress}, ${connection.remotePort}`],
+    ['User', connection.username ?? '–'],
+    ['Protocol', `MQTT ${protocolNames[connection.protocolVersion]}`],
+  ];
+}
+
+function silenceText(secondsMax: number | null | undefined): string {
+  if (secondsMax === undefined) return '–';
+  return secondsMax === null ? 'none' : duration(secondsMax);
+}
+
+function Subscriptions({ id }: { readonly id: string }) {
+  const list = useResource(
+    id,
+    signal => api.clientSubscriptions(id, { limit: rowsMax }, signal),
+    refreshMs,
+  );
+  return (
+    <section>
+      <h2>Subscriptions</h2>
+      <Listed list={list} none="No subscriptions.">
+        {items => (
+          <SimpleTable
+            label="Subscriptions"
+            rows={items}
+            keyOf={({ filter }) => filter}
+            columns={[
+              {
+                title: 'Filter',
+                cell: ({ filter }) => (
+                  <a
+                    class="mono"
+                    href={linkTo('/live', { filter: filter.replace(/^\$share\/[^/]+\//, '') })}
+                  >
+                    {filter}
+                  </a>
+                ),
+              },
+              { title: 'QoS', isNumber: true, cell: ({ qos }) => qos },
+              {
+                title: 'Options',
+                cell: ({ noLocal, retainAsPublished, identifier }) =>
+                  [
+                    noLocal && 'no local',
+                    retainAsPublished && 'retain as published',
+                    identifier > 0 && `identifier ${identifier}`,
+                  ]
+                    .filter(Boolean)
+                    .join(', '),
+              },
+            ]}
+          />
+        )}
+      </Listed>
+    </section>
+  );
+}
+
+function Waiting({ id }: { readonly id: string }) {
+  const queue = useResource(id, signal => api.queue(id, rowsMax, signal), refreshMs);
+  const inflight = useResource(id, signal => api.inflight(id, rowsMax, signal), refreshMs);
+  return (
+    <>
+      <section>
+        <h2>Waiting messages</h2>
+        <Listed list={queue} none="No queued messages.">
+          {items => (
+            <SimpleTable
+              label="Waiting messages, the oldest first"
+              rows={items.map((item, at) => ({ ...item, at }))}
+              keyOf={({ at }) => at}
+              columns={[
+                { title: 'Topic', cell: ({ topic }) => <span class="mono">{topic}</span> },
+                { title: 'QoS', isNumber: true, cell: ({ qos }) => qos },
+                { title: 'Size', isNumber: true, cell: ({ payloadBytes }) => bytes(payloadBytes) },
+              ]}
+            />
+          )}
+        </Listed>
+      </section>
+      <section>
+        <h2>In flight</h2>
+        <Listed list={inflight} none="No unacknowledged messages.">
+          {items => (
+            <SimpleTable
+              label="Sent, and not acknowledged"
+              rows={items}
+              keyOf={({ packetId }) => packetId}
+              columns={[
+                {
+                  title: 'Topic',
+                  cell: ({ message }) =>
+                    message === null ? (
+                      <span class="quiet">it has the message</span>
+                    ) : (
+                      <span class="mono">{message.topic}</span>
+                    ),
+                },
+                { title: 'Waits for', cell: ({ state }) => state.slice(9).toUpperCase() },
+                { title: 'Packet', isNumber: true, cell: ({ packetId }) => packetId },
+              ]}
+            />
+          )}
+        </Listed>
+      </section>
+    </>
+  );
+}

@@ -1,0 +1,175 @@
+/** Lists all sessions, including those of offline clients. */
+
+import { systemClock } from '@godwit/runtime';
+import type { Session } from '../../api/answers.ts';
+import { api } from '../../api/api.ts';
+import { shortTime } from '../../format/times.ts';
+import { bytes, count } from '../../format/units.ts';
+import { Amount } from '../../parts/amount.tsx';
+import { type Column, LongList } from '../../parts/long-list.tsx';
+import { SearchField } from '../../parts/search-field.tsx';
+import { Empty } from '../../parts/states.tsx';
+import { linkTo, place, refine } from '../../router.ts';
+import { reasonText } from './client-departure.tsx';
+import { protocolNames } from './protocol-names.ts';
+
+/** The most rows that the broker sorts. */
+const sortedMax = 10_000;
+
+const columns: readonly Column<Session>[] = [
+  {
+    title: 'Client',
+    width: 'minmax(9rem, 2.5fr)',
+    sort: 'clientId',
+    cell: ({ clientId, isConnected }) => (
+      <a class={isConnected ? undefined : 'away'} href={linkTo('/client', { id: clientId })}>
+        {clientId}
+      </a>
+    ),
+  },
+  {
+    title: 'User',
+    width: 'minmax(4rem, 1fr)',
+    cell: ({ connection, departure, owner }) =>
+      (connection ?? departure)?.username ?? owner ?? <span class="quiet">–</span>,
+  },
+  {
+    title: 'Address',
+    width: 'minmax(7rem, 1.2fr)',
+    isMinor: true,
+    cell: ({ connection, departure }) =>
+      (connection ?? departure)?.remoteAddress ?? <span class="quiet">–</span>,
+  },
+  {
+    title: 'Left',
+    width: 'minmax(5rem, 1.2fr)',
+    isMinor: true,
+    cell: ({ departure }) =>
+      departure && (
+        <span title={reasonText(departure.reason)}>
+          {shortTime(departure.atMs, systemClock.wallMs())}
+        </span>
+      ),
+  },
+  {
+    title: 'MQTT',
+    width: '3.5rem',
+    isMinor: true,
+    cell: ({ connection }) =>
+      connection === null ? '' : protocolNames[connection.protocolVersion],
+  },
+  {
+    title: 'Subscriptions',
+    width: '7rem',
+    sort: 'subscriptions',
+    isNumber: true,
+    isMinor: true,
+    cell: ({ subscriptions }) => <Amount value={subscriptions} format={count} />,
+  },
+  {
+    title: 'Waiting',
+    width: '5rem',
+    sort: 'queuedMessages',
+    isNumber: true,
+    cell: ({ queuedMessages }) => <Amount value={queuedMessages} format={count} />,
+  },
+  {
+    title: 'In flight',
+    width: '5rem',
+    sort: 'inflightMessages',
+    isNumber: true,
+    isMinor: true,
+    cell: ({ inflightMessages }) => <Amount value={inflightMessages} format={count} />,
+  },
+  {
+    title: 'Unread',
+    width: '5.5rem',
+    sort: 'outboundBytes',
+    isNumber: true,
+    isMinor: true,
+    cell: ({ connection }) => <Amount value={connection?.outboundBytes ?? 0} format={bytes} />,
+  },
+];
+
+export function Clients() {
+  const { query } = place.value;
+  const search = query.get('search') ?? '';
+  const connected = query.get('connected') ?? '';
+  const sort = query.get('sort') ?? undefined;
+  const isDescending = query.has('descending');
+  const [, attribute, value] = /^([\w.-]+)=(.+)$/.exec(search) ?? [];
+  const asked = {
+    ...(attribute === undefined ? { find: search } : { [`attr.${attribute}`]: value }),
+    connected,
+    sort,
+    descending: isDescending,
+  };
+  return (
+    <>
+      <header class="head">
+        <h1>Clients</h1>
+      </header>
+      <search class="filters">
+        <SearchField label="Identifier, user, address, or attribute=value" />
+        <label class="field">
+          State
+          <select
+            value={connected}
+            onChange={event => refine({ connected: event.currentTarget.value })}
+          >
+            <option value="">All</option>
+            <option value="true">Connected</option>
+            <option value="false">Away</option>
+          </select>
+        </label>
+      </search>
+      <LongList
+        label="Clients"
+        noun="session"
+        list={JSON.stringify(asked)}
+        columns={columns}
+        keyOf={({ clientId }) => clientId}
+        load={(offset, limit, signal, cursor) =>
+          api.clients({ ...asked, offset, limit, cursor: !sort && cursor }, signal)
+        }
+        rowsMax={sort === undefined ? undefined : sortedMax}
+        order={sort === undefined ? undefined : { sort, isDescending }}
+        onOrder={({ sort: by, isDescending: descending }) => refine({ sort: by, descending })}
+        empty={
+          <NoClients
+            isFiltered={search !== '' || connected !== ''}
+            id={attribute === undefined ? search : ''}
+          />
+        }
+      />
+    </>
+  );
+}
+
+interface NoClientsProps {
+  readonly isFiltered: boolean;
+  /** The identifier that was searched for, or an empty string. */
+  readonly id: string;
+}
+
+function NoClients({ isFiltered, id }: NoClientsProps) {
+  if (isFiltered) {
+    return (
+      <Empty title="No matching clients">
+        Try fewer letters, or all states.{' '}
+        {id !== '' && (
+          <>
+            A client whose session has ended is not listed, but{' '}
+            <a href={linkTo('/client', { id })}>its page</a> shows its presence record, if it has
+            one.
+          </>
+        )}
+      </Empty>
+    );
+  }
+  return (
+    <Empty title="No client has a session">
+      Try <code>mosquitto_pub -t greetings -m Hello</code> on the machine of the broker.
+    </Empty>
+  );
+}

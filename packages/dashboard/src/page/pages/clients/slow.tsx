@@ -1,0 +1,94 @@
+/** Lists slow consumers and the longest queues. */
+import type { Session } from '../../api/answers.ts';
+import { api } from '../../api/api.ts';
+import { ago } from '../../format/times.ts';
+import { bytes, count } from '../../format/units.ts';
+import { useResource } from '../../live/resource.ts';
+import { Listed } from '../../parts/listed.tsx';
+import { SimpleTable } from '../../parts/simple-table.tsx';
+import { linkTo } from '../../router.ts';
+
+const refreshMs = 2_000;
+const rowsMax = 50;
+const queuesMax = 20;
+
+export function SlowClients() {
+  const slow = useResource(
+    'slow',
+    signal =>
+      api.clients({ slow: true, sort: 'outboundBytes', descending: true, limit: rowsMax }, signal),
+    refreshMs,
+  );
+  const queues = useResource(
+    'queues',
+    async signal => {
+      const query = { sort: 'queuedMessages', descending: true, limit: queuesMax };
+      const { items } = await api.clients(query, signal);
+      return { items: items.filter(({ queuedMessages }) => queuedMessages > 0) };
+    },
+    refreshMs,
+  );
+  return (
+    <>
+      <header class="head">
+        <h1>Slow clients</h1>
+      </header>
+      <section>
+        <h2>Reading too slowly</h2>
+        <Listed list={slow} none="Every client keeps up.">
+          {items => <Table label="Slow clients" clients={items} />}
+        </Listed>
+      </section>
+      <section>
+        <h2>Longest queues</h2>
+        <Listed list={queues} none="No queued messages.">
+          {items => <Table label="Clients for which most messages wait" clients={items} />}
+        </Listed>
+      </section>
+    </>
+  );
+}
+
+function Table({
+  label,
+  clients,
+}: {
+  readonly label: string;
+  readonly clients: readonly Session[];
+}) {
+  return (
+    <SimpleTable
+      label={label}
+      rows={clients}
+      keyOf={({ clientId }) => clientId}
+      columns={[
+        {
+          title: 'Client',
+          cell: ({ clientId }) => <a href={linkTo('/client', { id: clientId })}>{clientId}</a>,
+        },
+        {
+          title: 'Last packet',
+          isMinor: true,
+          cell: ({ connection }) => (connection === null ? 'away' : ago(connection.silentSeconds)),
+        },
+        {
+          title: 'Waiting',
+          isNumber: true,
+          cell: ({ queuedMessages, queuedBytes }) =>
+            `${count(queuedMessages)}, ${bytes(queuedBytes)}`,
+        },
+        {
+          title: 'In flight',
+          isNumber: true,
+          isMinor: true,
+          cell: ({ inflightMessages }) => count(inflightMessages),
+        },
+        {
+          title: 'Unread',
+          isNumber: true,
+          cell: ({ connection }) => bytes(connection?.outboundBytes ?? 0),
+        },
+      ]}
+    />
+  );
+}

@@ -1,0 +1,76 @@
+/** The clients that send and receive the most. */
+
+import { useSignal } from '@preact/signals';
+import { request } from '../../api/request.ts';
+import { bytes, count } from '../../format/units.ts';
+import { useResource } from '../../live/resource.ts';
+import { Choice } from '../../parts/choice.tsx';
+import { Listed } from '../../parts/listed.tsx';
+import { SimpleTable } from '../../parts/simple-table.tsx';
+import { linkTo } from '../../router.ts';
+
+const counters = [
+  ['messagesIn', 'Messages in'],
+  ['bytesIn', 'Bytes in'],
+  ['messagesOut', 'Messages out'],
+  ['bytesOut', 'Bytes out'],
+] as const;
+type Counter = (typeof counters)[number][0];
+
+interface Row extends Readonly<Record<'total' | 'perSecond', Record<Counter, number>>> {
+  readonly clientId: string;
+  readonly username: string | null;
+  readonly address: string;
+}
+
+const refreshMs = 2_000;
+
+export function Traffic() {
+  const sort = useSignal<Counter>('messagesIn');
+  const query = { sort: sort.value, limit: 50 };
+  const list = useResource(
+    query.sort,
+    signal => request<{ items: readonly Row[] }>('GET', '/traffic', { query, signal }),
+    refreshMs,
+  );
+  const numbers = counters.map(([name, title]) => {
+    const format = name.startsWith('bytes') ? bytes : count;
+    const cell = ({ perSecond, total }: Row) => (
+      <>
+        {format(perSecond[name])}/s<div class="quiet">{format(total[name])} total</div>
+      </>
+    );
+    return { title, isNumber: true, isMinor: name !== query.sort, cell };
+  });
+  const client = ({ clientId, username, address }: Row) => (
+    <>
+      <a href={linkTo('/client', { id: clientId })}>{clientId}</a>
+      <div class="quiet">{[username, address].filter(Boolean).join(' · ')}</div>
+    </>
+  );
+  return (
+    <>
+      <header class="head">
+        <h1>Traffic</h1>
+        <Choice
+          label="Sort by"
+          options={counters}
+          value={sort.value}
+          onChoice={value => {
+            sort.value = value;
+          }}
+        />
+      </header>
+      <Listed list={list} none="No client is connected.">
+        {rows => (
+          <SimpleTable
+            label="Busiest clients"
+            rows={rows}
+            keyOf={row => row.clientId}
+            columns={[{ title: 'Client', cell: client }, ...numbers]}
+          />
+        )}
+      </Listed>
+    </>
+  );
+}

@@ -1,0 +1,173 @@
+/** The list of work queues, and the page of one queue with its dead letters. */
+import { useSignal } from '@preact/signals';
+import { bytesOf, type DeadJob, type Queue, streamsApi } from '../../api/streams.ts';
+import { longPayload, shortPayload } from '../../format/payload.ts';
+import { fullTime } from '../../format/times.ts';
+import { count, counted } from '../../format/units.ts';
+import { useResource } from '../../live/resource.ts';
+import { ActionButton } from '../../parts/action-button.tsx';
+import { Amount } from '../../parts/amount.tsx';
+import { Facts } from '../../parts/facts.tsx';
+import { Listed } from '../../parts/listed.tsx';
+import { type SimpleColumn, SimpleTable } from '../../parts/simple-table.tsx';
+import { BacklogForm, BacklogLink, BacklogPage, oldestOf, sizeOf } from '../backlog-parts.tsx';
+
+const refreshMs = 2_000;
+const lettersOfPage = 50;
+
+const columns: readonly SimpleColumn<Queue>[] = [
+  { title: 'Queue', cell: queue => <BacklogLink kind="queues" backlog={queue} /> },
+  {
+    title: 'Jobs',
+    isNumber: true,
+    cell: queue => <Amount value={queue.waitingMessages} format={count} />,
+  },
+  { title: 'Oldest', isNumber: true, isMinor: true, cell: oldestOf },
+  { title: 'Workers', isNumber: true, cell: ({ workers }) => count(workers) },
+  {
+    title: 'Dead letters',
+    isNumber: true,
+    cell: queue => <Amount value={queue.deadLetters} format={count} />,
+  },
+];
+
+export function Queues() {
+  const list = useResource('queues', streamsApi.queues, refreshMs);
+  return (
+    <>
+      <header class="head">
+        <h1>Queues</h1>
+      </header>
+      <div class="beside">
+        <section>
+          <Listed
+            list={list}
+            none="No queues. A queue gives each message to one worker, and keeps it until a worker succeeds."
+          >
+            {items => (
+              <SimpleTable
+                label="Queues"
+                columns={columns}
+                rows={items}
+                keyOf={({ name }) => name}
+              />
+            )}
+          </Listed>
+        </section>
+        <BacklogForm kind="queues" backlog={null} />
+      </div>
+    </>
+  );
+}
+
+export function QueuePage() {
+  const list = useResource('queues', streamsApi.queues, refreshMs);
+  return (
+    <BacklogPage kind="queues" list={list}>
+      {queue => (
+        <>
+          <Facts
+            facts={[
+              ['Unfinished jobs', count(queue.waitingMessages)],
+              ['With a worker', count(queue.inflightMessages)],
+              ['Oldest', oldestOf(queue)],
+              ['Size', sizeOf(queue)],
+              ['Workers', count(queue.workers)],
+              ['Done', count(queue.counts.done)],
+              ['Failed attempts', count(queue.counts.failed)],
+              ['Dropped', count(queue.counts.dropped)],
+              ['Subscribe to', `$queue/${queue.name}`],
+            ]}
+          />
+          {queue.state === 'active' && queue.waitingMessages > 0 && (
+            <p class="attribute">
+              <ActionButton
+                label="Discard jobs"
+                done="The jobs are discarded"
+                warning={`This discards all waiting jobs, currently ${count(queue.waitingMessages)}.`}
+                run={() => streamsApi.act(queue.name, 'purge').then(list.reload)}
+              />
+            </p>
+          )}
+          {queue.state === 'active' && <DeadLetters queue={queue} />}
+        </>
+      )}
+    </BacklogPage>
+  );
+}
+
+const deadColumns: readonly SimpleColumn<DeadJob>[] = [
+  { title: 'Time', isMinor: true, cell: ({ atMs }) => fullTime(atMs) },
+  {
+    title: 'Job',
+    cell: job => (
+      <details>
+        <summary class="mono">
+          {job.topic} <span class="quiet">{shortPayload(bytesOf(job)).slice(0, 60)}</span>
+        </summary>
+        <pre>{longPayload(bytesOf(job))}</pre>
+      </details>
+    ),
+  },
+  { title: 'Attempts', isNumber: true, isMinor: true, cell: ({ attempts }) => count(attempts) },
+  { title: 'Reason', cell: ({ reason }) => <span class="words">{reason}</span> },
+];
+
+function DeadLetters({ queue: { name, deadLetters } }: { readonly queue: Queue }) {
+  const cursor = useSignal('');
+  const query = { limit: lettersOfPage, cursor: cursor.value };
+  const list = useResource(
+    cursor.value,
+    signal => streamsApi.deadJobs(name, query, signal),
+    refreshMs,
+  );
+  const turn = (to: string): void => {
+    if (to === cursor.value) void list.reload();
+    cursor.value = to;
+  };
+  const next = list.data?.next;
+  return (
+    <section>
+      <div class="section-head">
+        <h2>{counted(deadLetters, 'dead letter')}</h2>
+        {deadLetters > 0 && (
+          <div class="actions">
+            <ActionButton
+              label="Retry all"
+              done="The dead letters are jobs again"
+              run={() => streamsApi.act(name, 'retry').then(() => turn(''))}
+            />
+            <ActionButton
+              label="Delete all"
+              done="The dead letters are deleted"
+              warning={`This deletes ${counted(deadLetters, 'dead letter')}.`}
+              run={() => streamsApi.deleteDeadJobs(name).then(() => turn(''))}
+            />
+          </div>
+        )}
+      </div>
+      <Listed list={list} none="A job that has used up its attempts, or has expired, is kept here.">
+        {items => (
+          <SimpleTable
+            label="Dead letters"
+            columns={deadColumns}
+            rows={items}
+            keyOf={({ offset }) => offset}
+          />
+        )}
+      </Listed>
+      <div class="actions attribute">
+        {cursor.value !== '' && (
+          <button type="button" onClick={() => turn('')}>
+            Newest
+          </button>
+        )}
+        {next && (
+          <button type="button" onClick={() => turn(next)}>
+            Older
+          </button>
+        )}
+      </div>
+    </section>
+  );
+}

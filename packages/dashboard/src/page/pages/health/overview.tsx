@@ -1,0 +1,123 @@
+/** The overview page: alarms and charts of the last minutes. */
+
+import { useSignal } from '@preact/signals';
+import { api } from '../../api/api.ts';
+import { bytes, count, duration, latency, rate } from '../../format/units.ts';
+import { useResource } from '../../live/resource.ts';
+import { type SeriesName, updates } from '../../live/updates.ts';
+import { Alarms } from '../../parts/alarms.tsx';
+import { Choice } from '../../parts/choice.tsx';
+import { type Line, Strip } from '../../parts/strip.tsx';
+import { LatestRefusals } from '../clients/refused.tsx';
+import { Certificates } from './certificates.tsx';
+import { Homes } from './homes.tsx';
+
+const line = (name: string, colour: string, series: SeriesName): Line => ({ name, colour, series });
+
+const perSecond = (value: number): string => `${rate(value)}/s`;
+
+const strips: readonly {
+  readonly title: string;
+  readonly format: (value: number) => string;
+  readonly hasSteps?: boolean;
+  readonly lines: readonly Line[];
+}[] = [
+  {
+    title: 'Messages',
+    format: perSecond,
+    lines: [
+      line('received', '--inbound', 'received'),
+      line('sent', '--outbound', 'sent'),
+      line('dropped', '--bad', 'dropped'),
+    ],
+  },
+  {
+    title: 'Latency',
+    format: latency,
+    hasSteps: true,
+    lines: [
+      { ...line('median', '--inbound', 'delivery50'), isSparse: true },
+      { ...line('99 %', '--third', 'delivery99'), isSparse: true },
+      { ...line('disk, 99 %', '--outbound', 'storage99'), isSparse: true },
+    ],
+  },
+  {
+    title: 'Connections',
+    format: count,
+    lines: [line('open', '--inbound', 'connections')],
+  },
+  {
+    title: 'Traffic',
+    format: value => `${bytes(value)}/s`,
+    lines: [line('in', '--inbound', 'bytesIn'), line('out', '--outbound', 'bytesOut')],
+  },
+  {
+    title: 'Undelivered',
+    format: count,
+    lines: [line('waiting', '--outbound', 'queued'), line('in flight', '--third', 'inflight')],
+  },
+  {
+    title: 'Event loop',
+    format: latency,
+    hasSteps: true,
+    lines: [line('median', '--inbound', 'loop50'), line('99 %', '--third', 'loop99')],
+  },
+];
+
+const aboutMs = 10_000;
+
+const spans = [
+  [60, '1 min'],
+  [300, '5 min'],
+  [900, '15 min'],
+  [3_600, '1 h'],
+] as const;
+
+/** A one-line summary of the broker's status. */
+function About() {
+  const { data } = useResource('status', api.status, aboutMs);
+  if (data === undefined) return <p class="about quiet">…</p>;
+  const { version, phase, storage, uptimeSeconds, listeners, homes } = data;
+  const facts = [
+    `Godwit ${version}`,
+    phase === 'running' ? `up ${duration(uptimeSeconds)}` : phase,
+    storage === null ? 'in memory only' : `storage ${storage}`,
+    ...(homes ? [`${homes} homes`] : []),
+    ...listeners,
+  ];
+  return <p class="about quiet">{facts.join(' · ')}</p>;
+}
+
+export function Overview() {
+  const span = useSignal<number>(300);
+  return (
+    <>
+      <header class="head">
+        <h1>Overview</h1>
+        <Choice
+          label="Time shown"
+          options={spans}
+          value={span.value}
+          onChoice={seconds => {
+            span.value = seconds;
+          }}
+        />
+      </header>
+      <About />
+      <Alarms />
+      <LatestRefusals />
+      {strips.map((strip, at) => (
+        <Strip
+          key={strip.title}
+          {...strip}
+          isLast={at === strips.length - 1}
+          record={updates.history}
+          version={updates.version}
+          span={span.value}
+        />
+      ))}
+      <Homes />
+      <Certificates />
+    </>
+  );
+}

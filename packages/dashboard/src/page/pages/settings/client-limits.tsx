@@ -1,0 +1,176 @@
+/** Lists and edits the limits of single clients, users and groups. */
+import { request } from '../../api/request.ts';
+import { bytes, count } from '../../format/units.ts';
+import { useResource } from '../../live/resource.ts';
+import { useFormState, Wrong } from '../../parts/form-state.tsx';
+import { Listed } from '../../parts/listed.tsx';
+import { attempt, notify } from '../../parts/notices.tsx';
+import { SideForm, textOf } from '../../parts/side-form.tsx';
+import { type SimpleColumn, SimpleTable } from '../../parts/simple-table.tsx';
+import { TextField } from '../../parts/text-field.tsx';
+import { linkTo, place } from '../../router.ts';
+import { mayWrite } from '../../session.ts';
+
+const path = '/client-limits';
+const kinds: Readonly<Record<string, string>> = {
+  clientId: 'Client',
+  username: 'User',
+  group: 'Group',
+};
+const limits = [
+  ['publishMessagesPerSecond', 'Messages per second', count],
+  ['publishBytesPerSecond', 'Bytes per second', bytes],
+  ['payloadBytesMax', 'Payload bytes', bytes],
+  ['queueMessagesMax', 'Queued messages', count],
+  ['queueBytesMax', 'Queued bytes', bytes],
+] as const;
+
+interface Rule extends Partial<Record<(typeof limits)[number][0], number>> {
+  readonly kind: string;
+  readonly value: string;
+  /** Whether the limits survive a reload and a restart. */
+  readonly stored?: boolean;
+}
+
+const put = (body: Rule): Promise<unknown> => request('PUT', path, { body });
+
+const columns = (remove: (rule: Rule) => Promise<void>): readonly SimpleColumn<Rule>[] => [
+  {
+    title: 'Who',
+    cell: ({ kind, value }) => (
+      <>
+        {kinds[kind]} <a href={linkTo(path, { kind, value })}>{value}</a>
+      </>
+    ),
+  },
+  {
+    title: 'At most',
+    cell: rule =>
+      limits.map(
+        ([name, label, format]) =>
+          rule[name] !== undefined && (
+            <div key={name}>
+              {label}:{' '}
+              {rule[name] === 0 && name.endsWith('Second') ? 'unlimited' : format(rule[name])}
+            </div>
+          ),
+      ),
+  },
+  {
+    title: 'Kept',
+    isMinor: true,
+    cell: ({ stored }) => (stored ? 'stored' : 'until a reload, or by the file'),
+  },
+  {
+    title: 'Action',
+    cell: ({ kind, value, stored }) =>
+      mayWrite.value && (
+        <button
+          type="button"
+          class="link"
+          aria-label={`Remove the limits of ${value}`}
+          onClick={() => void remove({ kind, value, stored })}
+        >
+          Remove
+        </button>
+      ),
+  },
+];
+
+export function ClientLimits() {
+  const list = useResource(path, signal =>
+    request<{ items: readonly Rule[] }>('GET', path, { signal }),
+  );
+  const { query } = place.value;
+  const asked = { kind: query.get('kind') ?? 'clientId', value: query.get('value') ?? '' };
+  const rule =
+    list.data?.items.find(({ kind, value }) => kind === asked.kind && value === asked.value) ??
+    asked;
+  const remove = async (body: Rule): Promise<void> => {
+    if (await attempt(`Removed the limits of ${body.value}`, () => put(body))) await list.reload();
+  };
+  return (
+    <>
+      <header class="head">
+        <h1>Client limits</h1>
+      </header>
+      <p class="about quiet">Changes apply at once.</p>
+      <div class="beside">
+        <section>
+          <Listed list={list} none="No client, user or group has its own limits.">
+            {rows => (
+              <SimpleTable
+                label="Client limits"
+                rows={rows}
+                keyOf={({ kind, value }) => kind + value}
+                columns={columns(remove)}
+              />
+            )}
+          </Listed>
+        </section>
+        {mayWrite.value && list.data && (
+          <RuleForm key={JSON.stringify(rule)} rule={rule} saved={list.reload} />
+        )}
+      </div>
+    </>
+  );
+}
+
+function RuleForm({ rule, saved }: { readonly rule: Rule; readonly saved: () => Promise<void> }) {
+  const form = useFormState();
+  const submit = (fields: FormData): Promise<void> => {
+    const changed: Rule = {
+      kind: textOf(fields, 'kind'),
+      value: textOf(fields, 'value'),
+      stored: fields.has('stored'),
+    };
+    for (const [name] of limits)
+      if (textOf(fields, name) !== '') changed[name] = Number(textOf(fields, name));
+    return form.run(async () => {
+      const { kind, value, stored } = changed;
+      await put(changed);
+      if (rule.stored && !stored && kind === rule.kind && value === rule.value) {
+        // Removing the stored limits also ends those in force, which the first request has checked.
+        await put({ kind, value, stored: true });
+        await put(changed);
+      }
+      notify(`Changed the limits of ${value}`);
+      await saved();
+    });
+  };
+  return (
+    <SideForm form={form} title="Set limits" isWanted={rule.value !== ''} onSubmit={submit}>
+      <label class="field">
+        Kind
+        <select name="kind">
+          {Object.entries(kinds).map(([kind, name]) => (
+            <option key={kind} value={kind} selected={kind === rule.kind}>
+              {name}
+            </option>
+          ))}
+        </select>
+      </label>
+      <TextField label="Who" name="value" value={rule.value} isRequired isVerbatim />
+      {limits.map(([name, label]) => (
+        <TextField
+          key={name}
+          label={label}
+          name={name}
+          value={rule[name]?.toString()}
+          placeholder="Default"
+          pattern={['\\d+', 'A whole number']}
+        />
+      ))}
+      <label class="inline">
+        <input type="checkbox" name="stored" defaultChecked={rule.stored} />
+        Keep after a reload or restart
+      </label>
+      <Wrong />
+      <div class="actions">
+        <button type="submit" class="primary">
+          Save
+        </button>
+      </div>
+    </SideForm>
+  );
+}

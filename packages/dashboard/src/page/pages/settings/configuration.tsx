@@ -1,0 +1,136 @@
+/** Shows the running configuration with secrets hidden, and reloads it. */
+import { useSignal } from '@preact/signals';
+import type { ConfigReport, ConfigValue } from '../../api/answers.ts';
+import { api } from '../../api/api.ts';
+import { counted } from '../../format/units.ts';
+import { useResource } from '../../live/resource.ts';
+import { Choice } from '../../parts/choice.tsx';
+import { Explained } from '../../parts/explained.tsx';
+import { Listed } from '../../parts/listed.tsx';
+import { attempt } from '../../parts/notices.tsx';
+import { SimpleTable } from '../../parts/simple-table.tsx';
+import { mayWrite } from '../../session.ts';
+import './configuration.css';
+
+const checkMs = 10_000;
+
+export function Configuration() {
+  const config = useResource('config', api.config);
+  const report = useResource('check', api.checkConfig, checkMs);
+  const search = useSignal('');
+  const which = useSignal<'all' | 'set'>('all');
+  const reload = async (): Promise<void> => {
+    if (await attempt('The configuration is reloaded', api.reloadConfig)) {
+      await Promise.all([config.reload(), report.reload()]);
+    }
+  };
+  const isFound = ({ key, value, source }: ConfigValue): boolean =>
+    (which.value === 'all' || source !== null) &&
+    `${key} ${textOf(value)}`.toLowerCase().includes(search.value.toLowerCase());
+  return (
+    <>
+      <header class="head">
+        <h1>Configuration</h1>
+        {mayWrite.value && (
+          <div class="actions">
+            <button type="button" onClick={() => void reload()}>
+              Reload
+            </button>
+          </div>
+        )}
+      </header>
+      {report.data && <Report {...report.data} />}
+      <search class="filters">
+        <label class="field wide">
+          Key or value
+          <input
+            type="search"
+            value={search.value}
+            placeholder="All"
+            onInput={event => {
+              search.value = event.currentTarget.value;
+            }}
+          />
+        </label>
+        <Choice
+          label="Values shown"
+          options={[
+            ['all', 'All'],
+            ['set', 'Without defaults'],
+          ]}
+          value={which.value}
+          onChoice={value => {
+            which.value = value;
+          }}
+        />
+      </search>
+      <Listed list={config} none="There is none.">
+        {items => <Values values={items.filter(isFound)} />}
+      </Listed>
+    </>
+  );
+}
+
+function Values({ values }: { readonly values: readonly ConfigValue[] }) {
+  if (values.length === 0) return <p class="quiet">No matches.</p>;
+  return (
+    <SimpleTable
+      label="Configuration"
+      rows={values}
+      keyOf={({ key }) => key}
+      columns={[
+        {
+          title: 'Key',
+          cell: ({ key, description, isLive }) => (
+            <Explained
+              name={key}
+              meaning={`${description} ${isLive ? 'Can change while the broker runs.' : 'A change needs a restart.'}`}
+            />
+          ),
+        },
+        { title: 'Value', cell: ({ value }) => <code>{textOf(value)}</code> },
+        {
+          title: 'From',
+          isMinor: true,
+          cell: ({ source }) => <span class="small quiet">{source ?? 'default'}</span>,
+        },
+      ]}
+    />
+  );
+}
+
+/** Shows how the configuration on disk differs from the one in use. */
+function Report({ issues, changes }: ConfigReport) {
+  if (issues.length > 0) {
+    return (
+      <section class="report bad" aria-label="Mistakes">
+        <h2>The configuration has errors, so a reload would change nothing</h2>
+        <ul>
+          {issues.map(({ place, message }) => (
+            <li key={place}>
+              <code>{place}</code> {message}
+            </li>
+          ))}
+        </ul>
+      </section>
+    );
+  }
+  if (changes.length === 0) return null;
+  return (
+    <section class="report" aria-label="Changes">
+      <h2>{counted(changes.length, 'value')} changed since it was read</h2>
+      <ul>
+        {changes.map(({ key, before, after, isLive }) => (
+          <li key={key}>
+            <code>{key}</code> from <code>{textOf(before)}</code> to <code>{textOf(after)}</code>
+            {!isLive && ', after a restart'}
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}
+
+function textOf(value: unknown): string {
+  return value === null ? 'nothing' : JSON.stringify(value);
+}

@@ -1,0 +1,109 @@
+/** The list of streams, and the page of one stream with its latest messages. */
+import { bytesOf, type StoredMessage, type Stream, streamsApi } from '../../api/streams.ts';
+import { shortPayload } from '../../format/payload.ts';
+import { fullTime } from '../../format/times.ts';
+import { count, counted, duration } from '../../format/units.ts';
+import { useResource } from '../../live/resource.ts';
+import { Facts } from '../../parts/facts.tsx';
+import { Listed } from '../../parts/listed.tsx';
+import { type SimpleColumn, SimpleTable } from '../../parts/simple-table.tsx';
+import { linkTo } from '../../router.ts';
+import { BacklogForm, BacklogLink, BacklogPage, oldestOf, sizeOf } from '../backlog-parts.tsx';
+
+const refreshMs = 2_000;
+const messagesShown = 20;
+
+const columns: readonly SimpleColumn<Stream>[] = [
+  { title: 'Stream', cell: stream => <BacklogLink kind="streams" backlog={stream} /> },
+  { title: 'Messages', isNumber: true, cell: ({ messages }) => count(messages) },
+  { title: 'Oldest', isNumber: true, cell: oldestOf },
+  { title: 'Size', isNumber: true, isMinor: true, cell: sizeOf },
+  { title: 'Readers', isNumber: true, isMinor: true, cell: ({ readers }) => count(readers) },
+];
+
+export function Streams() {
+  const list = useResource('streams', signal => streamsApi.streams(signal), refreshMs);
+  return (
+    <>
+      <header class="head">
+        <h1>Streams</h1>
+      </header>
+      <div class="beside">
+        <section>
+          <Listed
+            list={list}
+            none="No streams. A stream keeps the messages of a filter, so that you can chart and replay them."
+          >
+            {items => (
+              <SimpleTable
+                label="Streams"
+                columns={columns}
+                rows={items}
+                keyOf={({ name }) => name}
+              />
+            )}
+          </Listed>
+        </section>
+        <BacklogForm kind="streams" backlog={null} />
+      </div>
+    </>
+  );
+}
+
+export function StreamPage() {
+  const list = useResource('streams', signal => streamsApi.streams(signal), refreshMs);
+  return (
+    <BacklogPage kind="streams" list={list}>
+      {stream => (
+        <>
+          <Facts
+            facts={[
+              ['Messages', count(stream.messages)],
+              ['Oldest', oldestOf(stream)],
+              ['Size', sizeOf(stream)],
+              [
+                'Kept',
+                stream.keepSeconds ? `for ${duration(stream.keepSeconds)}` : 'until it is full',
+              ],
+              ['Readers', count(stream.readers)],
+              ['Readers behind by', counted(stream.lagMessages, 'message')],
+              ['Subscribe to', `$stream/${stream.name}`],
+            ]}
+          />
+          {stream.state === 'active' && <Latest name={stream.name} />}
+        </>
+      )}
+    </BacklogPage>
+  );
+}
+
+const messageColumns: readonly SimpleColumn<StoredMessage>[] = [
+  { title: 'Time', isMinor: true, cell: ({ atMs }) => fullTime(atMs) },
+  { title: 'Topic', cell: ({ topic }) => <a href={linkTo('/topic', { name: topic })}>{topic}</a> },
+  { title: 'Payload', cell: message => <span class="mono">{shortPayload(bytesOf(message))}</span> },
+];
+
+function Latest({ name }: { readonly name: string }) {
+  const list = useResource(
+    name,
+    async signal => ({
+      items: await streamsApi.messages(name, { order: 'newest' }, messagesShown, signal),
+    }),
+    refreshMs,
+  );
+  return (
+    <section>
+      <h2>Latest messages</h2>
+      <Listed list={list} none="The stream has no messages yet.">
+        {items => (
+          <SimpleTable
+            label="Latest messages"
+            columns={messageColumns}
+            rows={items}
+            keyOf={({ offset }) => offset}
+          />
+        )}
+      </Listed>
+    </section>
+  );
+}

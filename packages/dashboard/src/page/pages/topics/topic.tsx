@@ -1,0 +1,120 @@
+/** One topic: its retained message, and what has been published to it since the page was opened. */
+import { systemClock } from '@godwit/runtime';
+import { useEffect, useMemo } from 'preact/hooks';
+import type { RetainedSummary } from '../../api/answers.ts';
+import { api } from '../../api/api.ts';
+import { streamsApi } from '../../api/streams.ts';
+import { ago, fullTime } from '../../format/times.ts';
+import { bytes, counted } from '../../format/units.ts';
+import type { Value } from '../../live/pulse.ts';
+import { useResource } from '../../live/resource.ts';
+import { seenTopics } from '../../live/seen-topics.ts';
+import { type Received, Tail } from '../../live/tail.ts';
+import { type Fact, Facts } from '../../parts/facts.tsx';
+import { attempt } from '../../parts/notices.tsx';
+import { ask } from '../../parts/question.tsx';
+import { linkTo, place } from '../../router.ts';
+import { mayWrite } from '../../session.ts';
+import { onDemand } from '../on-demand.tsx';
+import { decoded } from './decoded.ts';
+import { MessageList } from './message-list.tsx';
+import './topic.css';
+import { TopicValue } from '../../parts/topic-value.tsx';
+import { TopicNumbers } from './topic-numbers.tsx';
+
+const TopicHistory = onDemand('TopicHistory');
+
+const refreshMs = 5_000;
+
+export function Topic() {
+  const name = place.value.query.get('name') ?? '';
+  return <Details key={name} name={name} />;
+}
+
+function Details({ name }: { readonly name: string }) {
+  const tail = useMemo(() => new Tail(name), [name]);
+  useEffect(() => {
+    void tail.start();
+    return () => tail.stop();
+  }, [tail]);
+  const retained = useResource(name, signal => api.retained(name, signal), refreshMs);
+  const remove = async (): Promise<void> => {
+    const text = 'New subscribers will no longer get it.';
+    if (!(await ask('Delete the retained message?', text, 'Delete'))) return;
+    await attempt('The retained message is gone', () => api.deleteRetained(name));
+    await retained.reload();
+  };
+  const { pulse, view } = seenTopics.value;
+  const earlier = useMemo(() => {
+    const values = pulse.of(name)?.values ?? [];
+    return values.some(({ isCut }) => isCut) ? [] : values;
+  }, []);
+  const [last, previous] = latestPayloads(tail.messages.value, earlier)
+    .slice(0, 2)
+    .map(payload => decoded(name, payload));
+  const streams = useResource(name, signal => streamsApi.streams(signal, name));
+  // Of several streams, the one that reaches back furthest.
+  const [stream] = (streams.data?.items ?? []).toSorted(
+    (a, b) => (a.oldestAtMs ?? Number.MAX_VALUE) - (b.oldestAtMs ?? Number.MAX_VALUE),
+  );
+  const message = retained.data;
+  return (
+    <>
+      <p class="trail">
+        <a href={linkTo('/topics', { search: view.search })}>Topics</a>
+      </p>
+      <header class="head">
+        <h1>{name}</h1>
+        {mayWrite.value && (
+          <div class="actions">
+            <a class="button" href={linkTo('/live', { filter: name, publish: true })}>
+              Publish
+            </a>
+            <a class="button" href={linkTo('/flow-editor', { from: name })}>
+              New flow
+            </a>
+            {message && (
+              <button type="button" class="danger" onClick={() => void remove()}>
+                Delete retained
+              </button>
+            )}
+          </div>
+        )}
+      </header>
+      {last !== undefined && <TopicValue payload={last} previous={previous} />}
+      <Facts facts={factsOf(message)} />
+      {stream && <TopicHistory stream={stream.name} topic={name} />}
+      <TopicNumbers tail={tail} earlier={earlier} />
+      <section>
+        <h2>{counted(tail.count.value, 'message')} since the page was opened</h2>
+        <MessageList messages={tail.messages.value} isOfOneTopic />
+      </section>
+    </>
+  );
+}
+
+/** The latest payloads, the newest first, from this page and from the tree. */
+function latestPayloads(received: readonly Received[], earlier: readonly Value[]): Uint8Array[] {
+  // The retained message that a subscription starts with is no news if the tree saw the topic.
+  const fresh = received
+    .slice(0, 2)
+    .filter(({ message }) => !message.retain || earlier.length === 0);
+  return [...fresh.map(({ message }) => message), ...earlier].map(({ payload }) => payload);
+}
+
+function factsOf(message: RetainedSummary | null | undefined): readonly Fact[] {
+  if (!message) return [['Retained', message === null ? 'no' : '…']];
+  const { setAtSeconds, expiresAtMs, payloadBytes, qos, publisher } = message;
+  return [
+    [
+      'Retained',
+      setAtSeconds === 0
+        ? 'since before the last start'
+        : ago(systemClock.wallMs() / 1000 - setAtSeconds),
+    ],
+    ['Published by', publisher || 'unknown'],
+    ['QoS', String(qos)],
+    ['Size', bytes(payloadBytes)],
+    ['Expires', expiresAtMs === 0 ? 'never' : fullTime(expiresAtMs)],
+  ];
+}

@@ -1,0 +1,277 @@
+/** Shows the topic tree with retained messages and live traffic, or the topics that match a search. */
+import { systemClock } from '@godwit/runtime';
+import type { ComponentChildren } from 'preact';
+import { useEffect, useMemo } from 'preact/hooks';
+import type { TopicLevel } from '../../api/answers.ts';
+import { api } from '../../api/api.ts';
+import { fromBase64, shortPayload } from '../../format/payload.ts';
+import { count, counted, duration, rate } from '../../format/units.ts';
+import { type Pulse, pathsMax } from '../../live/pulse.ts';
+import { useResource } from '../../live/resource.ts';
+import { seenTopics } from '../../live/seen-topics.ts';
+import { useSettled } from '../../live/settled.ts';
+import { findTopics } from '../../live/topic-search.ts';
+import type { TopicTree, TreeRow } from '../../live/topic-tree.ts';
+import { updates } from '../../live/updates.ts';
+import { Icon } from '../../parts/icon.tsx';
+import { notify } from '../../parts/notices.tsx';
+import { ask } from '../../parts/question.tsx';
+import { SearchField } from '../../parts/search-field.tsx';
+import { Empty, Failed, Loading } from '../../parts/states.tsx';
+import { linkTo, place } from '../../router.ts';
+import { mayWrite } from '../../session.ts';
+import { decoded } from './decoded.ts';
+import './topics.css';
+
+/** The highest message rate per second that a browser keeps up with. */
+const busyRate = 5_000;
+const refreshMs = 15_000;
+const foundMax = 200;
+
+export function Topics() {
+  const { pulse, tree, view } = seenTopics.value;
+  const typed = place.value.query.get('search') ?? '';
+  const search = useSettled(typed);
+  const isBusy = useMemo(
+    () => (updates.latest.peek()?.perSecond.messagesReceived ?? 0) > busyRate,
+    [],
+  );
+  view.search = typed;
+  useResource('tree', () => tree.refresh().then(() => true), refreshMs);
+  useEffect(() => {
+    if (isBusy) pulse.stop();
+    else pulse.start();
+    scrollTo(0, view.scrollY);
+    const remember = (): void => {
+      if (place.peek().path === '/topics') view.scrollY = scrollY;
+    };
+    addEventListener('scroll', remember, { passive: true });
+    return () => removeEventListener('scroll', remember);
+  }, [tree]);
+  return (
+    <>
+      <header class="head">
+        <h1>Topics</h1>
+        {isBusy && <p class="quiet">The message rate is too high to count here.</p>}
+        {pulse.isFull && (
+          <p class="quiet">Traffic is counted for the first {count(pathsMax)} topics and levels.</p>
+        )}
+      </header>
+      <search class="filters">
+        <SearchField label="Any part of a topic" />
+      </search>
+      {search === '' ? (
+        <Tree tree={tree} pulse={pulse} />
+      ) : (
+        <Found search={search} tree={tree} pulse={pulse} />
+      )}
+    </>
+  );
+}
+
+interface TreeProps {
+  readonly tree: TopicTree;
+  readonly pulse: Pulse;
+}
+
+function Found({ search, tree, pulse }: TreeProps & { readonly search: string }) {
+  const reserved = tree.reserved();
+  const { data, error, reload } = useResource(JSON.stringify([search, reserved]), signal =>
+    api.findRetained(search, reserved, foundMax + 1, signal),
+  );
+  if (error !== undefined) return <Failed why={error} retry={reload} />;
+  if (data === undefined) return <Loading />;
+  const found = findTopics(search, data, pulse);
+  if (found.length === 0) {
+    return (
+      <Empty title="No matching topics">
+        A topic without a retained message is found once a message passes while this page is open.
+      </Empty>
+    );
+  }
+  return (
+    <>
+      <p class="total quiet" role="status">
+        {found.length > foundMax ? `More than ${foundMax} topics` : counted(found.length, 'topic')}
+      </p>
+      <Table>
+        {found.slice(0, foundMax).map(({ topic, message }) => (
+          <tr key={topic}>
+            <td class="found">
+              <a href={linkTo('/topic', { name: topic })}>{topic}</a>
+            </td>
+            <Now path={topic} message={message} total={message ? 1 : 0} pulse={pulse} />
+          </tr>
+        ))}
+      </Table>
+    </>
+  );
+}
+
+function Tree({ tree, pulse }: TreeProps) {
+  const error = tree.error.value;
+  const rows = tree.rows();
+  return (
+    <>
+      {error !== undefined && <Failed why={error} retry={() => tree.refresh()} />}
+      {rows === undefined && error === undefined && <Loading />}
+      {rows?.length === 0 && (
+        <Empty title="No retained messages and no traffic">
+          A topic is here once something is published to it.
+        </Empty>
+      )}
+      {rows !== undefined && rows.length > 0 && (
+        <Table>
+          {rows.map(row =>
+            row.kind === 'more' ? (
+              <tr key={`${row.prefix}#`}>
+                <td colSpan={2} style={{ '--depth': row.depth }}>
+                  <button type="button" class="plain" onClick={() => void tree.more(row.prefix)}>
+                    More of {row.prefix || 'these'}
+                  </button>
+                </td>
+              </tr>
+            ) : (
+              <Level key={row.path} {...row} tree={tree} pulse={pulse} />
+            ),
+          )}
+        </Table>
+      )}
+    </>
+  );
+}
+
+function Table({ children }: { readonly children: ComponentChildren }) {
+  return (
+    <table class="tree">
+      <thead>
+        <tr>
+          <th scope="col">Topic</th>
+          <th scope="col">Last value</th>
+          <th scope="col" class="number minor">
+            Age
+          </th>
+          <th scope="col" class="number">
+            Retained
+          </th>
+          <th scope="col" class="number minor">
+            Messages
+          </th>
+        </tr>
+      </thead>
+      <tbody>{children}</tbody>
+    </table>
+  );
+}
+
+/** Deletes the retained messages of `path` and below, after showing how many they are. */
+async function clear(path: string, tree: TopicTree): Promise<void> {
+  const filter = `${path}/#`;
+  const messages = ({ removed }: { removed: number }) => counted(removed, 'retained message');
+  try {
+    const title = `Delete ${messages(await api.clearRetained(filter, true))}?`;
+    const text = `Each topic that matches ${filter} gets an empty message, and loses its retained one.`;
+    if (!(await ask(title, text, 'Delete'))) return;
+    notify(`Deleted ${messages(await api.clearRetained(filter, false))}`);
+  } catch (error) {
+    notify((error as Error).message, true);
+  }
+  await tree.refresh(true);
+}
+
+type LevelProps = Extract<TreeRow, { kind: 'level' }> & TreeProps;
+
+function Level({ path, depth, level, tree, pulse }: LevelProps) {
+  const { name, below, message } = level;
+  const prefix = `${path}/`;
+  const isOpen = tree.isOpen(prefix);
+  const shown = name || '(empty)';
+  const isParent = below > 0 || pulse.after(prefix).size > 0;
+  const isTopic = message !== null || hasValue(pulse, path);
+  const leaf = isOpen || isTopic ? undefined : onlyLeaf(path, level, pulse);
+  return (
+    <tr>
+      <td style={{ '--depth': depth }}>
+        {isParent && (
+          <button
+            type="button"
+            class="plain"
+            aria-expanded={isOpen}
+            onClick={() => void tree.toggle(prefix)}
+          >
+            <Icon name="next" size={14} />
+            {shown}
+          </button>
+        )}
+        {isTopic && <a href={linkTo('/topic', { name: path })}>{isParent ? 'value' : shown}</a>}
+        {leaf !== undefined && (
+          <a href={linkTo('/topic', { name: leaf })}>{leaf.slice(path.length)}</a>
+        )}
+      </td>
+      <Now
+        path={leaf ?? path}
+        message={leaf === undefined ? message : (level.only ?? null)}
+        total={below}
+        pulse={pulse}
+      >
+        {below > 0 && mayWrite.value && !path.startsWith('$') && (
+          <button
+            type="button"
+            class="plain clear"
+            title="Delete these retained messages"
+            aria-label={`Delete the retained messages of ${prefix}#`}
+            onClick={() => void clear(path, tree)}
+          >
+            <Icon name="bin" size={16} />
+          </button>
+        )}
+      </Now>
+    </tr>
+  );
+}
+
+const hasValue = (pulse: Pulse, path: string): boolean => pulse.of(path)?.values[0] !== undefined;
+
+/** The topic below `path`, retained or live, if there is exactly one. */
+function onlyLeaf(path: string, { below, only }: TopicLevel, pulse: Pulse): string | undefined {
+  let live = path;
+  for (let names = pulse.after(`${live}/`); names.size > 0; names = pulse.after(`${live}/`)) {
+    if (names.size > 1 || hasValue(pulse, live)) return undefined;
+    live += `/${[...names][0]}`;
+  }
+  if (live === path) return only?.topic;
+  return below === 0 || only?.topic === live ? live : undefined;
+}
+
+interface NowProps {
+  readonly path: string;
+  readonly message: TopicLevel['message'];
+  readonly total: number;
+  readonly pulse: Pulse;
+  /** Follows the count of retained messages. */
+  readonly children?: ComponentChildren;
+}
+
+/** The cells that change each second. */
+function Now({ path, message, total, pulse, children }: NowProps) {
+  pulse.version.value;
+  const beat = pulse.of(path);
+  const last = beat?.values[0];
+  const payload = last?.payload ?? fromBase64(message?.previewBase64 ?? '');
+  const atSeconds = last ? last.atMs / 1000 : (message?.setAtSeconds ?? 0);
+  return (
+    <>
+      <td class="value">
+        {shortPayload(last?.isCut === false ? decoded(path, payload) : payload)}
+      </td>
+      <td class="number minor">
+        {atSeconds > 0 && duration(systemClock.wallMs() / 1000 - atSeconds)}
+      </td>
+      <td class="number">
+        {children}
+        {total > 0 && count(total)}
+      </td>
+      <td class={beat?.rate ? 'number minor' : 'number minor quiet'}>{rate(beat?.rate ?? 0)}/s</td>
+    </>
+  );
+}

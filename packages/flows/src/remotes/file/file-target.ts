@@ -1,0 +1,72 @@
+/**
+ * Writes each batch as one file, on a disk or in S3. A file appears whole, and its name has a
+ * serial number and the flow's position, so the records and the position are stored in one step.
+ * A checkpoint file repeats the latest name, so that other programs may move the files away.
+ */
+import { Serializer } from '@godwit/runtime';
+import { flowId } from '../connecting.ts';
+import { formatPosition, parsePosition, positionMismatch } from '../record-encoding.ts';
+import type { FlowContext, Role, Target } from '../remote.ts';
+import { RemoteError } from '../remote-error.ts';
+import { oneOf, type UrlOptions, wholeNumber } from '../url-options.ts';
+import { loadEncoder } from './file-formats.ts';
+
+const serialDigits = 10;
+
+/** A folder on a disk or in S3. All methods reject with RemoteError. */
+export interface Folder {
+  /** Returns the names that start with `prefix` and sort after `after`, in any order. */
+  list(prefix: string, after: string): Promise<string[]>;
+  /** Returns the text of a file, or null if it does not exist. */
+  read(name: string): Promise<string | null>;
+  /** Creates or replaces a file, durably. Readers never see a part of it. */
+  write(name: string, content: Uint8Array): Promise<void>;
+  close(): void;
+}
+
+export const fileOptions: UrlOptions = {
+  format: oneOf('ndjson', 'parquet'),
+  seconds: wholeNumber(1, 86_400),
+};
+
+export function folderFault(place: string, as: Role): string | null {
+  if (as === 'source') return 'files can only be a target';
+  if (place.includes('{}')) return 'the name of a folder cannot contain an expression';
+  const isValid = place.split('/').every(name => /^(?!\.\.?$)[^\\\p{Cc}]+$/u.test(name));
+  return isValid ? null : 'expected a relative folder without "." and "..", as in plant/readings';
+}
+
+export async function openFileTarget(folder: Folder, url: URL, flow: FlowContext): Promise<Target> {
+  const format = url.searchParams.get('format') ?? 'ndjson';
+  const seconds = Number(url.searchParams.get('seconds') ?? 300);
+  const encode = await loadEncoder(format);
+  const prefix = `${flowId(flow)}-`;
+  // Spark, Hive and Athena skip names that start with "_".
+  const checkpoint = `_${flowId(flow)}.position`;
+  const calls = new Serializer();
+  /** Returns `SERIAL-POSITION` of the latest batch; empty if there is none. */
+  const readLatest = async (): Promise<string> => {
+    const saved = (await folder.read(checkpoint))?.trim() ?? '';
+    if (!/^(\d{10}-.+)?$/.test(saved))
+      throw new RemoteError('failed', `${checkpoint} is damaged; delete it`);
+    return (await folder.list(prefix, prefix + saved))
+      .map(name => /^(\d{10}-[\w-]+)\./.exec(name.slice(prefix.length))?.[1] ?? '')
+      .reduce((latest, label) => (label > latest ? label : latest), saved);
+  };
+  return {
+    batch: { messagesMax: 100_000, bytesMax: 32 * 1024 ** 2, seconds },
+    position: () =>
+      calls.run(async () => parsePosition((await readLatest()).slice(serialDigits + 1))),
+    write: (records, after, upTo) =>
+      calls.run(async () => {
+        const latest = await readLatest();
+        if (latest.slice(serialDigits + 1) !== formatPosition(after)) throw positionMismatch();
+        const serial = String(Number(latest.slice(0, serialDigits)) + 1);
+        const label = `${serial.padStart(serialDigits, '0')}-${formatPosition(upTo)}`;
+        if (records.length > 0) await folder.write(`${prefix}${label}.${format}`, encode(records));
+        await folder.write(checkpoint, Buffer.from(`${label}\n`));
+        return [];
+      }),
+    close: async () => folder.close(),
+  };
+}

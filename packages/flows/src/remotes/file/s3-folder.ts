@@ -1,0 +1,130 @@
+/**
+ * A folder in an S3 bucket. Credentials come from the configuration or the environment; no
+ * metadata service is asked.
+ */
+import { createHash } from 'node:crypto';
+import type { Clock } from '@godwit/runtime';
+import { AwsV4Signer } from 'aws4fetch';
+import { HttpClient, type HttpResponse } from '../http/http-client.ts';
+import type { RemoteConfig } from '../remote.ts';
+import { RemoteError, toRemoteError } from '../remote-error.ts';
+import type { Folder } from './file-target.ts';
+
+interface Credentials {
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+  readonly sessionToken?: string;
+}
+
+export class S3Folder implements Folder {
+  readonly #credentials: Credentials;
+  readonly #region: string;
+  readonly #bucketUrl: string;
+  /** The start of every key, with a slash at its end. */
+  readonly #keyPrefix: string;
+  readonly #client: HttpClient;
+
+  constructor(remote: RemoteConfig, place: string, clock: Clock) {
+    const [url] = remote.urls;
+    this.#credentials = credentialsOf(remote);
+    this.#region = url.searchParams.get('region') ?? (process.env.AWS_REGION || 'us-east-1');
+    this.#bucketUrl = bucketUrl(url, this.#region);
+    this.#keyPrefix = [
+      ...decodeURIComponent(url.pathname).split('/').filter(Boolean),
+      place,
+      '',
+    ].join('/');
+    this.#client = new HttpClient(new URL(this.#bucketUrl), remote.tls, clock);
+  }
+
+  async list(prefix: string, after: string): Promise<string[]> {
+    const names: string[] = [];
+    const encode = (name: string): string => encodeURIComponent(this.#keyPrefix + name);
+    for (;;) {
+      const query = `?list-type=2&prefix=${encode(prefix)}&start-after=${encode(names.at(-1) ?? after)}`;
+      const xml = bodyOf(await this.#send('GET', query));
+      if (!xml.includes('</ListBucketResult>'))
+        throw new RemoteError('failed', 'the endpoint does not answer like S3');
+      // The names of a flow's files have no characters that XML escapes.
+      const page = Array.from(xml.matchAll(/<Key>[^<]*\/([^</]+)<\/Key>/g), match => match[1]);
+      names.push(...page);
+      if (page.length === 0 || element(xml, 'IsTruncated') !== 'true') return names;
+    }
+  }
+
+  async read(name: string): Promise<string | null> {
+    const response = await this.#send('GET', this.#pathOf(name));
+    return response.status === 404 ? null : bodyOf(response);
+  }
+
+  async write(name: string, content: Uint8Array): Promise<void> {
+    bodyOf(await this.#send('PUT', this.#pathOf(name), content));
+  }
+
+  close(): void {
+    this.#client.close();
+  }
+
+  #pathOf(name: string): string {
+    return (this.#keyPrefix + name).split('/').map(encodeURIComponent).join('/');
+  }
+
+  async #send(
+    method: string,
+    path: string,
+    body: Uint8Array = new Uint8Array(0),
+  ): Promise<HttpResponse> {
+    const { url, headers } = await new AwsV4Signer({
+      ...this.#credentials,
+      service: 's3',
+      region: this.#region,
+      method,
+      url: `${this.#bucketUrl}/${path}`,
+      headers: {
+        'X-Amz-Content-Sha256': createHash('sha256').update(body).digest('hex'),
+        // A bucket with Object Lock needs a checksum, and every S3 server knows this one.
+        ...(method === 'PUT' && { 'Content-MD5': createHash('md5').update(body).digest('base64') }),
+      },
+    }).sign();
+    return this.#client
+      .send({ method, path: url.pathname + url.search, headers: Object.fromEntries(headers), body })
+      .catch(error => Promise.reject(toRemoteError(error)));
+  }
+}
+
+/** Returns the HTTP address of the bucket in an `s3:` URL. */
+export function bucketUrl({ host: bucket, searchParams }: URL, region: string): string {
+  const endpoint = searchParams.get('endpoint');
+  if (endpoint !== null) return `${endpoint.replace(/\/$/, '')}/${bucket}`;
+  const host = `s3.${region}.amazonaws.com`;
+  // Amazon's certificate does not cover a bucket name with dots as part of the host.
+  return bucket.includes('.') ? `https://${host}/${bucket}` : `https://${bucket}.${host}`;
+}
+
+function credentialsOf({ username, password }: RemoteConfig): Credentials {
+  const { AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN } = process.env;
+  const [accessKeyId, secretAccessKey, sessionToken] =
+    username || password
+      ? [username, password]
+      : [AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN];
+  if (accessKeyId && secretAccessKey) return { accessKeyId, secretAccessKey, sessionToken };
+  throw new RemoteError(
+    'failed',
+    'S3 needs username and passwordFile, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
+  );
+}
+
+/** Returns the body of a successful response; otherwise throws the error that S3 reports. */
+function bodyOf({ status, body }: HttpResponse): string {
+  const text = body.toString();
+  if (status >= 200 && status < 300) return text;
+  const code = element(text, 'Code');
+  const isTemporary =
+    status >= 500 || [408, 409, 429].includes(status) || code === 'RequestTimeout';
+  const parts = [`HTTP ${status}`, code, element(text, 'Message')];
+  throw new RemoteError(isTemporary ? 'down' : 'failed', parts.filter(Boolean).join(': '));
+}
+
+function element(xml: string, name: string): string | undefined {
+  return new RegExp(`<${name}>([^<]{0,300})`).exec(xml)?.[1];
+}

@@ -1,0 +1,24 @@
+/** An S3 bucket as a target: `s3://BUCKET/PREFIX`. A place is a folder below the prefix. */
+import { needing } from '../connecting.ts';
+import type { RemoteKind } from '../remote.ts';
+import { checkUrl, plainName, type UrlOption } from '../url-options.ts';
+import { fileOptions, folderFault, openFileTarget } from './file-target.ts';
+
+const endpoint: UrlOption = {
+  expected: 'an http or https URL without credentials',
+  accepts: value => /^https?:\/\/[^@?#]+$/.test(value) && URL.canParse(value),
+};
+
+export const s3Kind: RemoteKind = {
+  schemes: ['s3'],
+  urlFault(url) {
+    if (!/^[\w.-]+$/.test(url.host))
+      return 'expected s3://BUCKET; name a server with ?endpoint=URL';
+    return checkUrl(url, { ...fileOptions, region: plainName, endpoint });
+  },
+  fault: folderFault,
+  async openTarget(remote, place, flow) {
+    const { S3Folder } = await needing('aws4fetch', import('./s3-folder.ts'));
+    return openFileTarget(new S3Folder(remote, place, flow.clock), remote.urls[0], flow);
+  },
+};

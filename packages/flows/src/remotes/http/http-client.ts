@@ -1,0 +1,99 @@
+/** Sends HTTP requests to one server over persistent connections. It follows no redirects. */
+import * as http from 'node:http';
+import * as https from 'node:https';
+import type { Clock } from '@godwit/runtime';
+import { securedUrl } from '../connecting.ts';
+import type { RemoteConfig } from '../remote.ts';
+import { RemoteError } from '../remote-error.ts';
+import { withTimeout } from '../waiting.ts';
+
+/** A longer response is cut off. */
+const responseBytesMax = 2 * 1024 ** 2;
+/** A body is written in pieces of this size, so that a slow upload does not count as silence. */
+const pieceBytes = 64 * 1024;
+
+export interface HttpRequest {
+  readonly method: string;
+  /** Path and query, sent exactly as given. */
+  readonly path: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: Uint8Array;
+}
+
+export interface HttpResponse {
+  readonly status: number;
+  readonly headers: http.IncomingHttpHeaders;
+  readonly body: Buffer;
+}
+
+export class HttpClient {
+  readonly #origin: string;
+  readonly #protocol: typeof http | typeof https;
+  readonly #agent: http.Agent;
+  readonly #clock: Clock;
+  #isClosed = false;
+
+  constructor(address: URL, tls: RemoteConfig['tls'], clock: Clock) {
+    const url = securedUrl({ tls }, address);
+    this.#origin = url.origin;
+    this.#protocol = url.protocol === 'https:' ? https : http;
+    // The timeout closes idle connections before a firewall forgets them.
+    this.#agent = new this.#protocol.Agent({ ...tls, keepAlive: true, timeout: 30_000 });
+    this.#clock = clock;
+  }
+
+  async send({ body, ...options }: HttpRequest): Promise<HttpResponse> {
+    const headers = { 'User-Agent': 'Godwit', ...options.headers, 'Content-Length': body.length };
+    while (!this.#isClosed) {
+      const request = this.#protocol.request(this.#origin, {
+        ...options,
+        headers,
+        agent: this.#agent,
+      });
+      try {
+        return await withTimeout(this.#clock, onProgress => exchange(request, body, onProgress));
+      } catch (error) {
+        request.destroy();
+        // The server may have closed an idle connection just as it was used again.
+        if (!(request.reusedSocket && isReset(error))) throw error;
+      }
+    }
+    throw new RemoteError('down', 'the connection was closed');
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#agent.destroy();
+  }
+}
+
+/** Whether the server closed the connection instead of answering. */
+export function isReset(error: unknown): boolean {
+  const { code } = error as NodeJS.ErrnoException;
+  return code === 'ECONNRESET' || code === 'EPIPE';
+}
+
+async function exchange(
+  request: http.ClientRequest,
+  body: Uint8Array,
+  onProgress: () => void,
+): Promise<HttpResponse> {
+  const writeFrom = (start: number): void => {
+    const end = start + pieceBytes;
+    onProgress();
+    if (end >= body.length) request.end(body.subarray(start));
+    else request.write(body.subarray(start, end), error => error ?? writeFrom(end));
+  };
+  const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
+    request.on('response', resolve).on('error', reject);
+    writeFrom(0);
+  });
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of response) {
+    chunks.push(chunk);
+    bytes += chunk.length;
+    if (bytes > responseBytesMax) break;
+  }
+  return { status: response.statusCode!, headers: response.headers, body: Buffer.concat(chunks) };
+}

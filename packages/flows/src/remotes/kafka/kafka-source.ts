@@ -1,0 +1,109 @@
+/** Consumes a Kafka topic in a consumer group. Offsets are committed only by `done`. */
+import { Consumer, type GroupPartitionsAssigner, type Message } from '@platformatic/kafka';
+import { flowId } from '../connecting.ts';
+import { textOf, toProperties } from '../record-encoding.ts';
+import type { FlowContext, RemoteConfig, Source } from '../remote.ts';
+import { RemoteError } from '../remote-error.ts';
+import { type Received, SourceBuffer } from '../source-buffer.ts';
+import { closeBriefly, withTimeout } from '../waiting.ts';
+import { kafkaError, kafkaOptions } from './kafka-connection.ts';
+
+const empty = new Uint8Array(0);
+
+export async function openKafkaSource(
+  remote: RemoteConfig,
+  topic: string,
+  flow: FlowContext,
+): Promise<Source> {
+  const consumer = new Consumer({
+    ...kafkaOptions(remote, flow),
+    groupId: remote.urls[0].searchParams.get('group') ?? flowId(flow),
+    // A static member gets its partitions back after a crash without waiting for a timeout.
+    groupInstanceId: flowId(flow),
+    sessionTimeout: 20_000,
+    rebalanceTimeout: 25_000,
+    partitionAssigner: assignBySubscription,
+    autocommit: false,
+    maxBytes: 1024 ** 2,
+    maxWaitTime: 500,
+    highWaterMark: 16,
+  });
+  const buffer = new SourceBuffer<Received<Message>>(flow.clock);
+  const fail = (error: unknown): void => buffer.fail(kafkaError(error));
+  const close = (): Promise<void> => {
+    buffer.close();
+    return closeBriefly(flow.clock, Promise.resolve(consumer.close(true)));
+  };
+  const countPartitions = async (): Promise<number> => {
+    const { topics } = await consumer.metadata({ topics: [topic], forceUpdate: true });
+    return topics.get(topic)!.partitionsCount;
+  };
+  consumer.on('error', fail);
+  try {
+    const partitions = await withTimeout(flow.clock, countPartitions);
+    const stream = await withTimeout(flow.clock, () =>
+      consumer.consume({ topics: [topic], mode: 'committed', fallbackMode: 'earliest' }),
+    );
+    // The library does not notice new partitions. Leaving and joining makes the group assign them.
+    const checkPartitions = async (): Promise<void> => {
+      const count = await countPartitions();
+      if (count !== partitions)
+        throw new RemoteError(
+          'down',
+          `${topic} has ${count} partitions now; joining the group again`,
+        );
+    };
+    stream.on('error', fail);
+    buffer.fill(stream, toRecord).catch(fail);
+    buffer.keepPinging(checkPartitions).catch(fail);
+  } catch (error) {
+    await close();
+    throw kafkaError(error);
+  }
+  return {
+    read: () => buffer.read(),
+    async done(records: readonly Received<Message>[]) {
+      const latest = new Map(records.map(({ message }) => [message.partition, message]));
+      const offsets = [...latest.values()].map(({ partition, offset, leaderEpoch }) => ({
+        topic,
+        partition,
+        offset: offset + 1n,
+        leaderEpoch,
+      }));
+      await withTimeout(flow.clock, () => consumer.commit({ offsets })).catch(error =>
+        Promise.reject(kafkaError(error)),
+      );
+    },
+    close,
+  };
+}
+
+/**
+ * Deals each topic's partitions to the members that read it. The library's round robin deals only the
+ * topics of the group's leader, and to all members.
+ */
+const assignBySubscription: GroupPartitionsAssigner = (_leader, members, _topics, metadata) => {
+  const result = [...members.keys()].sort().map(memberId => ({ memberId, assignments: new Map() }));
+  for (const [topic, { partitionsCount }] of metadata.topics) {
+    const readers = result.filter(({ memberId }) => members.get(memberId)!.topics?.includes(topic));
+    const all = Array.from({ length: partitionsCount }, (_, partition) => partition);
+    for (const [turn, { assignments }] of readers.entries()) {
+      const partitions = all.filter(partition => partition % readers.length === turn);
+      if (partitions.length > 0) assignments.set(topic, { topic, partitions });
+    }
+  }
+  return result;
+};
+
+/** The key becomes the topic, because a target makes the topic the key. */
+function toRecord(message: Message): Received<Message> {
+  return {
+    topic: textOf(message.key ?? empty) || message.topic,
+    payload: message.value ?? empty,
+    retain: false,
+    properties: toProperties(
+      message.headerEntries.map(([name, value]) => [textOf(name ?? empty), textOf(value ?? empty)]),
+    ),
+    message,
+  };
+}

@@ -1,0 +1,99 @@
+/** Subscribes at another MQTT broker, in a session that outlives the connection. */
+import type { Message, SubscribeInit, Subscription } from '@godwit/client';
+import { connectInTurn } from '../connecting.ts';
+import type { FlowContext, RemoteConfig, Source } from '../remote.ts';
+import { type Received, SourceBuffer } from '../source-buffer.ts';
+import { withTimeout } from '../waiting.ts';
+import { MqttConnection, mqttError } from './mqtt-connection.ts';
+
+export function openMqttSource(
+  remote: RemoteConfig,
+  filter: string,
+  flow: FlowContext,
+): Promise<Source> {
+  return connectInTurn(remote.urls, async url => {
+    const keepsSession = url.searchParams.get('cleanSession') !== 'true';
+    const connection = new MqttConnection(remote, url, flow, keepsSession);
+    try {
+      const subscription = await withTimeout(flow.clock, () => subscribe(connection, filter, flow));
+      return sourceOf(connection, subscription, flow);
+    } catch (error) {
+      await connection.close();
+      throw mqttError(error);
+    }
+  });
+}
+
+export async function endMqttSession(remote: RemoteConfig, flow: FlowContext): Promise<void> {
+  const connection = await connectInTurn(remote.urls, url =>
+    new MqttConnection(remote, url, flow, false).ready(),
+  );
+  await connection.close();
+}
+
+async function subscribe(
+  connection: MqttConnection,
+  filter: string,
+  { previousPlace }: FlowContext,
+): Promise<Subscription> {
+  const { client, qos } = connection;
+  const options: SubscribeInit =
+    client.protocolVersion === 5
+      ? { noLocal: !filter.startsWith('$share/'), retainAsPublished: true, retainHandling: 1 }
+      : {};
+  // The session's queued messages follow CONNACK at once, so the subscription must exist by then.
+  const [, subscription] = await Promise.all([
+    connection.ready(),
+    client.subscribe(filter, { ...options, qos, ack: 'manual' }),
+  ]);
+  if (previousPlace !== undefined && previousPlace !== filter)
+    await client.unsubscribe(previousPlace);
+  return subscription;
+}
+
+function sourceOf(
+  connection: MqttConnection,
+  subscription: Subscription,
+  flow: FlowContext,
+): Source {
+  const buffer = new SourceBuffer<Received<Message>>(flow.clock);
+  const { client } = connection;
+  // MQTT 3 sets the retain flag only on the stored values that each SUBSCRIBE brings, so passing the
+  // flag on would keep those values for ever. A session that goes on has had them already.
+  const hasHadRetained = client.server?.sessionPresent === true && flow.previousPlace === undefined;
+  const convert = (message: Message): Received<Message> | null => {
+    if (client.protocolVersion === 5 || !message.retain) return toRecord(message);
+    if (!hasHadRetained) return { ...toRecord(message), retain: false };
+    message.ack();
+    return null;
+  };
+  buffer
+    .fill(subscription, convert, isFull => connection.setPaused(isFull))
+    .catch(error => buffer.fail(mqttError(error)));
+  let dropped = 0;
+  return {
+    read: () => buffer.read(),
+    async done(records: readonly Received<Message>[]) {
+      for (const { message } of records) message.ack();
+      if (subscription.dropped > dropped) flow.onDropped?.(subscription.dropped - dropped);
+      dropped = subscription.dropped;
+    },
+    close() {
+      buffer.close();
+      return connection.close();
+    },
+  };
+}
+
+function toRecord(message: Message): Received<Message> {
+  const { topic, payload, retain, expiryMs } = message;
+  const properties = {
+    payloadFormatIndicator: message.payloadFormatIndicator,
+    messageExpiryInterval: expiryMs === undefined ? undefined : expiryMs / 1000,
+    contentType: message.contentType,
+    responseTopic: message.responseTopic,
+    correlationData: message.correlationData,
+    userProperties: [...message.userProperties],
+  };
+  return { topic, payload, retain, properties, message };
+}

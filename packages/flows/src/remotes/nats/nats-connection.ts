@@ -1,0 +1,71 @@
+/** One connection to NATS with JetStream, and the classification of its errors. */
+import { type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
+import { type ConnectionOptions, connect, type NatsConnection } from '@nats-io/transport-node';
+import { addressOf, connectInTurn, flowId, hasTlsFiles } from '../connecting.ts';
+import type { FlowContext, RemoteConfig } from '../remote.ts';
+import { RemoteError, toRemoteError } from '../remote-error.ts';
+import { closeBriefly, silenceMsMax } from '../waiting.ts';
+
+export interface JetStreamConnection {
+  readonly client: NatsConnection;
+  readonly manager: JetStreamManager;
+  /** Returns the names of the streams that store subjects that match `subject`. */
+  streamsOf(subject: string): Promise<string[]>;
+  close(): Promise<void>;
+}
+
+export function connectNats(remote: RemoteConfig, flow: FlowContext): Promise<JetStreamConnection> {
+  return connectInTurn(remote.urls, async url => {
+    const { host, port } = addressOf(url, 4222);
+    const needsTls = url.searchParams.get('tls') === 'true' || hasTlsFiles(remote);
+    const tls = { ...remote.tls, host };
+    const client = await connect({
+      servers: `${url.hostname}:${port}`,
+      name: flowId(flow),
+      reconnect: false,
+      // The library's own lookup would bypass the system's hosts file and search domains.
+      resolve: false,
+      pingInterval: 10_000,
+      noAsyncTraces: true,
+      ...credentialsOf(remote),
+      ...(needsTls && { tls }),
+    }).catch(error => Promise.reject(natsError(error)));
+    const domain = url.searchParams.get('domain') ?? undefined;
+    const manager = await jetstreamManager(client, {
+      domain,
+      timeout: silenceMsMax,
+      checkAPI: false,
+    });
+    let isClosing = false;
+    void client.closed().then(error => {
+      if (!isClosing) flow.onLost?.(natsError(error ?? 'the server closed the connection'));
+    });
+    return {
+      client,
+      manager,
+      streamsOf: subject => manager.streams.names(subject).next(),
+      close() {
+        isClosing = true;
+        return closeBriefly(flow.clock, client.close());
+      },
+    };
+  });
+}
+
+function credentialsOf({ username, password }: RemoteConfig): ConnectionOptions {
+  return username === undefined ? { token: password } : { user: username, pass: password };
+}
+
+export function natsError(cause: unknown): RemoteError {
+  if (cause instanceof Error && cause.name === 'JetStreamNotEnabled') {
+    return new RemoteError('down', 'JetStream is not enabled or not ready');
+  }
+  const error = toRemoteError(cause);
+  return /(authorization|permissions) violation/i.test(error.message)
+    ? new RemoteError('failed', error.message)
+    : error;
+}
+
+export function noStream(subject: string): RemoteError {
+  return new RemoteError('failed', `no JetStream stream stores the subject ${subject}`);
+}

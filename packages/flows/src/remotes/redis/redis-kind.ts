@@ -1,0 +1,37 @@
+/** Redis as a remote. A place is `stream/NAME`, `hash/NAME` or `channel/NAME`. */
+import { needing } from '../connecting.ts';
+import type { RemoteKind } from '../remote.ts';
+import { checkUrl, dottedName, wholeNumber } from '../url-options.ts';
+
+const library = '@redis/client';
+
+export const redisKind: RemoteKind = {
+  schemes: ['redis', 'rediss'],
+  urlFault(url) {
+    if (!/^\/?\d*$/.test(url.pathname)) return 'the path must be the number of a database';
+    return checkUrl(url, {
+      maxLength: wholeNumber(1, 2 ** 32),
+      group: dottedName,
+      sentinel: dottedName,
+    });
+  },
+  fault(place, as) {
+    if (as === 'source') {
+      return /^(stream|channel)\/./.test(place) ? null : 'expected stream/NAME or channel/PATTERN';
+    }
+    if (/^(stream|hash)\/\{\}/.test(place)) {
+      return 'a key must start with fixed text, or a publisher could write to any key';
+    }
+    return /^(stream|hash|channel)\/./.test(place)
+      ? null
+      : 'expected stream/NAME, hash/NAME or channel/NAME';
+  },
+  replaces: place => place.startsWith('hash/'),
+  carriesProperties: (_url, place) => place.startsWith('stream/'),
+  openTarget: async (...args) =>
+    (await needing(library, import('./redis-target.ts'))).openRedisTarget(...args),
+  openSource: async (...args) =>
+    (await needing(library, import('./redis-source.ts'))).openRedisSource(...args),
+  removeSource: async (...args) =>
+    (await needing(library, import('./redis-source.ts'))).removeRedisGroup(...args),
+};

@@ -1,0 +1,145 @@
+/**
+ * Writes to a Redis stream, hash or channel. One constant script stores a batch together with the
+ * flow's position. The records are packed into one argument, which saves most of the client's work.
+ */
+import { flowId } from '../connecting.ts';
+import {
+  encodeProperties,
+  formatPosition,
+  isDeletion,
+  parsePosition,
+  positionMismatch,
+} from '../record-encoding.ts';
+import type { FlowContext, FlowRecord, Refusal, RemoteConfig, Target } from '../remote.ts';
+import { RemoteError } from '../remote-error.ts';
+import { connectRedis, splitPlace } from './redis-connection.ts';
+
+/** Redis cannot roll a script back, so every check comes before the first write. */
+const script = `
+local kind, after, upTo, maxLength, batch = unpack(ARGV)
+if (redis.call('GET', KEYS[1]) or '') ~= after then return 'mismatch' end
+local wrong = {}
+for i = 2, #KEYS do
+  local found = redis.call('TYPE', KEYS[i]).ok
+  if found ~= 'none' and found ~= kind then wrong[#wrong + 1] = {KEYS[i], found} end
+end
+if #wrong > 0 then return wrong end
+local offset = 1
+while offset <= #batch do
+  local index, deletes, name, properties, payload
+  index, deletes, name, properties, payload, offset = struct.unpack('<I4BI4c0I4c0I4c0', batch, offset)
+  local key = KEYS[index]
+  if kind == 'channel' then redis.call('PUBLISH', name, payload)
+  elseif kind == 'stream' then
+    redis.call('XADD', key, '*', 'topic', name, 'payload', payload, 'properties', properties)
+  elseif deletes == 1 then redis.call('HDEL', key, name)
+  else redis.call('HSET', key, name, payload) end
+end
+redis.call('SET', KEYS[1], upTo)
+if kind == 'stream' and maxLength ~= '' then
+  for i = 2, #KEYS do redis.call('XTRIM', KEYS[i], 'MAXLEN', maxLength) end
+end
+return 'stored'`;
+
+/** The key's index, the deletion flag and three lengths. */
+const recordOverheadBytes = 17;
+
+export function openRedisTarget(
+  remote: RemoteConfig,
+  place: string,
+  flow: FlowContext,
+): Promise<Target> {
+  const [type, name] = splitPlace(place);
+  // The braces put the position into the same slot of a Redis Cluster as the key.
+  const positionKey = `{${name.replaceAll('{}', '')}}:${flowId(flow)}`;
+  const maxLength = remote.urls[0].searchParams.get('maxLength') ?? '';
+  return connectRedis<Target>(remote, flow, async ({ command, close }) => {
+    // This write fails on a read-only replica, so the next server is tried.
+    await command('SET', positionKey, '', 'NX');
+    const hash = await command<Buffer>('SCRIPT', 'LOAD', script);
+    /** Stores nothing if it returns refusals. */
+    const store = async (
+      records: readonly FlowRecord[],
+      positions: string[],
+    ): Promise<Refusal[]> => {
+      const keys = [positionKey];
+      const batch = pack(type, records, keys);
+      const args = [type, ...positions, maxLength, batch];
+      const result = await command<Buffer | Buffer[][]>(
+        'EVALSHA',
+        hash,
+        String(keys.length),
+        ...keys,
+        ...args,
+      );
+      if (String(result) === 'mismatch') throw positionMismatch();
+      if (!Array.isArray(result)) return [];
+      const types = new Map(result.map(([key, found]) => [`${type}/${key}`, found]));
+      return records
+        .filter(({ place }) => types.has(place.toWellFormed()))
+        .map(record => ({
+          record,
+          reason: `WRONGTYPE: the key holds a ${types.get(record.place.toWellFormed())}, not a ${type}`,
+        }));
+    };
+    return {
+      position: async () => parsePosition(String((await command('GET', positionKey)) ?? '')),
+      async write(records, after, upTo, review) {
+        const positions = [after, upTo].map(formatPosition);
+        let refusals = await store(records, positions);
+        if (refusals.length > 0 && review !== undefined && name.includes('{}')) {
+          await review(refusals);
+          const refused = new Set(refusals.map(({ record }) => record));
+          refusals = await store(
+            records.filter(record => !refused.has(record)),
+            positions,
+          );
+        }
+        if (refusals.length === 0) return [];
+        // If the key is fixed, no record is to blame and all of them wait.
+        throw new RemoteError(name.includes('{}') ? 'refused' : 'failed', refusals[0].reason);
+      },
+      close,
+    };
+  });
+}
+
+/** Packs the records for the script, and appends the keys that they go to to `keys`. */
+function pack(type: string, records: readonly FlowRecord[], keys: string[]): Buffer {
+  const names = records.map(record => nameOf(type, record));
+  const properties = records.map(record =>
+    type === 'stream' ? encodeProperties(record.properties) : '',
+  );
+  const bytesMax = records.reduce(
+    (sum, { payload }, at) =>
+      sum + recordOverheadBytes + 3 * names[at].length + properties[at].length + payload.length,
+    0,
+  );
+  const batch = Buffer.allocUnsafe(bytesMax);
+  const keyIndexes = new Map<string, number>();
+  let offset = 0;
+  records.forEach((record, at) => {
+    const { place, payload } = record;
+    if (type !== 'channel' && !keyIndexes.has(place))
+      keyIndexes.set(place, keys.push(splitPlace(place)[1]));
+    offset = batch.writeUInt32LE(keyIndexes.get(place) ?? 0, offset);
+    offset = batch.writeUInt8(isDeletion(record) ? 1 : 0, offset);
+    offset = writeText(batch, names[at], offset);
+    offset = writeText(batch, properties[at], offset);
+    offset = batch.writeUInt32LE(payload.length, offset);
+    batch.set(payload, offset);
+    offset += payload.length;
+  });
+  return batch.subarray(0, offset);
+}
+
+/** Returns the topic of a stream entry, the field of a hash, or the name of a channel. */
+function nameOf(type: string, record: FlowRecord): string {
+  if (type === 'stream') return record.topic;
+  return type === 'hash' ? record.key : splitPlace(record.place)[1];
+}
+
+function writeText(batch: Buffer, text: string, offset: number): number {
+  const length = text === '' ? 0 : batch.write(text, offset + 4);
+  return batch.writeUInt32LE(length, offset) + length;
+}

@@ -1,0 +1,337 @@
+/** MySQL or MariaDB as the database of a table target. */
+import { connect, type Socket } from 'node:net';
+import { sleep } from '@godwit/runtime';
+import {
+  type Connection,
+  type ConnectionOptions,
+  createConnection,
+  escape as literal,
+  type QueryError,
+  type ResultSetHeader,
+} from 'mysql2';
+import { addressOf, connectInTurn, flowId } from '../connecting.ts';
+import type { Blame, FlowContext, Refusal, RemoteConfig, Target } from '../remote.ts';
+import { RemoteError, toRemoteError } from '../remote-error.ts';
+import { closeBriefly, withTimeout } from '../waiting.ts';
+import { type MysqlColumn, MysqlTable, quote, type Tuple, tableName } from './mysql-table.ts';
+import { parseTablePlace, type Row, type TablePlace } from './table-rows.ts';
+import { connectBySslMode, type Database, lockWaitSeconds, TableTarget } from './table-target.ts';
+
+const duplicateKey = 1062;
+const tooManyRows = 1242;
+const noSuchTable = 1146;
+/** Errors of locks, the transaction, a read-only server and the server's resources. */
+const outageErrors = new Set([
+  1021, 1030, 1037, 1038, 1041, 1114, 1180, 1205, 1206, 1213, 1290, 1317, 1792, 1836, 1927, 1969,
+  3024,
+]);
+const outageStates = /^(08|25|40|70)/;
+/** Errors that name a row as their cause without saying so in their SQL state. */
+const rowErrors = new Set([1265, 1364, 1366, 1369, 1644, 3819, tooManyRows]);
+/** So many rows are tried together after a failure. */
+const partRows = 12;
+const pingIntervalMs = 20_000;
+/** Room in a statement for all but its rows. */
+const statementOverheadBytes = 256 * 1024;
+
+/**
+ * Strict mode makes an error of a value that would be cut to fit. The server ends a connection that
+ * has missed its pings, because a cut line could otherwise keep the position locked for hours.
+ */
+const sessionSettings = `set sql_mode = 'STRICT_ALL_TABLES,NO_ZERO_DATE,NO_ZERO_IN_DATE,NO_ENGINE_SUBSTITUTION',
+  time_zone = '+00:00', autocommit = 1, wait_timeout = ${(3 * pingIntervalMs) / 1000},
+  lock_wait_timeout = ${lockWaitSeconds}, innodb_lock_wait_timeout = ${lockWaitSeconds}`;
+
+type Result = Record<string, string>[];
+
+export function openMysqlTarget(
+  remote: RemoteConfig,
+  text: string,
+  flow: FlowContext,
+): Promise<Target> {
+  const place = parseTablePlace(text)!;
+  return connectInTurn(remote.urls, url =>
+    connectBySslMode(
+      remote,
+      url,
+      // MySQL's default authentication needs TLS, and its own client prefers it too.
+      'prefer',
+      tls => {
+        const options = {
+          ...addressOf(url, 3306),
+          user: remote.username,
+          password: remote.password,
+          database: decodeURIComponent(url.pathname.slice(1)),
+          ssl: tls === null ? undefined : { ...tls, verifyIdentity: tls.rejectUnauthorized },
+        };
+        const database = new Mysql(options, place, flow);
+        return TableTarget.open(database, place, flow, () => database.prepare());
+      },
+      ({ message }) => message.includes('does not support secure'),
+    ),
+  );
+}
+
+class Mysql implements Database {
+  readonly #socket: Socket;
+  readonly #connection: Connection;
+  readonly #place: TablePlace;
+  readonly #flow: FlowContext;
+  readonly #closing = new AbortController();
+  #table!: MysqlTable;
+  #statementBytesMax = 0;
+  #isOpen = false;
+
+  constructor(
+    options: ConnectionOptions & { host: string; port: number },
+    place: TablePlace,
+    flow: FlowContext,
+  ) {
+    this.#place = place;
+    this.#flow = flow;
+    this.#socket = connect({ host: options.host, port: options.port, noDelay: true });
+    // The library names no host to TLS for an IP address, and Node would then verify "localhost".
+    Object.assign(this.#socket, { _host: options.host });
+    this.#connection = createConnection({
+      ...options,
+      stream: this.#socket,
+      charset: 'utf8mb4_general_ci',
+      connectTimeout: 0,
+      // A server must not be able to ask for a file of this machine.
+      flags: ['-LOCAL_FILES'],
+    });
+    this.#connection.on('error', error => this.#lose(error));
+  }
+
+  async prepare(): Promise<void> {
+    await this.#query(sessionSettings);
+    const [{ bytes }] = await this.#query('select @@max_allowed_packet as bytes');
+    this.#statementBytesMax = Math.max(Number(bytes) - statementOverheadBytes, Number(bytes) / 2);
+    // This write fails on a read-only server, so the next server is tried.
+    const insert = `insert into godwit_flows values (${this.#id}, '') on duplicate key update flow = flow`;
+    await this.#query(insert).catch(async (error: QueryError) => {
+      if (error.errno !== noSuchTable) throw error;
+      await this.#query(
+        'create table if not exists godwit_flows (flow varchar(100) primary key, position varchar(100) not null) engine = InnoDB',
+      );
+      await this.#query(insert);
+    });
+    this.#isOpen = true;
+    this.#keepPinging().catch(error => this.#lose(error));
+  }
+
+  async readColumns(): Promise<MysqlColumn[]> {
+    const table = tableName(this.#place);
+    const [shown] = await this.#query(`show create table ${table}`);
+    const definition = shown['Create Table'] ?? '';
+    const engine = /^\) ENGINE=(MyISAM|Aria|MEMORY|CSV|ARCHIVE|MRG_MyISAM|BLACKHOLE)\b/im.exec(
+      definition,
+    )?.[1];
+    if (engine !== undefined) {
+      throw new RemoteError(
+        'failed',
+        `${table} uses ${engine}, which has no transactions; use InnoDB`,
+      );
+    }
+    if (this.#place.keyColumns.length > 0) await this.#checkKey(table);
+    const columns = (await this.#query(`show full columns from ${table}`)).map(
+      ({ Field, Type, Extra, Privileges }) => ({
+        name: Field,
+        type: String(Type),
+        isInteger: /^(tiny|small|medium|big)?int/.test(Type),
+        isSerial: Extra.includes('auto_increment'),
+        isWritable: Privileges.includes('insert') && !/(VIRTUAL|STORED) GENERATED/.test(Extra),
+        // MariaDB's JSON is text with a check.
+        isJson: Type === 'json' || definition.includes(`json_valid(${quote(Field)})`),
+      }),
+    );
+    this.#table = new MysqlTable(this.#place, columns, this.#flow.options ?? {});
+    return columns;
+  }
+
+  async transaction<T>(work: () => Promise<T>): Promise<T> {
+    try {
+      await this.#query('begin');
+      const result = await work();
+      await this.#query('commit');
+      return result;
+    } catch (error) {
+      if (!this.#socket.destroyed) await this.#query('rollback').catch(() => {});
+      throw error;
+    }
+  }
+
+  async readPosition(): Promise<string> {
+    return (
+      (
+        await this.#query(`select position from godwit_flows where flow = ${this.#id} for update`)
+      )[0]?.position ?? ''
+    );
+  }
+
+  async movePosition(from: string, to: string): Promise<boolean> {
+    const sql = `update godwit_flows set position = ${literal(to)} where flow = ${this.#id} and position = ${literal(from)}`;
+    return (await this.#query<ResultSetHeader>(sql)).affectedRows > 0;
+  }
+
+  async writeAll(rows: readonly Row[]): Promise<void> {
+    const { tuples, refusals } = this.#table.tuples(rows, this.#statementBytesMax);
+    if (refusals.length > 0) throw new RemoteError('refused', refusals[0].reason);
+    for (let at = 0; at < tuples.length; ) {
+      const part = this.#part(tuples, at, Infinity);
+      await this.#query(this.#table.statement(part));
+      at += part.length;
+    }
+  }
+
+  /** A statement that fails is undone alone, so the rows of a failed part are tried in halves. */
+  async writeSome(rows: readonly Row[]): Promise<Refusal[]> {
+    const { tuples, refusals } = this.#table.tuples(rows, this.#statementBytesMax);
+    let size = tuples.length;
+    /** A row before this index is known to fail. */
+    let failsBefore = 0;
+    let lastRefused = -2;
+    for (let at = 0; at < tuples.length; ) {
+      const part = this.#part(tuples, at, size);
+      const error = await this.#query(this.#table.statement(part)).then(
+        () => null,
+        (cause: QueryError) => (this.mayBlameRow(cause) ? cause : Promise.reject(cause)),
+      );
+      if (error === null) {
+        at += part.length;
+        size =
+          failsBefore > at
+            ? Math.min(partRows, Math.ceil((failsBefore - at) / 2))
+            : Math.max(partRows, Math.ceil(size * 1.25));
+      } else if (part.length > 1) {
+        failsBefore = at + part.length;
+        size = Math.min(partRows, part.length >> 1);
+      } else {
+        refusals.push({
+          record: part[0].row.record,
+          reason: reasonOf(error),
+          blames: blameOf(error),
+        });
+        size = lastRefused === at - 1 ? 1 : partRows;
+        [lastRefused, failsBefore] = [at, 0];
+        at += 1;
+      }
+    }
+    return refusals;
+  }
+
+  mayBlameRow(error: unknown): boolean {
+    return (
+      isAnswer(error) && !outageErrors.has(error.errno!) && !outageStates.test(error.sqlState!)
+    );
+  }
+
+  toRemoteError(error: unknown, messageCount: number): RemoteError {
+    if (!isAnswer(error)) {
+      const { message } = error as Error;
+      if (message.includes('RSA public key')) {
+        return new RemoteError('failed', "the user's authentication method needs TLS; see sslmode");
+      }
+      const isTls =
+        (error as QueryError).code === 'HANDSHAKE_SSL_ERROR' && /certificate/i.test(message);
+      return isTls ? new RemoteError('failed', message) : toRemoteError(error);
+    }
+    if (messageCount > 0 && this.mayBlameRow(error) && blameOf(error) !== 'either') {
+      return new RemoteError('refused', reasonOf(error));
+    }
+    return new RemoteError(
+      /^(28|3D|42)/.test(error.sqlState!) ? 'failed' : 'down',
+      reasonOf(error),
+    );
+  }
+
+  async close(): Promise<void> {
+    const wasOpen = this.#isOpen;
+    this.#isOpen = false;
+    this.#closing.abort();
+    if (wasOpen && !this.#socket.destroyed) {
+      await closeBriefly(this.#flow.clock, new Promise(resolve => this.#connection.end(resolve)));
+    }
+    this.#socket.destroy();
+  }
+
+  get #id(): string {
+    return literal(flowId(this.#flow));
+  }
+
+  /** Up to `count` tuples from `start` on that fit one statement. */
+  #part(tuples: readonly Tuple[], start: number, count: number): Tuple[] {
+    let [end, bytes] = [start + 1, Buffer.byteLength(tuples[start].sql)];
+    for (; end < Math.min(tuples.length, start + count); end += 1) {
+      bytes += 3 * tuples[end].sql.length + 4;
+      if (
+        bytes > this.#statementBytesMax ||
+        tuples[end].row.isDeletion !== tuples[start].row.isDeletion
+      )
+        break;
+    }
+    return tuples.slice(start, end);
+  }
+
+  /** Without a unique index, the server would add rows instead of replacing them. */
+  async #checkKey(table: string): Promise<void> {
+    const wanted = this.#place.keyColumns.toSorted().join();
+    const parts = await this.#query(`show index from ${table} where Non_unique = 0`);
+    for (const index of Map.groupBy(parts, part => part.Key_name).values()) {
+      if (
+        index
+          .map(part => part.Column_name)
+          .sort()
+          .join() === wanted
+      )
+        return;
+    }
+    throw new RemoteError('failed', `${table} has no unique index on (${wanted})`);
+  }
+
+  async #keepPinging(): Promise<void> {
+    for (const { signal } = this.#closing; ; await this.#query('do 0')) {
+      await sleep(this.#flow.clock, pingIntervalMs, signal);
+      if (signal.aborted) return;
+    }
+  }
+
+  #lose(error: unknown): void {
+    if (this.#isOpen) this.#flow.onLost?.(toRemoteError(error));
+    this.#isOpen = false;
+  }
+
+  async #query<T = Result>(sql: string): Promise<T> {
+    try {
+      return await withTimeout(
+        this.#flow.clock,
+        () =>
+          new Promise<T>((resolve, reject) => {
+            this.#connection.query(sql, (error, result) =>
+              error ? reject(error) : resolve(result as T),
+            );
+          }),
+      );
+    } catch (error) {
+      // After a timeout, later queries would only wait behind this one.
+      if (!isAnswer(error)) this.#socket.destroy();
+      throw error;
+    }
+  }
+}
+
+/** Whether the error is the server's answer to a statement. */
+function isAnswer(error: unknown): error is QueryError {
+  return typeof (error as QueryError).sqlState === 'string';
+}
+
+function blameOf({ errno, sqlState = '' }: QueryError): Blame {
+  if (errno === duplicateKey) return 'repeat';
+  return rowErrors.has(errno!) || /^(22|23|44|45)/.test(sqlState) ? 'record' : 'either';
+}
+
+function reasonOf({ errno, message }: QueryError): string {
+  return errno === tooManyRows
+    ? `${message} (${errno}); the row may collide with another one in a second unique index`
+    : `${message} (${errno})`;
+}

@@ -1,0 +1,200 @@
+/**
+ * Turns rows into SQL statements for one table, without I/O. Names in the SQL come from the
+ * configuration and the database's catalog. Payloads travel unchanged in a JSON parameter, so they
+ * never become SQL and numbers keep all their digits.
+ */
+import type { TargetOptions } from '../remote.ts';
+import { type Column, exactFields, type Row, type TablePlace } from './table-rows.ts';
+
+/** A row of the result of `columnsQuery`. */
+export interface PostgresColumn extends Column {
+  /** Leaving the column out of an INSERT may give something other than NULL. */
+  readonly hasDefault: boolean;
+}
+
+/** Consecutive rows that one statement can write. */
+export interface Statement {
+  readonly rows: readonly Row[];
+  /** The rows as a JSON array. */
+  readonly json: string;
+  /** Returns the SQL. @param source an expression for `json`, or for a part of it */
+  sql(source: string): string;
+}
+
+export const columnsQuery = `
+select attname as name, format_type(atttypid, atttypmod) as type,
+  array[atttypid, typbasetype]::regtype[] && '{int2,int4,int8}' as "isInteger",
+  atthasdef or attidentity <> '' or typtype = 'd' or relkind not in ('r', 'p') as "hasDefault",
+  pg_get_serial_sequence($1::text, attname) is not null as "isSerial",
+  attgenerated = '' and attidentity <> 'a'
+    and has_column_privilege(attrelid, attnum, 'insert') as "isWritable"
+from pg_attribute join pg_type on pg_type.oid = atttypid join pg_class on pg_class.oid = attrelid
+where attrelid = $1::text::regclass and attnum > 0 and not attisdropped order by attnum`;
+
+/** The name of the table in SQL. */
+export function tableName({ names }: TablePlace): string {
+  return names.map(quote).join('.');
+}
+
+export class PostgresTable {
+  readonly #name: string;
+  readonly #keyColumns: readonly string[];
+  readonly #writable: readonly PostgresColumn[];
+  readonly #namesWithDefault: readonly string[];
+  readonly #skipsExisting: boolean;
+
+  constructor(place: TablePlace, columns: readonly PostgresColumn[], options: TargetOptions) {
+    this.#name = tableName(place);
+    this.#keyColumns = place.keyColumns;
+    this.#writable = columns.filter(
+      ({ name, isWritable }) => isWritable || place.keyColumns.includes(name),
+    );
+    this.#namesWithDefault = this.#writable
+      .filter(column => column.hasDefault)
+      .map(({ name }) => name);
+    this.#skipsExisting = options.existingRows === 'skip';
+  }
+
+  /** Keeps the last row for each key, because one statement cannot change a row twice. */
+  latest(rows: readonly Row[]): readonly Row[] {
+    if (this.#keyColumns.length === 0 || this.#skipsExisting) return rows;
+    const latest = new Map<string, Row>();
+    for (const row of rows) {
+      const fields = exactFields(row);
+      const values = this.#keyColumns.map(name => fields[name]);
+      const key = JSON.stringify(
+        values.map(value => (typeof value === 'string' ? value : JSON.stringify(value))),
+      );
+      latest.delete(key);
+      latest.set(key, row);
+    }
+    return [...latest.values()];
+  }
+
+  statements(rows: readonly Row[]): Statement[] {
+    const runs: Row[][] = [];
+    for (const row of rows) {
+      const run = runs.at(-1);
+      if (run !== undefined && this.#canShareStatement(run[0], row)) run.push(row);
+      else runs.push([row]);
+    }
+    return runs.map(run => {
+      const columns = this.#writable.filter(({ name }) =>
+        run.some(row => Object.hasOwn(row.fields, name)),
+      );
+      return {
+        rows: run,
+        json: `[${run.map(row => this.#jsonOf(row)).join()}]`,
+        sql: source =>
+          run[0].isDeletion ? this.#delete(columns, source) : this.#insert(columns, source),
+      };
+    });
+  }
+
+  /** A default applies only if the statement leaves its column out. */
+  #canShareStatement(a: Row, b: Row): boolean {
+    if (a.isDeletion || b.isDeletion) return a.isDeletion === b.isDeletion;
+    return this.#namesWithDefault.every(
+      name => Object.hasOwn(a.fields, name) === Object.hasOwn(b.fields, name),
+    );
+  }
+
+  /** A `bytea` column gets the bytes of a rule, not the letters of their base64. */
+  #jsonOf(row: Row): string {
+    const { byteFields } = row.record;
+    if (byteFields === undefined) return row.json;
+    const fields = { ...exactFields(row) };
+    for (const { name, type } of this.#writable) {
+      if (type !== 'bytea' || !byteFields.includes(name)) continue;
+      fields[name] = `\\x${Buffer.from(String(fields[name]), 'base64').toString('hex')}`;
+    }
+    return JSON.stringify(fields);
+  }
+
+  #insert(columns: readonly Column[], source: string): string {
+    const rows =
+      columns.length === 0
+        ? `select from json_array_elements(${source})`
+        : `(${columns.map(({ name }) => quote(name)).join()}) ${selectFromJson(columns, source)}`;
+    return `insert into ${this.#name} ${rows} ${this.#onConflict(columns)}`;
+  }
+
+  #onConflict(given: readonly Column[]): string {
+    const key = this.#keyColumns.length === 0 ? '' : `(${this.#keyColumns.map(quote).join()})`;
+    if (this.#skipsExisting) return `on conflict ${key} do nothing`;
+    if (key === '') return '';
+    const assignments = this.#writable
+      .filter(column => given.includes(column) || !column.isSerial)
+      .map(({ name }) => `${quote(name)} = excluded.${quote(name)}`);
+    return `on conflict ${key} do update set ${assignments.join()}`;
+  }
+
+  #delete(key: readonly Column[], source: string): string {
+    const names = key.map(({ name }) => quote(name)).join();
+    return `delete from ${this.#name} where (${names}) in (${selectFromJson(key, source)})`;
+  }
+}
+
+/**
+ * Returns a block of PL/pgSQL that runs a statement for the rows in the setting `godwit.rows`, and
+ * leaves `[ROW, CODE, MESSAGE]` for each row that fails in `godwit.refused`. It tries many rows at
+ * once and halves only a part that has failed, without a round trip for any of that.
+ * @param outageCodes a pattern for the errors that no row causes; they end the block
+ */
+export function writeSomeBlock(statement: Statement, outageCodes: RegExp): string {
+  const part = 'array_to_json(godwit_rows[godwit_at:godwit_at + godwit_size - 1])';
+  return `#variable_conflict use_column
+declare
+  godwit_rows json[] := array(select json_array_elements(current_setting('godwit.rows')::json));
+  godwit_refused json[] := '{}';
+  godwit_at int := 1;
+  godwit_size int := 8;
+  godwit_searching bool := false;
+  godwit_last int := -1;
+begin
+  while godwit_at <= cardinality(godwit_rows) loop
+    begin
+      ${statement.sql(part)};
+      godwit_at := godwit_at + godwit_size;
+      godwit_searching := godwit_searching and godwit_size > 1;
+      godwit_size := case when godwit_searching then godwit_size / 2 else godwit_size * 2 end;
+    exception when others then
+      if sqlstate ~ '${outageCodes.source}' then raise; end if;
+      godwit_searching := godwit_size > 1;
+      if godwit_searching then godwit_size := godwit_size / 2; continue; end if;
+      godwit_refused := godwit_refused || json_build_array(godwit_at - 1, sqlstate, left(sqlerrm, 500));
+      godwit_size := case when godwit_last = godwit_at - 1 then 1 else 8 end;
+      godwit_last := godwit_at;
+      godwit_at := godwit_at + 1;
+    end;
+  end loop;
+  perform set_config('godwit.refused', array_to_json(godwit_refused)::text, true);
+end`;
+}
+
+function selectFromJson(columns: readonly Column[], source: string): string {
+  const readings = columns.map(readingOf);
+  const types = columns.map(({ name }, index) => `${quote(name)} ${readings[index].from}`);
+  return `select ${readings.map(({ value }) => value).join()} from json_to_recordset(${source}) as fields(${types.join()})`;
+}
+
+/** The type that a field is read as, and the expression that makes the column's value of it. */
+function readingOf({ name, type, isInteger }: Column): { from: string; value: string } {
+  const field = quote(name);
+  // Casting through text lets 21.0 and 1e3 pass, and makes 21.5 an error.
+  if (isInteger) return { from: 'numeric', value: `trim_scale(${field})::text::${type}` };
+  if (!/^timestamp.* time zone$/.test(type)) return { from: type, value: field };
+  // PostgreSQL would drop the offset for a column without zone, and assume its own zone for one with.
+  const [pattern, converted] = type.includes('without')
+    ? [':[0-9.]+ ?[+-][0-9:]+$', `${field}::timestamptz at time zone 'UTC'`]
+    : ['^[0-9-]+([T ][0-9:.]+)?$', `${field}::timestamp at time zone 'UTC'`];
+  const needsConversion = `${field} not like '%Z' and ${field} ~ '${pattern}'`;
+  return {
+    from: 'text',
+    value: `case when ${needsConversion} then ${converted} else ${field}::${type} end`,
+  };
+}
+
+function quote(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`;
+}

@@ -1,0 +1,32 @@
+/** PostgreSQL, MySQL and MariaDB as targets. A place is `[SCHEMA.]TABLE[/COLUMN[,COLUMN…]]`. */
+import { needing } from '../connecting.ts';
+import type { RemoteKind } from '../remote.ts';
+import { checkUrl, oneOf } from '../url-options.ts';
+import { tableFault } from './table-rows.ts';
+
+const sslmode = oneOf('disable', 'prefer', 'require', 'verify-full');
+
+const table: Omit<RemoteKind, 'schemes'> = {
+  targetOptions: ['unknownFields', 'existingRows'],
+  fault: tableFault,
+  replaces: place => place.includes('/'),
+};
+
+export const postgresKind: RemoteKind = {
+  ...table,
+  schemes: ['postgres', 'postgresql'],
+  urlFault: url => checkUrl(url, { sslmode }),
+  openTarget: async (...args) =>
+    (await needing('pg', import('./postgres-target.ts'))).openPostgresTarget(...args),
+};
+
+export const mysqlKind: RemoteKind = {
+  ...table,
+  schemes: ['mysql', 'mariadb'],
+  urlFault: url =>
+    url.pathname.length > 1
+      ? checkUrl(url, { sslmode })
+      : 'expected a database, as in mysql://HOST/DATABASE',
+  openTarget: async (...args) =>
+    (await needing('mysql2', import('./mysql-target.ts'))).openMysqlTarget(...args),
+};

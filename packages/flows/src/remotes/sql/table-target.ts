@@ -1,0 +1,191 @@
+/** Writes rows to a table of any database, in one transaction with the flow's position. */
+import { isDeepStrictEqual } from 'node:util';
+import { Serializer } from '@godwit/runtime';
+import { hasTlsFiles } from '../connecting.ts';
+import { formatPosition, parsePosition, positionMismatch } from '../record-encoding.ts';
+import type {
+  FlowContext,
+  FlowRecord,
+  Position,
+  Refusal,
+  RemoteConfig,
+  Review,
+  Target,
+} from '../remote.ts';
+import { RemoteError } from '../remote-error.ts';
+import { type Column, type Row, type TablePlace, TableRows } from './table-rows.ts';
+
+/** The table's columns are read again after this time, and before a record is refused. */
+const columnsAgeMsMax = 5000;
+/** The server gives up on a lock before the flow gives up on the server, so no connection stays behind. */
+export const lockWaitSeconds = 20;
+
+/** One connection to a database, for one table. The position is a row of `godwit_flows`. */
+export interface Database {
+  /** Later writes use these columns. */
+  readColumns(): Promise<readonly Column[]>;
+  /** Commits if `work` resolves, and otherwise rolls back. */
+  transaction<T>(work: () => Promise<T>): Promise<T>;
+  /** Waits for the transaction of an earlier connection, if it is still running. */
+  readPosition(): Promise<string>;
+  /** Resolves with false if the position is not `from`. */
+  movePosition(from: string, to: string): Promise<boolean>;
+  /** Rejects if any row fails. */
+  writeAll(rows: readonly Row[]): Promise<void>;
+  /** Writes the rows that it can, and returns the others. */
+  writeSome(rows: readonly Row[]): Promise<Refusal[]>;
+  /** Whether a row may have caused the error. */
+  mayBlameRow(error: unknown): boolean;
+  toRemoteError(error: unknown, messageCount: number): RemoteError;
+  close(): Promise<void>;
+}
+
+/**
+ * Connects with or without TLS, as the URL's `sslmode` says. With `prefer` the certificate is not
+ * verified: whoever could forge it could as well claim to have no TLS.
+ * @param lacksTls whether an error says that the server has no TLS
+ */
+export async function connectBySslMode<T>(
+  remote: RemoteConfig,
+  url: URL,
+  defaultMode: 'disable' | 'prefer',
+  connect: (tls: (RemoteConfig['tls'] & { rejectUnauthorized: boolean }) | null) => Promise<T>,
+  lacksTls: (error: Error) => boolean,
+): Promise<T> {
+  const mode = hasTlsFiles(remote)
+    ? 'verify-full'
+    : (url.searchParams.get('sslmode') ?? defaultMode);
+  try {
+    return await connect(
+      mode === 'disable' ? null : { ...remote.tls, rejectUnauthorized: mode !== 'prefer' },
+    );
+  } catch (error) {
+    if (mode !== 'prefer' || !lacksTls(error as Error)) throw error;
+    return await connect(null);
+  }
+}
+
+export class TableTarget implements Target {
+  readonly #calls: Serializer = new Serializer();
+  readonly #database: Database;
+  readonly #place: TablePlace;
+  readonly #flow: FlowContext;
+  #columns: readonly Column[] = [];
+  #columnsReadAtMs = 0;
+  #rows!: TableRows;
+  /** The last write had refusals, so the next one does not try to write all rows at once. */
+  #expectsRefusals = false;
+
+  /** Closes the database if the table cannot be used. @param prepare connects */
+  static async open(
+    database: Database,
+    place: TablePlace,
+    flow: FlowContext,
+    prepare: () => Promise<void>,
+  ): Promise<Target> {
+    const target = new TableTarget(database, place, flow);
+    try {
+      await prepare();
+      await target.#readColumns();
+      return target;
+    } catch (error) {
+      await database.close();
+      throw database.toRemoteError(error, 0);
+    }
+  }
+
+  private constructor(database: Database, place: TablePlace, flow: FlowContext) {
+    this.#database = database;
+    this.#place = place;
+    this.#flow = flow;
+  }
+
+  position(): Promise<Position | null> {
+    const database = this.#database;
+    return this.#calls
+      .run(() => database.transaction(() => database.readPosition()))
+      .then(parsePosition)
+      .catch(error => Promise.reject(database.toRemoteError(error, 0)));
+  }
+
+  async write(
+    records: readonly FlowRecord[],
+    after: Position | null,
+    upTo: Position,
+    review?: Review,
+  ): Promise<[]> {
+    const database = this.#database;
+    const positions = [formatPosition(after), formatPosition(upTo)] as const;
+    const write = async (): Promise<void> => {
+      if (this.#flow.clock.monotonicMs() - this.#columnsReadAtMs > columnsAgeMsMax)
+        await this.#readColumns();
+      if (review === undefined || !this.#expectsRefusals) {
+        try {
+          return await this.#storeAll(records, positions);
+        } catch (error) {
+          const isRefusal = error instanceof RemoteError && error.kind === 'refused';
+          if (!isRefusal && !database.mayBlameRow(error)) throw error;
+          if (review === undefined) {
+            if (!(await this.#readColumns())) throw error;
+            return await this.#storeAll(records, positions);
+          }
+        }
+      }
+      await this.#readColumns();
+      await this.#storeSome(records, positions, review);
+    };
+    await this.#calls
+      .run(write)
+      .catch(error =>
+        Promise.reject(
+          database.toRemoteError(
+            error,
+            new Set(records.map(({ position }) => position.number)).size,
+          ),
+        ),
+      );
+    return [];
+  }
+
+  close(): Promise<void> {
+    return this.#database.close();
+  }
+
+  /** Returns whether the columns have changed. */
+  async #readColumns(): Promise<boolean> {
+    const previous = this.#columns;
+    this.#columns = await this.#database.readColumns();
+    this.#rows = new TableRows(this.#place, this.#columns, this.#flow.options ?? {});
+    this.#columnsReadAtMs = this.#flow.clock.monotonicMs();
+    return !isDeepStrictEqual(this.#columns, previous);
+  }
+
+  async #storeAll(
+    records: readonly FlowRecord[],
+    positions: readonly [string, string],
+  ): Promise<void> {
+    const { rows, refusals } = this.#rows.parse(records);
+    if (refusals.length > 0) throw new RemoteError('refused', refusals[0].reason);
+    await this.#withPosition(positions, () => this.#database.writeAll(rows));
+  }
+
+  #storeSome(
+    records: readonly FlowRecord[],
+    positions: readonly [string, string],
+    review: Review,
+  ): Promise<void> {
+    return this.#withPosition(positions, async () => {
+      const { rows, refusals } = this.#rows.parse(records);
+      const all = refusals.concat(await this.#database.writeSome(rows));
+      this.#expectsRefusals = all.length > 0;
+      if (all.length > 0) await review(all);
+    });
+  }
+
+  #withPosition(positions: readonly [string, string], work: () => Promise<void>): Promise<void> {
+    return this.#database.transaction(async () => {
+      if (!(await this.#database.movePosition(...positions))) throw positionMismatch();
+      await work();
+    });
+  }
+}

@@ -1,0 +1,174 @@
+/**
+ * Makes the log servers follow the list of machines: it spreads the logs over the members, and takes
+ * the vote from servers that have left. The node of the first home does this. Each step can be
+ * repeated, so that the next such node goes on where this one stopped.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type { ClusterStatus } from '@godwit/admin';
+import { type PlacedLog, type ServerCare, spreadReplicas } from '@godwit/cluster-nats';
+import type { Log } from '../../log/log.ts';
+import { withMachine, without } from './member-changes.ts';
+import type { MemberList } from './member-list.ts';
+import type { Member, Members } from './members.ts';
+import { spreadLogs } from './spread-logs.ts';
+
+/** Upper bound on the logs that are copied at a time. */
+const movesMax = 8;
+
+type Voter = Awaited<ReturnType<ServerCare['voters']>>[number];
+
+export interface ReplicaBalancerParts {
+  readonly list: Pick<MemberList, 'current' | 'change'>;
+  readonly care: Pick<ServerCare, 'logs' | 'move' | 'voters' | 'removeVoter'>;
+  readonly log: Pick<Log, 'info'>;
+  status(): Pick<ClusterStatus, 'nodes' | 'servers' | 'homes' | 'sharesToMove' | 'problems'>;
+  /** The number of homes that the cluster should have; null: the number that it has. */
+  wantedHomes(): number | null;
+}
+
+export class ReplicaBalancer {
+  readonly #parts: ReplicaBalancerParts;
+
+  constructor(parts: ReplicaBalancerParts) {
+    this.#parts = parts;
+  }
+
+  /** Says what remains to be done; null if nothing does. */
+  async progress(): Promise<string | null> {
+    const { list, care } = this.#parts;
+    const { machines, removed, holders } = list.current;
+    const joining = machines.find(({ state }) => state === 'joining');
+    if (joining !== undefined) return `waiting for ${joining.name} to start`;
+    const [logs, voters] = await Promise.all([care.logs(), care.voters()]);
+    const misplaced = logs.filter(log => log.isChanging || this.#isMisplaced(log)).length;
+    const { sharesToMove = 0, homes, problems } = this.#parts.status();
+    const leaving = machines.find(({ state }) => state === 'leaving');
+    const gone = removed.find(one => voterOf(one, voters)) ?? leaving;
+    const absent = homes?.find(({ state }) => state !== 'serving');
+    const counts = [
+      misplaced > 0 && `logs to move: ${misplaced}`,
+      sharesToMove > 0 && `shares to move: ${sharesToMove}`,
+    ].filter(count => count !== false);
+    if (counts.length > 0) return counts.join(', ');
+    if (gone !== undefined) return `removing ${gone.name}`;
+    if (absent !== undefined) return `waiting for home ${absent.name}`;
+    if ((homes?.length ?? 1) !== this.#homes) {
+      const obstacle = problems.find(problem => problem.includes('a home for each machine'));
+      return obstacle ?? `changing to ${this.#homes} homes`;
+    }
+    return isDeepStrictEqual(holders, this.#spread(list.current)) ? null : 'placing the logs';
+  }
+
+  /** Takes the next steps. @returns whether there was anything to do */
+  async tend(): Promise<boolean> {
+    const { list, care } = this.#parts;
+    const { version } = list.current;
+    const voters = await care.voters();
+    await this.#admit(voters);
+    // With fewer members, no log could be created or get its third replica back.
+    if (serversOf(list.current).length < spreadReplicas) return true;
+    const gone = list.current.removed.map(one => voterOf(one, voters)).find(Boolean);
+    if (gone !== undefined) {
+      this.#parts.log.info('removing a log server that is gone', { server: gone.name });
+      await care.removeVoter(gone);
+      return true;
+    }
+    await list.change(members => {
+      const holders = this.#spread(members);
+      return isDeepStrictEqual(holders, members.holders) ? members : { ...members, holders };
+    });
+    const logs = await care.logs();
+    const isMoving = await this.#move(logs);
+    if (!isMoving) await this.#dismiss(logs, voters);
+    const { current } = list;
+    return (
+      isMoving || current.version > version || current.machines.some(one => one.state !== 'member')
+    );
+  }
+
+  get #homes(): number {
+    const staying = this.#parts.status().homes?.filter(({ isLeaving }) => !isLeaving);
+    return this.#parts.wantedHomes() ?? staying?.length ?? 1;
+  }
+
+  #spread(members: Members): Members['holders'] {
+    const servers = serversOf(members);
+    if (servers.length < spreadReplicas) return members.holders;
+    return spreadLogs(members.holders, this.#homes, servers);
+  }
+
+  /** Makes members of the joining machines whose log server votes and whose node has started. */
+  async #admit(voters: readonly Voter[]): Promise<void> {
+    const { list, log } = this.#parts;
+    const { nodes } = this.#parts.status();
+    for (const machine of list.current.machines) {
+      const voter = voterOf(machine, voters);
+      const hasNode = nodes.some(one => one.name === machine.name && /home|door/.test(one.role));
+      if (machine.state !== 'joining' || !voter?.current || !hasNode) continue;
+      await list.change(members => {
+        const isJoining = members.machines.some(one => isDeepStrictEqual(one, machine));
+        const member = { ...machine, state: 'member', peer: voter.peer } as const;
+        return isJoining ? withMachine(members, member) : members;
+      });
+      log.info('a machine has joined', { node: machine.name });
+    }
+  }
+
+  /** @returns whether any log is not yet where it belongs */
+  async #move(logs: readonly PlacedLog[]): Promise<boolean> {
+    const { list, care, log } = this.#parts;
+    const { servers } = this.#parts.status();
+    const changing = logs.filter(({ isChanging }) => isChanging).length;
+    const misplaced = logs.filter(one => !one.isChanging && this.#isMisplaced(one));
+    // A new replica would copy the holes of a damaged one, and a move needs all its servers.
+    const isFit = (server: string): boolean =>
+      !servers.some(({ name, state }) => name === server && /down|damaged/.test(state));
+    const movable = misplaced.filter(
+      one =>
+        one.servers !== null && [...one.servers, ...list.current.holders[one.home]].every(isFit),
+    );
+    for (const one of movable.slice(0, Math.max(0, movesMax - changing))) {
+      log.info('moving a log', { log: one.name, to: list.current.holders[one.home] });
+      await care.move(one);
+    }
+    return changing + misplaced.length > 0;
+  }
+
+  /** Removes one leaving machine that holds nothing. Its server keeps running until it has no vote. */
+  async #dismiss(logs: readonly PlacedLog[], voters: readonly Voter[]): Promise<void> {
+    const { list, care, log } = this.#parts;
+    const { sharesToMove = 0, homes = [], servers } = this.#parts.status();
+    const machine = list.current.machines.find(({ state }) => state === 'leaving');
+    if (machine === undefined) return;
+    const voter = voterOf(machine, voters);
+    if (voter !== undefined) {
+      const isNeeded =
+        logs.some(one => one.servers?.includes(machine.server) ?? true) ||
+        servers.some(({ name, state }) => state === 'down' && name !== machine.server) ||
+        homes.some(home => home.node === machine.name && home.standbys.length === 0);
+      if (isNeeded || sharesToMove > 0) return;
+      await care.removeVoter(voter);
+    }
+    await list.change(members =>
+      members.machines.some(one => one.server === machine.server)
+        ? without(members, machine)
+        : members,
+    );
+    log.info('a machine has left', { node: machine.name });
+  }
+
+  /** The logs of a removed home have no holders. They stay where they are until they are deleted. */
+  #isMisplaced({ home, servers }: PlacedLog): boolean {
+    const holders = this.#parts.list.current.holders[home];
+    return holders !== undefined && !isDeepStrictEqual(new Set(holders), new Set(servers));
+  }
+}
+
+/** The log servers that may hold logs. */
+function serversOf({ machines }: Members): string[] {
+  return machines.filter(({ state }) => state === 'member').map(({ server }) => server);
+}
+
+function voterOf({ server, peer }: Member, voters: readonly Voter[]): Voter | undefined {
+  return voters.find(one => one.name === server || (peer !== undefined && one.peer === peer));
+}

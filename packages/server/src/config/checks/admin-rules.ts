@@ -1,0 +1,137 @@
+/** Admin listener checks that the schema cannot express, and the reading of its tokens. */
+import { createHash } from 'node:crypto';
+import { userOf } from '@godwit/auth';
+import { readTextFile, whyUnreadable } from '@godwit/runtime/text-file';
+import { isLoopback } from '../../loopback.ts';
+import type {
+  AdminConfig,
+  AdminProxyConfig,
+  AdminTokenConfig,
+  AdminUserConfig,
+} from '../config.ts';
+import { isNetwork } from '../is-network.ts';
+
+const tokenLengthMin = 16;
+
+interface AdminFault {
+  /** The key's path below `admin`. */
+  readonly key: string;
+  readonly message: string;
+}
+
+export function adminFaults(admin: AdminConfig): readonly AdminFault[] {
+  const { host, port, tokens, users, proxy } = admin;
+  const faults = tokens.flatMap((token, at) =>
+    tokenFaults(token).map(({ key, message }) => ({ key: `tokens.${at}${key}`, message })),
+  );
+  for (const [at, user] of users.entries()) {
+    const { name } = user;
+    const found = userFaults(user).map(({ key, message }) => ({
+      key: `users.${at}${key}`,
+      message,
+    }));
+    faults.push(...found);
+    if (users.findIndex(other => other.name === name) < at) {
+      const message = `is ${JSON.stringify(name)}, which another user already has`;
+      faults.push({ key: `users.${at}.name`, message });
+    }
+  }
+  if (proxy !== undefined) faults.push(...proxyFaults(proxy));
+  else if (port !== undefined && tokens.length + users.length === 0 && !isLoopback(host)) {
+    const found = `is ${JSON.stringify(host)}, which other machines reach`;
+    const message = `${found}; expected admin.tokens or admin.users`;
+    faults.push({ key: 'host', message });
+  }
+  return faults;
+}
+
+function* proxyFaults(proxy: AdminProxyConfig): Generator<AdminFault> {
+  for (const [at, address] of proxy.addresses.entries()) {
+    const [key, found] = [`proxy.addresses.${at}`, `is ${JSON.stringify(address)}`];
+    if (!isNetwork(address)) {
+      yield { key, message: `${found}; expected an address or a network as 10.0.0.0/8` };
+    } else if (/\/0+$/.test(address)) {
+      yield { key, message: `${found}, which lets everybody choose a name; expected the proxy` };
+    }
+  }
+  for (const key of ['userHeader', 'groupsHeader'] as const) {
+    if (/^[\w-]+$/.test(proxy[key] ?? 'none')) continue;
+    yield {
+      key: `proxy.${key}`,
+      message: `is ${JSON.stringify(proxy[key])}; expected the name of a header`,
+    };
+  }
+  if ((proxy.groups === undefined) !== (proxy.groupsHeader === undefined)) {
+    yield { key: 'proxy', message: 'needs groups and groupsHeader together' };
+  } else if (proxy.scopes.length === 0 && proxy.groups === undefined) {
+    yield { key: 'proxy', message: 'needs scopes or groups' };
+  }
+}
+
+function tokenFaults(token: AdminTokenConfig): AdminFault[] {
+  const { sha256, file, expires } = token;
+  const faults: AdminFault[] = [];
+  if ((sha256 === undefined) === (file === undefined)) {
+    faults.push({ key: '', message: 'needs either sha256 or file' });
+  }
+  if (sha256 !== undefined && !/^[\da-f]{64}$/i.test(sha256)) {
+    faults.push({ key: '.sha256', message: 'is not 64 hexadecimal digits' });
+  }
+  if (expires !== undefined && Number.isNaN(Date.parse(expires))) {
+    faults.push({ key: '.expires', message: `is ${JSON.stringify(expires)}; expected a time` });
+  }
+  if (file !== undefined) {
+    try {
+      tokenHash(token);
+    } catch (error) {
+      faults.push({ key: '.file', message: (error as Error).message });
+    }
+  }
+  return faults;
+}
+
+function userFaults(user: AdminUserConfig): AdminFault[] {
+  const { passwordHash, file } = user;
+  if ((passwordHash === undefined) === (file === undefined)) {
+    return [{ key: '', message: 'needs either passwordHash or file' }];
+  }
+  const key = file === undefined ? '.passwordHash' : '.file';
+  try {
+    if (userOf(userHash(user)) !== null) return [];
+  } catch (error) {
+    return [{ key, message: (error as Error).message }];
+  }
+  // Never quote the value: it may be the password itself.
+  return [{ key, message: 'is not a password hash; create one with godwit passwd' }];
+}
+
+/** Returns an admin user's password hash. @throws Error if its file is unusable */
+export function userHash({ name, passwordHash, file = '' }: AdminUserConfig): string {
+  if (passwordHash !== undefined) return passwordHash;
+  const text = textOf(file).trim();
+  // Also accept `name:hash`, as `godwit passwd - name` prints it.
+  return text.startsWith(`${name}:`) ? text.slice(name.length + 1) : text;
+}
+
+/**
+ * SHA-256 of a token, in lower-case hexadecimal digits.
+ * @throws Error when its file cannot be used
+ */
+export function tokenHash({ sha256, file = '' }: AdminTokenConfig): string {
+  if (sha256 !== undefined) return sha256.toLowerCase();
+  const text = textOf(file).trim();
+  if (text.length < tokenLengthMin) {
+    throw new Error(
+      `is ${JSON.stringify(file)}; expected ${tokenLengthMin} characters or more in it`,
+    );
+  }
+  return createHash('sha256').update(text).digest('hex');
+}
+
+function textOf(file: string): string {
+  try {
+    return readTextFile(file);
+  } catch (error) {
+    throw new Error(`is ${JSON.stringify(file)}, which ${whyUnreadable(error)}`);
+  }
+}

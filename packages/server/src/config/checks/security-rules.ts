@@ -1,0 +1,258 @@
+/**
+ * Authenticator and access rule checks that the schema cannot express: the keys of each type, and
+ * that the files exist and parse.
+ */
+
+import { nameAttribute } from '@godwit/auth';
+import {
+  type AuthenticatorConfig,
+  type AuthenticatorType,
+  authenticatorTypes,
+  type Config,
+} from '../config.ts';
+import { ConfigError, type ConfigIssue } from '../config-error.ts';
+import { authoritiesOf, checkJwtKey, readAcl, readUsers, textOf } from '../files/security-files.ts';
+import type { Layers } from '../layers.ts';
+import { hasOwnAccess } from '../live-keys.ts';
+
+type Key = keyof AuthenticatorConfig;
+
+const jwt: readonly AuthenticatorType[] = ['jwt'];
+const http: readonly AuthenticatorType[] = ['http'];
+const ldap: readonly AuthenticatorType[] = ['ldap'];
+const remote: readonly AuthenticatorType[] = ['http', 'ldap'];
+
+const typesOf: Readonly<Record<Key, readonly AuthenticatorType[]>> = {
+  type: authenticatorTypes,
+  onError: authenticatorTypes,
+  file: ['password'],
+  identity: ['certificate'],
+  subjectFormat: ['certificate'],
+  listeners: authenticatorTypes,
+  startTls: ldap,
+  secretFile: jwt,
+  keyFile: jwt,
+  jwksUrl: jwt,
+  issuer: jwt,
+  audience: jwt,
+  leewaySeconds: jwt,
+  tokenIn: jwt,
+  usernameClaim: jwt,
+  groupsClaim: jwt,
+  aclClaim: jwt,
+  url: remote,
+  bearerFile: http,
+  cacheSeconds: http,
+  cacheDeniedSeconds: http,
+  cacheEntriesMax: http,
+  requestsMax: remote,
+  userDn: ldap,
+  searchBase: ldap,
+  searchFilter: ldap,
+  bindDn: ldap,
+  bindPasswordFile: ldap,
+  usernameAttribute: ldap,
+  groupAttribute: ldap,
+  ca: ['ldap', 'http', 'jwt'],
+};
+
+/** For each type, the sets of keys of which exactly one must be given. */
+const oneOf: Readonly<Record<AuthenticatorType, readonly (readonly Key[])[]>> = {
+  password: [['file']],
+  store: [],
+  certificate: [],
+  jwt: [['secretFile', 'keyFile', 'jwksUrl']],
+  http: [['url']],
+  ldap: [['url'], ['userDn', 'searchBase']],
+};
+
+/** Pairs of a key and the key that it requires. */
+const goesWith: readonly (readonly [Key, Key])[] = [
+  ['searchFilter', 'searchBase'],
+  ['bindDn', 'searchBase'],
+  ['bindPasswordFile', 'bindDn'],
+  ['bindDn', 'bindPasswordFile'],
+];
+
+const protocols = {
+  jwksUrl: { jwt: ['http:', 'https:'] },
+  url: { http: ['http:', 'https:'], ldap: ['ldap:', 'ldaps:'] },
+} as const;
+
+/** @param config already validated by the schema */
+export function securityIssues(config: Config, layers: Layers): ConfigIssue[] {
+  const issues = config.authenticators.flatMap((one, at) =>
+    authenticatorIssues(one, ['authenticators', `${at}`], layers),
+  );
+  issues.push(...storeIssues(config, layers), ...telemetryIssues(config, layers));
+  issues.push(...listenerAccessIssues(config, layers), ...ruleStoreIssues(config, layers));
+  const { file, mosquittoFile } = config.acl;
+  if (file !== undefined && mosquittoFile !== undefined) {
+    const place = layers.placeOf(['acl', 'mosquittoFile']);
+    return [
+      ...issues,
+      { place, message: 'acl.mosquittoFile and acl.file are both set; remove one' },
+    ];
+  }
+  const key = file === undefined ? 'mosquittoFile' : 'file';
+  return [...issues, ...fileIssues(['acl', key], layers, () => readAcl(config.acl))];
+}
+
+/** Checks the names of listeners, the references to them, and their own files of rules. */
+function listenerAccessIssues(
+  { listeners, authenticators, auth }: Config,
+  layers: Layers,
+): ConfigIssue[] {
+  const issues: ConfigIssue[] = [];
+  const add = (path: readonly string[], message: string): void => {
+    issues.push({ place: layers.placeOf(path), message: `${path.join('.')} ${message}` });
+  };
+  const names = listeners.map(({ name }) => name);
+  for (const [at, listener] of listeners.entries()) {
+    const { name, aclFile: file, mosquittoAclFile: mosquittoFile } = listener;
+    const path = ['listeners', `${at}`];
+    if (name === undefined && hasOwnAccess(listener)) add(path, 'has its own access; needs a name');
+    if (name !== undefined && names.indexOf(name) < at) add([...path, 'name'], 'is not unique');
+    if (listener.mountPoint?.includes('${') && auth.sessionTakeover === 'any-user') {
+      const why = 'which would let one tenant end the sessions of another';
+      add(
+        [...path, 'mountPoint'],
+        `has a variable, and auth.sessionTakeover is "any-user", ${why}`,
+      );
+    }
+    if (file && mosquittoFile) add(path, 'has aclFile and mosquittoAclFile; expected one');
+    const key = mosquittoFile === undefined ? 'aclFile' : 'mosquittoAclFile';
+    issues.push(...fileIssues([...path, key], layers, () => readAcl({ file, mosquittoFile })));
+  }
+  for (const [at, authenticator] of authenticators.entries()) {
+    const unknown = authenticator.listeners?.filter(name => !names.includes(name)) ?? [];
+    if (unknown.length === 0) continue;
+    add(
+      ['authenticators', `${at}`, 'listeners'],
+      `has ${quoted(unknown)}, which names no listener`,
+    );
+  }
+  return issues;
+}
+
+function ruleStoreIssues({ acl, storage }: Config, layers: Layers): ConfigIssue[] {
+  if (!acl.store) return [];
+  const faults = [
+    storage.dataDir === undefined && 'needs storage.dataDir',
+    acl.mosquittoFile !== undefined && 'cannot be used with acl.mosquittoFile; remove one',
+    acl.store === 'users' &&
+      acl.file !== undefined &&
+      'is "users", which lets other clients do everything; beside acl.file expected true',
+  ];
+  const place = layers.placeOf(['acl', 'store']);
+  return faults.flatMap(fault => (fault ? [{ place, message: `acl.store ${fault}` }] : []));
+}
+
+/** There is one store of users, in the data directory. */
+function storeIssues({ authenticators, storage }: Config, layers: Layers): ConfigIssue[] {
+  const stores = [...authenticators.entries()].filter(([, { type }]) => type === 'store');
+  return stores.flatMap(([at], index) => {
+    const path = ['authenticators', `${at}`];
+    const issue = (message: string): ConfigIssue[] => [
+      { place: layers.placeOf(path), message: `${path.join('.')} ${message}` },
+    ];
+    if (index > 0) return issue('is a second authenticator of type "store"; remove it');
+    return storage.dataDir === undefined ? issue('of type "store" needs storage.dataDir') : [];
+  });
+}
+
+function authenticatorIssues(
+  config: AuthenticatorConfig,
+  path: readonly string[],
+  layers: Layers,
+): ConfigIssue[] {
+  const { type } = config;
+  const name = path.join('.');
+  const given = (Object.keys(config) as Key[]).filter(key => config[key] !== undefined);
+  const at = (key: Key, message: string): ConfigIssue => ({
+    place: layers.placeOf([...path, key]),
+    message: `${name}.${key} ${message}`,
+  });
+  const foreign = given
+    .filter(key => !typesOf[key].includes(type))
+    .map(key => at(key, `is not for type "${type}"; expected ${quoted(typesOf[key])}`));
+  const lacking = oneOf[type]
+    .filter(keys => given.filter(key => keys.includes(key)).length !== 1)
+    .map(keys => ({
+      place: layers.placeOf(path),
+      message: `${name} of type "${type}" needs ${keys.length > 1 ? 'one of ' : ''}${keys.join(', ')}`,
+    }));
+  const alone = goesWith
+    .filter(([key, other]) => given.includes(key) && !given.includes(other))
+    .map(([key, other]) => at(key, `needs ${other}`));
+  const addresses = given
+    .filter(key => key === 'url' || key === 'jwksUrl')
+    .flatMap(key => urlFault(config, key).map(message => at(key, message)));
+  const nameless = given
+    .filter(key => key === 'userDn' || key === 'searchFilter')
+    .filter(key => !config.usernameAttribute && !nameAttribute(config[key]!))
+    .map(key => at(key, 'compares %u with no attribute, as uid=%u does; needs usernameAttribute'));
+  const issues = [...foreign, ...lacking, ...alone, ...addresses, ...nameless];
+  const url = config.url ?? config.jwksUrl ?? '';
+  if (config.startTls && /^ldaps:/i.test(url)) issues.push(at('startTls', 'needs an ldap:// URL'));
+  if (config.ca !== undefined && ['http', 'jwt'].includes(type) && !/^https:/i.test(url)) {
+    issues.push(at('ca', 'needs an https:// URL'));
+  }
+  if (config.subjectFormat !== undefined && config.identity !== 'subject') {
+    issues.push(at('subjectFormat', 'needs identity = "subject"'));
+  }
+  if (issues.length > 0) return issues;
+  return given.flatMap(key =>
+    fileIssues([...path, key], layers, () => readers[key]?.(String(config[key]))),
+  );
+}
+
+/** The keys that name a file, each with its reader. */
+const readers: Partial<Readonly<Record<Key, (file: string) => unknown>>> = {
+  file: readUsers,
+  secretFile: file => checkJwtKey('secret', file),
+  keyFile: file => checkJwtKey('public', file),
+  bearerFile: textOf,
+  bindPasswordFile: textOf,
+  ca: authoritiesOf,
+};
+
+/** The error for a URL with credentials. It must never quote the URL. */
+const credentialsFault = 'has a user name or a password in it; expected none';
+
+function hasCredentials(url: URL | null): boolean {
+  return url !== null && (url.username !== '' || url.password !== '');
+}
+
+function telemetryIssues({ telemetry }: Config, layers: Layers): ConfigIssue[] {
+  if (!hasCredentials(URL.parse(telemetry.endpoint ?? ''))) return [];
+  const path = ['telemetry', 'endpoint'];
+  return [{ place: layers.placeOf(path), message: `${path.join('.')} ${credentialsFault}` }];
+}
+
+function urlFault(config: AuthenticatorConfig, key: 'url' | 'jwksUrl'): string[] {
+  const expected: Readonly<Record<string, readonly string[]>> = protocols[key];
+  const list = expected[config.type] ?? [];
+  const url = URL.parse(config[key]!);
+  if (hasCredentials(url)) return [credentialsFault];
+  if (list.length === 0 || (url !== null && list.includes(url.protocol))) return [];
+  return [
+    `is ${JSON.stringify(config[key])}; expected ${list.map(one => `${one}//…`).join(' or ')}`,
+  ];
+}
+
+function quoted(types: readonly string[]): string {
+  return types.map(one => `"${one}"`).join(' or ');
+}
+
+/** Calls `read` and reports its errors as issues of the file configured at `path`. */
+function fileIssues(path: readonly string[], layers: Layers, read: () => unknown): ConfigIssue[] {
+  try {
+    read();
+    return [];
+  } catch (error) {
+    if (error instanceof ConfigError) return [...error.issues];
+    const { message } = error as Error;
+    return [{ place: layers.placeOf(path), message: `${path.join('.')} ${message}` }];
+  }
+}

@@ -1,0 +1,83 @@
+/** The trial of flows in a cluster: backlog, dead letters, identity and positions move with the home. */
+import { deepEqual, equal } from 'node:assert/strict';
+import { appendFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { FlowStatus } from '@godwit/flows';
+import type { Machine } from '../machine.ts';
+import { clientOf, until } from '../site.ts';
+import type { Trials } from '../trial.ts';
+
+/** Enough messages of this size to move the flow's queue into its backlog. */
+const backlogMessages = 70;
+const padding = 'x'.repeat(512 * 1024);
+
+async function flowAt(machine: Machine): Promise<FlowStatus> {
+  return (await (await machine.get('/api/v1/flows/up')).json()) as FlowStatus;
+}
+
+async function publish(machine: Machine, payloads: readonly unknown[]): Promise<void> {
+  const client = await until('a publisher is connected', () => clientOf(machine));
+  for (const payload of payloads)
+    await client.publishAsync('site/a', JSON.stringify(payload), { qos: 1 });
+  await client.endAsync();
+}
+
+function numbersIn(folder: string): number[] {
+  const files = readdirSync(folder)
+    .filter(name => name.endsWith('.ndjson'))
+    .sort();
+  const lines = files.flatMap(name => readFileSync(join(folder, name), 'utf8').trim().split('\n'));
+  return lines.map(line => JSON.parse(line).payload.n);
+}
+
+export const flowTrials: Trials = {
+  async flows(site) {
+    const lake = site.machines[0].path('../lake');
+    for (const machine of site.machines) {
+      appendFileSync(
+        machine.path('godwit.toml'),
+        `[remotes.lake]
+url = "file://${lake}?seconds=1"
+[[flows]]
+name = "up"
+from = "site/#"
+to = "lake:up"
+payload = '{"n": payload.n}'
+`,
+      );
+    }
+    const takeOver = async (home: Machine): Promise<Machine> => {
+      await home.node.stop();
+      await site.served(site.others(home)[0]);
+      return site.start();
+    };
+    const drained = (home: Machine): Promise<boolean> =>
+      until('the flow has caught up', async () => (await flowAt(home)).waitingMessages === 0);
+    const numbers = Array.from({ length: backlogMessages }, (_, n) => n);
+
+    // A file in the place of its folder keeps the target down.
+    writeFileSync(lake, '');
+    let home = await site.start();
+    await publish(home, ['no object', ...numbers.map(n => ({ n, padding }))]);
+    const hasBacklog = (machine: Machine): boolean =>
+      readdirSync(machine.path('data'), { recursive: true }).some(name =>
+        name.includes('flow-up-'),
+      );
+    await until('all nodes have the backlog', () => site.machines.every(hasBacklog));
+    home.node.signal('SIGSTOP');
+    rmSync(lake);
+    home = await takeOver(home);
+    await drained(home);
+    deepEqual(numbersIn(join(lake, 'up')), numbers);
+    await publish(home, [{ n: 100 }]);
+    await until('the backlog is gone on all nodes', () => !site.machines.some(hasBacklog));
+
+    await publish(home, [{ n: 101 }]);
+    home = await takeOver(home);
+    await publish(home, [{ n: 102 }]);
+    await drained(home);
+    deepEqual(numbersIn(join(lake, 'up')), [...numbers, 100, 101, 102]);
+    equal((await flowAt(home)).deadLetters, 1);
+    equal(readdirSync(join(lake, 'up')).filter(name => name.endsWith('.position')).length, 1);
+  },
+};
