@@ -11,50 +11,28 @@ import type {
   Question,
 } from '@godwit/admin';
 import type { AclRule, UserStore, UserTable } from '@godwit/auth';
-import { Broker, type BrokerOptions, type Limits, settingsFormat } from '@godwit/broker';
+import { type Broker, type Limits, settingsFormat } from '@godwit/broker';
 import type { Flows } from '@godwit/flows';
-import { type Clock, Serializer } from '@godwit/runtime';
+import type { Clock } from '@godwit/runtime';
 import type { Engine } from '@godwit/storage';
 import type { ByteStream } from '@godwit/transport';
-import { AccessKeeper, securityOf, warnOfClosedListeners } from '../access/access-keeper.ts';
-import { changeBans } from '../access/change-bans.ts';
+import { AccessControl, warnOfClosedListeners } from '../access/access-control.ts';
 import { Observers } from '../access/observers.ts';
-import type { Security } from '../access/security.ts';
-import { logObserver } from '../access/server-hooks.ts';
-import type { Config, ListenerConfig, StorageConfig } from '../config/config.ts';
-import { configDiff } from '../config/config-diff.ts';
-import { ConfigError, type ConfigIssue } from '../config/config-error.ts';
+import type { Config, ListenerConfig } from '../config/config.ts';
 import type { LoadedConfig } from '../config/config-sources.ts';
-import { isLiveKey, withLiveKeys } from '../config/live-keys.ts';
-import { warnOfMisplacedData } from '../data/misplaced-data.ts';
-import type { OpenStorage } from '../data/open-storage.ts';
 import { StorageError } from '../data/storage-error.ts';
 import { entranceOptions } from '../listeners/entrance-options.ts';
-import type { FrontEnd } from '../listeners/front-end.ts';
 import type { ServerMetrics } from '../listeners/server-metrics.ts';
 import { ConnectionLog } from '../log/connection-log.ts';
 import type { Log } from '../log/log.ts';
-import { fixedProtections } from '../reload/fixed-protections.ts';
-import type { MergedConfig } from '../settings/merge-settings.ts';
-import { StoredSettings } from '../settings/stored-settings.ts';
-import { changedLimits } from './changed-limits.ts';
-import { checkedReaders, flowReaders, hasSameFlows, openFlows } from './open-flows.ts';
-import { withoutQueueDefaults } from './queue-limits.ts';
-import type { SchemaKeeper } from './schema-keeper.ts';
-import type { HomeRole, ServerHost } from './server-host.ts';
+import type { StoredSettings } from '../settings/stored-settings.ts';
+import { type Home, homeParts, reloadFiles } from './home-parts.ts';
+import { LiveConfig } from './live-config.ts';
+import { flowReaders } from './open-flows.ts';
+import { newBroker, type OpenedHome, openHome, ownLimits } from './open-home.ts';
+import { PartList, type Stage } from './part-list.ts';
+import type { ServerHost } from './server-host.ts';
 import { SysTopics } from './sys-topics.ts';
-
-/** The parts of a home that are opened before its broker exists. */
-export interface OpenedHome {
-  readonly config: Config;
-  readonly loaded: LoadedConfig | null;
-  readonly clock: Clock;
-  readonly host: ServerHost;
-  readonly role: HomeRole;
-  readonly readers: BrokerOptions['readers'];
-  readonly security: Security | null;
-  readonly storage: OpenStorage | null;
-}
 
 /**
  * Opens the data directory and starts a home on it.
@@ -68,21 +46,6 @@ export async function startHome(
   return new HomeServer(await openHome(from, clock, host)).begin();
 }
 
-export async function openHome(
-  from: Config | LoadedConfig,
-  clock: Clock,
-  host: ServerHost,
-): Promise<OpenedHome> {
-  const loaded = 'again' in from ? from : null;
-  const config = 'again' in from ? from.config : from;
-  const role = host.home ?? { isFirst: true };
-  const readers = role.isFirst ? await checkedReaders(config) : {};
-  const security = await securityOf(config);
-  if (loaded !== null && role.isFirst) warnOfMisplacedData(loaded, host.front.log);
-  const storage = await storageOf(config.storage, host);
-  return { config, loaded, clock, host, role, readers, security, storage };
-}
-
 export class HomeServer {
   readonly broker: Broker;
   readonly log: Log;
@@ -92,80 +55,69 @@ export class HomeServer {
   readonly observers: Observers;
   readonly metrics: ServerMetrics;
   readonly #clock: Clock;
-  readonly #host: ServerHost;
-  readonly #role: HomeRole;
-  readonly #front: FrontEnd;
-  readonly #storage: OpenStorage | null;
-  readonly #access: AccessKeeper;
-  readonly #sys: SysTopics;
+  readonly #home: Home;
+  readonly #parts: PartList;
   readonly #connectionLog: ConnectionLog;
-  readonly #reloads = new Serializer();
-  #config: Config;
-  /** The configuration with the stored settings that are in force. */
-  #merged: MergedConfig;
-  #settings: StoredSettings | null = null;
-  /** The run of {@link #applySettings} that waits for its turn; null if none waits. */
-  #nextApply: Promise<void> | null = null;
-  /** Why some stored settings are not in force; null if all are. */
-  #settingsFault: string | null = null;
-  #hasBegun = false;
-  #loaded: LoadedConfig | null;
-  #places: ReadonlyMap<string, string>;
-  #isClosing = false;
-  #flows: Flows | null = null;
-  /** Null until there is a schema. */
-  #schemas: SchemaKeeper | null = null;
   #homeAdmin: HomeAdmin | undefined;
   #stopTelemetry: (() => Promise<void>) | null = null;
-  /** Stops logging client activity; null while that logging is off. */
-  #stopLogging: (() => void) | null = null;
 
   /** Closes the storage if the broker refuses its options. */
   constructor(opened: OpenedHome) {
-    const { config, loaded, clock, host, role, security, storage } = opened;
+    const { config, clock, host, role, security, storage } = opened;
     const failure = Promise.withResolvers<Error>();
     this.failed = failure.promise;
     this.log = host.front.log;
     this.metrics = host.front.metrics;
     this.#clock = clock;
-    this.#host = host;
-    this.#role = role;
-    this.#front = host.front;
-    this.#storage = storage;
-    this.#config = config;
-    this.#merged = config;
-    this.#loaded = loaded;
-    this.#places = loaded?.places ?? new Map();
-    this.#access = new AccessKeeper(config, security, host.front, () => this.broker);
-    this.observers = new Observers(this.#access.hooks);
-    this.#observe();
-    try {
-      this.broker = this.#newBroker(opened, failure.resolve);
-    } catch (error) {
-      storage?.close();
-      throw error;
-    }
-    this.#sys = new SysTopics(this.broker, clock);
+    const access = new AccessControl(config, security, host.front, () => this.broker);
+    const observers = new Observers(access.hooks);
+    const live: LiveConfig = new LiveConfig(opened, access, isReload =>
+      this.#parts.apply(() => live.merged, isReload),
+    );
+    const readers = { ...opened.readers };
+    // Runs before the broker's recovery, so that a stored flow misses no will.
+    storage?.onStarted(async () => {
+      await live.openSettings(storage.engine, () => this.flows);
+      await this.#reach('opened');
+      if (role.isFirst) Object.assign(readers, await flowReaders(live.merged));
+    });
+    const broker = newBroker({ ...opened, readers }, access.hooks, failure.resolve);
+    const sys = new SysTopics(broker, clock);
+    this.broker = broker;
+    this.observers = observers;
+    this.#home = {
+      host,
+      role,
+      storage,
+      broker,
+      live,
+      access,
+      observers,
+      sys,
+      schemas: null,
+      flows: null,
+    };
+    this.#parts = new PartList(homeParts(this.#home));
     this.#connectionLog = new ConnectionLog(this.broker.refusals, this.log, clock);
   }
 
   /** The users of the `store` authenticator; null if none is configured. */
   get users(): UserStore | null {
-    return this.#access.security?.users ?? null;
+    return this.#home.access.security?.users ?? null;
   }
 
   get passwordFiles(): readonly PasswordFileUsers[] {
-    return this.#access.security?.passwordFiles ?? [];
+    return this.#home.access.security?.passwordFiles ?? [];
   }
 
   /** The stored settings; null without a data directory, and until it is read. */
   get settings(): StoredSettings | null {
-    return this.#settings;
+    return this.#home.live.settings;
   }
 
   /** The certificates that the listeners use. */
   get certificates(): readonly CertificateInfo[] {
-    return this.#front.listeners.certificates;
+    return this.#home.host.front.listeners.certificates;
   }
 
   /** This home's part of the admin API; undefined unless the broker is part of a mesh. */
@@ -175,51 +127,48 @@ export class HomeServer {
 
   /** The running flows; null until there is one. */
   get flows(): Flows | null {
-    return this.#flows;
+    return this.#home.flows;
   }
 
   /** Where clients connect: `mqtt://127.0.0.1:1883`, `wss://…/mqtt`, `unix:///run/a.sock`. */
   get urls(): readonly string[] {
-    return this.#front.listeners.urls;
+    return this.#home.host.front.listeners.urls;
   }
 
   /** The configuration in use. */
   get config(): Config {
-    return this.#config;
+    return this.#home.live.config;
   }
 
   /** The source of each non-default value of {@link config}, by key. */
   get places(): ReadonlyMap<string, string> {
-    return this.#places;
+    return this.#home.live.places;
   }
 
   /** The configuration loaded last, with its sources; null if a program supplied it. */
   get loaded(): LoadedConfig | null {
-    return this.#loaded;
+    return this.#home.live.loaded;
   }
 
   /** Messages about problems that the operator must fix, such as an unreadable certificate. */
   get faults(): readonly string[] {
-    return [
-      ...this.#front.faults.values(),
-      this.#settingsFault ?? [],
-      this.#schemas?.faults ?? [],
-    ].flat();
+    const { host, live, schemas } = this.#home;
+    return [...host.front.faults.values(), live.fault ?? [], schemas?.faults ?? []].flat();
   }
 
   /** Whether any listener uses the native driver. */
   get isNative(): boolean {
-    return this.#front.listeners.isNative;
+    return this.#home.host.front.listeners.isNative;
   }
 
   /** The storage engine's counters, by name; null without storage. */
   get engineStats(): Readonly<Record<string, number>> | null {
-    return this.#storage?.stats ?? null;
+    return this.#home.storage?.stats ?? null;
   }
 
   /** The access rules in force; null where there are none. */
   get rules(): readonly AclRule[] | null {
-    return this.#access.security?.rules ?? null;
+    return this.#home.access.security?.rules ?? null;
   }
 
   /** Returns the function that serves the connections of a listener. */
@@ -230,33 +179,30 @@ export class HomeServer {
   /** Reports the answer that a client would get now, and the deciding authenticator or rule. */
   async explain(question: Question): Promise<Explanation> {
     const draft = question.ruleSet && [{ kind: 'rule-sets', ...question.ruleSet }];
-    const storedRules = draft && (await this.#settings?.rulesAfter(draft));
-    return this.#access.explain(question, this.#config, storedRules);
+    const storedRules = draft && (await this.#home.live.settings?.rulesAfter(draft));
+    return this.#home.access.explain(question, this.config, storedRules);
   }
 
   /** Reads the stored data and starts the home's work. Call it once. A failure closes the home. */
   async begin(): Promise<this> {
+    const { role, live, access } = this.#home;
     try {
-      this.#applyLimits();
-      await this.#applySchemas();
+      await this.#reach('created');
       await this.#joinHomes();
-      await this.#role.onCreated?.(this);
+      await role.onCreated?.(this);
       await this.#trace();
       await this.#recover();
-      this.broker.setClientLimits(this.#merged.clientLimits ?? []);
+      await this.#reach('recovered');
       this.#homeAdmin?.start();
-      await this.#role.onRecovered?.(this);
+      await role.onRecovered?.(this);
       await this.#homeAdmin?.caughtUp();
-      await this.#reloads.run(() => {
-        this.#hasBegun = true;
-        return this.#applyFirstHomeWork();
-      });
+      await live.turns.run(() => this.#reach('ready'));
     } catch (error) {
       await this.close();
       throw error;
     }
-    this.#access.watch();
-    if (this.#role.isFirst) warnOfClosedListeners(this.#config, this.log);
+    access.watch();
+    if (role.isFirst) warnOfClosedListeners(live.config, this.log);
     return this;
   }
 
@@ -267,36 +213,16 @@ export class HomeServer {
    * @throws RangeError if a limit is unknown, fixed or out of range
    */
   setLimits(changes: Partial<Limits>, by: string): void {
-    this.broker.setLimits(this.#ownPart(changes));
-    const isDivided = this.#role.limitsOf !== undefined;
-    const limits = isDivided ? { ...this.#config.limits, ...changes } : { ...this.broker.limits };
-    this.#config = { ...this.#config, limits };
-    const places = Object.keys(changes).map(name => [`limits.${name}`, by] as const);
-    this.#places = new Map([...this.#places, ...places]);
+    const { role, live } = this.#home;
+    this.broker.setLimits(ownLimits(role, changes));
+    const isDivided = role.limitsOf !== undefined;
+    const limits = isDivided ? { ...live.config.limits, ...changes } : { ...this.broker.limits };
+    live.noteLimits(limits, Object.keys(changes), by);
   }
 
   /** Reads the configuration from its sources again, and applies it as {@link apply} does. */
   reread(): Promise<readonly string[]> {
-    return this.#reloads.run(async () => {
-      if (this.#loaded === null || this.#isClosing) return [];
-      const inUse = this.#config;
-      try {
-        const loaded = await this.#loaded.again();
-        await this.#switchTo(loaded.config);
-        this.#loaded = loaded;
-      } catch (error) {
-        const { message } = error as Error;
-        this.log.error('the configuration stays as it was', { error: message });
-        this.#front.faults.set('configuration', `the configuration stays as it was: ${message}`);
-        throw error;
-      }
-      this.#front.faults.delete('configuration');
-      this.#places = new Map([
-        ...this.#places.entries().filter(([key]) => !isLiveKey(key)),
-        ...this.#loaded.places.entries().filter(([key]) => isLiveKey(key)),
-      ]);
-      return this.#applyChanges(inUse, this.#loaded.config);
-    });
+    return this.#home.live.reread();
   }
 
   /**
@@ -309,12 +235,7 @@ export class HomeServer {
    * force; all else is applied then.
    */
   apply(config: Config): Promise<readonly string[]> {
-    return this.#reloads.run(async () => {
-      if (this.#isClosing) return [];
-      const inUse = this.#config;
-      await this.#switchTo(config);
-      return this.#applyChanges(inUse, config);
-    });
+    return this.#home.live.apply(config);
   }
 
   /**
@@ -322,202 +243,53 @@ export class HomeServer {
    * handshakes; users and rules also revoke existing access. An unusable file changes nothing.
    */
   async reload(): Promise<void> {
-    await this.#reloadFiles();
-    await this.#schemas?.reload();
+    await reloadFiles(this.#home);
+    await this.#home.schemas?.reload();
   }
 
   /** Disconnects the clients, with the redirect in `shutdown`, and closes the storage. */
   async close(): Promise<void> {
     await this.stopReloading();
-    this.#access.close();
-    this.#schemas?.close();
-    this.#sys.stop();
     this.#homeAdmin?.close();
-    await this.#flows?.close();
-    await this.broker.close(this.#config.shutdown);
+    await this.#parts.close();
+    await this.broker.close(this.config.shutdown);
     this.#connectionLog.close();
-    this.#access.security?.close();
+    this.#home.access.security?.close();
     await this.#stopTelemetry?.();
-    this.#storage?.close();
+    this.#home.storage?.close();
   }
 
   /** Ignores further reloads, and resolves when the running reload has ended. */
   protected stopReloading(): Promise<void> {
-    this.#isClosing = true;
-    return this.#reloads.idle();
+    return this.#home.live.close();
   }
 
-  #newBroker(opened: OpenedHome, onFailure: (error: Error) => void): Broker {
-    const { config, clock, host, role, storage } = opened;
-    const readers = { ...opened.readers };
-    storage?.onStarted(async () => {
-      await this.#openSettings(storage.engine);
-      if (role.isFirst) Object.assign(readers, await flowReaders(this.#merged));
-    });
-    return new Broker({
-      limits: this.#ownPart(config.limits),
-      bans: config.bans,
-      topics: config.topics,
-      presence: config.presence,
-      sparkplug: config.sparkplug,
-      indexedAttributes: config.attributes.filter(one => one.indexed).map(one => one.name),
-      features: config.features,
-      ...config.delivery,
-      sessionTakeover: config.auth.sessionTakeover,
-      ...(storage !== null && { engine: storage.engine, readers }),
-      ack: config.storage.ack,
-      ackRules: config.storage.ackRules,
-      clock,
-      willGraceMs: host.willGraceMs ?? 0,
-      ...role.brokerOptions,
-      onFailure: error => {
-        this.log.error('the data directory failed; nothing is acknowledged any more', {
-          error: error.message,
-        });
-        onFailure(error);
-      },
-      hooks: this.#access.hooks,
-    });
-  }
-
-  /** The part of a reload that either changes the configuration in use or changes nothing. */
-  async #switchTo(wanted: Config): Promise<void> {
-    const issues = fixedProtections(this.#config, wanted);
-    if (issues.length > 0) throw new ConfigError(issues);
-    const config = withLiveKeys(this.#config, wanted);
-    await checkedReaders(config);
-    await this.#access.use(this.#config, config);
-    this.#config = config;
-  }
-
-  /** Brings each part of the home up to date with the configuration in use. */
-  async #applyChanges(before: Config, wanted: Config): Promise<readonly string[]> {
-    const config = this.#config;
-    const issues: ConfigIssue[] = [];
-    this.#applyLimits();
-    await this.#mergeSettings();
-    this.broker.setClientLimits(this.#merged.clientLimits ?? []);
-    await this.log.setLevel(config.log.level);
-    this.#observe();
-    await changeBans(this.broker, before.bans, config.bans).catch(({ message }: Error) => {
-      this.log.error('not all are banned that should be', { error: message });
-      issues.push({ place: 'bans', message });
-    });
-    for (const message of await this.#reloadFiles()) issues.push({ place: 'files', message });
-    await this.#host.changeListeners(config.listeners);
-    await this.#applyFirstHomeWork();
-    const changes = configDiff(before, wanted).map(({ path }) => path);
-    const ignored = changes.filter(path => !isLiveKey(path));
-    const changed = changes.filter(path => isLiveKey(path));
-    this.log.info('configuration was read again', { changed });
-    if (ignored.length > 0) this.log.warn('these changes need a restart', { keys: ignored });
-    if (issues.length > 0) throw new ConfigError(issues);
-    return ignored;
-  }
-
-  /** Runs before the broker's recovery, so that a stored flow misses no will. */
-  async #openSettings(engine: Engine): Promise<void> {
-    this.#settings = await StoredSettings.open(engine, {
-      inUse: () => this,
-      apply: () => this.#applySettings(),
-      impactOf: rules => this.#access.impactOf(rules),
-      flows: () => this.#flows,
-    });
-    await this.#mergeSettings();
-  }
-
-  /** Puts the stored settings into force. Changes that arrive together share one run. */
-  #applySettings(): Promise<void> {
-    this.#nextApply ??= this.#reloads.run(async () => {
-      this.#nextApply = null;
-      if (this.#isClosing) return;
-      const before = this.#merged;
-      await this.#mergeSettings();
-      const { clientLimits } = this.broker;
-      const limits = changedLimits(clientLimits, before.clientLimits, this.#merged.clientLimits);
-      if (limits !== null) this.broker.setClientLimits(limits);
-      // Applying flows ends their waits for a remote, so only their own change does it.
-      if (this.#hasBegun && !hasSameFlows(before, this.#merged)) await this.#applyFlows();
-    });
-    return this.#nextApply;
-  }
-
-  /** Joins the configuration with the stored settings, and applies all but flows and client limits. */
-  async #mergeSettings(): Promise<void> {
-    const { config = this.#config, faults = [] } = (await this.#settings?.merge()) ?? {};
-    this.#merged = config;
-    const fault = faults.slice(0, 10).join('; ');
-    if (fault === '') this.#settingsFault = null;
-    else if (fault !== this.#settingsFault) {
-      this.#settingsFault = fault;
-      this.log.warn('stored settings are not in force', { error: fault });
-    }
-    await this.#access.useStoredRules(this.#settings?.rules ?? []);
-    await this.#applySchemas();
-    await this.broker.streams.configure(config);
-  }
-
-  async #applySchemas(): Promise<void> {
-    if (this.#schemas === null && this.#merged.schemas?.length) {
-      const { SchemaKeeper } = await import('./schema-keeper.ts');
-      this.#schemas ??= new SchemaKeeper(this.broker, this.#front);
-    }
-    await this.#schemas?.use(this.#merged.schemas ?? []);
-  }
-
-  /** @returns the errors of the unusable files of users and rules */
-  #reloadFiles(): Promise<readonly string[]> {
-    const { reloader, listeners } = this.#front;
-    return reloader.next(async () => {
-      reloader.reloadTracked();
-      await listeners.reload();
-      return this.#access.reload();
-    });
-  }
-
-  #applyLimits(): void {
-    this.broker.setLimits(this.#ownPart(withoutQueueDefaults(this.#config.limits, this.#places)));
-  }
-
-  #ownPart(limits: Partial<Limits>): Partial<Limits> {
-    return this.#role.limitsOf?.(limits) ?? limits;
+  /** Starts the parts of a stage. */
+  async #reach(stage: Stage): Promise<void> {
+    this.#parts.stage = stage;
+    await this.#parts.apply(() => this.#home.live.merged, false);
   }
 
   async #joinHomes(): Promise<void> {
     if (this.broker.mesh === undefined) return;
     const { openHomeAdmin } = await import('../admin/open-home-admin.ts');
     this.#homeAdmin = openHomeAdmin(this, this.broker.mesh, this.#clock);
-    this.#sys.join(this.#homeAdmin);
-  }
-
-  /** Starts or updates the `$SYS` topics and the flows, which only one of several homes runs. */
-  async #applyFirstHomeWork(): Promise<void> {
-    if (!this.#role.isFirst) return;
-    this.#sys.start(this.#config.sys.intervalSeconds);
-    await this.#applyFlows();
-  }
-
-  async #applyFlows(): Promise<void> {
-    if (!this.#role.isFirst || this.#storage === null) return;
-    const config = this.#merged;
-    const { engine } = this.#storage;
-    this.#flows ??= await openFlows(config, this.broker, engine, this.log, this.#host.dataId);
-    await this.#flows?.apply(config);
+    this.#home.sys.join(this.#homeAdmin);
   }
 
   async #trace(): Promise<void> {
-    const { telemetry } = this.#config;
+    const { telemetry } = this.config;
     if (telemetry.endpoint === undefined) return;
     const { openTelemetry } = await import('./open-telemetry.ts');
     this.#stopTelemetry = await openTelemetry(telemetry, this.broker, this.log);
   }
 
   async #recover(): Promise<void> {
-    const { dataDir } = this.#config.storage;
+    const { dataDir } = this.config.storage;
     if (dataDir === undefined) return this.broker.mesh && this.broker.start();
     try {
       await this.broker.start();
-      await this.#access.openUsers(userTable(this.#storage!.engine));
+      await this.#home.access.openUsers(userTable(this.#home.storage!.engine));
     } catch (error) {
       throw new StorageError(dataDir, error as Error);
     }
@@ -528,15 +300,6 @@ export class HomeServer {
       retainedMessages,
     });
   }
-
-  /** Turns logging of client activity on or off to match the log level. */
-  #observe(): void {
-    if (this.log.has('debug')) this.#stopLogging ??= this.observers.add(logObserver(this.log));
-    else {
-      this.#stopLogging?.();
-      this.#stopLogging = null;
-    }
-  }
 }
 
 function userTable(engine: Engine): UserTable {
@@ -545,16 +308,4 @@ function userTable(engine: Engine): UserTable {
     load: () => engine.users.load(),
     raiseFormat: () => engine.useFormat?.(settingsFormat),
   };
-}
-
-/** Imports the storage code lazily, so that an in-memory server does not load it. */
-async function storageOf(config: StorageConfig, host: ServerHost): Promise<OpenStorage | null> {
-  const { dataDir } = config;
-  if (dataDir === undefined) return null;
-  const { openStorage } = await import('../data/open-storage.ts');
-  try {
-    return await openStorage(dataDir, config, host.disk, host.home?.storagePart);
-  } catch (error) {
-    throw new StorageError(dataDir, error as Error);
-  }
 }

@@ -7,7 +7,7 @@ import type { SchemaConfig } from '../config/config.ts';
 import type { FrontEnd } from '../listeners/front-end.ts';
 import type { FileWatch } from '../reload/file-watch.ts';
 
-export class SchemaKeeper {
+export class SchemaLoader {
   /** A message for each schema that is unusable now. */
   faults: readonly string[] = [];
   readonly #broker: Broker;

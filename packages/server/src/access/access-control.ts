@@ -16,7 +16,7 @@ import type { FileWatch } from '../reload/file-watch.ts';
 import type { Security } from './security.ts';
 import { accessHooks, serverHooks } from './server-hooks.ts';
 
-export class AccessKeeper {
+export class AccessControl {
   /** The broker's hooks. A reload changes them in place, because the broker holds this object. */
   readonly hooks: Hooks;
   readonly #front: FrontEnd;

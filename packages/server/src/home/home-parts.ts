@@ -1,0 +1,171 @@
+/** The parts of a home that follow its configuration, in the order in which they are applied. */
+import { isDeepStrictEqual } from 'node:util';
+import type { Broker } from '@godwit/broker';
+import type { Flows } from '@godwit/flows';
+import type { AccessControl } from '../access/access-control.ts';
+import { changeBans } from '../access/change-bans.ts';
+import type { Observers } from '../access/observers.ts';
+import { logObserver } from '../access/server-hooks.ts';
+import { changedLimits } from './changed-limits.ts';
+import type { LiveConfig } from './live-config.ts';
+import { hasSameFlows, openFlows } from './open-flows.ts';
+import { type OpenedHome, ownLimits } from './open-home.ts';
+import type { Part } from './part-list.ts';
+import { withoutQueueDefaults } from './queue-limits.ts';
+import type { SchemaLoader } from './schema-loader.ts';
+import type { SysTopics } from './sys-topics.ts';
+
+/** What the parts work on. */
+export interface Home extends Pick<OpenedHome, 'host' | 'role' | 'storage'> {
+  readonly broker: Broker;
+  readonly live: LiveConfig;
+  readonly access: AccessControl;
+  readonly observers: Observers;
+  readonly sys: SysTopics;
+  /** Null until there is a schema. */
+  schemas: SchemaLoader | null;
+  /** Null until there is a flow. */
+  flows: Flows | null;
+}
+
+export function homeParts(home: Home): readonly Part[] {
+  const everyHome = [limits, rules, schemas, streams, clientLimits, log, bans, files, listeners];
+  const firstHome = home.role.isFirst ? [sysTopics, flows] : [];
+  return [...everyHome, ...firstHome].map(part => part(home));
+}
+
+/**
+ * Reads certificates, users and rules again.
+ * @returns the errors of the unusable files of users and rules
+ */
+export function reloadFiles({ host, access }: Home): Promise<readonly string[]> {
+  const { reloader, listeners } = host.front;
+  return reloader.next(async () => {
+    reloader.reloadTracked();
+    await listeners.reload();
+    return access.reload();
+  });
+}
+
+function limits({ broker, role, live }: Home): Part {
+  return {
+    apply({ before, isReload }) {
+      if (before !== null && !isReload) return;
+      broker.setLimits(ownLimits(role, withoutQueueDefaults(live.config.limits, live.places)));
+    },
+  };
+}
+
+function rules({ access, live }: Home): Part {
+  return {
+    from: 'opened',
+    apply: () => access.useStoredRules(live.settings?.rules ?? []),
+    close: () => access.close(),
+  };
+}
+
+function schemas(home: Home): Part {
+  return {
+    async apply({ before, after, isReload }) {
+      if (!isReload && isDeepStrictEqual(before?.schemas, after.schemas)) return;
+      if (home.schemas === null && after.schemas?.length) {
+        const { SchemaLoader } = await import('./schema-loader.ts');
+        home.schemas ??= new SchemaLoader(home.broker, home.host.front);
+      }
+      await home.schemas?.use(after.schemas ?? []);
+    },
+    close: () => home.schemas?.close(),
+  };
+}
+
+function streams({ broker, storage }: Home): Part {
+  return {
+    from: 'opened',
+    async apply({ before, after, isReload }) {
+      if (isReload || (storage !== null && before !== after)) await broker.streams.configure(after);
+    },
+  };
+}
+
+function clientLimits({ broker }: Home): Part {
+  return {
+    from: 'recovered',
+    apply({ before, after, isReload }) {
+      const wanted =
+        before === null || isReload
+          ? (after.clientLimits ?? [])
+          : changedLimits(broker.clientLimits, before.clientLimits, after.clientLimits);
+      if (wanted !== null) broker.setClientLimits(wanted);
+    },
+  };
+}
+
+/** Sets the log level, and logs client activity while that level is `debug`. */
+function log({ host: { front }, observers }: Home): Part {
+  let stopLogging: (() => void) | null = null;
+  return {
+    async apply({ after, isReload }) {
+      if (isReload) await front.log.setLevel(after.log.level);
+      if (front.log.has('debug')) stopLogging ??= observers.add(logObserver(front.log));
+      else {
+        stopLogging?.();
+        stopLogging = null;
+      }
+    },
+  };
+}
+
+/** The broker gets its first bans with its options. */
+function bans({ broker, host }: Home): Part {
+  return {
+    async apply({ before, after, issues }) {
+      if (before === null || before.bans === after.bans) return;
+      await changeBans(broker, before.bans, after.bans).catch(({ message }: Error) => {
+        host.front.log.error('not all are banned that should be', { error: message });
+        issues.push({ place: 'bans', message });
+      });
+    },
+  };
+}
+
+function files(home: Home): Part {
+  return {
+    async apply({ isReload, issues }) {
+      if (!isReload) return;
+      for (const message of await reloadFiles(home)) issues.push({ place: 'files', message });
+    },
+  };
+}
+
+/** The host opens the first listeners itself. */
+function listeners({ host }: Home): Part {
+  return {
+    async apply({ after, isReload }) {
+      if (isReload) await host.changeListeners(after.listeners);
+    },
+  };
+}
+
+function sysTopics({ sys }: Home): Part {
+  return {
+    from: 'ready',
+    apply({ before, after, isReload }) {
+      if (before === null || isReload) sys.start(after.sys.intervalSeconds);
+    },
+    close: () => sys.stop(),
+  };
+}
+
+function flows(home: Home): Part {
+  const { broker, storage, host } = home;
+  return {
+    from: 'ready',
+    async apply({ before, after, isReload }) {
+      // Applying flows ends their waits for a remote, so other stored changes must not do it.
+      if (storage === null || (before !== null && !isReload && hasSameFlows(before, after))) return;
+      home.flows ??= await openFlows(after, broker, storage.engine, host.front.log, host.dataId);
+      await home.flows?.apply(after);
+    },
+    close: () => home.flows?.close(),
+  };
+}

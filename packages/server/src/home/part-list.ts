@@ -1,0 +1,55 @@
+/** Applies the configuration to the parts of a home: at the start, a reload and a stored change. */
+import type { ConfigIssue } from '../config/config-error.ts';
+import type { MergedConfig } from '../settings/merge-settings.ts';
+
+/**
+ * The stages of a home's start: its broker exists; its stored settings are read; its sessions are
+ * recovered; it has caught up with the other homes.
+ */
+const stages = ['created', 'opened', 'recovered', 'ready'] as const;
+export type Stage = (typeof stages)[number];
+
+export interface Change {
+  /** The configuration that the part was last given; null when the part starts. */
+  readonly before: MergedConfig | null;
+  readonly after: MergedConfig;
+  /** A reload also reads files again, and undoes the admin API's unstored changes. */
+  readonly isReload: boolean;
+  /** Takes the problems that fail a reload, but do not stop the later parts. */
+  readonly issues: ConfigIssue[];
+}
+
+export interface Part {
+  /** The stage at which the part starts. Default: `created`. */
+  readonly from?: Stage;
+  /** Outside a reload, a part whose own settings are unchanged must do nothing. */
+  apply(change: Change): Promise<void> | void;
+  close?(): Promise<void> | void;
+}
+
+export class PartList {
+  /** The stage that the start has reached. Parts of later stages are skipped. */
+  stage: Stage = 'created';
+  readonly #parts: readonly Part[];
+  readonly #applied = new Map<Part, MergedConfig>();
+
+  constructor(parts: readonly Part[]) {
+    this.#parts = parts;
+  }
+
+  /** @param latest returns the configuration, which may change while an earlier part works */
+  async apply(latest: () => MergedConfig, isReload: boolean): Promise<readonly ConfigIssue[]> {
+    const issues: ConfigIssue[] = [];
+    for (const part of this.#parts) {
+      if (stages.indexOf(part.from ?? 'created') > stages.indexOf(this.stage)) continue;
+      const after = latest();
+      await part.apply({ before: this.#applied.get(part) ?? null, after, isReload, issues });
+      this.#applied.set(part, after);
+    }
+    return issues;
+  }
+
+  async close(): Promise<void> {
+    for (const part of this.#parts) await part.close?.();
+  }
+}
