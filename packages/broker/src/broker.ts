@@ -37,12 +37,11 @@ import { Presence } from './presence/presence.ts';
 import { DelayedMessages } from './publishing/delayed-messages.ts';
 import { LocalPublisher } from './publishing/local-publisher.ts';
 import { type PublishedDurably, publishDurably } from './publishing/publish-durably.ts';
-import { mismatchOf, mismatchText } from './publishing/schema-checks.ts';
 import type { Reader, Readers } from './reader/reader.ts';
 import { ReaderTable } from './reader/reader-table.ts';
 import type { RefusalLog } from './refusals/refusal-log.ts';
 import { admitsTopic, controlCharacterFault } from './routing/control-characters.ts';
-import { type PayloadSchema, PayloadSchemas } from './schemas/payload-schemas.ts';
+import type { PayloadSchema } from './schemas/payload-schemas.ts';
 import { type AckLevel, checkAckLevel, checkQuorum } from './settings/ack-level.ts';
 import type { ClientLimitRule } from './settings/client-limits.ts';
 import type { Features } from './settings/features.ts';
@@ -283,7 +282,7 @@ export class Broker {
 
   /** The schemas of the last {@link setSchemas}. */
   get schemas(): readonly PayloadSchema[] {
-    return this.#context.router.schemas?.all ?? [];
+    return this.#context.schemas.all;
   }
 
   /**
@@ -292,18 +291,16 @@ export class Broker {
    * @throws RangeError for an invalid schema; nothing changes then
    */
   setSchemas(schemas: readonly PayloadSchema[]): void {
-    const { router } = this.#context;
-    const isFirst = router.schemas === null;
+    const isFirst = this.schemas.length === 0;
     if (isFirst && schemas.length === 0) return;
-    router.schemas = schemas.length === 0 ? null : new PayloadSchemas(schemas, router.hashSeed);
+    this.#context.schemas.replace(schemas);
     // A cached permission may be for a topic below `$rejected/`.
     if (isFirst) for (const connection of this.#connections.all) connection.allowedRoute = null;
   }
 
   /** Why a schema would refuse this message; null if none would. */
   schemaRefusal(topic: string, payload: Uint8Array, retain = false): string | null {
-    const mismatch = mismatchOf(this.#context.router.schemaOf(topic), payload, retain);
-    return mismatch?.isRefused ? mismatchText(mismatch) : null;
+    return this.#context.schemas.predict(topic, payload, retain)?.text ?? null;
   }
 
   /** Whether a feature that is in use, such as presence, keeps clients from publishing to `topic`. */

@@ -95,6 +95,7 @@ export type {
   PublishOptions,
 } from './options/broker-options.ts';
 export type { PresenceRecord } from './presence/presence-record.ts';
+export { presenceMarker, presencePrefix } from './presence/presence-record.ts';
 export type { PublishedDurably } from './publishing/publish-durably.ts';
 export type {
   ReadBatch,
@@ -111,7 +112,7 @@ export {
   refusalKinds,
 } from './refusals/refusal-log.ts';
 export { mountPointFault } from './routing/mount-point.ts';
-export { isReserved, presenceMarker, presencePrefix } from './routing/reserved-topic.ts';
+export { isReserved } from './routing/reserved-topic.ts';
 export { type SharedStrategyName, sharedStrategyNames } from './routing/shared-strategy.ts';
 export {
   type StampField,

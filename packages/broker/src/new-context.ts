@@ -24,6 +24,8 @@ import { Flusher } from './output/flusher.ts';
 import { OutboundBudget } from './output/outbound-budget.ts';
 import { SlabPool } from './output/slab-pool.ts';
 import { Presence } from './presence/presence.ts';
+import { presencePrefix } from './presence/presence-record.ts';
+import { stampSteps } from './publishing/stamper.ts';
 import { RefusalLog } from './refusals/refusal-log.ts';
 import { Retained } from './retained/retained.ts';
 import type { OtherHomes } from './routing/other-homes.ts';
@@ -31,6 +33,7 @@ import { QueueGate } from './routing/queue-gate.ts';
 import { Router } from './routing/router.ts';
 import { sharedStrategy } from './routing/shared-strategy.ts';
 import { activeRules, type TopicRules } from './routing/topic-rules.ts';
+import { SchemaChecks } from './schemas/schema-checks.ts';
 import { QueueTotal } from './session/delivery.ts';
 import type { Session } from './session/session.ts';
 import { type SessionTakeover, sessionTakeovers } from './session/session-owner.ts';
@@ -93,8 +96,7 @@ export interface BrokerParts {
   feeds: Feeds | null;
   /** Null while presence is off. */
   presence: Presence | null;
-  /** Null unless the broker is aware of Sparkplug. */
-  births: Births | null;
+  readonly schemas: SchemaChecks;
 }
 
 /** Memory kept for output blocks that are not in use, in bytes. */
@@ -116,6 +118,10 @@ export function newContext(options: BrokerOptions): BrokerParts {
   const load = new LoadMonitor(limits, metrics, memory, now =>
     hookRunner.notify('onLoad', null, () => hooks.onLoad?.(now)),
   );
+  const refusals = new RefusalLog(options.clock ?? systemClock, shownUsername);
+  const turns = new Turns(clock, metrics);
+  const ackLevelOf = ackRules(options.ackRules ?? []);
+  const router = new Router(limits, random.uint32(), metrics, newStrategy, ackLevelOf);
   const parts: BrokerParts = {
     clock,
     random,
@@ -127,7 +133,7 @@ export function newContext(options: BrokerOptions): BrokerParts {
     httpRequests: new WeakMap(),
     redirects: new WeakMap(),
     metrics,
-    refusals: new RefusalLog(options.clock ?? systemClock, shownUsername),
+    refusals,
     clientLimits: new ClientLimitTable(),
     received: new MessageCounts(),
     sent: new MessageCounts(),
@@ -135,14 +141,8 @@ export function newContext(options: BrokerOptions): BrokerParts {
     wheel: new TimerWheel(clock, lateMs => load.sample(lateMs)),
     flusher: new Flusher(clock, latencies.delivery),
     slabs: new SlabPool(slabPoolBytesMax),
-    turns: new Turns(clock, metrics),
-    router: new Router(
-      limits,
-      random.uint32(),
-      metrics,
-      newStrategy,
-      ackRules(options.ackRules ?? []),
-    ),
+    turns,
+    router,
     topicRules: activeRules(options.topics),
     refusesControlCharacters: options.topics?.controlCharacters === 'refuse',
     retained: new Retained(limits, metrics, random.uint32()),
@@ -163,9 +163,9 @@ export function newContext(options: BrokerOptions): BrokerParts {
     homes: null,
     feeds: null,
     presence: null,
-    births: null,
+    schemas: new SchemaChecks({ clock, metrics, refusals, router, turns }),
   };
-  configureTopics(parts, options);
+  addFeatures(parts, options);
   configureStorage(parts, options);
   return parts;
 }
@@ -177,20 +177,20 @@ function configureStorage(parts: BrokerParts, options: BrokerOptions): void {
   parts.durability.quotas.configure(options.limits ?? {});
 }
 
-function configureTopics(parts: BrokerParts, { presence, sparkplug, topics }: BrokerOptions): void {
-  const { router, topicRules, refusals, features } = parts;
+/** Connects the features to the router. A message passes their steps in this order. */
+function addFeatures(parts: BrokerParts, { presence, sparkplug, topics }: BrokerOptions): void {
+  const { router, refusals, features } = parts;
+  router.addSteps(parts.schemas);
+  if (topics?.stamp?.length) router.addSteps(stampSteps(topics.stamp, parts.clock));
   if (presence !== undefined) {
     if (!features.retain) throw new RangeError('presence: needs features.retain');
     parts.presence = new Presence(parts, presence);
-    router.hasPresence = true;
+    router.reserve(presencePrefix, 'readable');
   }
   if (sparkplug?.aware) {
     if (!features.retain) throw new RangeError('sparkplug.aware: needs features.retain');
-    parts.births = new Births(parts);
-    router.hasBirths = true;
+    router.addSteps(new Births(parts));
   }
-  router.stampRules = topics?.stamp ?? [];
-  router.hasDelayed = Boolean(topicRules?.delayMaxSeconds);
   router.onSharedDrop = (cause, name, topic) =>
     refusals.add('drop', cause, { clientId: `$share/${name}` }, topic);
 }

@@ -24,9 +24,9 @@ import {
   type ReadPermissions,
 } from '../permissions/read-permissions.ts';
 import { losesSubscriptions } from '../permissions/reauthorize.ts';
-import { mismatchOf, mismatchText } from '../publishing/schema-checks.ts';
 import { hasVariables } from '../routing/mount-point.ts';
 import { quotedTopic } from '../routing/topic-text.ts';
+import type { SchemaChecks } from '../schemas/schema-checks.ts';
 import type { Session } from '../session/session.ts';
 import { mayTakeOver, type SessionTakeover } from '../session/session-owner.ts';
 import type { SessionTable } from '../session/session-table.ts';
@@ -35,6 +35,7 @@ import { mountWill, type WillRules } from './will-refusal.ts';
 
 export interface ChecksContext extends PermissionContext, WillRules {
   readonly limits: Limits;
+  readonly schemas: SchemaChecks;
   readonly sessions: SessionTable;
   readonly sessionTakeover: SessionTakeover;
   readonly attributes: AttributeTable<Session>;
@@ -150,16 +151,16 @@ export class ConnectChecks {
   }
 
   #checkWillSchema(next: Next): Awaitable<void> {
-    const { router, metrics } = this.#context;
+    const { schemas, metrics } = this.#context;
     const { will } = this.#packet;
     if (will === undefined || this.dropsWill) return next();
-    const mismatch = mismatchOf(router.schemaOf(will.topic), will.payload, will.retain);
-    if (!mismatch?.isRefused) return next();
+    const rejection = schemas.predict(will.topic, will.payload, will.retain);
+    if (rejection === null) return next();
     metrics.schemaRefused += 1;
-    const why = `its will for ${quotedTopic(will.topic)}; ${mismatchText(mismatch)}`;
+    const why = `its will for ${quotedTopic(will.topic)}; ${rejection.text}`;
     this.#connection.explainEnd('schema', why);
-    const details = { reasonString: mismatch.error };
-    return this.#connection.refuse(ReasonCode.payloadFormatInvalid, details, true);
+    const details = { reasonString: rejection.reasonString };
+    return this.#connection.refuse(rejection.reasonCode, details, true);
   }
 
   #prepareCleanStart(next: Next): Awaitable<void> {

@@ -16,7 +16,9 @@ import { type PublishContext, PublishHandler } from './publish.ts';
 import { autoSubscribe, onSubscribe, type SubscribeContext } from './subscribe.ts';
 import { onUnsubscribe } from './unsubscribe.ts';
 
-interface HandlerContext extends ConnectContext, PublishContext, SubscribeContext {}
+interface HandlerContext extends ConnectContext, PublishContext, SubscribeContext {
+  readonly feeds: SubscribeContext['feeds'];
+}
 
 /** Closed connections that are cleaned up per turn of the event loop; 1 to 2 ms of work. */
 const endedAtOnce = 64;

@@ -1,73 +1,49 @@
-/** Handles PUBLISH from a client: validates it, finds its route and authorizes it. */
+/**
+ * Handles PUBLISH from a client: gives it to the fast lane, or checks it against the protocol and the
+ * limits. A valid message goes on to `PublishPermission`, `PublishSteps` and `PublishAcceptance`.
+ */
 
 import { isUtf8 } from 'node:buffer';
-import {
-  InboundAliases,
-  PacketType,
-  ProtocolError,
-  PublishView,
-  ReasonCode,
-} from '@godwit/protocol';
+import { ProtocolError, PublishView, ReasonCode } from '@godwit/protocol';
 import type { Connection } from '../connection/connection.ts';
 import { checkUnreleased } from '../durable/unreleased-limit.ts';
-import { isPending, refusalOf } from '../hooks/answers.ts';
-import { hookClient, publishedMessage, publishRequest } from '../hooks/hook-arguments.ts';
-import type { PublishAnswer, Refusal } from '../hooks/hook-types.ts';
+import { publishedMessage } from '../hooks/hook-arguments.ts';
 import { type Turns, Work } from '../load/turns.ts';
 import { encodeMessage } from '../message/encode-message.ts';
 import { Message } from '../message/message.ts';
-import { publishHeader } from '../message/publish-header.ts';
-import { type DelayedMessages, splitDelay } from '../publishing/delayed-messages.ts';
+import type { DelayedMessages } from '../publishing/delayed-messages.ts';
 import type { LocalPublisher } from '../publishing/local-publisher.ts';
-import {
-  type Mismatch,
-  marked,
-  mismatchOf,
-  recordMismatch,
-  rejectedCopy,
-  type SchemaContext,
-} from '../publishing/schema-checks.ts';
-import { Stamper } from '../publishing/stamper.ts';
-import { causeOf } from '../refusals/causes.ts';
 import {
   admitsTopic,
   type ControlContext,
   controlCharacterFault,
 } from '../routing/control-characters.ts';
 import type { Route } from '../routing/route.ts';
-import { rewriteTopic, type TopicRules } from '../routing/topic-rules.ts';
-import { quotedTopic } from '../routing/topic-text.ts';
 import type { Session } from '../session/session.ts';
 import { accountName } from '../session/session-owner.ts';
 import { storedInflightMax } from '../session/session-store.ts';
 import type { Features } from '../settings/features.ts';
-import type { Limits } from '../settings/limits.ts';
 import type { FastLane } from './fast-lane.ts';
 import {
   type AcceptanceContext,
   acknowledge,
-  allowResend,
   PublishAcceptance,
   recordRefusal,
 } from './publish-acceptance.ts';
+import { PublishPermission } from './publish-permission.ts';
+import { PublishRoutes, type RoutesContext } from './publish-routes.ts';
+import { PublishSteps } from './publish-steps.ts';
 
-export interface PublishContext extends AcceptanceContext, ControlContext, SchemaContext {
-  readonly limits: Limits;
+export interface PublishContext extends AcceptanceContext, ControlContext, RoutesContext {
   readonly features: Features;
   readonly checkPayloadFormat: boolean;
   readonly turns: Turns;
-  readonly topicRules: TopicRules | null;
 }
-
-/** The refusal for a hook that times out. */
-const noAnswer: Refusal = { reasonCode: ReasonCode.implementationSpecificError };
 
 /** DUP and RETAIN in the first byte of a PUBLISH. */
 const flagBits = 0x09;
 /** Larger QoS 1 and 2 packets skip the fast lane, so that their receivers can share the payload. */
 const numberedBytesMax = 16_384;
-/** Masks DUP out of a PUBLISH's first byte. A permission depends on the rest and on the topic. */
-const permittedBits = 0xf7;
 
 /** Properties up to this size do not count against the client's turn. */
 const propertyBytesFew = 256;
@@ -75,18 +51,14 @@ const propertyBytesFew = 256;
 export class PublishHandler {
   readonly #context: PublishContext;
   readonly #lane: FastLane;
+  readonly #routes: PublishRoutes;
+  readonly #permission: PublishPermission;
+  readonly #steps: PublishSteps;
   readonly #acceptance: PublishAcceptance;
   /** Reused for every PUBLISH, which is safe because routing is synchronous. */
   readonly #live: Message;
   /** Reused to parse every PUBLISH. */
   readonly #view: PublishView;
-  /** For each session, the message that waits for the answer of `authorizePublish`. */
-  readonly #undecided: WeakMap<Session, Message>;
-  readonly #delayed: DelayedMessages;
-  readonly #publisher: LocalPublisher;
-  readonly #stamper = new Stamper();
-  /** The delay in seconds of each connection's current message, if it has one. */
-  readonly #delays = new WeakMap<Connection, number>();
 
   constructor(
     context: PublishContext,
@@ -94,19 +66,19 @@ export class PublishHandler {
     delayed: DelayedMessages,
     publisher: LocalPublisher,
   ) {
-    this.#publisher = publisher;
-    this.#delayed = delayed;
     this.#context = context;
     this.#lane = lane;
     this.#acceptance = new PublishAcceptance(context, delayed);
+    this.#routes = new PublishRoutes(context);
+    this.#steps = new PublishSteps(context, this.#routes, this.#acceptance, delayed, publisher);
+    this.#permission = new PublishPermission(context, this.#steps);
     this.#live = new Message('live');
     this.#view = new PublishView();
-    this.#undecided = new WeakMap();
   }
 
   /** The client has reconnected and will resend the message that still waits for its permission. */
   onResumed(session: Session): void {
-    this.#undecided.delete(session);
+    this.#permission.forget(session);
   }
 
   /** Handles the connection's current packet, a PUBLISH. */
@@ -117,9 +89,9 @@ export class PublishHandler {
     view.read(reader.bytes, reader.header, reader.bodyStart, reader.end, connection.version);
     const propertyBytes = view.propertiesEnd - view.propertiesStart;
     if (propertyBytes > propertyBytesFew) this.#context.turns.addProperties(propertyBytes);
-    const route = this.#route(connection, view);
+    const route = this.#routes.of(connection, view);
     const isVerbatim = this.#context.topicRules === null && connection.mountPoint === '';
-    const target = isVerbatim ? route : this.#redirect(connection, route);
+    const target = isVerbatim ? route : this.#routes.redirect(connection, route);
     if (
       target === route &&
       (reader.header & flagBits) === 0 &&
@@ -128,7 +100,7 @@ export class PublishHandler {
       view.qos <= route.plainQoS &&
       !this.#mustCheckPayload(view) &&
       view.payloadEnd - view.payloadStart <= connection.payloadBytesMax &&
-      this.#isAllowed(connection, route) &&
+      this.#permission.isAllowed(connection, route) &&
       this.#context.hooks.onPublish === undefined &&
       (view.qos === 0 || this.#isNumberedPlain(connection, view))
     ) {
@@ -137,18 +109,6 @@ export class PublishHandler {
     }
     this.#lane.flush();
     return this.#general(connection, view, target);
-  }
-
-  /** Notes the delay in the topic, if any, and returns the route of the final topic. */
-  #redirect(connection: Connection, route: Route): Route {
-    const rules = this.#context.topicRules ?? {};
-    const [seconds, undelayed] = splitDelay(route.topic, rules.delayMaxSeconds);
-    if (seconds > 0) this.#delays.set(connection, seconds);
-    else this.#delays.delete(connection);
-    const topic = connection.mountPoint + rewriteTopic(rules, undelayed);
-    if (topic === route.topic) return route;
-    const bytes = Buffer.from(topic);
-    return this.#checked(bytes, 0, bytes.length);
   }
 
   /** Whether a QoS 1 or 2 message may use the fast lane: it is new and cannot be refused. */
@@ -178,7 +138,7 @@ export class PublishHandler {
       return;
     }
     // A Topic Alias that this packet sets still applies to later messages.
-    const route = this.#route(connection, view);
+    const route = this.#routes.of(connection, view);
     if (!session!.inbound.received(qos, packetId))
       void this.#acceptance.answerAgain(connection, packetId);
     else {
@@ -216,7 +176,7 @@ export class PublishHandler {
         return undefined;
       return this.#acceptance.answerAgain(connection, packetId);
     }
-    if (view.retain || route.isBirth) this.#context.turns.add(Work.retain);
+    if (view.retain || route.hasAfterStep) this.#context.turns.add(Work.retain);
     const message = this.#message(connection, view, route);
     if (message.payloadSize > connection.payloadBytesMax) {
       this.#refuseSize(connection, message, packetId);
@@ -230,74 +190,10 @@ export class PublishHandler {
       this.#refusePayload(connection, message, packetId);
       return undefined;
     }
-    if (this.#isAllowed(connection, route)) {
-      return this.#checkSchema(connection, message, route, packetId);
+    if (this.#permission.isAllowed(connection, route)) {
+      return this.#steps.run(connection, message, route, packetId);
     }
-    return this.#authorize(connection, message, route, packetId);
-  }
-
-  #authorize(
-    connection: Connection,
-    message: Message,
-    route: Route,
-    packetId: number,
-  ): void | Promise<void> {
-    const { access, client } = connection;
-    let refusal: Refusal | null;
-    try {
-      const asked =
-        !route.isReserved && access.authorizePublish!(hookClient(client), publishRequest(message));
-      const answer = this.#context.hookRunner.withinTime(asked, noAnswer);
-      if (isPending(answer)) {
-        return this.#awaitAnswer(connection, message.kept(), route, packetId, answer);
-      }
-      refusal = refusalOf(answer, PacketType.puback);
-    } catch (error) {
-      allowResend(connection, message, packetId);
-      throw error;
-    }
-    if (refusal === null) cachePermission(connection, message, route);
-    return this.#decided(connection, message, route, packetId, refusal);
-  }
-
-  /** Until the hook has answered, the message does not count as received. */
-  async #awaitAnswer(
-    connection: Connection,
-    message: Message,
-    route: Route,
-    packetId: number,
-    answer: Promise<PublishAnswer>,
-  ): Promise<void> {
-    const { hookRunner, clock, metrics } = this.#context;
-    const { rulesVersion } = hookRunner;
-    const session = connection.session!;
-    allowResend(connection, message, packetId);
-    this.#undecided.set(session, message);
-    let refusal: Refusal | null;
-    let isCurrent: boolean;
-    try {
-      refusal = refusalOf(await answer, PacketType.puback);
-    } finally {
-      isCurrent = this.#undecided.get(session) === message;
-      if (isCurrent) this.#undecided.delete(session);
-    }
-    if (hookRunner.isStopped || (!isCurrent && message.qos > 0)) return;
-    if (refusal === noAnswer && message.qos > 0 && !connection.withProperties) {
-      // Before 5.0, any acknowledgement means success.
-      connection.disconnect(refusal.reasonCode);
-      return;
-    }
-    if (message.qos === 2) session.inbound.received(2, packetId);
-    if (refusal === null && message.isExpired(clock.wallMs())) {
-      // [MQTT-3.3.2-5]
-      metrics.messagesDroppedExpired += 1;
-      acknowledge(connection, message, packetId, ReasonCode.success);
-      return;
-    }
-    if (refusal === null && rulesVersion === hookRunner.rulesVersion) {
-      cachePermission(connection, message, route);
-    }
-    return this.#decided(connection, message, route, packetId, refusal);
+    return this.#permission.authorize(connection, message, route, packetId);
   }
 
   /** The payload is declared as UTF-8, and `checkPayloadFormat` is on. (Section 3.3.2.3.2) */
@@ -325,140 +221,6 @@ export class PublishHandler {
     acknowledge(connection, message, packetId, ReasonCode.payloadFormatInvalid);
   }
 
-  /** Whether the client may publish without asking: there is no hook, or its answer is cached. */
-  #isAllowed(connection: Connection, route: Route): boolean {
-    const { access, allowedRoute, allowedHeader, reader } = connection;
-    if (access.authorizePublish === undefined) return !route.isReserved;
-    return allowedRoute === route && allowedHeader === (reader.header & permittedBits);
-  }
-
-  #decided(
-    connection: Connection,
-    message: Message,
-    route: Route,
-    packetId: number,
-    refusal: Refusal | null,
-  ): void | Promise<void> {
-    if (refusal === null) {
-      this.#context.router.refresh(route);
-      return this.#checkSchema(connection, message, route, packetId);
-    }
-    this.#context.metrics.publishesUnauthorized += 1;
-    recordRefusal(connection, message, causeOf(refusal.reasonCode));
-    acknowledge(connection, message, packetId, refusal.reasonCode, refusal);
-    return undefined;
-  }
-
-  #checkSchema(
-    connection: Connection,
-    message: Message,
-    route: Route,
-    packetId: number,
-  ): void | Promise<void> {
-    if (route.schema === null) return this.#acceptOrDelay(connection, message, route, packetId);
-    const { clock, turns } = this.#context;
-    const sinceMs = clock.monotonicMs();
-    const mismatch = mismatchOf(route.schema, message.payload, message.retain);
-    turns.add((clock.monotonicMs() - sinceMs) * 1000);
-    if (mismatch === null) return this.#acceptOrDelay(connection, message, route, packetId);
-    turns.add(Work.mismatch);
-    recordMismatch(this.#context, mismatch, connection.client, route.topic);
-    if (mismatch.isRefused) return this.#reject(connection, message, mismatch, packetId);
-    return this.#acceptOrDelay(connection, marked(message, mismatch), route, packetId);
-  }
-
-  /** Refuses a message that does not match its schema, and publishes it below `$rejected/`. */
-  #reject(
-    connection: Connection,
-    message: Message,
-    mismatch: Mismatch,
-    packetId: number,
-  ): void | Promise<void> {
-    const copy = rejectedCopy(message, mismatch);
-    if (copy !== null && (message.qos === 0 || !connection.withProperties)) {
-      // This client cannot be told, so its acknowledgement stands for the copy.
-      const rejected = encodeMessage(copy, message.publisher);
-      const { bytes, topicStart, topicEnd } = rejected;
-      const route = this.#context.router.route(bytes, topicStart, topicEnd);
-      return this.#acceptance.accept(connection, rejected, route, packetId);
-    }
-    const refusal = { reasonCode: ReasonCode.payloadFormatInvalid, reasonString: mismatch.error };
-    acknowledge(connection, message, packetId, refusal.reasonCode, refusal);
-    if (copy !== null) this.#publisher.publish(copy);
-    return undefined;
-  }
-
-  #acceptOrDelay(
-    connection: Connection,
-    received: Message,
-    route: Route,
-    packetId: number,
-  ): void | Promise<void> {
-    const { stamp } = route;
-    const message =
-      stamp === null
-        ? received
-        : this.#stamper.stamp(
-            received,
-            stamp,
-            connection.client,
-            connection.session!.owner,
-            this.#context.clock.calendarMs(),
-          );
-    const seconds = this.#context.topicRules === null ? undefined : this.#delays.get(connection);
-    if (seconds === undefined) return this.#acceptance.accept(connection, message, route, packetId);
-    const waiting = this.#delayed.wrap(message, seconds);
-    const { accounts } = this.#context.retained;
-    waiting.account = accounts.of(accountName(connection.session!, connection.client));
-    const shelf = this.#checked(waiting.bytes, waiting.topicStart, waiting.topicEnd);
-    return this.#acceptance.accept(connection, waiting, shelf, packetId);
-  }
-
-  /** The route of the packet's topic or alias, checked and up to date. */
-  #route(connection: Connection, view: PublishView): Route {
-    const { router } = this.#context;
-    const { bytes, topicStart, topicEnd, topicAlias } = view;
-    let route = connection.route;
-    if (route === null || !route.isOf(bytes, topicStart, topicEnd)) {
-      route =
-        topicAlias !== 0 && topicStart === topicEnd
-          ? this.#aliases(connection).get(topicAlias)
-          : this.#checked(bytes, topicStart, topicEnd);
-      if (route !== connection.route) {
-        connection.route = route;
-        connection.allowedRoute = null;
-      }
-    }
-    if (topicAlias !== 0 && topicStart < topicEnd) this.#aliases(connection).set(topicAlias, route);
-    if (route.generation !== router.generation) router.refresh(route);
-    return route;
-  }
-
-  #checked(bytes: Uint8Array, start: number, end: number): Route {
-    const { topicBytesMax, topicLevelsMax } = this.#context.limits;
-    // The topic may be empty only with a Topic Alias. (Section 3.3.2.3.4)
-    if (start === end) throw new ProtocolError(ReasonCode.protocolError, 'PUBLISH has no topic');
-    let route: Route;
-    try {
-      if (end - start > topicBytesMax) throw this.#topicAboveLimit('topic is too long');
-      route = this.#context.router.route(bytes, start, end);
-      if (route.levels > topicLevelsMax) throw this.#topicAboveLimit('topic has too many levels');
-    } catch (error) {
-      throw withTopic(error, bytes.subarray(start, end));
-    }
-    return route;
-  }
-
-  #topicAboveLimit(message: string): ProtocolError {
-    this.#context.metrics.publishesRefusedTopic += 1;
-    return new ProtocolError(ReasonCode.topicNameInvalid, message);
-  }
-
-  #aliases(connection: Connection): InboundAliases<Route> {
-    connection.aliases ??= new InboundAliases(this.#context.limits.topicAliasMaximum);
-    return connection.aliases;
-  }
-
   #message(connection: Connection, view: PublishView, route: Route): Message {
     let message = this.#live;
     if (view.topicAlias === 0) {
@@ -471,19 +233,12 @@ export class PublishHandler {
     if (route !== connection.route)
       message = encodeMessage(publishedMessage(message), message.publisher);
     if (view.messageExpiryAt >= 0) message.startExpiry(this.#context.clock.wallMs());
-    if (view.retain || route.isBirth) {
+    if (view.retain || route.hasAfterStep) {
       const { accounts } = this.#context.retained;
       message.account = accounts.of(accountName(connection.session!, connection.client));
     }
     return message;
   }
-}
-
-/** Names the topic in the error, for the log. The client gets only the reason code. */
-function withTopic(error: unknown, topic: Uint8Array): unknown {
-  if (!(error instanceof ProtocolError)) return error;
-  const text = quotedTopic(new TextDecoder().decode(topic));
-  return new ProtocolError(error.reasonCode, `${error.message}: ${text}`);
 }
 
 /** Drops the message but keeps the connection: after a disconnect, the client would resend it. */
@@ -492,12 +247,6 @@ function refuseTopic(connection: Connection, message: Message, packetId: number)
   context.refusals.note(client, { topic: message.topic, detail: controlCharacterFault });
   recordRefusal(connection, message, 'topic');
   acknowledge(connection, message, packetId, ReasonCode.topicNameInvalid);
-}
-
-/** Lets the client repeat this topic, QoS and RETAIN flag without asking the hook again. */
-function cachePermission(connection: Connection, { qos, retain }: Message, route: Route): void {
-  connection.allowedRoute = route;
-  connection.allowedHeader = publishHeader(qos, retain, false);
 }
 
 /** Whether the payload is valid UTF-8. Unlike MQTT's own strings, it may contain U+0000. */

@@ -147,8 +147,8 @@ function rewritten(
   requests: readonly SubscriptionRequest[],
   start: string | undefined,
 ): readonly Request[] {
-  const { topicRules, router } = context;
-  if (topicRules === null && mountPoint === '' && !router.hasFeeds) return requests;
+  const { topicRules, feeds } = context;
+  if (topicRules === null && mountPoint === '' && !feeds?.isInUse) return requests;
   return requests.map(request => ({
     ...request,
     ...mounted(context, mountPoint, rewriteFilter(topicRules, request.filter), start),

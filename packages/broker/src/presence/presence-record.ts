@@ -1,7 +1,12 @@
 /** The topic and the JSON of a client's presence record. The field names are those of EMQX's events. */
 import type { ClientInfo } from '../hooks/hook-types.ts';
-import { presencePrefix } from '../routing/reserved-topic.ts';
 import type { LeaveReason } from '../session/departure.ts';
+
+/** The clients' presence records are below this prefix. */
+export const presencePrefix = '$presence/';
+
+/** Each home with presence retains this topic itself, so that its next start knows of the records. */
+export const presenceMarker = '$SYS/presence';
 
 export interface PresenceRecord {
   readonly online: boolean;

@@ -6,7 +6,6 @@
 import type { ConnectPacket } from '@godwit/protocol';
 import type { Timer } from '@godwit/runtime';
 import type { ClientInfo } from '../hooks/hook-types.ts';
-import { presenceMarker, presencePrefix } from '../routing/reserved-topic.ts';
 import type { Departure } from '../session/departure.ts';
 import type { SessionTable } from '../session/session-table.ts';
 import {
@@ -18,6 +17,8 @@ import { adminClientPrefix } from '../shares/share-map.ts';
 import {
   clientIdOf,
   type PresenceRecord,
+  presenceMarker,
+  presencePrefix,
   topicPartOf,
   vouchedAttributes,
 } from './presence-record.ts';

@@ -6,11 +6,11 @@ import { sleep } from '@godwit/runtime';
 import type { HookRunner } from '../hooks/hook-runner.ts';
 import { encodeMessage, type MessageInit } from '../message/encode-message.ts';
 import { type DistributeContext, distribute, unstored } from '../publishing/distribute.ts';
-import { clientEventsPrefix, presencePrefix } from '../routing/reserved-topic.ts';
+import { clientEventsPrefix } from '../routing/reserved-topic.ts';
 import type { Limits } from '../settings/limits.ts';
 import type { PresenceSettings } from '../settings/presence-options.ts';
 import { Deadline, type TimerWheel } from '../time/timer-wheel.ts';
-import { type PresenceRecord, topicPartOf } from './presence-record.ts';
+import { type PresenceRecord, presencePrefix, topicPartOf } from './presence-record.ts';
 
 export interface WriterContext extends DistributeContext {
   readonly limits: Limits;

@@ -1,7 +1,6 @@
 /** Reads the presence records of this home's clients from all homes, without stalling the broker. */
 import { publishedMessage } from '../hooks/hook-arguments.ts';
-import { presencePrefix } from '../routing/reserved-topic.ts';
-import { clientIdOf, type PresenceRecord, parseRecord } from './presence-record.ts';
+import { clientIdOf, type PresenceRecord, parseRecord, presencePrefix } from './presence-record.ts';
 import type { WriterContext } from './record-writer.ts';
 
 /** Steps of the search before other work gets a turn. */

@@ -8,8 +8,14 @@ import type { Timer } from '@godwit/runtime';
 import { publishedMessage } from '../hooks/hook-arguments.ts';
 import { encodeMessage, type MessageInit } from '../message/encode-message.ts';
 import type { Message } from '../message/message.ts';
-import { delayedPrefix } from '../routing/reserved-topic.ts';
+import type { RefusalLog } from '../refusals/refusal-log.ts';
+import type { TopicRules } from '../routing/topic-rules.ts';
 import { type DurablePublishContext, publishDurably } from './publish-durably.ts';
+
+interface DelayContext extends DurablePublishContext {
+  readonly refusals: RefusalLog;
+  readonly topicRules: TopicRules | null;
+}
 
 interface Header {
   readonly topic: string;
@@ -17,6 +23,7 @@ interface Header {
   readonly messageExpiryInterval: number | undefined;
 }
 
+const delayedPrefix = '$godwit-delayed/';
 const publishedAtOnce = 256;
 
 /**
@@ -41,15 +48,16 @@ export function splitDelay(topic: string, maxSeconds = 0): [seconds: number, top
 }
 
 export class DelayedMessages {
-  readonly #context: DurablePublishContext;
+  readonly #context: DelayContext;
   /** The seconds of wall time in which a message is due. */
   readonly #seconds = new Set<number>();
   #lastId = 0;
   #timer: Timer | null = null;
   #isStopped = false;
 
-  constructor(context: DurablePublishContext) {
+  constructor(context: DelayContext) {
     this.#context = context;
+    if (context.topicRules?.delayMaxSeconds) context.router.reserve(delayedPrefix, 'private');
   }
 
   /** Schedules the messages of earlier runs. */
@@ -58,14 +66,14 @@ export class DelayedMessages {
     for (const message of retained.match(`${delayedPrefix}+/+`, clock)) {
       if (!isMarked(message)) continue;
       // Messages that were acknowledged stay private and due, even if delaying is off now.
-      this.#context.router.hasDelayed = true;
+      this.#context.router.reserve(delayedPrefix, 'private');
       this.expect(message.topic);
     }
   }
 
   /** Schedules the message that is or will be retained on `topic`, if it is a delayed one. */
   expect(topic: string): void {
-    if (!this.#context.router.isPrivate(topic)) return;
+    if (!topic.startsWith(delayedPrefix) || !this.#context.router.isPrivate(topic)) return;
     this.#seconds.add(Number(topic.split('/')[1]));
     this.#schedule();
   }

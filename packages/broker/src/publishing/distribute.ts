@@ -24,8 +24,8 @@ export interface DistributeContext {
   readonly queueGate: QueueGate;
   readonly homes: OtherHomes | null;
   readonly durability: Durability | null;
-  /** Null unless the broker is aware of Sparkplug. */
-  readonly births: { keep(birth: Message, route: Route): void } | null;
+  /** Streams and work queues; null without a storage engine. */
+  readonly feeds: { readonly isInUse: boolean } | null;
 }
 
 /** The result of distributing a message. */
@@ -82,10 +82,10 @@ export function distribute(
   if (isRetained && accepted !== Accepted.refused) {
     retained.put(message, Math.floor(clock.calendarMs() / 1000));
   }
-  if (route.isBirth) context.births!.keep(message, route);
+  if (route.hasAfterStep) for (const step of route.steps) step.after?.(message);
   if (accepted === Accepted.refused) return unstored;
-  // The acknowledgement of a birth also waits for its copy.
-  const isStored = accepted === Accepted.offered || (route.isBirth && durability !== null);
+  // The acknowledgement also waits for what a step has stored.
+  const isStored = accepted === Accepted.offered || (route.hasAfterStep && durability !== null);
   if (isStored) return isWanted ? stored : retainedOnly;
   return isWanted ? delivered : unrouted;
 }
@@ -110,7 +110,7 @@ export function needsStorage(message: Message, route: Route): boolean {
   if (message.retain) return true;
   if (message.qos === 0) return false;
   return (
-    route.isBirth ||
+    route.hasAfterStep ||
     route.subscriptions.some(({ receiver, qos }) => qos > 0 && receiver.isDurable) ||
     route.groups.some(({ members }) => members.some(({ receiver }) => receiver.isDurable))
   );
@@ -124,8 +124,8 @@ export function noteWill(will: Message, { subscriptions, groups }: Route): void 
 }
 
 /** Resolves when a stream or work queue on the route has caught up; null if none is far behind. */
-export function catchingUp({ router }: DistributeContext, route: Route): Promise<void> | null {
-  if (!router.hasFeeds) return null;
+export function catchingUp({ feeds }: DistributeContext, route: Route): Promise<void> | null {
+  if (!feeds?.isInUse) return null;
   for (const { receiver } of route.subscriptions) {
     const waiting = receiver.catchingUp?.();
     if (waiting) return waiting;

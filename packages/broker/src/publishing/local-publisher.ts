@@ -7,21 +7,14 @@ import { encodeMessage, type MessageInit } from '../message/encode-message.ts';
 import type { Message } from '../message/message.ts';
 import type { PermissionContext } from '../permissions/permission-context.ts';
 import { isStillAllowed } from '../permissions/reauthorize.ts';
+import { program, Rejection, runSteps, type Sender } from '../routing/steps.ts';
 import { hasControlCharacter } from '../routing/topic-text.ts';
 import type { QueueTotal } from '../session/delivery.ts';
 import type { PendingWill } from '../session/will.ts';
 import { type DistributeContext, distribute, isBlocked, noteWill, unstored } from './distribute.ts';
-import {
-  marked,
-  mismatchOf,
-  noClient,
-  recordMismatch,
-  type SchemaContext,
-} from './schema-checks.ts';
-import { Stamper } from './stamper.ts';
 import { WillsUnderWay } from './wills-under-way.ts';
 
-interface LocalContext extends DistributeContext, PermissionContext, SchemaContext {
+interface LocalContext extends DistributeContext, PermissionContext {
   readonly queued: QueueTotal;
   readonly refusesControlCharacters: boolean;
 }
@@ -84,21 +77,12 @@ export class LocalPublisher {
     },
   ): boolean {
     const { router, clock, hooks, hookRunner, retained } = this.#context;
-    let message = encodeMessage(init, will?.client.clientId ?? '');
-    const route = router.route(message.bytes, message.topicStart, message.topicEnd);
-    const mismatch = mismatchOf(route.schema, init.payload, init.retain);
-    if (mismatch !== null) {
-      // A will has passed the schema of its CONNECT, and nobody can correct it now.
-      const isRefused = mismatch.isRefused && will === null;
-      const sender = will?.client ?? noClient;
-      recordMismatch(this.#context, { ...mismatch, isRefused }, sender, route.topic);
-      if (isRefused) return false;
-      message = marked(message, mismatch);
-    }
-    if (will !== null && route.stamp !== null) {
-      const { client, owner } = will;
-      message = new Stamper().stamp(message, route.stamp, client, owner, clock.calendarMs());
-    }
+    const given = encodeMessage(init, will?.client.clientId ?? '');
+    const route = router.route(given.bytes, given.topicStart, given.topicEnd);
+    const sender: Sender =
+      will === null ? program : { kind: 'will', client: will.client, owner: will.owner };
+    const message = runSteps(route.steps, given, sender);
+    if (message instanceof Rejection) return false;
     message.startExpiry(clock.wallMs());
     message.account = retained.accounts.of(will?.account ?? '');
     message.willId = will?.id ?? 0;

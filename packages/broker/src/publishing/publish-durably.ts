@@ -9,6 +9,7 @@ import {
   type ControlContext,
   controlCharacterFault,
 } from '../routing/control-characters.ts';
+import { program, Rejection, runSteps } from '../routing/steps.ts';
 import type { Features } from '../settings/features.ts';
 import type { Limits } from '../settings/limits.ts';
 import {
@@ -19,16 +20,8 @@ import {
   needsStorage,
   unstored,
 } from './distribute.ts';
-import {
-  marked,
-  mismatchOf,
-  mismatchText,
-  noClient,
-  recordMismatch,
-  type SchemaContext,
-} from './schema-checks.ts';
 
-export interface DurablePublishContext extends DistributeContext, ControlContext, SchemaContext {
+export interface DurablePublishContext extends DistributeContext, ControlContext {
   readonly limits: Limits;
   readonly features: Features;
   readonly hooks: AsyncHooks;
@@ -48,14 +41,14 @@ interface Batch {
   /** What the caller has to wait for before it publishes more. */
   readonly behind: Set<Promise<void>>;
   readonly isChecked: boolean;
-  /** The time spent on schemas so far. */
+  /** The time spent on the routes' steps so far. */
   checkedMs: number;
 }
 
-/** After this time on schemas a call publishes no more, so that clients are served meanwhile. */
+/** After this time on steps a call publishes no more, so that clients are served meanwhile. */
 const checkedMsMax = 20;
 
-/** @param isChecked the messages were checked against their schemas when they arrived */
+/** @param isChecked the messages passed their routes' steps when they arrived */
 export async function publishDurably(
   context: DurablePublishContext,
   messages: readonly MessageInit[],
@@ -93,16 +86,13 @@ function publish(context: DurablePublishContext, init: MessageInit, batch: Batch
     throw new RangeError(controlCharacterFault);
   if (durability?.isFull && needsStorage(message, route)) return false;
   if (isBlocked(context, message, route)) return false;
-  if (route.schema !== null && !batch.isChecked) {
+  if (route.steps.length > 0 && !batch.isChecked) {
     if (batch.checkedMs >= checkedMsMax) return false;
     const sinceMs = clock.monotonicMs();
-    const mismatch = mismatchOf(route.schema, init.payload, init.retain);
+    const passed = runSteps(route.steps, message, program);
     batch.checkedMs += clock.monotonicMs() - sinceMs;
-    if (mismatch !== null) {
-      recordMismatch(context, mismatch, noClient, route.topic);
-      if (mismatch.isRefused) throw new RangeError(mismatchText(mismatch));
-      message = marked(message, mismatch);
-    }
+    if (passed instanceof Rejection) throw new RangeError(passed.text);
+    message = passed;
   }
   const waiting = catchingUp(context, route);
   if (waiting !== null) batch.behind.add(waiting);

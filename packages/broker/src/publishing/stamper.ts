@@ -1,52 +1,58 @@
 /** Adds the verified sender and the time to messages, as user properties that no client can forge. */
-import type { UserProperty } from '@godwit/protocol';
+import { topicMatchesFilter, type UserProperty } from '@godwit/protocol';
 import { publishedMessage } from '../hooks/hook-arguments.ts';
 import type { ClientInfo } from '../hooks/hook-types.ts';
 import { encodeMessage, encodeUserProperties } from '../message/encode-message.ts';
 import { Message } from '../message/message.ts';
+import type { Sender, Step, StepSource } from '../routing/steps.ts';
 import { type StampRule, stampFields } from '../routing/topic-rules.ts';
+import type { SteadyClock } from '../time/steady-clock.ts';
 
 /** The names of Mosquitto's example plugin `add-properties`, and ours for attributes. */
 const stampNames = /^\$(clientid$|client_username$|timestamp$|attr\.)/;
 const dollarSign = 0x24;
 
 interface Stamp {
-  readonly rule: StampRule;
   readonly client: ClientInfo;
   readonly atMs: number;
   readonly properties: Uint8Array;
 }
 
-export class Stamper {
+/** Gives each topic the stamper of the first rule that matches it. */
+export function stampSteps(rules: readonly StampRule[], clock: SteadyClock): StepSource {
+  const stampers = rules.map(rule => new Stamper(rule, clock));
+  return {
+    stepFor: topic => stampers.find(({ rule }) => topicMatchesFilter(topic, rule.filter)) ?? null,
+  };
+}
+
+class Stamper implements Step {
+  readonly rule: StampRule;
+  readonly #clock: SteadyClock;
   readonly #stamped = new Message('live');
   /** Messages that arrive together from one client get the same stamp. */
   #last: Stamp | null = null;
 
-  /**
-   * Returns a stamped copy of a client's message, which is valid until the next call.
-   * @param owner the client's verified user name
-   */
-  stamp(
-    message: Message,
-    rule: StampRule,
-    client: ClientInfo,
-    owner: string | null,
-    nowMs: number,
-  ): Message {
-    const atMs = Math.floor(nowMs);
+  constructor(rule: StampRule, clock: SteadyClock) {
+    this.rule = rule;
+    this.#clock = clock;
+  }
+
+  /** Returns a stamped copy of a client's message or will. The program's messages stay as they are. */
+  before(message: Message, sender: Sender): Message {
+    if (sender.kind === 'program') return message;
+    const { rule } = this;
+    const { client, owner } = sender;
+    const atMs = Math.floor(this.#clock.calendarMs());
     let last = this.#last;
     // Attributes can change at any time.
-    if (
-      rule.attributes?.length ||
-      last?.client !== client ||
-      last.atMs !== atMs ||
-      last.rule !== rule
-    ) {
+    if (rule.attributes?.length || last?.client !== client || last.atMs !== atMs) {
       const properties = encodeUserProperties(stampOf(rule, client, owner, atMs));
-      last = { rule, client, atMs, properties };
+      last = { client, atMs, properties };
       this.#last = last;
     }
-    const stamped = this.#stamped;
+    // A hook may publish another will while this one is still being delivered.
+    const stamped = sender.kind === 'will' ? new Message('live') : this.#stamped;
     stamped.setWithProperties(withoutStamps(message), last.properties);
     stamped.expiresAtMs = message.expiresAtMs;
     stamped.account = message.account;

@@ -3,37 +3,15 @@
 /** Mosquitto's bridges publish their state to this topic on both brokers. */
 const bridgeState = /^\$SYS\/broker\/connection\/[^/]+\/state$/;
 
-/** Delayed messages wait below this prefix. See `Router.hasDelayed`. */
-export const delayedPrefix = '$godwit-delayed/';
-
-/** The clients' presence records are below this prefix. See `Router.hasPresence`. */
-export const presencePrefix = '$presence/';
-
-/** Each home with presence retains this topic itself, so that its next start knows of the records. */
-export const presenceMarker = '$SYS/presence';
-
 /** Changes of presence appear below this prefix, as in EMQX. Unlike other `$SYS` topics, they reach all homes. */
 export const clientEventsPrefix = '$SYS/brokers/';
 
-/** Messages that a schema has refused appear below this prefix. See `Router.schemas`. */
-export const rejectedPrefix = '$rejected/';
+/** Clients subscribe below these prefixes to read a stream or to work on a queue. */
+export const feedPrefixes: readonly string[] = ['$stream/', '$queue/'];
 
-/** A broker that is aware of Sparkplug owns this tree. See `Router.hasBirths`. */
-export const sparkplugPrefix = '$sparkplug/';
-
-/** The copy of a Sparkplug birth has this prefix before the birth's topic. */
-export const certificatePrefix = '$sparkplug/certificates/';
-
-const birthTopic = /^spBv1\.0\/[^/]+\/(NBIRTH|DBIRTH\/[^/]+)\/[^/]+$/;
-
-/** Whether `topic` is that of the birth of a Sparkplug edge node or device. */
-export function isBirthTopic(topic: string): boolean {
-  return birthTopic.test(topic);
-}
-
-/** Whether a topic or filter lies below `$stream/` or `$queue/`. See `Router.hasFeeds`. */
+/** Whether a topic or filter lies below `$stream/` or `$queue/`. */
 export function isFeedTopic(topic: string): boolean {
-  return topic.startsWith('$stream/') || topic.startsWith('$queue/');
+  return feedPrefixes.some(prefix => topic.startsWith(prefix));
 }
 
 /** Whether `topic` is closed to all publishing clients, regardless of their permissions. */

@@ -3,14 +3,12 @@
  * equals the router's; otherwise it needs `Router.refresh`.
  */
 
-import type { PayloadSchema } from '../schemas/payload-schemas.ts';
 import type { AckLevel } from '../settings/ack-level.ts';
 import { placesOf } from './filter-changes.ts';
 import type { PlainQoS } from './interest.ts';
-import { isReserved } from './reserved-topic.ts';
 import type { SharedGroup } from './shared-group.ts';
+import type { Step } from './steps.ts';
 import type { Subscription } from './subscription.ts';
-import type { StampRule } from './topic-rules.ts';
 import { hasControlCharacter } from './topic-text.ts';
 
 /** Estimated bytes of a route without its topic and lists, and of each topic level. */
@@ -31,12 +29,10 @@ export class Route {
   isReserved: boolean;
   /** The topic has a control character, so its messages never take the fast lane. */
   readonly hasControl: boolean;
-  /** The rule that stamps the topic's messages, which then never take the fast lane. */
-  stamp: StampRule | null;
-  /** The broker keeps a copy of this Sparkplug birth, which then never takes the fast lane. */
-  isBirth: boolean;
-  /** The schema of the topic's payloads, which then never take the fast lane. */
-  schema: PayloadSchema | null;
+  /** The steps that the topic's messages pass. With any, they never take the fast lane. */
+  steps: readonly Step[];
+  /** One of the steps stores something after each message. */
+  hasAfterStep: boolean;
   /** The topic's acknowledgement level; null if the listener's level applies. */
   readonly ackLevel: AckLevel | null;
   /** The counters in `FilterChanges` that concern this topic. */
@@ -58,18 +54,16 @@ export class Route {
     topicBytes: Uint8Array,
     hash: number,
     ackLevel: AckLevel | null = null,
-    isPrivate = false,
   ) {
     this.topic = topic;
     this.topicBytes = topicBytes;
     this.hash = hash;
     this.places = placesOf(topic);
     this.levels = this.places.length - 2;
-    this.isReserved = isPrivate || isReserved(topic);
+    this.isReserved = false;
     this.hasControl = hasControlCharacter(topic);
-    this.stamp = null;
-    this.isBirth = false;
-    this.schema = null;
+    this.steps = none;
+    this.hasAfterStep = false;
     this.ackLevel = ackLevel;
     this.changes = -1;
     this.generation = -1;
@@ -87,9 +81,11 @@ export class Route {
 
   /** A route of the same topic that leads to nobody. */
   withoutSubscribers(): Route {
-    const route = new Route(this.topic, this.topicBytes, this.hash, this.ackLevel, this.isReserved);
+    const route = new Route(this.topic, this.topicBytes, this.hash, this.ackLevel);
     route.generation = this.generation;
-    route.isBirth = this.isBirth;
+    route.isReserved = this.isReserved;
+    route.steps = this.steps;
+    route.hasAfterStep = this.hasAfterStep;
     return route;
   }
 

@@ -6,29 +6,20 @@
 import { copyBytes, decodeUtf8, FilterTree, validateTopicName } from '@godwit/protocol';
 import type { Message } from '../message/message.ts';
 import { Metrics } from '../metrics/metrics.ts';
-import type { PayloadSchema, PayloadSchemas } from '../schemas/payload-schemas.ts';
 import type { AckLevel } from '../settings/ack-level.ts';
 import { FilterChanges } from './filter-changes.ts';
 import { hashBytes } from './hash-bytes.ts';
 import { Interest } from './interest.ts';
 import { joinSubscriptions } from './join-subscriptions.ts';
 import type { Receiver } from './receiver.ts';
-import {
-  delayedPrefix,
-  isBirthTopic,
-  isFeedTopic,
-  isReserved,
-  presencePrefix,
-  rejectedPrefix,
-  sparkplugPrefix,
-} from './reserved-topic.ts';
+import { isReserved } from './reserved-topic.ts';
 import { Route } from './route.ts';
 import { RouteCache, type RouteCacheLimits } from './route-cache.ts';
 import type { SharedGroup } from './shared-group.ts';
 import type { SharedStrategy } from './shared-strategy.ts';
 import { splitFilter } from './split-filter.ts';
+import type { Step, StepSource } from './steps.ts';
 import { type Subscription, type SubscriptionOptions, withoutNoLocal } from './subscription.ts';
-import { type StampRule, stampRuleOf } from './topic-rules.ts';
 
 const none: readonly never[] = [];
 /** Estimated memory of a merged subscription. */
@@ -52,20 +43,13 @@ export class Router {
   generation: number;
   /** The shared subscriptions that have members, by filter with `$share/name/`. */
   readonly groups: Map<string, SharedGroup>;
-  /** Delayed publishing is in use, so its topics are closed to clients. Set before they connect. */
-  hasDelayed = false;
-  /** Presence is on, so clients may not publish to its topics. Set before they connect. */
-  hasPresence = false;
-  /** Sparkplug births are copied to topics that are closed to clients. Set before they connect. */
-  hasBirths = false;
-  /** Set before clients connect. */
-  stampRules: readonly StampRule[] = [];
   /** Called when a shared subscription loses a message. */
   onSharedDrop?: (cause: 'no_member' | 'expired', shareName: string, topic: string) => void;
-  #hasFeeds = false;
-  #schemas: PayloadSchemas | null = null;
-  /** The generation at which {@link hasFeeds} or {@link schemas} changed last. */
-  #closedChangedAt = -1;
+  /** The prefixes below which only the broker publishes, and whether clients may subscribe there. */
+  readonly #reserved = new Map<string, 'readable' | 'private'>();
+  readonly #stepSources: StepSource[] = [];
+  /** The generation of the last {@link resetRoutes}. */
+  #resetAt = -1;
   readonly #filters: FilterTree<Interest>;
   readonly #changes: FilterChanges;
   readonly #routes: RouteCache;
@@ -139,46 +123,46 @@ export class Router {
     this.noteChange(filter);
   }
 
-  /** There are streams or work queues, so clients may not publish below their prefixes. */
-  get hasFeeds(): boolean {
-    return this.#hasFeeds;
+  /**
+   * Closes the topics below a prefix to publishing clients. The prefix starts with `$` and has one
+   * level, such as `$name/`. Clients may not subscribe below a private one.
+   */
+  reserve(prefix: string, access: 'readable' | 'private'): void {
+    if (this.#reserved.get(prefix) === access) return;
+    this.#reserved.set(prefix, access);
+    this.resetRoutes();
   }
 
-  set hasFeeds(hasFeeds: boolean) {
-    if (hasFeeds === this.#hasFeeds) return;
-    this.#hasFeeds = hasFeeds;
-    this.#closedChangedAt = this.generation;
-    this.generation += 1;
-  }
-
-  /** Null if there are none. While there are any, clients may not publish below `$rejected/`. */
-  get schemas(): PayloadSchemas | null {
-    return this.#schemas;
-  }
-
-  set schemas(schemas: PayloadSchemas | null) {
-    this.#schemas = schemas;
-    this.#closedChangedAt = this.generation;
-    this.noteChange('#');
-  }
-
-  /** The schema that applies to a topic. The broker's own topics have none. */
-  schemaOf(topic: string): PayloadSchema | null {
-    if (this.#schemas === null || isReserved(topic) || this.isClosed(topic)) return null;
-    return this.#schemas.of(topic);
+  /** Undoes {@link reserve}. */
+  release(prefix: string): void {
+    if (this.#reserved.delete(prefix)) this.resetRoutes();
   }
 
   /** Whether clients may neither publish nor subscribe to this topic or filter. */
   isPrivate(topic: string): boolean {
-    return this.hasDelayed && topic.startsWith(delayedPrefix);
+    return this.#accessTo(topic) === 'private';
   }
 
   /** Whether a feature of the broker keeps clients from publishing to this topic. */
   isClosed(topic: string): boolean {
-    if (this.#hasFeeds && isFeedTopic(topic)) return true;
-    if (this.#schemas !== null && topic.startsWith(rejectedPrefix)) return true;
-    if (this.hasBirths && topic.startsWith(sparkplugPrefix)) return true;
-    return this.isPrivate(topic) || (this.hasPresence && topic.startsWith(presencePrefix));
+    return this.#accessTo(topic) !== undefined;
+  }
+
+  #accessTo(topic: string): 'readable' | 'private' | undefined {
+    if (!topic.startsWith('$')) return undefined;
+    return this.#reserved.get(topic.slice(0, topic.indexOf('/') + 1));
+  }
+
+  /** Adds a feature's steps to the routes. Steps run in the order in which their sources were added. */
+  addSteps(source: StepSource): void {
+    this.#stepSources.push(source);
+    this.resetRoutes();
+  }
+
+  /** Makes every route look up its steps and the reserved prefixes again. */
+  resetRoutes(): void {
+    this.#resetAt = this.generation;
+    this.noteChange('#');
   }
 
   /** Makes the routes that `filter` may match stale; with `#`, all routes. */
@@ -199,9 +183,7 @@ export class Router {
       const topic = decodeUtf8(bytes, start, end);
       const own = new Uint8Array(end - start);
       copyBytes(bytes, start, end, own, 0);
-      route = new Route(topic, own, hash, this.#ackLevelOf(topic), this.isClosed(topic));
-      if (this.stampRules.length > 0) route.stamp = stampRuleOf(this.stampRules, topic);
-      if (this.hasBirths) route.isBirth = isBirthTopic(topic);
+      route = new Route(topic, own, hash, this.#ackLevelOf(topic));
       this.refresh(route);
       this.#routes.offer(route);
     } else this.refresh(route);
@@ -211,9 +193,7 @@ export class Router {
   /** Updates a route after subscriptions have changed. */
   refresh(route: Route): void {
     if (route.generation === this.generation) return;
-    if (route.generation <= this.#closedChangedAt && route.topic.startsWith('$')) {
-      route.isReserved = isReserved(route.topic) || this.isClosed(route.topic);
-    }
+    if (route.generation <= this.#resetAt) this.#resolveFeatures(route);
     const changes = this.#changes.countOf(route.places);
     if (changes !== route.changes) {
       this.#resolve(route);
@@ -276,15 +256,27 @@ export class Router {
     this.onSharedDrop?.('no_member', shareName, topic);
   }
 
+  #resolveFeatures(route: Route): void {
+    const { topic } = route;
+    let steps: readonly Step[] = none;
+    route.isReserved = isReserved(topic) || this.isClosed(topic);
+    route.hasAfterStep = false;
+    for (const source of this.#stepSources) {
+      const step = source.stepFor(topic);
+      if (step === null) continue;
+      steps = steps.concat(step);
+      if (step.after !== undefined) route.hasAfterStep = true;
+    }
+    route.steps = steps;
+  }
+
   #resolve(route: Route): void {
     const found = this.#found;
     this.#metrics.topicsResolved += 1;
     this.#filters.match(route.topic, found);
     this.otherFilters?.match(route.topic, found);
     this.#metrics.routesResolved += 1;
-    route.schema = this.schemaOf(route.topic);
-    const isSpecial = route.hasControl || route.isBirth || route.stamp !== null;
-    route.plainQoS = isSpecial || route.schema !== null ? -1 : 2;
+    route.plainQoS = route.hasControl || route.steps.length > 0 ? -1 : 2;
     route.groups = none;
     for (const { plainQoS, groups } of found) {
       if (plainQoS < route.plainQoS) route.plainQoS = plainQoS;

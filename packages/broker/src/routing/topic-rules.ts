@@ -138,7 +138,3 @@ export function autoSubscriptions(
     return isSafe ? { filter, qos: qos as QoS } : [];
   });
 }
-
-export function stampRuleOf(rules: readonly StampRule[], topic: string): StampRule | null {
-  return rules.find(({ filter }) => topicMatchesFilter(topic, filter)) ?? null;
-}

@@ -7,41 +7,48 @@ import type { HookRunner } from '../hooks/hook-runner.ts';
 import { encodeMessage } from '../message/encode-message.ts';
 import type { Message } from '../message/message.ts';
 import { type DistributeContext, distribute, unstored } from '../publishing/distribute.ts';
-import { certificatePrefix } from '../routing/reserved-topic.ts';
-import type { Route } from '../routing/route.ts';
+import type { Step, StepSource } from '../routing/steps.ts';
 import type { QueueTotal } from '../session/delivery.ts';
 import type { Limits } from '../settings/limits.ts';
 
-interface CertificateContext extends DistributeContext {
+interface BirthsContext extends DistributeContext {
   readonly limits: Limits;
   readonly queued: QueueTotal;
   readonly hookRunner: HookRunner;
 }
 
+/** The copy of a birth has this prefix before the birth's topic. */
+const certificatePrefix = '$sparkplug/certificates/';
+const birthTopic = /^spBv1\.0\/[^/]+\/(NBIRTH|DBIRTH\/[^/]+)\/[^/]+$/;
 /** Upper bound on the topics with a waiting copy. */
 const waitingMax = 100_000;
 const retryMs = 250;
 const noBytes = new Uint8Array();
 
-export class Births {
-  readonly #context: CertificateContext;
+export class Births implements StepSource, Step {
+  readonly #context: BirthsContext;
   /** The waiting copies by topic. Those with a payload count against the memory of queues. */
   readonly #waiting = new Map<string, Message>();
   #isScheduled = false;
 
-  constructor(context: CertificateContext) {
+  constructor(context: BirthsContext) {
     this.#context = context;
+    context.router.reserve('$sparkplug/', 'readable');
+  }
+
+  stepFor(topic: string): Step | null {
+    return birthTopic.test(topic) ? this : null;
   }
 
   /** Copies a birth that has just been delivered. */
-  keep(birth: Message, route: Route): void {
+  after(birth: Message): void {
     const { limits, metrics } = this.#context;
     if (birth.payloadSize === 0) return;
-    if (certificatePrefix.length + route.topicBytes.length > limits.topicBytesMax) {
+    if (certificatePrefix.length + birth.topicEnd - birth.topicStart > limits.topicBytesMax) {
       metrics.certificatesSkipped += 1;
       return;
     }
-    const topic = certificatePrefix + route.topic;
+    const topic = certificatePrefix + birth.topic;
     const copy = encodeMessage({ topic, payload: birth.payload, qos: 1, retain: true }, '');
     copy.account = birth.account;
     this.#forget(topic);

@@ -42,6 +42,8 @@ export interface FeedRequest {
 
 export class Feeds implements FeedSource<Session>, StreamFeedHost, QueueFeedHost {
   definitions: StreamDefinitions = {};
+  /** A stream or a work queue is defined. */
+  isInUse = false;
   readonly pages: PageSource;
   readonly link: WorkerLink;
   readonly reading: Set<StreamFeed> = new Set();
@@ -69,7 +71,7 @@ export class Feeds implements FeedSource<Session>, StreamFeedHost, QueueFeedHost
    * @returns null for an ordinary filter, and while there is no stream or queue
    */
   request(filter: string, mountPoint: string, start: string | undefined): FeedRequest | null {
-    if (!this.#context.router.hasFeeds || !filter.startsWith('$')) return null;
+    if (!this.isInUse || !filter.startsWith('$')) return null;
     const parsed = parseTopicFilter(filter);
     if (parsed === null || !isFeedTopic(parsed.filter)) return null;
     const wanted = parseFeedFilter(filter, mountPoint);

@@ -7,6 +7,7 @@ import type { Timer } from '@godwit/runtime';
 import { settingsFormat } from '../format/session-record.ts';
 import type { MeshHome } from '../mesh/mesh-home.ts';
 import type { ReaderTable } from '../reader/reader-table.ts';
+import { feedPrefixes } from '../routing/reserved-topic.ts';
 import { Feeds, type FeedsContext } from './feeds.ts';
 import { history, replay } from './history.ts';
 import { remoteStore, serveStore } from './remote-store.ts';
@@ -125,8 +126,12 @@ export class StreamsHome {
     if (hasAny(definitions)) await durability!.engine.useFormat?.(settingsFormat);
     if (this.#hasStore) await streamStore.configure(definitions);
     this.feeds.definitions = definitions;
-    router.hasFeeds = hasAny(definitions);
-    const isNeeded = router.hasFeeds || streamStore.streams.size + streamStore.queues.size > 0;
+    this.feeds.isInUse = hasAny(definitions);
+    for (const prefix of feedPrefixes) {
+      if (this.feeds.isInUse) router.reserve(prefix, 'readable');
+      else router.release(prefix);
+    }
+    const isNeeded = this.feeds.isInUse || streamStore.streams.size + streamStore.queues.size > 0;
     if (isNeeded && this.#timer === null) this.#keepTicking();
   }
 
