@@ -13,6 +13,7 @@ import { DelayedMessages } from './publishing/delayed-messages.ts';
 import { LocalPublisher } from './publishing/local-publisher.ts';
 import type { Receiver } from './routing/receiver.ts';
 import { Subscription } from './routing/subscription.ts';
+import { onPuback } from './session/acknowledgements.ts';
 import type { Outlet } from './session/outlet.ts';
 import { publishOf, subscribe, textOf } from './testing/test-broker.ts';
 
@@ -116,7 +117,7 @@ test('a session resumes on an outlet that is not a connection', async () => {
     sent.map(([text]) => text),
     ['x', 'y'],
   );
-  session.acknowledged(sent[0][1]);
+  onPuback(session, sent[0][1]);
   parts.sessions.disconnected(session, outlet, false);
   parts.sessions.resumed(session);
   session.attach(outlet, 2);

@@ -9,6 +9,7 @@ import type { OutboundProgress } from '../format/progress-mark.ts';
 import type { Message } from '../message/message.ts';
 import { publishHeader } from '../message/publish-header.ts';
 import { StoredDelivery } from '../session/delivery.ts';
+import { makeRoom } from '../session/full-queue.ts';
 import { Outcome } from '../session/outcome.ts';
 import type { Outlet } from '../session/outlet.ts';
 import type { QueueOwner, SessionQueue } from '../session/session-queue.ts';
@@ -122,7 +123,7 @@ export class StoredQueue implements SessionQueue {
     identifiers: Uint8Array | null,
     groupFilter: string | null,
   ): Outcome {
-    if (!this.#session.makeRoom(message.size)) return Outcome.queueFull;
+    if (!makeRoom(this.#session, message.size)) return Outcome.queueFull;
     const isTaken = this.#ledger.store(message, qos, retain, identifiers, groupFilter);
     return isTaken ? Outcome.accepted : Outcome.storageFull;
   }

@@ -1,6 +1,7 @@
 /** Handles PUBACK, PUBREC, PUBREL and PUBCOMP from a client. */
 import { type AcknowledgementPacket, decodePacket, PacketType, ReasonCode } from '@godwit/protocol';
 import type { Connection } from '../connection/connection.ts';
+import { onPuback, onPubcomp, onPubrec } from '../session/acknowledgements.ts';
 import type { Session } from '../session/session.ts';
 
 /** Handles the connection's current packet, an acknowledgement of `type`. */
@@ -21,16 +22,16 @@ export function onAcknowledgement(
   const session = connection.session!;
   switch (type) {
     case PacketType.puback:
-      session.acknowledged(packetId, reasonCode);
+      onPuback(session, packetId, reasonCode);
       break;
     case PacketType.pubrec:
-      session.received(packetId, reasonCode);
+      onPubrec(session, packetId, reasonCode);
       break;
     case PacketType.pubrel:
       onPubrel(connection, session, packetId);
       break;
     default:
-      session.completed(packetId);
+      onPubcomp(session, packetId);
   }
 }
 

@@ -6,6 +6,7 @@ import { OutboundState, PacketType, type QoS } from '@godwit/protocol';
 import type { Message } from '../message/message.ts';
 import { publishHeader } from '../message/publish-header.ts';
 import { Delivery, DeliveryQueue } from './delivery.ts';
+import { makeRoom, reportFullQueue } from './full-queue.ts';
 import { Outcome } from './outcome.ts';
 import type { Outlet } from './outlet.ts';
 import type { QueueOwner, SessionQueue } from './session-queue.ts';
@@ -69,10 +70,10 @@ export class MemoryQueue implements SessionQueue {
     }
     // At the total limit, dropping this session's older messages might not free any memory.
     if (!context.queued.hasRoomFor(message.size) && !context.queueGate.hasAdmitted(session)) {
-      session.reportFullQueue();
+      reportFullQueue(session);
       return Outcome.queueFull;
     }
-    if (!session.makeRoom(message.size)) return Outcome.queueFull;
+    if (!makeRoom(session, message.size)) return Outcome.queueFull;
     this.#waiting ??= new DeliveryQueue(context.queued);
     this.#waiting.push(new Delivery(message, qos, retain, identifiers, groupFilter));
     return Outcome.accepted;

@@ -2,10 +2,7 @@
 
 import type { Random } from '@godwit/runtime';
 import type { AttributeTable } from '../attributes/attribute-table.ts';
-import type { HookRunner } from '../hooks/hook-runner.ts';
-import type { AsyncHooks } from '../hooks/hooks.ts';
 import type { RefusalLog } from '../refusals/refusal-log.ts';
-import type { QueueFullPolicy } from '../settings/queue-full-policy.ts';
 import type { FeedContext, FeedStorage } from './retained-feed.ts';
 import type { FeedSource } from './session-feeds.ts';
 import type { QueueContext } from './session-queue.ts';
@@ -29,10 +26,7 @@ export interface SessionStorage<Session> extends FeedStorage, WillStorage {
 export interface SessionContext<Session> extends QueueContext, FeedContext, WillContext {
   readonly refusals: RefusalLog;
   readonly random: Random;
-  readonly hooks: AsyncHooks;
-  readonly hookRunner: HookRunner;
   readonly attributes: AttributeTable<Session>;
-  readonly queueFullPolicy: QueueFullPolicy;
   readonly queueQos0: boolean;
   readonly sessions: { readonly queuedWills: QueuedWills; end(session: Session): void };
   /** Streams and work queues; null without a storage engine. */

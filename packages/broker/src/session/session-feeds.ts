@@ -8,7 +8,7 @@ import { publishHeader } from '../message/publish-header.ts';
 import type { Subscription } from '../routing/subscription.ts';
 import { Delivery } from './delivery.ts';
 import { Outcome } from './outcome.ts';
-import type { QueueOwner, SessionQueue } from './session-queue.ts';
+import type { QueueOwner } from './session-queue.ts';
 import type { SessionStore } from './session-store.ts';
 
 /** Upper bound on the subscriptions of one session to streams and queues. */
@@ -39,7 +39,6 @@ export interface FeedSource<Session> {
 
 /** A session as its feeds see it. */
 interface FeedsOwner extends QueueOwner {
-  readonly queue: SessionQueue;
   readonly durable: SessionStore | null;
 }
 

@@ -5,6 +5,9 @@
 
 import type { OutboundWindow, QoS } from '@godwit/protocol';
 import type { Clock } from '@godwit/runtime';
+import type { HookRunner } from '../hooks/hook-runner.ts';
+import type { AsyncHooks } from '../hooks/hooks.ts';
+import type { QueueAlarm } from '../hooks/queue-alarm.ts';
 import type { Message } from '../message/message.ts';
 import type { Metrics } from '../metrics/metrics.ts';
 import type { RefusalCause } from '../refusals/causes.ts';
@@ -13,6 +16,7 @@ import type { SharedReceiver } from '../routing/receiver.ts';
 import type { Router } from '../routing/router.ts';
 import type { OwnLimits } from '../settings/client-limits.ts';
 import type { Limits } from '../settings/limits.ts';
+import type { QueueFullPolicy } from '../settings/queue-full-policy.ts';
 import type { Delivery, QueueTotal, StoredDelivery } from './delivery.ts';
 import type { Outcome } from './outcome.ts';
 import type { Outlet } from './outlet.ts';
@@ -24,12 +28,18 @@ export interface QueueContext {
   readonly router: Router;
   readonly queued: QueueTotal;
   readonly queueGate: QueueGate;
+  readonly queueFullPolicy: QueueFullPolicy;
+  readonly hooks: AsyncHooks;
+  readonly hookRunner: HookRunner;
 }
 
 /** A session as its queue sees it. */
 export interface QueueOwner extends SharedReceiver {
   readonly context: QueueContext;
   readonly outlet: Outlet | null;
+  readonly queue: SessionQueue;
+  /** The last alarm since the queue was empty. */
+  queueAlarm: QueueAlarm['level'] | null;
   readonly outbound: OutboundWindow<Delivery | StoredDelivery>;
   readonly inflightMax: number;
   readonly expirySeconds: number;
@@ -38,8 +48,6 @@ export interface QueueOwner extends SharedReceiver {
   recordDrop(cause: RefusalCause, topic: string): void;
   dropped(message: Message, outcome: Outcome): void;
   mayReceive(message: Message): boolean;
-  makeRoom(size: number): boolean;
-  reportFullQueue(): void;
   advance(): void;
 }
 

@@ -3,15 +3,8 @@
  * outlives its connection until it expires, and decides when each message is sent.
  */
 
-import {
-  InboundWindow,
-  OutboundState,
-  OutboundWindow,
-  PacketType,
-  type QoS,
-  ReasonCode,
-} from '@godwit/protocol';
-import { nearlyFullFraction, type QueueAlarm } from '../hooks/queue-alarm.ts';
+import { InboundWindow, OutboundWindow, type QoS } from '@godwit/protocol';
+import type { QueueAlarm } from '../hooks/queue-alarm.ts';
 import type { Message } from '../message/message.ts';
 import { publishHeader } from '../message/publish-header.ts';
 import { type PublishRun, runPacketsMax } from '../message/publish-run.ts';
@@ -24,7 +17,7 @@ import { Deadline } from '../time/timer-wheel.ts';
 import type { Delivery, StoredDelivery } from './delivery.ts';
 import type { Departure } from './departure.ts';
 import { MemoryQueue } from './memory-queue.ts';
-import { countDrop, Outcome } from './outcome.ts';
+import { countDrop, dropCauses, Outcome } from './outcome.ts';
 import type { Outlet } from './outlet.ts';
 import { RetainedFeed } from './retained-feed.ts';
 import type { SessionContext } from './session-context.ts';
@@ -41,14 +34,6 @@ export const neverExpires = 0xffffffff;
 
 /** The packet identifiers of the run that is being sent. All sessions share this array. */
 const runIds = new Uint16Array(runPacketsMax);
-
-const dropCauses: Partial<Record<Outcome, RefusalCause>> = {
-  [Outcome.slowClient]: 'slow_client',
-  [Outcome.tooLarge]: 'packet_size',
-  [Outcome.queueFull]: 'queue_full',
-  [Outcome.storageFull]: 'storage_full',
-  [Outcome.unauthorized]: 'not_authorized',
-};
 
 const none: ReadonlySet<string> = new Set();
 
@@ -95,7 +80,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   /** Null unless a will has had to wait in the queue. */
   #wills: WillBacklog | null;
   /** The last alarm since the queue was empty. */
-  #alarm: QueueAlarm['level'] | null;
+  queueAlarm: QueueAlarm['level'] | null;
 
   constructor(context: SessionContext<Session>, clientId: string, expirySeconds: number) {
     super();
@@ -122,7 +107,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.#holds = 0;
     this.#isCatchingUp = false;
     this.#wills = null;
-    this.#alarm = null;
+    this.queueAlarm = null;
   }
 
   get isDurable(): boolean {
@@ -321,7 +306,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     }
     if (outlet === null) return Outcome.away;
     if (this.#wills !== null && this.#mustFollowWill(message)) {
-      if (!this.#hasSpareRoom(message.size)) return Outcome.slowClient;
+      if (!this.#wills.hasSpareRoom(message.size)) return Outcome.slowClient;
       const outcome = this.queue.take(message, 0, retain, identifiers, groupFilter);
       this.#wills.extend();
       return outcome;
@@ -353,14 +338,6 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     return this.#hasQueuedWills() && queuedWills.hasSince(this.#wills!.since, publisher, topic);
   }
 
-  /** Whether the queue stays at most half full, so that QoS 0 leaves room for QoS 1 and 2. */
-  #hasSpareRoom(size: number): boolean {
-    const { queue } = this;
-    const isHalfEmpty =
-      2 * queue.length < queue.messagesMax && 2 * (queue.bytes + size) <= queue.bytesMax;
-    return isHalfEmpty && queue.hasRoomFor(size);
-  }
-
   /** Whether QoS 0 is queued now: while offline, and then until it would overtake nothing. */
   #queuesQos0(): boolean {
     const { queueQos0, homes } = this.context;
@@ -368,49 +345,6 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     if (this.outlet === null) return queueQos0 && homes?.serves(this.clientId) !== false;
     if (this.load === 0) this.#isCatchingUp = false;
     return this.#isCatchingUp;
-  }
-
-  /**
-   * Applies the queue-full policy, which may drop older messages.
-   * @returns false if the new message must be dropped
-   */
-  makeRoom(size: number): boolean {
-    const { queueFullPolicy, queueGate, metrics } = this.context;
-    const { queue } = this;
-    if (queue.length > 0) this.#reportNearlyFullQueue();
-    else if (this.#alarm !== null && queue.hasRoomFor(size)) this.#alarm = null;
-    while (!queue.hasRoomFor(size) && !queueGate.hasAdmitted(this)) {
-      this.reportFullQueue();
-      if (queueFullPolicy !== 'drop-oldest' || !queue.dropOldest()) return false;
-      metrics.messagesDroppedQueueFull += 1;
-      this.recordDrop('queue_full', '');
-    }
-    return true;
-  }
-
-  /** Raises the alarm for the first message that does not fit into the queue. */
-  reportFullQueue(): void {
-    if (this.#alarm !== 'full') this.#raise('full');
-  }
-
-  #reportNearlyFullQueue(): void {
-    if (this.#alarm !== null) return;
-    const { length, bytes, messagesMax, bytesMax } = this.queue;
-    if (length >= nearlyFullFraction * messagesMax || bytes >= nearlyFullFraction * bytesMax) {
-      this.#raise('nearly-full');
-    }
-  }
-
-  #raise(level: QueueAlarm['level']): void {
-    const { clientId, context } = this;
-    const { length: messages, messagesMax, bytes, bytesMax } = this.queue;
-    this.#alarm = level;
-    if (context.hooks.onQueueAlarm === undefined) return;
-    const alarm = { clientId, level, messages, messagesMax, bytes, bytesMax };
-    // Deferred, because the hook may publish and a message is being delivered right now.
-    context.clock.defer(() =>
-      context.hookRunner.notify('onQueueAlarm', null, () => context.hooks.onQueueAlarm?.(alarm)),
-    );
   }
 
   /**
@@ -484,60 +418,6 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
       this.#holds -= 1;
       this.advance();
     });
-  }
-
-  /** Handles PUBACK. */
-  acknowledged(packetId: number, reasonCode = 0): void {
-    const { outbound, durable } = this;
-    const delivery = outbound.messageOf(packetId);
-    if (!outbound.acknowledge(packetId)) return;
-    if (durable !== null) durable.done(delivery as StoredDelivery);
-    else if (delivery !== undefined) {
-      const { message, groupFilter } = delivery as Delivery;
-      if (groupFilter !== null) this.context.homes?.acknowledged(message, groupFilter);
-    }
-    if (this.feeds !== null) {
-      const key = durable === null ? packetId : (delivery as StoredDelivery).number;
-      this.feeds.acknowledged(key, reasonCode);
-    }
-    this.advance();
-  }
-
-  /** Handles PUBREC: sends PUBREL, or ends the delivery if the code is 0x80 or above. */
-  received(packetId: number, reasonCode: number): void {
-    const { outbound, durable, outlet } = this;
-    const delivery = outbound.messageOf(packetId);
-    const isNew = outbound.stateOf(packetId) === OutboundState.awaitingPubrec;
-    if (!outbound.received(packetId, reasonCode)) {
-      if (reasonCode < 0x80) {
-        const notFound = ReasonCode.packetIdentifierNotFound;
-        outlet!.acknowledge(PacketType.pubrel, packetId, notFound);
-      }
-      return;
-    }
-    // [MQTT-4.4.0-2]
-    if (reasonCode >= 0x80) {
-      durable?.done(delivery as StoredDelivery);
-      this.advance();
-      return;
-    }
-    // [MQTT-4.3.3-4]
-    const release = (): void => outlet!.acknowledge(PacketType.pubrel, packetId, 0);
-    if (durable === null || (!isNew && durable.isSettled)) release();
-    else {
-      durable.received(delivery as StoredDelivery, () => {
-        if (this.outlet === outlet) release();
-      });
-    }
-  }
-
-  /** Handles PUBCOMP. */
-  completed(packetId: number): void {
-    const { outbound, durable } = this;
-    const delivery = outbound.messageOf(packetId);
-    if (!outbound.complete(packetId)) return;
-    durable?.done(delivery as StoredDelivery);
-    this.advance();
   }
 
   /**

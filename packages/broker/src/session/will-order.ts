@@ -46,6 +46,14 @@ export class WillBacklog {
     return this.#queue.added - this.#queue.length >= this.#end;
   }
 
+  /** Whether the queue stays at most half full, so that QoS 0 leaves room for QoS 1 and 2. */
+  hasSpareRoom(size: number): boolean {
+    const queue = this.#queue;
+    const isHalfEmpty =
+      2 * queue.length < queue.messagesMax && 2 * (queue.bytes + size) <= queue.bytesMax;
+    return isHalfEmpty && queue.hasRoomFor(size);
+  }
+
   /** Makes the backlog reach to the present end of the queue. */
   extend(): void {
     this.#end = this.#queue.added;

@@ -1,0 +1,58 @@
+/** Applies a client's acknowledgements to the messages that its session has in flight. */
+import { OutboundState, PacketType, ReasonCode } from '@godwit/protocol';
+import type { Delivery, StoredDelivery } from './delivery.ts';
+import type { Session } from './session.ts';
+
+/** Ends the delivery of a QoS 1 message. */
+export function onPuback(session: Session, packetId: number, reasonCode = 0): void {
+  const { outbound, durable } = session;
+  const delivery = outbound.messageOf(packetId);
+  if (!outbound.acknowledge(packetId)) return;
+  if (durable !== null) durable.done(delivery as StoredDelivery);
+  else if (delivery !== undefined) {
+    const { message, groupFilter } = delivery as Delivery;
+    if (groupFilter !== null) session.context.homes?.acknowledged(message, groupFilter);
+  }
+  if (session.feeds !== null) {
+    const key = durable === null ? packetId : (delivery as StoredDelivery).number;
+    session.feeds.acknowledged(key, reasonCode);
+  }
+  session.advance();
+}
+
+/** Sends PUBREL, or ends the delivery if the code is 0x80 or above. */
+export function onPubrec(session: Session, packetId: number, reasonCode: number): void {
+  const { outbound, durable, outlet } = session;
+  const delivery = outbound.messageOf(packetId);
+  const isNew = outbound.stateOf(packetId) === OutboundState.awaitingPubrec;
+  if (!outbound.received(packetId, reasonCode)) {
+    if (reasonCode < 0x80) {
+      const notFound = ReasonCode.packetIdentifierNotFound;
+      outlet!.acknowledge(PacketType.pubrel, packetId, notFound);
+    }
+    return;
+  }
+  // [MQTT-4.4.0-2]
+  if (reasonCode >= 0x80) {
+    durable?.done(delivery as StoredDelivery);
+    session.advance();
+    return;
+  }
+  // [MQTT-4.3.3-4]
+  const release = (): void => outlet!.acknowledge(PacketType.pubrel, packetId, 0);
+  if (durable === null || (!isNew && durable.isSettled)) release();
+  else {
+    durable.received(delivery as StoredDelivery, () => {
+      if (session.outlet === outlet) release();
+    });
+  }
+}
+
+/** Ends the delivery of a QoS 2 message. */
+export function onPubcomp(session: Session, packetId: number): void {
+  const { outbound, durable } = session;
+  const delivery = outbound.messageOf(packetId);
+  if (!outbound.complete(packetId)) return;
+  durable?.done(delivery as StoredDelivery);
+  session.advance();
+}
