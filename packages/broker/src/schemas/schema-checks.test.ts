@@ -4,11 +4,11 @@ import { test } from 'node:test';
 import { PacketType, ReasonCode } from '@godwit/protocol';
 import type { RawClient } from '@godwit/testkit';
 import type { BrokerOptions } from '../options/broker-options.ts';
-import type { PayloadSchema } from '../schemas/payload-schemas.ts';
 import { durableWorld } from '../testing/durable-world.ts';
 import { published, textsAt } from '../testing/mesh-clients.ts';
 import { meshWorld } from '../testing/mesh-world.ts';
 import { arrivedAt, publishOf, subscribe, testBroker, textOf } from '../testing/test-broker.ts';
+import type { PayloadSchema } from './payload-schemas.ts';
 
 const invalid = ReasonCode.payloadFormatInvalid;
 
