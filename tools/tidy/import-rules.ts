@@ -23,7 +23,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   flows: ['runtime', 'protocol', 'transport', 'storage', 'broker', 'client'],
   testing: ['runtime', 'protocol', 'transport', 'storage-local', 'broker', 'client', 'testkit'],
   conformance: ['runtime', 'protocol', 'transport', 'broker', 'auth', 'testkit'],
-  // The page takes only types from `admin` and `broker`.
+  // The page takes only types and tables of keys from `admin` and `broker`.
   dashboard: ['runtime', 'protocol', 'client', 'broker', 'admin'],
   admin: ['runtime', 'protocol', 'transport', 'broker'],
   server: [

@@ -1,5 +1,15 @@
 export { type AdminAccess, AdminHandler, type AdminOptions, AdminServer } from './admin-server.ts';
 export type { AccessRule, AdminSystem, Observer, PasswordFileUsers } from './admin-system.ts';
+export type {
+  FailedMessage,
+  FlowAnswer,
+  FlowSample,
+  FlowTrial,
+  MessageAnswer,
+  RuleSetSummary,
+  SchemaAnswer,
+  StoredAnswer,
+} from './answers.ts';
 export { type CertificateInfo, certificateAlarms } from './certificates.ts';
 export type {
   ClusterControl,

@@ -2,6 +2,7 @@
 import { parseTopicFilter } from '@godwit/protocol';
 import { z } from 'zod';
 import type { AdminSystem } from '../admin-system.ts';
+import type { FlowAnswer, FlowTrial } from '../answers.ts';
 import { type FlowControl, type FlowInfo, type FlowMessage, flowStates } from '../flow-control.ts';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
@@ -60,7 +61,7 @@ const flow = z.object({
   error: text.describe('Why the flow stands still now.'),
   lastError: z.object({ message: z.string(), atMs: z.int() }).nullable(),
   retryInSeconds: z.int().nullable(),
-});
+}) satisfies z.ZodType<FlowAnswer>;
 
 const trial = z.object({
   message,
@@ -73,7 +74,7 @@ const trial = z.object({
     .array(z.object({ to: z.string(), key: z.string(), payload: z.string() }))
     .optional()
     .describe('All records, if the rule has `each` or decodes Sparkplug.'),
-});
+}) satisfies z.ZodType<FlowTrial>;
 
 function sampleOf(
   { clock }: AdminSystem,

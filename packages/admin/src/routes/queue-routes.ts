@@ -1,22 +1,21 @@
 /** Listing work queues, and handling their waiting jobs and dead letters. */
+import { queueKeys } from '@godwit/broker/stream-keys';
 import { z } from 'zod';
 import { type Route, route } from '../http/route.ts';
 import { done } from './done.ts';
-import { definitionRoutes, named, withOrigin } from './settings/definition-routes.ts';
+import {
+  definitionRoutes,
+  named,
+  settingsShape,
+  withOrigin,
+} from './settings/definition-routes.ts';
 import { nextCursor, shownMessage, storedMessageShape } from './stored-message.ts';
-
-const setting = z.int().nullable();
 
 const queue = z.object({
   name: z.string(),
   state: z.enum(['active', 'gone']).describe('`gone`: no longer defined; its jobs are kept.'),
   isStored: z.boolean().describe('It was defined through the API, not in the file.'),
-  filter: z.string().nullable(),
-  inflightMax: setting,
-  ackSeconds: setting,
-  attemptsMax: setting,
-  bytesMax: setting,
-  whenFull: z.enum(['refuse', 'drop-oldest']).nullable(),
+  ...settingsShape(queueKeys),
   waitingMessages: z.int().describe('Jobs that are neither done nor dead.'),
   inflightMessages: z.int().describe('The waiting jobs that a worker has.'),
   bytes: z.int(),

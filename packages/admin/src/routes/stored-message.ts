@@ -2,6 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { StoredMessage } from '@godwit/broker';
 import { z } from 'zod';
+import type { MessageAnswer } from '../answers.ts';
 
 export const storedMessageShape: z.ZodRawShape = {
   offset: z.int(),
@@ -20,7 +21,7 @@ export const nextCursor: z.ZodType = z
   .nullable()
   .describe('The `cursor` for the next page; null at the end. A page before it may be empty.');
 
-export function shownMessage(message: StoredMessage): object {
+export function shownMessage(message: StoredMessage): MessageAnswer {
   const { payload, properties } = message;
   const encoding = isUtf8(payload) ? 'utf8' : 'base64';
   const { correlationData: data } = properties;

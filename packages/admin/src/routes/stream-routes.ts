@@ -1,11 +1,17 @@
 /** Listing streams, reading their history, and replaying it into a flow. */
 import type { StreamInfo } from '@godwit/broker';
+import { streamKeys } from '@godwit/broker/stream-keys';
 import { topicMatchesFilter } from '@godwit/protocol';
 import { z } from 'zod';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
 import { done } from './done.ts';
-import { definitionRoutes, named, withOrigin } from './settings/definition-routes.ts';
+import {
+  definitionRoutes,
+  named,
+  settingsShape,
+  withOrigin,
+} from './settings/definition-routes.ts';
 import { nextCursor, shownMessage, storedMessageShape } from './stored-message.ts';
 
 const topic = z.string().min(1).max(65_535);
@@ -22,9 +28,7 @@ const stream = z.object({
   name: z.string(),
   state: z.enum(['active', 'gone']).describe('`gone`: no longer defined; its messages are kept.'),
   isStored: z.boolean().describe('It was defined through the API, not in the file.'),
-  filter: z.string().nullable(),
-  keepSeconds: z.int().nullable(),
-  bytesMax: z.int().nullable(),
+  ...settingsShape(streamKeys),
   messages: z.int(),
   bytes: z.int(),
   firstOffset: z.int(),

@@ -1,35 +1,11 @@
 /** The settings of streams and work queues, with their defaults and checks. */
 import { parseTopicFilter } from '@godwit/protocol';
+import type { KeyTable } from '@godwit/runtime/config-keys';
 import { readerNameForm } from '../reader/reader-table.ts';
 import { isFeedTopic } from '../routing/reserved-topic.ts';
+import { type QueueOptions, queueKeys, type StreamOptions, streamKeys } from './stream-keys.ts';
 
-export interface StreamOptions {
-  /** A lower-case letter, then up to 31 lower-case letters, digits, `_` and `-`. */
-  readonly name: string;
-  /** The stream keeps the messages whose topics match this filter. */
-  readonly filter: string;
-  /** Older messages are deleted. By default only `bytesMax` applies. */
-  readonly keepSeconds?: number | undefined;
-  /** Above this size the oldest messages are deleted. Default: 1 GiB. */
-  readonly bytesMax?: number | undefined;
-}
-
-export interface QueueOptions {
-  /** A lower-case letter, then up to 31 lower-case letters, digits, `_` and `-`. */
-  readonly name: string;
-  /** Each message whose topic matches this filter is a job. */
-  readonly filter: string;
-  /** Upper bound on the unanswered jobs of each worker. Default: 16. */
-  readonly inflightMax?: number | undefined;
-  /** An attempt fails if its worker has not answered in this time. Default: 60. */
-  readonly ackSeconds?: number | undefined;
-  /** After this many failed attempts a job becomes a dead letter. Default: 5. */
-  readonly attemptsMax?: number | undefined;
-  /** Upper bound on the waiting jobs, in bytes. Default: 1 GiB. */
-  readonly bytesMax?: number | undefined;
-  /** At `bytesMax`, `refuse` (the default) refuses publishers, and `drop-oldest` loses jobs. */
-  readonly whenFull?: 'refuse' | 'drop-oldest' | undefined;
-}
+export type { QueueOptions, StreamOptions };
 
 export interface StreamDefinitions {
   readonly streams?: readonly StreamOptions[] | undefined;
@@ -38,31 +14,29 @@ export interface StreamDefinitions {
 
 export type QueueSettings = { readonly [Key in keyof QueueOptions]-?: QueueOptions[Key] & {} };
 
+type ShownSettings = { [Key in Exclude<keyof QueueSettings, 'name'>]: QueueSettings[Key] | null };
+
 export const queueDefaults: Omit<QueueSettings, 'name' | 'filter'> = {
-  inflightMax: 16,
-  ackSeconds: 60,
-  attemptsMax: 5,
-  bytesMax: 1024 * 1024 * 1024,
-  whenFull: 'refuse',
+  inflightMax: queueKeys.inflightMax.default!,
+  ackSeconds: queueKeys.ackSeconds.default!,
+  attemptsMax: queueKeys.attemptsMax.default!,
+  bytesMax: queueKeys.bytesMax.default!,
+  whenFull: queueKeys.whenFull.default!,
 };
 
 /** Upper bound on streams and queues together. */
 const definitionsMax = 64;
 
-/** The highest value of each number. The lowest is 1. */
-const maxima = {
-  streams: { keepSeconds: 0xffff_ffff, bytesMax: Number.MAX_SAFE_INTEGER },
-  queues: {
-    inflightMax: 4096,
-    ackSeconds: 86_400,
-    attemptsMax: 1_000_000,
-    bytesMax: Number.MAX_SAFE_INTEGER,
-  },
-} as const;
-
 export function queueSettings(options: QueueOptions): QueueSettings {
   const given = Object.entries(options).filter(([, value]) => value !== undefined);
   return { ...queueDefaults, ...Object.fromEntries(given) } as QueueSettings;
+}
+
+/** A queue's settings for its `QueueInfo`. All are null while the queue is gone. */
+export function shownQueueSettings(settings: QueueSettings | null): ShownSettings {
+  const keys = (Object.keys(queueKeys) as (keyof QueueOptions)[]).filter(key => key !== 'name');
+  const entries = keys.map(key => [key, settings?.[key] ?? null]);
+  return Object.fromEntries(entries);
 }
 
 /** Lists what is wrong with the definitions, each fault with a path such as `queues.0.filter`. */
@@ -73,7 +47,7 @@ export function streamFaults(definitions: StreamDefinitions): { path: string; me
     const list = definitions[kind] ?? [];
     for (const [i, options] of list.entries()) {
       const isRepeated = list.findIndex(({ name }) => name === options.name) < i;
-      const found = [...faultsOf(options, maxima[kind])];
+      const found = [...faultsOf(options, kind === 'streams' ? streamKeys : queueKeys)];
       if (isRepeated)
         found.push(['name', `is ${JSON.stringify(options.name)} for the second time`]);
       count += 1;
@@ -88,9 +62,9 @@ export function streamFaults(definitions: StreamDefinitions): { path: string; me
 
 function* faultsOf(
   options: StreamOptions & QueueOptions,
-  ranges: Readonly<Record<string, number>>,
+  keys: KeyTable,
 ): Generator<[key: string, message: string]> {
-  const { name, filter, whenFull = 'refuse' } = options;
+  const { name, filter } = options;
   if (typeof name !== 'string' || !readerNameForm.test(name)) {
     yield ['name', `is ${JSON.stringify(name)}; expected [a-z][a-z0-9_-]{0,31}`];
   }
@@ -99,13 +73,15 @@ function* faultsOf(
   } else if (isFeedTopic(filter)) {
     yield ['filter', `is ${JSON.stringify(filter)}; expected the topics that clients publish to`];
   }
-  if (whenFull !== 'refuse' && whenFull !== 'drop-oldest') {
-    yield ['whenFull', `is ${JSON.stringify(whenFull)}; expected "refuse" or "drop-oldest"`];
-  }
   for (const [key, value] of Object.entries(options)) {
-    const max = ranges[key];
-    if (value === undefined || max === undefined) continue;
-    if (Number.isInteger(value) && value >= 1 && value <= max) continue;
-    yield [key, `is ${value}; expected a whole number from 1 to ${max}`];
+    const type = value === undefined ? undefined : keys[key]?.type;
+    if (type?.kind === 'word' && !type.words.includes(value)) {
+      const words = type.words.map(word => `"${word}"`).join(' or ');
+      yield [key, `is ${JSON.stringify(value)}; expected ${words}`];
+    }
+    if (type?.kind !== 'integer') continue;
+    const [min, max] = key === 'bytesMax' ? [1, Number.MAX_SAFE_INTEGER] : [type.min, type.max];
+    if (Number.isInteger(value) && value >= min && value <= max) continue;
+    yield [key, `is ${value}; expected a whole number from ${min} to ${max}`];
   }
 }

@@ -10,7 +10,7 @@ import { idOf } from './kept-stream.ts';
 import { OldestTime } from './oldest-time.ts';
 import { type Job as AnyJob, OpenJobs } from './open-jobs.ts';
 import type { Attempt, Offer, Result } from './store-port.ts';
-import type { QueueSettings } from './stream-options.ts';
+import { type QueueSettings, shownQueueSettings } from './stream-options.ts';
 import type { QueueInfo } from './stream-types.ts';
 
 /** The pause after a job's first failure. It doubles with each further one. */
@@ -147,12 +147,7 @@ export class WorkQueue implements ReaderOwner {
     return {
       name,
       state: settings === null ? 'gone' : 'active',
-      filter: settings?.filter ?? null,
-      inflightMax: settings?.inflightMax ?? null,
-      ackSeconds: settings?.ackSeconds ?? null,
-      attemptsMax: settings?.attemptsMax ?? null,
-      bytesMax: settings?.bytesMax ?? null,
-      whenFull: settings?.whenFull ?? null,
+      ...shownQueueSettings(settings),
       waitingMessages: waiting,
       inflightMessages: [...workers()].reduce((sum, { jobs }) => sum + jobs.size, 0),
       bytes: reader.stats.waitingBytes,

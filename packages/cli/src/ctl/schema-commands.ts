@@ -1,4 +1,5 @@
 /** The `ctl` commands for the schemas that check payloads. */
+import { schemaKeys } from '@godwit/admin/schema-keys';
 import { ExitCode } from '../exit-code.ts';
 import { type CtlCommand, listing, option, print, say } from './ctl-command.ts';
 import { inputText } from './input-text.ts';
@@ -19,7 +20,10 @@ export const schemaCommands: readonly CtlCommand[] = [
     summary: 'stores or replaces a JSON Schema (- for a pipe) for the topics of a filter',
     options: [
       option('--mark', 'deliver a message that does not match, with the property schema-error'),
-      option('--bytes-max <bytes>', 'larger payloads do not match; 65536 by default'),
+      option(
+        '--bytes-max <bytes>',
+        `larger payloads do not match; ${schemaKeys.bytesMax.default} by default`,
+      ),
     ],
     async run(api, [name, filter, file], { mark, bytesMax, json }) {
       const document = {

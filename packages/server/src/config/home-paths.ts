@@ -1,6 +1,7 @@
 /** Expands `~` in every key that names a file or a folder. */
+
+import { pathLengthMax } from '@godwit/runtime/config-keys';
 import { expandHome } from '@godwit/runtime/home-path';
-import { pathLengthMax } from './config.ts';
 import { nodeAt, type Path } from './schema-node.ts';
 
 /** Other keys may have the length limit of a path too. */

@@ -3,13 +3,13 @@
  * same checks. This file is loaded with the first setting, because the schema is slow to load.
  */
 import type { FieldIssue, SettingDocument } from '@godwit/admin';
+import { schemasMax } from '@godwit/admin/schema-keys';
 import { type AclRule, AclRuleError, aclRule } from '@godwit/auth';
 import { type ClientLimitRule, clientLimitRulesMax, streamFaults } from '@godwit/broker';
 import type { FlowSettings } from '@godwit/flows';
 import { checkTable } from '../config/check.ts';
 import type { Config, SchemaConfig } from '../config/config.ts';
-import { flowsMax } from '../config/sections/flow-schema.ts';
-import { schemasMax } from '../config/sections/payload-schema.ts';
+import { flowsMax } from '../config/sections/flow-keys.ts';
 import { invalid } from './setting-error.ts';
 
 export interface SettingKind<Value = unknown> {

@@ -1,5 +1,6 @@
 /** The routes that streams and work queues have in common: show, store and remove one. */
 import type { Broker } from '@godwit/broker';
+import type { KeyTable } from '@godwit/runtime/config-keys';
 import { z } from 'zod';
 import type { AdminSystem } from '../../admin-system.ts';
 import { Problem } from '../../http/problem.ts';
@@ -18,6 +19,16 @@ type Noun = 'stream' | 'queue';
 interface Listed {
   readonly name: string;
   readonly state: 'active' | 'gone';
+}
+
+/** The fields that show the settings of a stream or queue. They are null once it is gone. */
+export function settingsShape({ name: _, ...keys }: KeyTable): z.ZodRawShape {
+  const fields = Object.entries(keys).map(([name, { type }]) => {
+    if (type.kind === 'word') return [name, z.enum(type.words).nullable()];
+    if (type.kind === 'boolean') return [name, z.boolean().nullable()];
+    return [name, (type.kind === 'integer' ? z.int() : z.string()).nullable()];
+  });
+  return Object.fromEntries(fields);
 }
 
 /** @throws Problem 404 */

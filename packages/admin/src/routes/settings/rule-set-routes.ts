@@ -1,5 +1,6 @@
 /** Rule sets: access rules that are stored and changed while the server runs. */
 import { z } from 'zod';
+import type { RuleSetSummary } from '../../answers.ts';
 import { Problem } from '../../http/problem.ts';
 import { type Route, route } from '../../http/route.ts';
 import { pageQuery } from '../paging.ts';
@@ -34,7 +35,7 @@ export const ruleSetRoutes: readonly Route[] = [
           description: z.string(),
           ruleCount: z.int(),
           etag: z.string(),
-        }),
+        }) satisfies z.ZodType<RuleSetSummary>,
       ),
       next: z.int().nullable(),
       appliesTo: z.enum(['all', 'users', 'none']).describe('Whom they bind, by `acl.store`.'),

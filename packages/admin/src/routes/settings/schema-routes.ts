@@ -1,5 +1,6 @@
 /** Routes for the schemas that check payloads. */
 import { z } from 'zod';
+import type { SchemaAnswer } from '../../answers.ts';
 import { Problem } from '../../http/problem.ts';
 import { type Route, route } from '../../http/route.ts';
 import {
@@ -34,7 +35,7 @@ export const schemaRoutes: readonly Route[] = [
       ),
     }),
     run: (_, { broker, settings }) => ({
-      items: broker.schemas.map(({ name, filter, onMismatch }) => {
+      items: broker.schemas.map(({ name, filter, onMismatch }): SchemaAnswer => {
         const isStored = settings?.placeInFile({ kind, name }) === null;
         return { name, filter, onMismatch, isStored };
       }),

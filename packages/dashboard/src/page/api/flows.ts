@@ -1,53 +1,16 @@
 /** The calls of the HTTP API that concern flows, and their responses. */
+import type {
+  FailedMessage as DeadLetter,
+  FlowAnswer as Flow,
+  FlowSample,
+  FlowTrial as RuleResult,
+} from '@godwit/admin';
 import { request } from './request.ts';
 import type { Document, Stored } from './settings.ts';
 
 export const ruleKeys = ['to', 'each', 'when', 'payload', 'key', 'changed'] as const;
 
-export interface Flow extends Readonly<Record<(typeof ruleKeys)[number], string | null>> {
-  readonly name: string;
-  readonly from: string | null;
-  readonly isStored: boolean;
-  readonly decode?: string;
-  readonly sparkplug?: Readonly<Record<'metrics' | 'gaps' | 'rebirths', number>>;
-  readonly state: 'starting' | 'flowing' | 'waiting' | 'failed' | 'paused' | 'gone';
-  readonly waitingMessages: number;
-  readonly waitingBytes: number;
-  readonly bytesMax: number;
-  /** The free share of `bytesMax`, from 0 to 1. */
-  readonly room: number;
-  readonly behindSeconds: number;
-  readonly perSecond: number;
-  readonly deadLetters: number;
-  /** The message that the flow is stuck at. */
-  readonly stuck: DeadLetter | null;
-  readonly counts: Readonly<Record<'done' | 'filtered' | 'dropped' | 'loop', number>>;
-  /** The error that stops the flow now. */
-  readonly error: string | null;
-  readonly lastError: { readonly message: string; readonly atMs: number } | null;
-  readonly retryInSeconds: number | null;
-}
-
-export type FlowSample = Readonly<Record<'atMs' | 'perSecond' | 'waitingMessages', number>>;
-
-export interface DeadLetter {
-  readonly atMs: number;
-  readonly topic: string;
-  readonly reason: string;
-  /** The first KiB, as text. */
-  readonly payload: string;
-}
-
-export interface RuleResult {
-  readonly message: { readonly topic: string; readonly payload: string };
-  readonly result: 'sent' | 'filtered' | 'dead';
-  readonly to: string | null;
-  readonly key: string | null;
-  readonly payload: string | null;
-  readonly reason: string | null;
-  /** All records, if the rule has `each`. */
-  readonly records?: readonly { readonly to: string; readonly payload: string }[];
-}
+export type { DeadLetter, Flow, FlowSample, RuleResult };
 
 const pathOf = (name: string): string => `/flows/${encodeURIComponent(name)}`;
 

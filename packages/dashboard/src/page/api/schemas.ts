@@ -1,13 +1,9 @@
 /** The calls of the HTTP API that concern schemas, apart from storing them. */
+import type { SchemaAnswer as Schema } from '@godwit/admin';
 import { pathSegment } from './api.ts';
 import { request } from './request.ts';
 
-export interface Schema {
-  readonly name: string;
-  readonly filter: string;
-  readonly onMismatch: 'refuse' | 'mark';
-  readonly isStored: boolean;
-}
+export type { Schema };
 
 export const schemasApi = {
   list: (signal: AbortSignal) =>

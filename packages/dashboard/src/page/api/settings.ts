@@ -1,44 +1,24 @@
 /** The calls of the HTTP API that concern stored settings, and their responses. */
+import type {
+  SettingDocument as Document,
+  RuleImpact as Impact,
+  RuleSetSummary,
+  SettingStore,
+  StoredAnswer as Stored,
+} from '@godwit/admin';
 import type { Query } from '../format/query.ts';
 import type { Page } from './answers.ts';
 import { pathSegment } from './api.ts';
 import { ApiError, request } from './request.ts';
 
-/** A stored setting or a part of one. It has the keys of the matching TOML table. */
-export type Document = Readonly<Record<string, unknown>>;
+export type { Document, Impact, RuleSetSummary, Stored };
 
 export type SettingKind = 'rule-sets' | 'flows' | 'streams' | 'queues' | 'schemas';
 
-export interface Stored {
-  /** Null unless the setting is stored. */
-  readonly document: Document | null;
-  readonly etag: string | null;
-  /** File and line, if the setting comes from the configuration. */
-  readonly place?: string | null;
-}
-
-export interface RuleSetSummary {
-  readonly name: string;
-  readonly description?: string | null;
-  readonly ruleCount: number;
-}
-
 /** The users whom stored rules bind: all clients, only the stored users, or nobody. */
-export type RulesApplyTo = 'all' | 'users' | 'none';
+export type RulesApplyTo = SettingStore['rulesApplyTo'];
 
-export interface AffectedClient {
-  readonly clientId: string;
-  readonly username: string | null;
-  readonly isDisconnected: boolean;
-  readonly lost: readonly { readonly action: string; readonly topic: string }[];
-}
-
-export interface Impact {
-  readonly disconnected: number;
-  readonly affected: number;
-  /** The first hundred of the affected clients. */
-  readonly clients: readonly AffectedClient[];
-}
+export type AffectedClient = Impact['clients'][number];
 
 export interface Outcome {
   /** Present after a dry run of a rule set. */

@@ -1,66 +1,20 @@
 /** The calls of the HTTP API that concern streams and work queues, and their responses. */
+import type { MessageAnswer as StoredMessage } from '@godwit/admin';
+import type {
+  DeadLetter,
+  HistoryPage,
+  QueueInfo as Queue,
+  Series,
+  StreamInfo as Stream,
+} from '@godwit/broker';
 import { fromBase64 } from '../format/payload.ts';
 import type { Query } from '../format/query.ts';
 import { pathSegment } from './api.ts';
 import { request } from './request.ts';
 
-/** What streams and queues have in common. The settings are null once it is `gone`. */
-export interface Backlog {
-  readonly name: string;
-  readonly filter: string | null;
-  readonly state: 'active' | 'gone';
-  readonly bytes: number;
-  readonly bytesMax: number | null;
-  readonly oldestAtMs: number | null;
-}
-
-export interface Stream extends Backlog {
-  readonly messages: number;
-  readonly keepSeconds: number | null;
-  readonly readers: number;
-  readonly lagMessages: number;
-}
-
-export interface Queue extends Backlog {
-  /** Unfinished jobs, including those in flight. */
-  readonly waitingMessages: number;
-  readonly inflightMessages: number;
-  readonly workers: number;
-  readonly deadLetters: number;
-  readonly counts: Readonly<Record<'done' | 'failed' | 'dropped', number>>;
-}
-
-export interface StoredMessage {
-  readonly offset: number;
-  readonly atMs: number;
-  readonly topic: string;
-  readonly payload: string;
-  readonly encoding: 'utf8' | 'base64';
-}
-
-export interface DeadJob extends StoredMessage {
-  readonly attempts: number;
-  readonly reason: string;
-}
-
-/** The values of one step of a series. */
-export type Point = Readonly<Record<'atMs' | 'min' | 'minAtMs' | 'max' | 'maxAtMs', number>>;
-
-interface Continued {
-  /** The cursor of the next request; null after the last. */
-  readonly next: string | null;
-}
-
-export interface Series {
-  readonly fromMs: number;
-  readonly toMs: number;
-  /** The field that was read; null if the payloads are plain numbers. */
-  readonly field: string | null;
-  /** The paths of all numbers that were seen. */
-  readonly fields: readonly string[];
-  readonly messages: number;
-  readonly points: readonly Point[];
-}
+export type { Queue, Series, StoredMessage, Stream };
+export type Backlog = Stream | Queue;
+export type DeadJob = StoredMessage<DeadLetter>;
 
 export function bytesOf({ payload, encoding }: StoredMessage): Uint8Array {
   return encoding === 'base64' ? fromBase64(payload) : new TextEncoder().encode(payload);
@@ -82,14 +36,10 @@ export const streamsApi = {
   ): Promise<StoredMessage[]> {
     const found: StoredMessage[] = [];
     for (let cursor: string | null = ''; cursor !== null && found.length < limit; ) {
-      const page: Continued & { items: StoredMessage[] } = await request(
-        'GET',
-        `${stream(name)}/messages`,
-        {
-          query: { ...query, limit: limit - found.length, cursor },
-          signal,
-        },
-      );
+      const page: HistoryPage<StoredMessage> = await request('GET', `${stream(name)}/messages`, {
+        query: { ...query, limit: limit - found.length, cursor },
+        signal,
+      });
       found.push(...page.items);
       cursor = page.next;
     }
@@ -98,7 +48,7 @@ export const streamsApi = {
   /** A whole series. Where two requests meet, two points may belong to one step. */
   async series(name: string, query: Query, signal: AbortSignal): Promise<Series> {
     const read = (more: Query) =>
-      request<Series & Continued>('GET', `${stream(name)}/series`, {
+      request<Series>('GET', `${stream(name)}/series`, {
         query: { ...query, ...more },
         signal,
       });
@@ -119,7 +69,7 @@ export const streamsApi = {
   },
   queues: (signal: AbortSignal) => request<{ items: Queue[] }>('GET', '/queues', { signal }),
   deadJobs: (name: string, query: Query, signal: AbortSignal) =>
-    request<Continued & { items: DeadJob[] }>('GET', `${queue(name)}/dead-letters`, {
+    request<HistoryPage<DeadJob>>('GET', `${queue(name)}/dead-letters`, {
       query,
       signal,
     }),

@@ -40,6 +40,11 @@ export function bytes(value: number): string {
   return `${left.toFixed(digits)}${space}${byteUnits[unit]}`;
 }
 
+/** A size as the configuration's defaults have it: `1 GiB`. */
+export function gibibytes(value: number): string {
+  return `${value / 1024 ** 3} GiB`;
+}
+
 /** A short time, as `0.35 ms`, `12 ms`, `1.2 s`. */
 export function latency(ms: number): string {
   if (ms === 0) return `0${space}ms`;

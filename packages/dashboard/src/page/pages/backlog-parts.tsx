@@ -1,16 +1,17 @@
 /** The form, the controls and the facts that the pages of streams and of queues share. */
+import { queueKeys, streamKeys } from '@godwit/broker/stream-keys';
 import { systemClock } from '@godwit/runtime';
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { settingsApi } from '../api/settings.ts';
 import { type Backlog, streamsApi } from '../api/streams.ts';
 import { ago } from '../format/times.ts';
-import { bytes } from '../format/units.ts';
+import { bytes, gibibytes } from '../format/units.ts';
 import type { Resource } from '../live/resource.ts';
 import { ActionButton } from '../parts/action-button.tsx';
 import { announce, Wrong } from '../parts/form-state.tsx';
 import { type Draft, SettingDraft } from '../parts/setting-draft.tsx';
-import { SettingFields, type SettingSpec } from '../parts/setting-fields.tsx';
+import { SettingFields, type SettingSpec, withKeys } from '../parts/setting-fields.tsx';
 import { SideForm } from '../parts/side-form.tsx';
 import { Empty, Failed, Loading } from '../parts/states.tsx';
 import { goTo, linkTo, place } from '../router.ts';
@@ -18,34 +19,27 @@ import { mayWrite } from '../session.ts';
 
 type Kind = 'streams' | 'queues';
 
-const filter: SettingSpec = {
-  key: 'filter',
-  label: 'Topic filter',
-  isRequired: true,
-  placeholder: 'site/#',
-};
-const number = (key: string, label: string, placeholder: string): SettingSpec => ({
-  key,
-  label,
-  placeholder,
-  kind: 'number',
-});
-const bytesMax = number('bytesMax', 'Bytes, at most', '1 GiB');
+const filter: SettingSpec = { key: 'filter', label: 'Topic filter', placeholder: 'site/#' };
+const bytesMax: SettingSpec = { key: 'bytesMax', label: 'Bytes, at most' };
 
 const specs: Readonly<Record<Kind, readonly SettingSpec[]>> = {
-  streams: [
+  streams: withKeys(streamKeys, [
     filter,
-    number('keepSeconds', 'Seconds to keep a message', 'Until the stream is full'),
-    bytesMax,
-  ],
-  queues: [
+    {
+      key: 'keepSeconds',
+      label: 'Seconds to keep a message',
+      placeholder: 'Until the stream is full',
+    },
+    { ...bytesMax, placeholder: gibibytes(streamKeys.bytesMax.default!) },
+  ]),
+  queues: withKeys(queueKeys, [
     filter,
-    number('attemptsMax', 'Attempts for each job', '5'),
-    number('ackSeconds', 'Seconds for each attempt', '60'),
-    number('inflightMax', 'Jobs at once for each worker', '16'),
-    bytesMax,
-    { key: 'whenFull', label: 'If the queue is full', kind: ['refuse', 'drop-oldest'] },
-  ],
+    { key: 'attemptsMax', label: 'Attempts for each job' },
+    { key: 'ackSeconds', label: 'Seconds for each attempt' },
+    { key: 'inflightMax', label: 'Jobs at once for each worker' },
+    { ...bytesMax, placeholder: gibibytes(queueKeys.bytesMax.default!) },
+    { key: 'whenFull', label: 'If the queue is full' },
+  ]),
 };
 
 const singular = (kind: Kind): string => kind.slice(0, -1);

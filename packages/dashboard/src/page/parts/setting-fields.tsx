@@ -1,4 +1,5 @@
 /** Fields that edit the keys of a document. A key that the user does not touch keeps its value. */
+import type { KeyTable } from '@godwit/runtime/config-keys';
 import { useContext, useId, useState } from 'preact/hooks';
 import type { Document } from '../api/settings.ts';
 import { settingText, settingValue, type TextKind } from '../format/setting-text.ts';
@@ -15,6 +16,17 @@ export interface SettingSpec {
   readonly isRequired?: boolean;
   /** The text may have several lines, as an expression may. */
   readonly isLong?: boolean;
+}
+
+/** Completes fields from the configuration's keys: choices, numbers' defaults, and what is required. */
+export function withKeys(keys: KeyTable, specs: readonly SettingSpec[]): SettingSpec[] {
+  return specs.map(spec => {
+    const { type, default: fallback, isRequired } = keys[spec.key];
+    if (type.kind === 'word') return { kind: type.words, isRequired, ...spec };
+    if (type.kind === 'boolean') return { kind: [true, false], isRequired, ...spec };
+    if (type.kind !== 'integer') return { isRequired, ...spec };
+    return { kind: 'number', isRequired, placeholder: fallback?.toString(), ...spec };
+  });
 }
 
 interface Props {

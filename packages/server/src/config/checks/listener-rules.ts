@@ -4,9 +4,14 @@
  */
 
 import { mountPointFault } from '@godwit/broker';
-import { type ListenerConfig, type ListenerType, listenerTypes } from '../config.ts';
 import { credentialsOf, FileError } from '../files/tls-files.ts';
 import { isNetwork } from '../is-network.ts';
+import {
+  type ListenerConfig,
+  listenerKeys,
+  tlsTypes,
+  webSocketTypes,
+} from '../sections/listener-keys.ts';
 
 /** An error in one key of a listener. An empty key means the whole listener. */
 export interface ListenerFault {
@@ -14,52 +19,6 @@ export interface ListenerFault {
   /** The rest of a sentence that begins with the key's path. */
   readonly message: string;
 }
-
-const portTypes: readonly ListenerType[] = ['mqtt', 'mqtts', 'ws', 'wss'];
-const tlsTypes: readonly ListenerType[] = ['mqtts', 'wss'];
-const webSocketTypes: readonly ListenerType[] = ['ws', 'wss'];
-
-const typesOf: Readonly<Record<keyof ListenerConfig, readonly ListenerType[]>> = {
-  type: listenerTypes,
-  name: listenerTypes,
-  allowAnonymous: listenerTypes,
-  aclFile: listenerTypes,
-  mosquittoAclFile: listenerTypes,
-  protocolVersions: listenerTypes,
-  allowEmptyClientId: listenerTypes,
-  assignedClientIdPrefix: listenerTypes,
-  requiredClientIdPrefix: listenerTypes,
-  usernameAsClientId: listenerTypes,
-  mountPoint: listenerTypes,
-  backlog: listenerTypes,
-  ack: listenerTypes,
-  connectionsMax: listenerTypes,
-  connectsPerSecond: listenerTypes,
-  proxyProtocol: listenerTypes,
-  handshakeTimeoutMs: listenerTypes,
-  handshakesMax: listenerTypes,
-  host: portTypes,
-  port: portTypes,
-  ipv6Only: portTypes,
-  fd: portTypes,
-  driver: ['mqtt', 'mqtts', 'ws', 'wss'],
-  path: ['ws', 'wss', 'unix'],
-  mode: ['unix'],
-  origins: webSocketTypes,
-  forwardedFor: webSocketTypes,
-  messageBytesMax: webSocketTypes,
-  cert: tlsTypes,
-  key: tlsTypes,
-  ocspResponse: tlsTypes,
-  moreCertificates: tlsTypes,
-  ca: tlsTypes,
-  caFolder: tlsTypes,
-  crl: tlsTypes,
-  requireClientCert: tlsTypes,
-  minVersion: tlsTypes,
-  ciphers: tlsTypes,
-  curves: tlsTypes,
-};
 
 function isTls({ type }: ListenerConfig): boolean {
   return tlsTypes.includes(type);
@@ -75,7 +34,7 @@ export function listenerFaults(
 ): readonly ListenerFault[] {
   const { type, path, requireClientCert, ca = listener.caFolder } = listener;
   const foreign = given
-    .filter(key => !typesOf[key as keyof ListenerConfig].includes(type))
+    .filter(key => listenerKeys[key as keyof ListenerConfig].only?.includes(type) === false)
     .map(key => ({ key, message: `is not for type "${type}"; expected ${listed(key)}` }));
   const needed = isTls(listener) ? (['cert', 'key'] as const) : [];
   const lacking = needed
@@ -113,7 +72,7 @@ export function listenerFaults(
 }
 
 function listed(key: string): string {
-  return typesOf[key as keyof ListenerConfig].map(type => `"${type}"`).join(' or ');
+  return listenerKeys[key as keyof ListenerConfig].only!.map(type => `"${type}"`).join(' or ');
 }
 
 function networkFaults(listener: ListenerConfig): ListenerFault[] {

@@ -1,4 +1,6 @@
 /** Turns tables of `[[schemas]]` into checks, and finds their faults. Importing this loads ajv. */
+
+import { schemasMax } from '@godwit/admin/schema-keys';
 import type { PayloadSchema } from '@godwit/broker';
 import { parseTopicFilter } from '@godwit/protocol';
 import { systemClock } from '@godwit/runtime';
@@ -6,7 +8,6 @@ import { checkPayload } from '../../json-schema/check-payload.ts';
 import { compileSchema, type Validator } from '../../json-schema/compile-schema.ts';
 import type { SchemaConfig } from '../config.ts';
 import { textOf } from '../files/security-files.ts';
-import { schemasMax } from '../sections/payload-schema.ts';
 
 interface SchemaFault {
   readonly path: readonly string[];

@@ -4,57 +4,14 @@
  */
 
 import { nameAttribute } from '@godwit/auth';
-import {
-  type AuthenticatorConfig,
-  type AuthenticatorType,
-  authenticatorTypes,
-  type Config,
-} from '../config.ts';
+import type { AuthenticatorConfig, AuthenticatorType, Config } from '../config.ts';
 import { ConfigError, type ConfigIssue } from '../config-error.ts';
 import { authoritiesOf, checkJwtKey, readAcl, readUsers, textOf } from '../files/security-files.ts';
 import type { Layers } from '../layers.ts';
 import { hasOwnAccess } from '../live-keys.ts';
+import { authenticatorKeys } from '../sections/authenticator-keys.ts';
 
 type Key = keyof AuthenticatorConfig;
-
-const jwt: readonly AuthenticatorType[] = ['jwt'];
-const http: readonly AuthenticatorType[] = ['http'];
-const ldap: readonly AuthenticatorType[] = ['ldap'];
-const remote: readonly AuthenticatorType[] = ['http', 'ldap'];
-
-const typesOf: Readonly<Record<Key, readonly AuthenticatorType[]>> = {
-  type: authenticatorTypes,
-  onError: authenticatorTypes,
-  file: ['password'],
-  identity: ['certificate'],
-  subjectFormat: ['certificate'],
-  listeners: authenticatorTypes,
-  startTls: ldap,
-  secretFile: jwt,
-  keyFile: jwt,
-  jwksUrl: jwt,
-  issuer: jwt,
-  audience: jwt,
-  leewaySeconds: jwt,
-  tokenIn: jwt,
-  usernameClaim: jwt,
-  groupsClaim: jwt,
-  aclClaim: jwt,
-  url: remote,
-  bearerFile: http,
-  cacheSeconds: http,
-  cacheDeniedSeconds: http,
-  cacheEntriesMax: http,
-  requestsMax: remote,
-  userDn: ldap,
-  searchBase: ldap,
-  searchFilter: ldap,
-  bindDn: ldap,
-  bindPasswordFile: ldap,
-  usernameAttribute: ldap,
-  groupAttribute: ldap,
-  ca: ['ldap', 'http', 'jwt'],
-};
 
 /** For each type, the sets of keys of which exactly one must be given. */
 const oneOf: Readonly<Record<AuthenticatorType, readonly (readonly Key[])[]>> = {
@@ -174,8 +131,10 @@ function authenticatorIssues(
     message: `${name}.${key} ${message}`,
   });
   const foreign = given
-    .filter(key => !typesOf[key].includes(type))
-    .map(key => at(key, `is not for type "${type}"; expected ${quoted(typesOf[key])}`));
+    .filter(key => authenticatorKeys[key].only?.includes(type) === false)
+    .map(key =>
+      at(key, `is not for type "${type}"; expected ${quoted(authenticatorKeys[key].only!)}`),
+    );
   const lacking = oneOf[type]
     .filter(keys => given.filter(key => keys.includes(key)).length !== 1)
     .map(keys => ({

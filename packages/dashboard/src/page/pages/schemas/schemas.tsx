@@ -1,4 +1,5 @@
 /** Lists the schemas that check payloads, edits a stored one, and tries a payload against it. */
+import { schemaKeys } from '@godwit/admin/schema-keys';
 import { useSignal } from '@preact/signals';
 import { type Schema, schemasApi } from '../../api/schemas.ts';
 import { type Document, settingsApi } from '../../api/settings.ts';
@@ -7,7 +8,7 @@ import { ActionButton } from '../../parts/action-button.tsx';
 import { announce, FormContext, useFormState, Wrong } from '../../parts/form-state.tsx';
 import { Listed } from '../../parts/listed.tsx';
 import { type Draft, SettingDraft } from '../../parts/setting-draft.tsx';
-import { SettingFields, type SettingSpec } from '../../parts/setting-fields.tsx';
+import { SettingFields, withKeys } from '../../parts/setting-fields.tsx';
 import { SideForm } from '../../parts/side-form.tsx';
 import { type SimpleColumn, SimpleTable } from '../../parts/simple-table.tsx';
 import { goTo, linkTo, place } from '../../router.ts';
@@ -27,8 +28,8 @@ const columns: readonly SimpleColumn<Schema>[] = [
   },
 ];
 
-const specs: readonly SettingSpec[] = [
-  { key: 'filter', label: 'Topic filter', isRequired: true, placeholder: 'site/+/temp' },
+const specs = withKeys(schemaKeys, [
+  { key: 'filter', label: 'Topic filter', placeholder: 'site/+/temp' },
   {
     key: 'schema',
     label: 'JSON Schema',
@@ -39,11 +40,10 @@ const specs: readonly SettingSpec[] = [
   {
     key: 'onMismatch',
     label: 'If a payload does not match',
-    kind: ['refuse', 'mark'],
-    placeholder: 'Default: refuse',
+    placeholder: `Default: ${schemaKeys.onMismatch.default}`,
   },
-  { key: 'bytesMax', label: 'Bytes of a payload, at most', kind: 'number', placeholder: '65536' },
-];
+  { key: 'bytesMax', label: 'Bytes of a payload, at most' },
+]);
 
 export function Schemas() {
   const list = useResource('schemas', schemasApi.list);

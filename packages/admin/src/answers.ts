@@ -1,0 +1,63 @@
+/** The API's answers about flows, streams, queues, schemas and stored settings. */
+import type { PayloadSchema, StoredMessage } from '@godwit/broker';
+import type { FlowInfo } from './flow-control.ts';
+import type { SettingDocument } from './setting-store.ts';
+
+/** The origin of a flow, stream, queue or schema. */
+export interface StoredAnswer {
+  /** Null unless the setting is stored. */
+  readonly document: SettingDocument | null;
+  readonly etag: string | null;
+  /** File and line, if the setting comes from the configuration. */
+  readonly place?: string | null;
+}
+
+type RuleKey = 'to' | 'each' | 'when' | 'payload' | 'key' | 'changed';
+
+export interface FlowAnswer extends FlowInfo, Readonly<Record<RuleKey, string | null>> {
+  readonly from: string | null;
+  readonly isStored: boolean;
+  readonly decode?: string;
+  readonly bytesMax: number;
+  /** The message that the flow is stuck at. */
+  readonly stuck: FailedMessage | null;
+  readonly lastError: { readonly message: string; readonly atMs: number } | null;
+}
+
+export type FlowSample = Readonly<Record<'atMs' | 'perSecond' | 'waitingMessages', number>>;
+
+export interface FailedMessage {
+  readonly atMs: number;
+  readonly topic: string;
+  readonly reason: string;
+  /** The first KiB, as text. */
+  readonly payload: string;
+}
+
+/** The result of trying a flow's rule on a message. */
+export interface FlowTrial
+  extends Readonly<Record<'to' | 'key' | 'payload' | 'reason', string | null>> {
+  readonly message: { readonly topic: string; readonly payload: string };
+  readonly result: 'sent' | 'filtered' | 'dead';
+  /** All records, if the rule has `each`. */
+  readonly records?: readonly { readonly to: string; readonly payload: string }[];
+}
+
+/** A message of a stream, or a dead letter of a work queue, with its payload as text. */
+export type MessageAnswer<Message = StoredMessage> = Omit<Message, 'payload' | 'properties'> & {
+  readonly payload: string;
+  readonly encoding: 'utf8' | 'base64';
+  readonly payloadBytes: number;
+  readonly properties: object;
+};
+
+export interface SchemaAnswer
+  extends Required<Pick<PayloadSchema, 'name' | 'filter' | 'onMismatch'>> {
+  readonly isStored: boolean;
+}
+
+export interface RuleSetSummary {
+  readonly name: string;
+  readonly description: string;
+  readonly ruleCount: number;
+}

@@ -1,0 +1,235 @@
+/** The keys of all authenticator types. `security-rules.ts` checks their combinations. */
+
+import {
+  type CertificateName,
+  certificateNames,
+  type SubjectFormat,
+  subjectFormats,
+} from '@godwit/auth';
+import { boolean, integer, type Keys, list, oneOf, path, text } from '@godwit/runtime/config-keys';
+
+export const authenticatorTypes = [
+  'password',
+  'store',
+  'certificate',
+  'jwt',
+  'http',
+  'ldap',
+] as const;
+export type AuthenticatorType = (typeof authenticatorTypes)[number];
+
+export interface AuthenticatorConfig {
+  readonly type: AuthenticatorType;
+  readonly onError: 'refuse' | 'next';
+  readonly file?: string | undefined;
+  readonly identity?: CertificateName | undefined;
+  readonly subjectFormat?: SubjectFormat | undefined;
+  readonly listeners?: readonly string[] | undefined;
+  readonly startTls?: boolean | undefined;
+  readonly secretFile?: string | undefined;
+  readonly keyFile?: string | undefined;
+  readonly jwksUrl?: string | undefined;
+  readonly issuer?: string | undefined;
+  readonly audience?: string | undefined;
+  readonly leewaySeconds?: number | undefined;
+  readonly tokenIn?: 'password' | 'username' | undefined;
+  readonly usernameClaim?: string | undefined;
+  readonly groupsClaim?: string | undefined;
+  readonly aclClaim?: string | undefined;
+  readonly url?: string | undefined;
+  readonly bearerFile?: string | undefined;
+  readonly cacheSeconds?: number | undefined;
+  readonly cacheDeniedSeconds?: number | undefined;
+  readonly cacheEntriesMax?: number | undefined;
+  readonly requestsMax?: number | undefined;
+  readonly userDn?: string | undefined;
+  readonly searchBase?: string | undefined;
+  readonly searchFilter?: string | undefined;
+  readonly bindDn?: string | undefined;
+  readonly bindPasswordFile?: string | undefined;
+  readonly usernameAttribute?: string | undefined;
+  readonly groupAttribute?: string | undefined;
+  readonly ca?: string | undefined;
+}
+
+export const authenticatorKeys: Keys<AuthenticatorConfig, AuthenticatorType> = {
+  type: {
+    type: oneOf(authenticatorTypes),
+    isRequired: true,
+    help:
+      'By user name and password, or SCRAM, with the users of a file (`password`) or with those ' +
+      'that are in `storage.dataDir` and looked after while the server runs (`store`); by the ' +
+      'certificate that the client shows (`certificate`); by a token (`jwt`); by a service ' +
+      '(`http`); by a directory (`ldap`).',
+  },
+  onError: {
+    type: oneOf(['refuse', 'next']),
+    default: 'refuse',
+    help:
+      'If the authenticator fails: refuse the client with 0x88, server unavailable, or ask the ' +
+      'next one.',
+  },
+  file: {
+    type: path,
+    only: ['password'],
+    help:
+      'For `password`: file of users, as `godwit passwd` and mosquitto_passwd write it. Read ' +
+      'again when it changes, and on SIGHUP.',
+  },
+  identity: {
+    type: oneOf(certificateNames),
+    only: ['certificate'],
+    help:
+      'For `certificate`: what becomes the user name: CN, the whole subject, or the one ' +
+      'alternative name of a kind; `commonName` if not given.',
+  },
+  subjectFormat: {
+    type: oneOf(subjectFormats),
+    only: ['certificate'],
+    help:
+      'For `certificate` with `identity = "subject"`: how the name is spelled. Default: ' +
+      '`compatible`, which is `rfc4514` with adjacent parts of one type reversed, unless the ' +
+      'subject has a `+` or repeats a type with another in between. `mosquitto` escapes bytes ' +
+      'outside ASCII. With `legacy`, different subjects can share a name; see the upgrade page.',
+  },
+  listeners: {
+    type: list(text(1024), 1, 64),
+    help: 'Names of the listeners whose clients it checks. Default: all listeners.',
+  },
+  secretFile: {
+    type: path,
+    only: ['jwt'],
+    help: 'For `jwt`: file of the secret, 32 bytes or more, that tokens are signed with.',
+  },
+  keyFile: {
+    type: path,
+    only: ['jwt'],
+    help:
+      'For `jwt`, instead of `secretFile`: file of a public key (RSA, EC, Ed25519) or a ' +
+      'certificate, in PEM.',
+  },
+  jwksUrl: {
+    type: text(1024),
+    only: ['jwt'],
+    help:
+      'For `jwt`, instead of `secretFile`: URL of the issuer’s keys (JWKS). They are fetched ' +
+      'again after 10 minutes, or for an unknown key. If that fails, the last keys stay valid ' +
+      'for 24 hours.',
+  },
+  issuer: {
+    type: text(1024),
+    only: ['jwt'],
+    help: 'For `jwt`: the claim `iss`; tokens of others are left to the next authenticator.',
+  },
+  audience: {
+    type: text(1024),
+    only: ['jwt'],
+    help: 'For `jwt`: the claim `aud`, or one of those in it.',
+  },
+  leewaySeconds: {
+    type: integer(0, 3600),
+    only: ['jwt'],
+    help: 'For `jwt`: seconds by which clocks may differ; 30 if not given.',
+  },
+  tokenIn: {
+    type: oneOf(['password', 'username']),
+    only: ['jwt'],
+    help: 'For `jwt`: where CONNECT has the token; `password` if not given.',
+  },
+  usernameClaim: {
+    type: text(1024),
+    only: ['jwt'],
+    help: 'For `jwt`: claim with the user name; `sub` if not given.',
+  },
+  groupsClaim: {
+    type: text(1024),
+    only: ['jwt'],
+    help:
+      'For `jwt`: list of the groups that the client is in; `groups` if not given. Dots reach ' +
+      'into objects, as in `realm_access.roles`; so they do for the other claims.',
+  },
+  aclClaim: {
+    type: text(1024),
+    only: ['jwt'],
+    help: 'For `jwt`: claim with the client’s rules; `acl` if not given.',
+  },
+  url: {
+    type: text(1024),
+    only: ['http', 'ldap'],
+    help: 'For `http`: the URL to POST to. For `ldap`: the directory, `ldaps://…`.',
+  },
+  bearerFile: {
+    type: path,
+    only: ['http'],
+    help: 'For `http`: file of a token to send as `Authorization: Bearer`.',
+  },
+  cacheSeconds: {
+    type: integer(0, 86_400),
+    only: ['http'],
+    help: 'For `http`: seconds to cache an acceptance; 0 if not given.',
+  },
+  cacheDeniedSeconds: {
+    type: integer(0, 86_400),
+    only: ['http'],
+    help: 'For `http`: seconds to cache a refusal; 0 if not given.',
+  },
+  cacheEntriesMax: {
+    type: integer(1, 10_000_000),
+    only: ['http'],
+    help: 'For `http`: maximum cached answers; 10_000 if not given.',
+  },
+  requestsMax: {
+    type: integer(1, 1000),
+    only: ['http', 'ldap'],
+    help:
+      'For `http` and `ldap`: maximum concurrent requests; 16 and 8 if not given. 1,000 may ' +
+      'wait, more are refused with 0x89.',
+  },
+  userDn: {
+    type: text(1024),
+    only: ['ldap'],
+    help: 'For `ldap`: the DN to bind as, such as `uid=%u,ou=people,dc=example`.',
+  },
+  searchBase: {
+    type: text(1024),
+    only: ['ldap'],
+    help: 'For `ldap`, instead of `userDn`: entry below which the user is searched for.',
+  },
+  searchFilter: {
+    type: text(1024),
+    only: ['ldap'],
+    help: 'For `ldap`, with `searchBase`: the search filter; `(uid=%u)` if not given.',
+  },
+  bindDn: {
+    type: text(1024),
+    only: ['ldap'],
+    help: 'For `ldap`, with `searchBase`: who searches.',
+  },
+  bindPasswordFile: {
+    type: path,
+    only: ['ldap'],
+    help: 'For `ldap`, with `bindDn`: file of its password.',
+  },
+  usernameAttribute: {
+    type: text(1024),
+    only: ['ldap'],
+    help:
+      'For `ldap`: attribute of the user’s entry with the canonical user name; if not given, ' +
+      'the one that `%u` is compared with, as `uid`.',
+  },
+  groupAttribute: {
+    type: text(1024),
+    only: ['ldap'],
+    help: 'For `ldap`: attribute of the user’s entry with its groups, as `memberOf`.',
+  },
+  startTls: {
+    type: boolean,
+    only: ['ldap'],
+    help: 'For `ldap` with `ldap://`: upgrade to TLS before anything is sent, or fail.',
+  },
+  ca: {
+    type: path,
+    only: ['ldap', 'http', 'jwt'],
+    help: 'For `ldap`, `http` and `jwt`: PEM file of the CAs to trust instead of the public ones.',
+  },
+};

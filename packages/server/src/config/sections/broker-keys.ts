@@ -1,0 +1,143 @@
+/** The keys of the sections that the server passes on as the broker's options. */
+
+import {
+  type BrokerOptions,
+  type ClientLimitRule,
+  clientLimitKinds,
+  clientLimitNames,
+  defaultFeatures,
+  defaultLimits,
+  type Features,
+  type Limits,
+  limitRanges,
+  type PresenceOptions,
+  presenceRanges,
+  stampFields,
+  type TopicRules,
+} from '@godwit/broker';
+import { boolean, integer, type Keys, list, oneOf, table, text } from '@godwit/runtime/config-keys';
+
+/** `field-texts.ts` has the help of features and limits. */
+export const featureKeys = Object.fromEntries(
+  Object.entries(defaultFeatures).map(([name, isOn]) => [name, { type: boolean, default: isOn }]),
+) as Keys<Features>;
+
+export const limitKeys = Object.fromEntries(
+  Object.entries(limitRanges).map(([name, [min, max]]) => [
+    name,
+    { type: integer(min, max), default: defaultLimits[name as keyof Limits] },
+  ]),
+) as Keys<Limits>;
+
+export const clientLimitKeys = {
+  kind: {
+    type: oneOf(clientLimitKinds),
+    isRequired: true,
+    help: 'A client identifier overrides a user name, which overrides a group.',
+  },
+  value: {
+    type: text(65_535),
+    isRequired: true,
+    help: 'The group, user name or client identifier.',
+  },
+  ...Object.fromEntries(
+    clientLimitNames.map(name => [
+      name,
+      { type: limitKeys[name].type, help: `Overrides \`limits.${name}\`.` },
+    ]),
+  ),
+} as Keys<ClientLimitRule>;
+
+export const topicKeys: Keys<TopicRules> = {
+  controlCharacters: {
+    type: oneOf(['allow', 'refuse']),
+    help:
+      'What happens to a message whose topic has a control character, such as `\\r`. Mosquitto’s ' +
+      'clients disconnect when they receive one. `allow`, the default, logs a warning. `refuse` ' +
+      'drops the message, and answers with 0x90.',
+  },
+  delayMaxSeconds: {
+    type: integer(1, 4_294_967),
+    help: 'Enables `$delayed/SECONDS/topic` up to this delay.',
+  },
+  rewrite: {
+    type: list(
+      table({
+        from: { type: text(65_535), isRequired: true, help: 'A topic filter.' },
+        to: {
+          type: text(65_535),
+          isRequired: true,
+          help: 'The new topic; `{1}` stands for the match of the first wildcard.',
+        },
+      }),
+      0,
+      64,
+    ),
+    help: 'Rewrites the topics that clients publish and subscribe to. The first match wins.',
+  },
+  subscribe: {
+    type: list(
+      table({
+        filter: {
+          type: text(65_535),
+          isRequired: true,
+          help: 'A topic filter, which may contain `{clientId}` and `{username}`.',
+        },
+        qos: { type: integer(0, 2), help: 'The QoS of the subscription; 0 if not given.' },
+      }),
+      0,
+      64,
+    ),
+    help: 'Subscriptions that each client gets when it connects.',
+  },
+  stamp: {
+    type: list(
+      table({
+        filter: { type: text(65_535), isRequired: true, help: 'A topic filter.' },
+        fields: {
+          type: list(oneOf(stampFields), 0, 3),
+          help: 'Of `clientId`, `username` and `time`; all three if not given.',
+        },
+        attributes: {
+          type: list(text(255), 0, 64),
+          help: 'Verified attributes, each sent as `$attr.NAME`.',
+        },
+      }),
+      0,
+      64,
+    ),
+    help:
+      'Adds the sender and the time to clients’ messages, as user properties. The first match ' +
+      'wins.',
+  },
+};
+
+export const presenceKeys: Keys<PresenceOptions> = {
+  keepSeconds: {
+    type: integer(...presenceRanges.keepSeconds),
+    default: 604_800,
+    help: 'How long the record of an offline client is kept.',
+  },
+  offlineDelaySeconds: {
+    type: integer(...presenceRanges.offlineDelaySeconds),
+    default: 0,
+    help: 'A client that returns within this time is never shown as offline.',
+  },
+  emqxTopics: {
+    type: boolean,
+    default: false,
+    help:
+      'Also publishes each change to `$SYS/brokers/godwit/clients/ID/connected` or ' +
+      '`…/disconnected`.',
+  },
+};
+
+export const sparkplugKeys: Keys<NonNullable<BrokerOptions['sparkplug']>> = {
+  aware: {
+    type: boolean,
+    default: false,
+    help:
+      'Retains the latest NBIRTH and DBIRTH of each node and device under ' +
+      '`$sparkplug/certificates/`.',
+  },
+};

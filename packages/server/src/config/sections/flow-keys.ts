@@ -1,0 +1,141 @@
+/** The keys of remotes and flows. */
+
+import type { FlowSettings, FlowsSettings } from '@godwit/flows';
+import { boolean, integer, type Keys, map, oneOf, path, text } from '@godwit/runtime/config-keys';
+
+export const flowsMax = 64;
+
+export const remoteKeys: Keys<NonNullable<FlowsSettings['remotes']>[string]> = {
+  url: {
+    type: text(8192),
+    isRequired: true,
+    help:
+      'The kind of remote and its servers, which are tried in turn: ' +
+      '`kafka://a.example:9092,b.example:9092`.',
+  },
+  username: { type: text(8192), help: 'The user name; it may also stand in `url`.' },
+  password: {
+    type: { ...text(8192), isSecret: true },
+    help: 'The password, or without a user name a token. Set it through the environment.',
+  },
+  passwordFile: {
+    type: path,
+    help: 'A file with the password. All files are read for each connection.',
+  },
+  bearerFile: { type: path, help: 'A file with a bearer token.' },
+  clientId: {
+    type: text(8192),
+    help: 'MQTT: the start of the client identifier. The default differs for each broker.',
+  },
+  ca: { type: path, help: 'A PEM file with the certificate authorities to trust.' },
+  cert: { type: path, help: 'A PEM file with the client certificate.' },
+  key: { type: path, help: 'A PEM file with the private key of `cert`.' },
+  headers: {
+    type: map({ ...text(8192), isSecret: true }),
+    help: 'HTTP: headers of every request. `{password}` in a value stands for the password.',
+  },
+  stateTopic: {
+    type: text(8192),
+    help: 'A retained topic of this broker: 1 while all flows of the remote are connected, else 0.',
+  },
+};
+
+export const flowKeys: Keys<FlowSettings> = {
+  name: {
+    type: text(8192),
+    isRequired: true,
+    help: 'Identifies the flow and its waiting messages: `[a-z][a-z0-9_-]{0,31}`.',
+  },
+  from: {
+    type: text(8192),
+    isRequired: true,
+    help: 'A topic filter of this broker, or `REMOTE:PLACE`.',
+  },
+  to: {
+    type: text(8192),
+    isRequired: true,
+    help: 'A topic of this broker, or `REMOTE:PLACE`. Expressions stand in braces.',
+  },
+  decode: {
+    type: oneOf(['sparkplug', 'protobuf']),
+    help:
+      'Decodes the payload for the expressions. With `sparkplug`, each metric is a record of ' +
+      'its own.',
+  },
+  rebirth: {
+    type: boolean,
+    help:
+      'Sparkplug: asks a node with unknown metrics for a new birth, at most once a minute. Off ' +
+      'by default.',
+  },
+  proto: {
+    type: path,
+    help:
+      'Protobuf: the `.proto` file. A stored flow may only name one that a flow of this file ' +
+      'names.',
+  },
+  type: { type: text(8192), help: 'Protobuf: the full name of the message, as `plant.Reading`.' },
+  each: {
+    type: text(8192),
+    help: 'An expression for a list or an object. Each `item` of it becomes a record of its own.',
+  },
+  when: { type: text(8192), help: 'A condition. Without it every message is sent.' },
+  payload: {
+    type: text(8192),
+    help: 'An expression for the payload. Without it the payload is unchanged.',
+  },
+  key: {
+    type: text(8192),
+    help: 'An expression; the topic by default. Messages with the same key stay in order.',
+  },
+  changed: {
+    type: text(8192),
+    help: "An expression. A message is sent only if the value differs from its key's last one.",
+  },
+  everySeconds: {
+    type: integer(1, 31_536_000),
+    help: 'Sends only the first message of each key in this interval.',
+  },
+  retain: {
+    type: boolean,
+    help: 'To a topic: sets or clears the retain flag. By default it is passed on.',
+  },
+  unknownFields: {
+    type: oneOf(['refuse', 'ignore']),
+    help:
+      'To a table: a field without a column makes a dead letter (`refuse`, the default), or is ' +
+      'left out.',
+  },
+  existingRows: {
+    type: oneOf(['refuse', 'skip']),
+    help:
+      'To a table: a row whose unique key exists makes a dead letter (`refuse`, the default), ' +
+      'or is left out.',
+  },
+  method: {
+    type: oneOf(['POST', 'PUT', 'PATCH', 'DELETE', 'GET']),
+    help: 'To HTTP: the method; `POST` by default.',
+  },
+  headers: {
+    type: map({ ...text(8192), isSecret: true }),
+    help: "To HTTP: headers beside the remote's.",
+  },
+  batch: {
+    type: oneOf(['none', 'lines', 'array']),
+    help:
+      'To HTTP: sends many records in one request, as lines or as a JSON array; `none` by ' +
+      'default.',
+  },
+  bytesMax: {
+    type: integer(1024, 2 ** 40),
+    default: 1024 ** 3,
+    help: 'Upper bound on the waiting messages and dead letters on the disk.',
+  },
+  whenFull: {
+    type: oneOf(['drop-oldest', 'refuse']),
+    default: 'drop-oldest',
+    help:
+      'What happens at `bytesMax`. With `refuse`, MQTT 5 publishers get 0x97 and older ones ' +
+      'wait. A flow from a remote always stops reading instead.',
+  },
+};

@@ -1,0 +1,240 @@
+/** The keys of the log, delivery, storage, `$SYS` topics, telemetry, shutdown and threads. */
+
+import {
+  type AckLevel,
+  type AckRule,
+  ackLevels,
+  type PublishRatePolicy,
+  publishRatePolicies,
+  type QueueFullPolicy,
+  queueFullPolicies,
+  type SharedStrategyName,
+  sharedStrategyNames,
+} from '@godwit/broker';
+import {
+  boolean,
+  either,
+  integer,
+  type Keys,
+  list,
+  oneOf,
+  path,
+  table,
+  text,
+} from '@godwit/runtime/config-keys';
+
+export interface LogConfig {
+  readonly level: 'debug' | 'info' | 'warn' | 'error' | 'silent';
+  readonly format: 'pretty' | 'json';
+}
+
+export const logKeys: Keys<LogConfig> = {
+  level: {
+    type: oneOf(['debug', 'info', 'warn', 'error', 'silent']),
+    default: 'info',
+    help: 'The lowest level logged. `debug` logs every connection and subscription.',
+  },
+  format: {
+    type: oneOf(['pretty', 'json']),
+    default: 'pretty',
+    help: '`pretty` is for people, `json` is one object a line.',
+  },
+};
+
+export interface DeliveryConfig {
+  readonly sharedStrategy: SharedStrategyName;
+  readonly queueFullPolicy: QueueFullPolicy;
+  readonly queueQos0?: boolean | undefined;
+  readonly publishRatePolicy: PublishRatePolicy;
+  readonly checkPayloadFormat: boolean;
+}
+
+export const deliveryKeys: Keys<DeliveryConfig> = {
+  sharedStrategy: {
+    type: oneOf(sharedStrategyNames),
+    default: 'round-robin',
+    help:
+      'Which member of a shared subscription gets a message: each in turn, the one with the ' +
+      'fewest unacknowledged and queued messages, one fixed member per publisher, or one fixed ' +
+      'member per topic.',
+  },
+  queueFullPolicy: {
+    type: oneOf(queueFullPolicies),
+    default: 'drop-newest',
+    help:
+      'What happens to a QoS 1 or 2 message when a session’s queue is full: the session drops ' +
+      'the new message, or drops its oldest, or the publisher is refused with 0x97 (before 5.0 ' +
+      'it waits for room). Counted in `messagesDroppedQueueFull`.',
+  },
+  queueQos0: {
+    type: boolean,
+    help: 'Also queues QoS 0 messages for sessions whose client is offline. Default: false.',
+  },
+  publishRatePolicy: {
+    type: oneOf(publishRatePolicies),
+    default: 'delay',
+    help:
+      'What happens to a client that publishes faster than `limits.publishMessagesPerSecond` ' +
+      'and `limits.publishBytesPerSecond` allow: it is read no faster than that, or its ' +
+      'messages are refused.',
+  },
+  checkPayloadFormat: {
+    type: boolean,
+    default: false,
+    help:
+      'Validates payloads that are marked as UTF-8. An invalid message is dropped and its ' +
+      'publisher gets 0x99 (`payloadsInvalid`).',
+  },
+};
+
+export interface StorageConfig {
+  /** If unset, all data is kept in memory. */
+  readonly dataDir?: string;
+  readonly ack: AckLevel;
+  readonly ackRules: readonly AckRule[];
+  readonly bytesMax: number;
+  readonly cacheBytesMax: number;
+  /** Default: {@link defaultSyncIntervalMs}. */
+  readonly syncIntervalMs?: number | undefined;
+}
+
+export const defaultSyncIntervalMs = 5_000;
+
+export const storageKeys: Keys<StorageConfig> = {
+  dataDir: {
+    type: path,
+    help:
+      'The folder for durable data. It is created if missing and used by one server at a time. ' +
+      'Without it, all data is in memory and is lost when the server stops.',
+  },
+  ack: {
+    type: oneOf(ackLevels),
+    default: 'disk',
+    help:
+      'When a message that must be stored (for a durable session, or as retained) is ' +
+      'acknowledged. `disk`: once it is on disk, so it survives a crash and a power cut. ' +
+      '`memory`: without waiting for the write. Other messages never wait. `quorum` needs a ' +
+      'cluster, where `disk` means the same: the message is on the disks of a majority of the ' +
+      'log servers.',
+  },
+  ackRules: {
+    type: list(
+      table({
+        filter: { type: text(65_535), isRequired: true, help: 'Topics that the rule is for.' },
+        ack: {
+          type: oneOf(ackLevels),
+          isRequired: true,
+          help: 'The acknowledgement level for these topics.',
+        },
+      }),
+      undefined,
+      1024,
+    ),
+    default: [],
+    help: 'Overrides `ack` by topic, on every listener. The first matching rule applies.',
+  },
+  bytesMax: {
+    type: integer(512 * 1024 ** 2, Number.MAX_SAFE_INTEGER),
+    default: 8 * 1024 ** 3,
+    help:
+      'Maximum bytes of messages queued on disk for all sessions; a message for several ' +
+      'sessions counts once. The files may take twice as much. At the limit, or on a full disk, ' +
+      'a message that must be stored is refused with 0x97 until there is room again ' +
+      '(`messagesDroppedStorageFull`; a publisher before 5.0 waits).',
+  },
+  cacheBytesMax: {
+    type: integer(1_048_576, Number.MAX_SAFE_INTEGER),
+    default: 64 * 1024 ** 2,
+    help: 'Bytes of cache for recently written or read messages.',
+  },
+  syncIntervalMs: {
+    type: integer(0, 3_600_000),
+    help:
+      'Milliseconds for which writes that nobody waits for are collected, so that they share a ' +
+      'disk sync: retained messages with QoS 0 or `ack = "memory"`. A crash loses at most this ' +
+      'much of them. 0 writes each at once, as a cluster does. Default: ' +
+      `${defaultSyncIntervalMs}.`,
+  },
+};
+
+export interface SysConfig {
+  readonly alarms?: boolean | undefined;
+  readonly intervalSeconds: number;
+}
+
+export const sysKeys: Keys<SysConfig> = {
+  intervalSeconds: {
+    type: integer(0, 86_400),
+    default: 0,
+    help:
+      'Seconds between updates of `$SYS/broker/…`. Changed values are published as retained ' +
+      'messages. 0 turns these topics off.',
+  },
+  alarms: {
+    type: boolean,
+    help:
+      'Publishes each raised and cleared alarm to `$SYS/alarms`. Needs the admin listener. Off ' +
+      'if not given.',
+  },
+};
+
+export interface TelemetryConfig {
+  /** If unset, tracing is disabled. */
+  readonly endpoint?: string | undefined;
+  readonly serviceName: string;
+}
+
+export const telemetryKeys: Keys<TelemetryConfig> = {
+  endpoint: {
+    type: { kind: 'httpUrl', max: 2048 },
+    help:
+      'The collector that spans are sent to by OTLP over HTTP, as `http://127.0.0.1:4318`. If ' +
+      'not given, there are none. Needs the package `@godwit/telemetry`.',
+  },
+  serviceName: { type: text(255), default: 'godwit', help: 'The `service.name` of the spans.' },
+};
+
+export interface ShutdownConfig {
+  readonly notify?: boolean | undefined;
+  readonly serverReference?: string | undefined;
+}
+
+export const shutdownKeys: Keys<ShutdownConfig> = {
+  notify: {
+    type: boolean,
+    default: true,
+    help:
+      'Whether clients of MQTT 5.0 get a DISCONNECT when the server stops. With `false` the ' +
+      'server only closes their connections, as Mosquitto does, and sends no `serverReference`. ' +
+      'Some clients, such as `mosquitto_sub` 2.0.11, do not reconnect after a DISCONNECT.',
+  },
+  serverReference: {
+    type: text(4096),
+    help:
+      'The server that clients should use when this one stops, such as `broker2.example:1883`; ' +
+      'separate several with spaces. MQTT 5.0 clients get it with 0x9C, use another server. If ' +
+      'not given, they get 0x8B, server shutting down.',
+  },
+};
+
+export interface ThreadsConfig {
+  readonly homes: number;
+  readonly doors: number | 'auto';
+}
+
+export const threadsKeys: Keys<ThreadsConfig> = {
+  homes: {
+    type: integer(1, 64),
+    default: 1,
+    help:
+      'Threads that route messages, each for a share of the sessions. After a change, the next ' +
+      'start moves the stored sessions.',
+  },
+  doors: {
+    type: either(oneOf(['auto']), integer(0, 64)),
+    default: 'auto',
+    help:
+      'Threads that handle TLS and WebSocket for the homes. `auto` starts none for one home, ' +
+      'else one for each home, up to 8 and the number of cores.',
+  },
+};
