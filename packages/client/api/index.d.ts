@@ -202,6 +202,7 @@ export type Transport = (url: URL, options: {
 
 // client.d.ts
 import type { QoS } from '@godwit/protocol/client';
+import type { Clock } from '@godwit/runtime';
 import type { CallOptions, CloseOptions, PublishCallOptions, PublishInit, PublishResult, SubscribeInit } from './call-options.ts';
 import type { MqttError, PublishError } from './errors.ts';
 import type { Message } from './message/message.ts';
@@ -244,6 +245,7 @@ export interface Client extends AsyncDisposable {
     readonly state: 'connecting' | 'connected' | 'waiting' | 'closed';
     readonly server: ServerSettings | undefined;
     readonly stats: ClientStats;
+    readonly clock?: Clock;
     readonly closed: Promise<MqttError | undefined>;
     ready(options?: CallOptions): Promise<void>;
     publish(topic: string, payload: Uint8Array | ArrayBuffer | string, options?: PublishInit & PublishCallOptions): Promise<PublishResult>;
@@ -261,6 +263,7 @@ export interface Client extends AsyncDisposable {
 import { type PublishPacket, type QoS } from '@godwit/protocol/client';
 import type { PublishInit, UserProperties } from '../call-options.ts';
 import { type Receipt } from './receipt.ts';
+export declare let receiptOf: (message: Message) => Receipt | null | undefined;
 export declare class Message implements Readonly<PublishInit> {
     #private;
     readonly topic: string;
@@ -285,6 +288,9 @@ export declare class Message implements Readonly<PublishInit> {
 
 // message/receipt.d.ts
 export declare const abandoned = 256;
+export interface Holder {
+    readonly isIdle: boolean;
+}
 export declare class Receipt {
     #private;
     readonly packetId: number;
@@ -293,9 +299,14 @@ export declare class Receipt {
     hasSlot: boolean;
     isSent: boolean;
     isDoubtful: boolean;
-    constructor(packetId: number, qos: 1 | 2, onAnswered: () => void);
+    isQueued: boolean;
+    holder: Holder | undefined;
+    copies: number;
+    inner: Receipt | undefined;
+    constructor(packetId: number, qos: 1 | 2, onAnswered: (receipt: Receipt) => void);
     get isAnswered(): boolean;
     share(): this;
+    heldBy(holder: Holder): void;
     answer(reasonCode: number): void;
 }
 

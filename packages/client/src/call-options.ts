@@ -82,8 +82,10 @@ export interface SubscribeInit {
 
 export interface CloseOptions extends CallOptions {
   /**
-   * First waits until the server has acknowledged every published message. Gives up after 5 s
-   * without a connection, unless `timeoutMs` or `signal` sets the limit. Default: false.
+   * Starts no further handler, waits for the running ones, and then until the server has
+   * acknowledged every published message. Gives up on handlers after 30 s, and on the server after
+   * 5 s without a connection, unless `timeoutMs` or `signal` sets the limit. The body of a loop gets
+   * 5 s. Default: false.
    */
   drain?: boolean;
   /** Sent with DISCONNECT (MQTT 5.0). 0x04 makes the server publish the will. Default: 0x00. */

@@ -1,5 +1,6 @@
 /** The public interface of the client. Types only; `SessionClient` implements it. */
 import type { QoS } from '@godwit/protocol/client';
+import type { Clock } from '@godwit/runtime';
 import type {
   CallOptions,
   CloseOptions,
@@ -22,9 +23,12 @@ export interface ClientStats {
   readonly inFlight: number;
   /** Messages of QoS 1 and 2 received and not yet acknowledged to the server. */
   readonly unackedInbound: number;
-  /** QoS 0 messages dropped: received by a full subscription, or published offline. */
+  /** QoS 0 messages dropped: received by a full subscription or by none, or published offline. */
   readonly droppedQoS0: number;
-  /** Unread QoS 1 and 2 messages beyond `receiveMaximum`, dropped when the session was lost. */
+  /**
+   * QoS 1 and 2 messages that were dropped unread: beyond `receiveMaximum` after a lost session,
+   * or without a subscription, if the server would not keep them or they held up others for 30 s.
+   */
   readonly droppedUnread: number;
   /** Messages that raised 'undelivered'. */
   readonly undelivered: number;
@@ -58,7 +62,11 @@ export interface ClientEvents {
    * that loses its last filter ends with the error.
    */
   subscriptionlost: LostSubscription;
-  /** A message that no subscription asked for; acknowledged once the listeners have returned. */
+  /**
+   * A message that no subscription asked for. The listeners consume it: it is acknowledged once
+   * they have returned. Without a listener, the QoS 1 and 2 messages of a persistent session wait
+   * unacknowledged for a subscription.
+   */
   unhandled: Message;
   /**
    * A message expired, was refused or was evicted from the queue after its `publish` had resolved,
@@ -85,6 +93,8 @@ export interface Client extends AsyncDisposable {
   /** The settings from the latest CONNACK; undefined before the first connection. */
   readonly server: ServerSettings | undefined;
   readonly stats: ClientStats;
+  /** The clock of the client's timers. A `Requester` follows it. */
+  readonly clock?: Clock;
   /** Resolves when the client has ended: with the fatal error, or undefined after `close()`. */
   readonly closed: Promise<MqttError | undefined>;
   /**
@@ -105,9 +115,9 @@ export interface Client extends AsyncDisposable {
     options?: PublishInit & PublishCallOptions,
   ): Promise<PublishResult>;
   /**
-   * Subscribes to one or more filters, whose messages form one sequence. Messages are buffered from
-   * this call on, so none from a resumed session is missed. Read them: unacknowledged QoS 1 and 2
-   * messages fill `receiveMaximum`, which all subscriptions share.
+   * Subscribes to one or more filters, whose messages form one sequence. The subscription also gets
+   * the backlog of a resumed session that has arrived before the call. Read the messages:
+   * unacknowledged QoS 1 and 2 messages fill `receiveMaximum`, which all subscriptions share.
    * @throws SubscribeError if the server refuses every filter
    * @throws MqttError if the server lacks a feature, or the call ends early (which unsubscribes)
    */
@@ -138,7 +148,8 @@ export interface Client extends AsyncDisposable {
   ): () => void;
   /**
    * Sends DISCONNECT and closes. Unacknowledged messages reject with code 'closed'. With `drain` it
-   * first waits for them, reconnecting if necessary; a second call without `drain` ends that wait.
+   * first lets running handlers finish and waits for those messages, reconnecting if necessary; a
+   * second call without `drain` ends that wait. Unread messages stay with the server.
    * When `signal` or `timeoutMs` ends the call early, the connection is cut. It rejects only for
    * invalid options.
    */

@@ -21,8 +21,7 @@ export type ServerUrls = string | URL | readonly (string | URL)[];
  * await using client = await connect('wss://broker.example/mqtt');
  * await client.publish('greeting', 'hello', { qos: 1 });
  * ```
- * Messages from a resumed session start to arrive at the caller's next `await`. Subscribe before
- * that, or use {@link createClient}.
+ * The QoS 1 and 2 messages of a resumed session wait until the program has subscribed again.
  * @throws MqttError if every server is unreachable or refuses, or the call ends early
  * @throws TypeError, RangeError for an invalid URL or option
  */

@@ -5,6 +5,10 @@ export class Fifo<T> {
   #first: T[] = [];
   #last: T[] = [];
 
+  get size(): number {
+    return this.#first.length + this.#last.length;
+  }
+
   push(item: T): void {
     this.#last.push(item);
   }

@@ -32,6 +32,20 @@ export const serverReferencesMax = 3;
 export const timeoutMsMax = 2_147_483_647;
 /** How long `close({ drain: true })` waits for a server that has gone away. */
 export const drainOfflineMs = 5_000;
+/** How long `close({ drain: true })` waits for running handlers, unless the call has a deadline. */
+export const drainHandlersMs = 30_000;
+/** How long `close({ drain: true })` waits for a loop, which may be the caller of `close` itself. */
+export const drainLoopsMs = 5_000;
+/** How long an acknowledgement waits for an earlier message of another subscription. */
+export const ackDelayMsMax = 1_000;
+/** How long a message waits for a subscription of an earlier process, if others match it too. */
+export const resubscribeMs = 5_000;
+/** How long messages wait without a subscription before the client warns. */
+export const unclaimedWarningMs = 5_000;
+/** How long messages without a subscription may take more than half of the receive window. */
+export const unclaimedOverflowMs = 30_000;
+/** Upper bound on unsubscribed filters that are remembered, to recognize their backlog. */
+export const endedFiltersMax = 1_000;
 /** Connections lost in a row with the same oldest message in flight, before that message fails. */
 export const triesMax = 8;
 /** After this many tries, the messages in flight are sent one at a time to find the culprit. */

@@ -4,7 +4,7 @@
 
 import { protocolViolation, type ServerPacket } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
-import type { Timer } from '@godwit/runtime';
+import type { Clock, Timer } from '@godwit/runtime';
 import { call, type Settle } from './call.ts';
 import type {
   CallOptions,
@@ -111,6 +111,10 @@ export class SessionClient implements Client {
     return this.#session.version;
   }
 
+  get clock(): Clock {
+    return this.#session.clock;
+  }
+
   get state(): Client['state'] {
     return this.#dialer.state;
   }
@@ -193,6 +197,7 @@ export class SessionClient implements Client {
   ): () => void {
     warnOfUnknownNames('event', { [type]: listener });
     warnOfUnknownNames('listener', options, ['signal', 'once']);
+    if (type === 'unhandled') this.clock.defer(() => this.#subscriptions.offerUnclaimed());
     return this.#session.on(type, listener, options);
   }
 
@@ -201,21 +206,29 @@ export class SessionClient implements Client {
     const packet = disconnectPacket(this.#session.connect, options);
     const end = (): void => {
       if (this.#session.ended) return;
+      this.#inbound.flush();
       this.#end(new MqttError('closed'));
       this.#dialer.end(packet);
     };
-    const begin = ({ resolve }: Settle<void>): void => {
-      void this.closed.then(() => resolve());
-      if (this.#session.ended) return;
-      this.#session.closeError = new MqttError('closed');
+    const sendAndEnd = (): void => {
+      this.#session.closeError ??= new MqttError('closed');
       this.#session.connection?.throttle();
       if (!options.drain) end();
       else {
-        if (!options.signal && !options.timeoutMs) this.#whenServerIsGone(end);
         // Messages in the store or in the middleware must reach the queue first.
         const before = Promise.allSettled([this.#opened, ...this.#pending]);
         void before.then(() => this.#outbound.whenIdle(end));
       }
+    };
+    const begin = ({ resolve }: Settle<void>): void => {
+      void this.closed.then(() => resolve());
+      if (this.#session.ended) return;
+      const hasDeadline = !!(options.signal || options.timeoutMs);
+      if (options.drain && !hasDeadline) this.#whenServerIsGone(end);
+      // Running handlers may still publish and subscribe.
+      const handlers = options.drain && this.#subscriptions.drain(hasDeadline);
+      if (handlers) void handlers.then(sendAndEnd);
+      else sendAndEnd();
     };
     try {
       await call({ clock: this.#session.clock }, options, begin);

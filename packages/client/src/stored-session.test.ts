@@ -98,6 +98,7 @@ test('a server that has lost the session gets new messages', async t => {
   const restarts = new Restarts(t);
   const client = await restarts.start(answering());
   for (const text of ['a', 'b']) void client.publish('t', text, { qos: 2 }).catch(() => {});
+  client.on('unhandled', () => {});
   await restarts.pass(20);
   restarts.network.last.send(publish({ topic: 't', qos: 2, packetId: 9 }));
   await restarts.pass(20);

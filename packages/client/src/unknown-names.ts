@@ -140,7 +140,8 @@ export function warnOnce(text: string): void {
   warn(text);
 }
 
-function warn(text: string): void {
+/** Emits a process warning, or writes to the console in a page. */
+export function warn(text: string): void {
   const write = globalThis.process?.emitWarning ?? console.warn;
   write(`@godwit/client: ${text}`);
 }

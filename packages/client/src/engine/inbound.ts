@@ -1,7 +1,6 @@
 /**
- * Receives messages: delivers each once, enforces the client's Receive Maximum, and acknowledges in
- * order of arrival, across connections [MQTT-4.6.0-2] [MQTT-4.6.0-3]. It never delays any other
- * packet.
+ * Receives messages: delivers each once, enforces the client's Receive Maximum, and acknowledges
+ * them, across connections. It never delays any other packet.
  */
 
 import {
@@ -14,8 +13,8 @@ import {
   topicAliasInvalid,
 } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
-import { Fifo } from '../fifo.ts';
 import { abandoned, Receipt } from '../message/receipt.ts';
+import { AckOrder } from './ack-order.ts';
 import type { ArrivedPublish } from './arrivals.ts';
 import type { Session } from './session.ts';
 
@@ -30,7 +29,9 @@ export class Inbound {
   /** Receipts by packet identifier: QoS 1 until PUBACK, QoS 2 until PUBREL. */
   readonly #receipts: Map<number, Receipt> = new Map();
   /** Pending acknowledgements of this connection in order of arrival: [QoS 1, QoS 2]. */
-  readonly #pendingAcks: readonly [Fifo<Receipt>, Fifo<Receipt>] = [new Fifo(), new Fifo()];
+  readonly #pendingAcks: readonly AckOrder[];
+  readonly #onAnswered = (receipt: Receipt): void =>
+    this.#pendingAcks[receipt.qos - 1].onAnswered(receipt);
   /** Slots of the client's Receive Maximum in use on this connection. */
   #usedSlots = 0;
   #aliases: Map<number, string> = new Map();
@@ -38,6 +39,10 @@ export class Inbound {
   constructor(session: Session, deliver: Deliver) {
     this.#session = session;
     this.#deliver = deliver;
+    this.#pendingAcks = [1, 2].map(() => new AckOrder(session.clock, one => this.#sendAck(one)));
+    session.onIdle = () => {
+      for (const pending of this.#pendingAcks) pending.advance();
+    };
   }
 
   /** Messages that the application has not acknowledged. */
@@ -86,7 +91,7 @@ export class Inbound {
         this.#onRetransmission(original);
         return;
       }
-      receipt = new Receipt(packetId, qos as 1 | 2, () => this.#sendReadyAcks());
+      receipt = new Receipt(packetId, qos as 1 | 2, this.#onAnswered);
       this.#receipts.set(packetId, receipt);
       this.#takeSlot(receipt);
     }
@@ -110,10 +115,15 @@ export class Inbound {
     });
   }
 
+  /** Sends the acknowledgements of all consumed messages, so that none of them comes again. */
+  flush(): void {
+    for (const pending of this.#pendingAcks) pending.advance(Infinity);
+  }
+
   /** Handles a lost connection. The server will resend unacknowledged messages. */
   detach(): void {
     for (const receipt of this.#receipts.values()) receipt.hasSlot = false;
-    for (const pending of this.#pendingAcks) pending.drain();
+    for (const pending of this.#pendingAcks) pending.clear();
     this.#usedSlots = 0;
   }
 
@@ -151,10 +161,9 @@ export class Inbound {
 
   /** [MQTT-4.3.3-10] Acknowledges a retransmission, unless the original is still being handled. */
   #onRetransmission(receipt: Receipt): void {
-    const hadSlot = receipt.hasSlot;
-    if (!hadSlot) this.#takeSlot(receipt);
-    if (receipt.isSent) this.#acknowledge(receipt, 0);
-    else if (!hadSlot) this.#sendReadyAcks();
+    const { isSent } = receipt;
+    if (!receipt.hasSlot) this.#takeSlot(receipt);
+    if (isSent) this.#acknowledge(receipt, 0);
   }
 
   /** [MQTT-3.3.4-7] [MQTT-3.3.4-9] */
@@ -165,26 +174,21 @@ export class Inbound {
     }
     this.#usedSlots += 1;
     receipt.hasSlot = true;
-    if (!receipt.isSent) this.#pendingAcks[receipt.qos - 1].push(receipt);
+    if (!receipt.isSent) this.#pendingAcks[receipt.qos - 1].add(receipt);
   }
 
-  /** Sends the acknowledgements that are ready at the front of each queue. */
-  #sendReadyAcks(): void {
-    for (const pending of this.#pendingAcks) {
-      while (pending.peek()?.isAnswered) {
-        const receipt = pending.shift()!;
-        if (receipt.reasonCode === abandoned) {
-          this.#forget(receipt);
-          continue;
-        }
-        receipt.isSent = true;
-        const reasonCode = this.#session.version === 5 ? receipt.reasonCode : 0;
-        // [MQTT-4.3.3-9] A refusal ends the exchange, as does any PUBACK.
-        if (receipt.qos === 1 || reasonCode >= 0x80) this.#forget(receipt);
-        else this.#session.journal?.remember(receipt.packetId);
-        this.#acknowledge(receipt, reasonCode);
-      }
+  /** Sends the acknowledgement of an answered message, unless the message was abandoned. */
+  #sendAck(receipt: Receipt): void {
+    if (receipt.reasonCode === abandoned) {
+      this.#forget(receipt);
+      return;
     }
+    receipt.isSent = true;
+    const reasonCode = this.#session.version === 5 ? receipt.reasonCode : 0;
+    // [MQTT-4.3.3-9] A refusal ends the exchange, as does any PUBACK.
+    if (receipt.qos === 1 || reasonCode >= 0x80) this.#forget(receipt);
+    else this.#session.journal?.remember(receipt.packetId);
+    this.#acknowledge(receipt, reasonCode);
   }
 
   #acknowledge({ qos, packetId }: Receipt, reasonCode: number): void {

@@ -38,6 +38,7 @@ export function receiveChain(use: readonly Middleware[], deliver: Deliver): Deli
       }
       isPassed = true;
       const inner = receipt && new Receipt(0, 1, () => done(inner!.reasonCode));
+      if (receipt) receipt.inner = inner;
       deliver(packet, inner);
       if (inner) inner.answer(0);
       else done(0);

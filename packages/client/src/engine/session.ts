@@ -16,7 +16,7 @@ import { type Clock, type Random, systemIntegers } from '@godwit/runtime';
 import { connectPacket } from '../connect-packet.ts';
 import type { MqttError } from '../errors.ts';
 import type { Journal } from '../journal/journal.ts';
-import { packetIdMax } from '../limits.ts';
+import { inflightMax, packetIdMax } from '../limits.ts';
 import { Listeners } from '../listeners.ts';
 import { defaultClock } from '../network/page-clock.ts';
 import type { ClientOptions } from '../options/options.ts';
@@ -85,6 +85,8 @@ export class Session extends Listeners {
   declare adapter: Adapter | undefined;
   /** Without an order, SUBSCRIBE and UNSUBSCRIBE overtake queued messages. */
   declare order: CallOrder | undefined;
+  /** Called when a subscription has lost its last reader. */
+  declare onIdle: (() => void) | undefined;
   /** The latest packet identifier in use. */
   lastId = 0;
 
@@ -108,6 +110,17 @@ export class Session extends Listeners {
   /** Whether a packet identifier is free. */
   get hasRoom(): boolean {
     return this.open.size < packetIdMax;
+  }
+
+  /** Unanswered messages that the server may send. MQTT 3.x cannot agree on it, so it is a guess. */
+  get receiveWindow(): number {
+    return this.connect.properties?.receiveMaximum ?? inflightMax;
+  }
+
+  /** Whether the server keeps the session when the connection ends. */
+  get isPersistent(): boolean {
+    const { cleanStart, properties } = this.connect;
+    return this.version < 5 ? !cleanStart : !!properties?.sessionExpiryInterval;
   }
 
   /** Makes the next connection resume the session of this client id. */

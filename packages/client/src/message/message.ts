@@ -6,6 +6,9 @@ import { abandoned, type Receipt } from './receipt.ts';
 
 const utf8 = new TextDecoder();
 
+/** The pending acknowledgement of a message; undefined for QoS 0 and once it is answered. */
+export let receiptOf: (message: Message) => Receipt | null | undefined;
+
 /** A message of one subscription. Its bytes stay valid; the client never reuses them. */
 export class Message implements Readonly<PublishInit> {
   declare readonly topic: string;
@@ -24,6 +27,10 @@ export class Message implements Readonly<PublishInit> {
   declare readonly userProperties: UserProperties;
   /** Undefined once the message is answered. */
   #receipt: Receipt | null | undefined;
+
+  static {
+    receiptOf = message => message.#receipt;
+  }
 
   constructor(packet: PublishPacket, receipt?: Receipt | null) {
     const { properties } = packet;

@@ -3,6 +3,12 @@
 /** Stands in for a reason code: send no acknowledgement. It outranks every real code. */
 export const abandoned = 0x100;
 
+/** The place where a message waits for its answer: a subscription, or the unclaimed messages. */
+export interface Holder {
+  /** Whether nobody reads here. Later acknowledgements then do not wait for the message. */
+  readonly isIdle: boolean;
+}
+
 export class Receipt {
   declare readonly packetId: number;
   declare readonly qos: 1 | 2;
@@ -14,10 +20,17 @@ export class Receipt {
   isSent = false;
   /** Whether the server may have reused the identifier for another message. */
   isDoubtful = false;
+  /** Whether the receipt stands in the queue that keeps acknowledgements in order. */
+  isQueued = false;
+  holder: Holder | undefined = undefined;
+  /** How many subscriptions have the message, not counting those that ended without reading it. */
+  copies = 0;
+  /** The receipt that the subscriptions answer, if middleware stands between. */
+  inner: Receipt | undefined = undefined;
   #awaited = 1;
-  readonly #onAnswered: () => void;
+  readonly #onAnswered: (receipt: Receipt) => void;
 
-  constructor(packetId: number, qos: 1 | 2, onAnswered: () => void) {
+  constructor(packetId: number, qos: 1 | 2, onAnswered: (receipt: Receipt) => void) {
     this.packetId = packetId;
     this.qos = qos;
     this.#onAnswered = onAnswered;
@@ -33,9 +46,22 @@ export class Receipt {
     return this;
   }
 
+  /** Records that a subscription has the message. */
+  heldBy(holder: Holder): void {
+    const other = this.holder;
+    this.copies += 1;
+    this.holder = other
+      ? {
+          get isIdle() {
+            return other.isIdle || holder.isIdle;
+          },
+        }
+      : holder;
+  }
+
   answer(reasonCode: number): void {
     this.#awaited -= 1;
     this.reasonCode = Math.max(this.reasonCode, reasonCode);
-    if (this.#awaited === 0) this.#onAnswered();
+    if (this.#awaited === 0) this.#onAnswered(this);
   }
 }

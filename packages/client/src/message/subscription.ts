@@ -20,8 +20,8 @@ export interface Subscription extends AsyncIterable<Message, undefined>, AsyncDi
   /** The filters that the server refused, now or when renewing, with the reason code of each. */
   readonly refused: ReadonlyMap<string, number>;
   /**
-   * Messages dropped unread: QoS 0 beyond the subscription's bounds, and QoS 1 and 2 beyond
-   * `receiveMaximum` after a lost session.
+   * Messages dropped unread: QoS 0 beyond the subscription's bounds, QoS 1 and 2 beyond
+   * `receiveMaximum` after a lost session, and those left at its end that the server would not keep.
    */
   readonly dropped: number;
   /**
@@ -41,7 +41,10 @@ export interface Subscription extends AsyncIterable<Message, undefined>, AsyncDi
    */
   toReadable(): ReadableStream<Message>;
   /**
-   * Ends the subscription and refuses its unread messages (0x83). Later calls do nothing.
+   * Ends the subscription, also in a persistent session. A running loop or `each` still gets the
+   * QoS 1 and 2 messages that have arrived. Other unread messages stay unacknowledged if the session
+   * is persistent or the subscription is shared; otherwise they are refused (0x83) and counted in
+   * `dropped`. Later calls do nothing.
    * @throws MqttError if the call ends early; the subscription still ends locally
    */
   unsubscribe(options?: CallOptions): Promise<void>;

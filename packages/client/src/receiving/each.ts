@@ -28,16 +28,15 @@ export function each(
   let failure: { error: unknown } | undefined;
   let working = concurrency;
   let taken = 0;
+  let finished = 0;
+  const consumer: Consumer = { isBusy: () => finished < taken };
 
   const stop = (): void => {
-    working -= 1;
-    if (working > 0) return;
-    if (!failure) ended.resolve();
-    else {
-      unhandled.sort((a, b) => a[0] - b[0]);
-      if (!inbox.isManual) inbox.putBack(unhandled.map(entry => entry[1]));
-      ended.reject(failure.error);
-    }
+    if (--working > 0) return;
+    if (!inbox.isManual) inbox.putBack(inOrder(unhandled));
+    inbox.detach(consumer);
+    if (failure) ended.reject(failure.error);
+    else ended.resolve();
   };
   const fail = (error: unknown): void => {
     failure ??= { error };
@@ -58,7 +57,7 @@ export function each(
       }
       if (failure) throw failure.error;
       try {
-        await handle(message);
+        await inbox.call(handle, message);
         if (!inbox.isManual) message.ack();
       } catch (error) {
         const verdict = onError?.(error, message);
@@ -73,17 +72,29 @@ export function each(
       unhandled.push([order, message]);
       fail(error);
     }
+    finished += 1;
     turn?.resolve();
   };
   const reader: Reader = {
     resolve: message => (message ? void work(message, taken++) : stop()),
     reject: fail,
   };
+  inbox.attach(consumer);
   for (let count = 0; count < concurrency; count += 1) inbox.read(reader);
   return ended.promise;
 }
 
-/** A consumer of messages. It is called once for each `read`. */
+function inOrder(entries: readonly [order: number, message: Message][]): Message[] {
+  return entries.toSorted((a, b) => a[0] - b[0]).map(entry => entry[1]);
+}
+
+/** A running loop or call of `each`. */
+export interface Consumer {
+  /** Whether it is working on a message. A loop says so only if `countsLoops` is set. */
+  isBusy(countsLoops: boolean): boolean;
+}
+
+/** Takes messages from an inbox. It is called once for each `read`. */
 export interface Reader {
   /** Gets the next message, or nothing when reading has ended. */
   resolve(message?: Message): void;
@@ -93,6 +104,9 @@ export interface Reader {
 /** The part of an `Inbox` that `each` uses. */
 interface MessageSource {
   readonly isManual: boolean;
+  attach(consumer: Consumer): void;
+  detach(consumer: Consumer): void;
+  call(handle: (message: Message) => Awaitable<void>, message: Message): Awaitable<void>;
   read(reader: Reader): void;
   cancel(reader: Reader): void;
   putBack(messages: readonly Message[]): void;

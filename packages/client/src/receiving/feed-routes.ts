@@ -13,6 +13,17 @@ interface FeedRoute {
 
 const feedForm = /^(\$(stream|queue)\/[^/@]+)(?:@[^/]*)?(?:\/(.*))?$/s;
 
+/** Whether a filter names a stream or a work queue. */
+export function isFeedFilter(filter: string): boolean {
+  return feedForm.test(filter);
+}
+
+/** Whether a message ends in the user property that a stream or a work queue adds. */
+export function looksFed({ properties }: PublishPacket): boolean {
+  const name = properties?.userProperties?.at(-1)?.[0];
+  return name === 'offset' || name === 'attempt';
+}
+
 export class FeedRoutes<Route extends FeedRoute> {
   /** For each route, the offset of its last message, if it has had one from a stream. */
   readonly #offsets: Map<Route, string | undefined> = new Map();

@@ -25,11 +25,10 @@ function received(send: (packet: AcknowledgementPacket) => void = () => {}) {
   return { inbound, open };
 }
 
-const nothing = async (): Promise<void> => {};
-
 /** Only what a test answers is answered. */
-function manual(): Inbox {
-  return new Inbox(new Session({}), { ack: 'manual' }, nothing);
+function manual(onUnread: (message: Message) => void = () => {}): Inbox {
+  const owner = { unsubscribe: async () => {}, isKeptByServer: () => true, onReleased() {} };
+  return new Inbox(new Session({}), { ack: 'manual' }, { ...owner, onUnread });
 }
 
 test('thousands of messages keep their order, through a long backlog', async () => {
@@ -73,12 +72,14 @@ test('what is put back comes first, also for a reader that waits already', async
   assert.equal((await messages.next()).value, second);
 });
 
-test('what is put back when nobody reads any more is refused', () => {
-  const inbox = manual();
+test('what is put back when nobody reads any more goes back unanswered', () => {
+  const unread: Message[] = [];
+  const inbox = manual(message => unread.push(message));
   const reasons: number[] = [];
   const receipts = received(({ reasonCode }) => reasons.push(reasonCode));
   const message = new Message(publish({ qos: 1, packetId: 1 }), receipts.open(1));
   inbox.release();
   inbox.putBack([message]);
-  assert.deepEqual(reasons, [0x83]);
+  assert.deepEqual(reasons, []);
+  assert.deepEqual(unread, [message]);
 });

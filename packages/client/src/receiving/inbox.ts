@@ -4,29 +4,53 @@
  * the bound they are dropped, or reading pauses.
  */
 
-import { implementationSpecificError, type QoS } from '@godwit/protocol/client';
+import type { QoS } from '@godwit/protocol/client';
 import type { Awaitable, CallOptions, EachOptions, SubscribeInit } from '../call-options.ts';
 import type { Session } from '../engine/session.ts';
 import type { MqttError } from '../errors.ts';
 import { Fifo } from '../fifo.ts';
 import * as limits from '../limits.ts';
 import type { Message } from '../message/message.ts';
+import type { Holder } from '../message/receipt.ts';
 import type { Subscription } from '../message/subscription.ts';
-import { warnOfUnknownNames } from '../unknown-names.ts';
-import type { Reader } from './each.ts';
+import { warnOfUnknownNames, warnOnce } from '../unknown-names.ts';
+import type { Consumer, Reader } from './each.ts';
 import { each } from './each.ts';
 import { readable } from './readable.ts';
 
+/** What an inbox needs from the client's subscriptions. */
+export interface InboxOwner {
+  /** Ends the subscription at the server. Called once. */
+  unsubscribe(options: CallOptions): Promise<void>;
+  /** Whether the server would keep an unanswered message, for the next start or another worker. */
+  isKeptByServer(): boolean;
+  /** Takes an unanswered message that this subscription will never read. */
+  onUnread(message: Message): void;
+  /** Reading has ended for good. */
+  onReleased(): void;
+}
+
 /** A queue of messages, read by any number of readers; each message goes to one of them. */
-export class Inbox implements Subscription {
+export class Inbox implements Subscription, Holder {
   readonly granted: Map<string, QoS> = new Map();
   readonly refused: Map<string, number> = new Map();
   dropped = 0;
-  /** Whether reading has ended for good. New messages are then refused. */
+  /** Whether reading has ended for good. New messages then go back to the owner. */
   isReleased = false;
+  /** Whether the program has unsubscribed. Running consumers may still be reading. */
+  isLeaving = false;
+  /** Whether a handler of `each` is on the call stack. */
+  isInHandler = false;
+  /** Decides when a draining client stops this subscription. */
+  role: 'consumer' | 'responder' | 'requester' = 'consumer';
   readonly #session: Session;
   readonly #options: SubscribeInit;
-  readonly #leave: (options: CallOptions) => Promise<void>;
+  readonly #owner: InboxOwner;
+  readonly #consumers: Set<Consumer> = new Set();
+  /** Whether a consumer has ever stopped reading. */
+  #wasLeft = false;
+  /** Set by `pause`; called whenever a consumer may have finished its message. */
+  #onPausedChange: (() => void) | undefined;
   readonly #messages: Fifo<Message> = new Fifo();
   #qos0Messages = 0;
   #readers: Reader[] = [];
@@ -35,15 +59,18 @@ export class Inbox implements Subscription {
   #error: MqttError | undefined;
   #unsubscribed: Promise<void> | undefined;
 
-  /** @param leave unsubscribes; called once */
-  constructor(
-    session: Session,
-    options: SubscribeInit,
-    leave: (options: CallOptions) => Promise<void>,
-  ) {
+  constructor(session: Session, options: SubscribeInit, owner: InboxOwner) {
     this.#session = session;
     this.#options = options;
-    this.#leave = leave;
+    this.#owner = owner;
+  }
+
+  get isIdle(): boolean {
+    return this.#consumers.size === 0;
+  }
+
+  get isKeptByServer(): boolean {
+    return this.#owner.isKeptByServer();
   }
 
   /** Whether only the program acknowledges messages. */
@@ -82,7 +109,7 @@ export class Inbox implements Subscription {
 
   unsubscribe(options: CallOptions = {}): Promise<void> {
     warnOfUnknownNames('call', options);
-    this.#unsubscribed ??= this.#leave(options);
+    this.#unsubscribed ??= this.#owner.unsubscribe(options);
     return this.#unsubscribed;
   }
 
@@ -90,23 +117,54 @@ export class Inbox implements Subscription {
     await Promise.race([this.unsubscribe().catch(() => {}), this.#session.offline?.promise]);
   }
 
-  /** Adds a message, or refuses it after `release`. */
+  attach(consumer: Consumer): void {
+    this.#consumers.add(consumer);
+  }
+
+  detach(consumer: Consumer): void {
+    this.#consumers.delete(consumer);
+    this.#wasLeft = true;
+    this.#onPausedChange?.();
+    if (!this.isIdle) return;
+    if (this.isLeaving) this.release();
+    this.#session.onIdle?.();
+  }
+
+  /** Whether a handler is running or, with `countsLoops`, a loop has an unanswered message. */
+  isBusy(countsLoops: boolean): boolean {
+    return [...this.#consumers].some(consumer => consumer.isBusy(countsLoops));
+  }
+
+  /** Runs a handler of `each`. */
+  call(handle: (message: Message) => Awaitable<void>, message: Message): Awaitable<void> {
+    this.isInHandler = true;
+    try {
+      return handle(message);
+    } finally {
+      this.isInHandler = false;
+    }
+  }
+
+  /** Adds a message, or hands it back to the owner after `release`. */
   push(message: Message): void {
-    if (this.isReleased) refuse([message]);
-    else if (this.#readers.length > 0) this.#readers.shift()!.resolve(message);
-    else if (message.qos === 0 && this.#mustDrop(message)) {
+    if (this.isLeaving && message.qos === 0) return;
+    if (this.isReleased) this.#handBack([message]);
+    else if (this.#readers.length > 0 && !this.#onPausedChange) {
+      this.#readers.shift()!.resolve(message);
+    } else if (message.qos === 0 && this.#mustDrop(message)) {
       this.dropped += 1;
       this.#session.stats.droppedQoS0 += 1;
     } else {
       this.#count(message, 1);
       this.#messages.push(message);
+      if (this.#wasLeft && this.isIdle) this.#warnOfFullWindow();
     }
   }
 
   /** Returns unanswered messages to the front of the queue. */
   putBack(messages: readonly Message[]): void {
     const kept = messages.filter(message => !message.answered);
-    if (this.isReleased) refuse(kept);
+    if (this.isReleased) this.#handBack(kept);
     else {
       this.#messages.unshift(kept);
       for (const reader of this.#readers.splice(0)) this.read(reader);
@@ -115,13 +173,23 @@ export class Inbox implements Subscription {
 
   /** Gives `reader` the next message, now or later, or the error that ended the inbox. */
   read(reader: Reader): void {
-    const message = this.#messages.shift();
+    this.#onPausedChange?.();
+    const message = this.#onPausedChange ? undefined : this.#messages.shift();
     if (message) {
       this.#count(message, -1);
       reader.resolve(message);
     } else if (this.#error) reader.reject(this.#error);
     else if (this.#isEnded) reader.resolve();
     else this.#readers.push(reader);
+  }
+
+  /**
+   * Hands out no further message, because the client is draining.
+   * @param onChange called whenever a consumer may have finished its message
+   */
+  pause(onChange: () => void = () => {}): void {
+    this.#onPausedChange = onChange;
+    this.#session.setBacklog(this, false);
   }
 
   /** Ends every pending read of `reader`. */
@@ -152,19 +220,47 @@ export class Inbox implements Subscription {
     if (this.#isEnded) return;
     this.#isEnded = true;
     this.#error = error;
+    this.#onPausedChange?.();
     for (const reader of this.#readers.splice(0)) this.read(reader);
   }
 
-  /** Ends reading. Unread and future messages are refused. */
+  /** Ends the subscription. Running consumers first get the QoS 1 and 2 messages that have come. */
+  leave(): void {
+    this.isLeaving = true;
+    this.#messages.unshift(this.#messages.drain().filter(message => message.qos > 0));
+    this.#session.setBacklog(this, false);
+    if (this.isIdle) this.release();
+    else this.end();
+  }
+
+  /** Ends reading. Unread and future messages go back to the owner. */
   release(): void {
     this.isReleased = true;
     this.#session.setBacklog(this, false);
+    this.#owner.onReleased();
+    const unread = this.#messages.drain();
     this.end();
-    refuse(this.#messages.drain());
+    this.#onPausedChange?.();
+    this.#handBack(unread);
+  }
+
+  #handBack(messages: readonly Message[]): void {
+    for (const message of messages) if (!message.answered) this.#owner.onUnread(message);
+  }
+
+  #warnOfFullWindow(): void {
+    if (this.#messages.size - this.#qos0Messages < this.#session.receiveWindow / 2) return;
+    warnOnce(
+      `nobody reads the subscription to ${[...this.granted.keys()].join(', ')} any more, and its messages fill receiveMaximum, which stops all subscriptions; read on, or unsubscribe`,
+    );
   }
 
   async *#iterate(read: () => Promise<Message | undefined>): AsyncGenerator<Message, undefined> {
     let message: Message | undefined;
+    const consumer: Consumer = {
+      isBusy: countsLoops => countsLoops && message?.answered === false,
+    };
+    this.attach(consumer);
     try {
       while (true) {
         message = await read();
@@ -175,6 +271,7 @@ export class Inbox implements Subscription {
       }
     } finally {
       if (message && !this.isManual) this.putBack([message]);
+      this.detach(consumer);
     }
   }
 
@@ -182,7 +279,7 @@ export class Inbox implements Subscription {
     if (message.qos > 0) return;
     this.#qos0Messages += sign;
     this.#qos0Bytes += sign * message.payload.length;
-    if (this.#options.whenFull === 'pause') {
+    if (this.#options.whenFull === 'pause' && !this.#onPausedChange) {
       this.#session.setBacklog(this, this.#qos0Messages > 0 && this.#isFull(0));
     }
   }
@@ -198,9 +295,4 @@ export class Inbox implements Subscription {
       this.#options;
     return this.#qos0Messages >= qos0MessagesMax || this.#qos0Bytes + moreBytes > qos0BytesMax;
   }
-}
-
-/** Refuses messages with a generic reason; the server needs to know only that they were unused. */
-function refuse(messages: readonly Message[]): void {
-  for (const message of messages) message.nack(implementationSpecificError);
 }

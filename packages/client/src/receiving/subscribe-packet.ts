@@ -11,6 +11,26 @@ export function pathOf(filter: string): string {
   return path;
 }
 
+/** Identifiers from here up are derived from filters. Random ones lie below. */
+const stableIdMin = 2 ** 27;
+
+/**
+ * The Subscription Identifier for these filters: their FNV-1a hash. The next process derives the
+ * same one, so it knows which subscription each message of the backlog was sent for.
+ */
+export function stableId(filters: readonly string[]): number {
+  const text = filters.toSorted().join('\0');
+  let hash = 0x811c9dc5;
+  for (let at = 0; at < text.length; at += 1) {
+    hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
+  }
+  return stableIdMin + ((hash >>> 0) % stableIdMin);
+}
+
+export function isStableId(id: number): boolean {
+  return id >= stableIdMin;
+}
+
 /**
  * @param filters the filters as sent, including `$share/…/`
  * @param id the subscription identifier; not sent in MQTT 3.x or if the server lacks support

@@ -1,6 +1,8 @@
 /**
  * Requests over MQTT 5.0: a Response Topic and Correlation Data with each message, one subscription
- * for all the answers.
+ * for all the answers. Responses come at QoS 1 until the program makes a request while it holds
+ * unacknowledged messages, as a handler does. From then on they come at QoS 0, because a QoS 1
+ * response would wait behind the handler's own backlog.
  */
 import { checkInteger, noMatchingSubscribers } from '@godwit/protocol/client';
 import { type Clock, type Random, systemClock, systemRandom } from '@godwit/runtime';
@@ -11,8 +13,9 @@ import type { Client } from '../client.ts';
 import { MqttError } from '../errors.ts';
 import * as limits from '../limits.ts';
 import type { Message } from '../message/message.ts';
-import { withResolvers } from '../portable.ts';
+import type { Subscription } from '../message/subscription.ts';
 import { needsVersion5 } from '../publish-packet.ts';
+import { Inbox } from '../receiving/inbox.ts';
 import { warnOfUnknownNames } from '../unknown-names.ts';
 import { isFailure, RequestError } from './request-error.ts';
 
@@ -24,7 +27,8 @@ interface Replies {
   readonly topic: string;
   /** The server's Response Information. */
   readonly information: string | undefined;
-  readonly subscribed: Promise<void>;
+  readonly qos: 0 | 1;
+  readonly subscribed: Promise<Subscription>;
 }
 
 /** The options of a {@link Requester}. */
@@ -39,7 +43,7 @@ export interface RequesterOptions {
   outstandingMax?: number;
   /** The default time limit of a request, in milliseconds (code 'timeout'). Default: 30,000. */
   timeoutMs?: number;
-  /** Default: the system clock. */
+  /** Default: the client's clock. */
   clock?: Clock;
   /** Default: the system's random source. */
   random?: Random;
@@ -77,7 +81,7 @@ export class Requester {
       'random',
     ]);
     const { responseTopic, outstandingMax = limits.requestsOutstandingMax } = options;
-    const { timeoutMs = limits.requestTimeoutMs, clock = systemClock } = options;
+    const { timeoutMs = limits.requestTimeoutMs, clock = client.clock ?? systemClock } = options;
     const { random = systemRandom } = options;
     checkInteger('outstandingMax', outstandingMax, 1, Number.MAX_SAFE_INTEGER);
     milliseconds('timeoutMs', timeoutMs);
@@ -150,42 +154,53 @@ export class Requester {
       responseTopic: replies.topic,
       correlationData: utf8.encode(id),
     });
-    if (reasonCode !== noMatchingSubscribers) return;
-    throw new MqttError('no-responder', topic, { reasonCode });
+    if (reasonCode === noMatchingSubscribers) {
+      throw new MqttError('no-responder', topic, { reasonCode });
+    }
+    if (options.qos !== 1) return;
+    // A QoS 0 response is lost with the connection, and a QoS 1 request may be repeated.
+    await new Promise<void>(resolve => {
+      const onUp = (): void => {
+        if (this.#replies?.qos === 0) resolve();
+      };
+      this.#client.on('up', onUp, { signal: options.signal });
+    });
+    await this.#send(topic, payload, id, options);
   }
 
   #subscribed(): Replies {
     const information = this.#client.server?.connack.properties?.responseInformation;
-    if (this.#replies?.information === information && this.#replies !== undefined) {
-      return this.#replies;
-    }
+    const before = this.#replies;
+    const qos = before?.qos === 0 || this.#client.stats.unackedInbound > 0 ? 0 : 1;
+    if (before && before.information === information && before.qos === qos) return before;
     const prefix = information?.replace(/\/$/, '') ?? 'response';
     const topic = this.#responseTopic ?? `${prefix}/${this.#token}`;
-    const subscribed = withResolvers<void>();
-    const replies: Replies = { topic, information, subscribed: subscribed.promise };
+    const subscribed = this.#subscribe(topic, qos, before?.topic === topic ? before : undefined);
+    const replies: Replies = { topic, information, qos, subscribed };
     this.#replies = replies;
-    this.#listen(topic, subscribed.resolve).then(
-      // The client was closed, and `#listen` has rejected the pending requests.
-      () => {},
-      error => {
-        subscribed.reject(error);
-        if (this.#replies !== replies) return;
-        this.#replies = undefined;
-        for (const { reject } of this.#outstanding.values()) reject(error);
-      },
-    );
+    const onEnd = (error: unknown): void => {
+      if (this.#replies !== replies) return;
+      this.#replies = undefined;
+      for (const { reject } of this.#outstanding.values()) reject(error);
+    };
+    // Responses that arrive together are acknowledged together, before any caller goes on.
+    const concurrency = Math.min(this.#outstandingMax, limits.receiveMaximum);
+    subscribed
+      .then(responses => responses.each(answer => this.#onAnswer(answer), { concurrency }))
+      .then(() => onEnd(new MqttError('closed')), onEnd);
     return replies;
   }
 
-  async #listen(topic: string, onSubscribed: () => void): Promise<void> {
-    const subscription = await this.#client.subscribe(topic, { qos: 1 });
-    onSubscribed();
-    await subscription.each(answer => this.#onAnswer(answer));
-    const ended = new MqttError('closed');
-    for (const { reject } of this.#outstanding.values()) reject(ended);
+  /** Subscribes to the responses, and ends the subscription that this one replaces. */
+  async #subscribe(topic: string, qos: 0 | 1, replaced?: Replies): Promise<Subscription> {
+    const subscription = await this.#client.subscribe(topic, { qos });
+    if (subscription instanceof Inbox) subscription.role = 'requester';
+    await replaced?.subscribed.then(old => old.unsubscribe()).catch(() => {});
+    return subscription;
   }
 
   #onAnswer(answer: Message): void {
+    answer.ack();
     const id = fromUtf8.decode(answer.correlationData);
     const waiting = this.#outstanding.get(id);
     if (waiting === undefined) {

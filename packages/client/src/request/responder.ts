@@ -4,6 +4,7 @@ import type { Awaitable, CallOptions, SubscribeInit } from '../call-options.ts';
 import type { Client } from '../client.ts';
 import type { Message } from '../message/message.ts';
 import type { Subscription } from '../message/subscription.ts';
+import { Inbox } from '../receiving/inbox.ts';
 import { failureProperties, ResponseError } from './request-error.ts';
 
 export interface RespondInit extends Omit<SubscribeInit, 'ack'> {
@@ -60,6 +61,7 @@ export class Responder implements AsyncDisposable {
     this.ignored = 0;
     this.#client = client;
     this.#subscription = subscription;
+    if (subscription instanceof Inbox) subscription.role = 'responder';
     this.#answer = answer;
     this.#onError = onError;
     this.closed = subscription
@@ -87,11 +89,16 @@ export class Responder implements AsyncDisposable {
       payload = error instanceof ResponseError ? error.message : 'the responder failed';
     }
     const userProperties = thrown === undefined ? undefined : failureProperties;
+    const init = { qos, correlationData, expiryMs };
     try {
-      const init = { qos, correlationData, expiryMs, userProperties };
-      await this.#client.publish(responseTopic, payload, init);
+      await this.#client.publish(responseTopic, payload, { ...init, userProperties });
     } catch (error) {
       thrown ??= { error };
+      // The response may be too large or invalid. A short error spares the requester its timeout.
+      const failure = { ...init, userProperties: failureProperties };
+      await this.#client
+        .publish(responseTopic, 'the response could not be sent', failure)
+        .catch(() => {});
     }
     if (thrown === undefined) this.answered += 1;
     else {

@@ -1,0 +1,56 @@
+/** Lets the running handlers of a closing client finish, and starts no new ones. */
+import type { Session } from '../engine/session.ts';
+import * as limits from '../limits.ts';
+import { withResolvers } from '../portable.ts';
+import { warn } from '../unknown-names.ts';
+import type { Inbox } from './inbox.ts';
+
+/**
+ * Consumers stop first, because their handlers may need a responder of the same client. Responses
+ * to requests keep coming until the client ends.
+ * @param hasDeadline whether the caller bounds the wait, which replaces `drainHandlersMs`
+ * @returns undefined if no handler is running
+ */
+export function drain(
+  session: Session,
+  inboxes: readonly Inbox[],
+  hasDeadline: boolean,
+): Promise<void> | undefined {
+  // A handler that closes the client may be waiting for `close` itself.
+  const awaited = new Set(inboxes.filter(inbox => !inbox.isInHandler));
+  const consumers = inboxes.filter(inbox => inbox.role === 'consumer');
+  const responders = inboxes.filter(inbox => inbox.role === 'responder');
+  const stopping = [...consumers, ...responders];
+  if (!stopping.some(inbox => awaited.has(inbox) && inbox.isBusy(true))) {
+    // A message that the server would not keep is better delivered while the client still can.
+    for (const inbox of stopping) if (inbox.isKeptByServer) inbox.pause();
+    return undefined;
+  }
+  let waitsForLoops = true;
+  let waitsForHandlers = true;
+  let change = withResolvers<void>();
+  const giveUp = (afterMs: number, stopWaiting: () => void) =>
+    session.clock.after(afterMs, () => {
+      const before = stopping.filter(isBusy).length;
+      stopWaiting();
+      if (stopping.filter(isBusy).length < before) {
+        warn(`close({ drain: true }) stops waiting for a message in use after ${afterMs} ms`);
+      }
+      change.resolve();
+    });
+  const isBusy = (inbox: Inbox): boolean =>
+    waitsForHandlers && !session.ended && awaited.has(inbox) && inbox.isBusy(waitsForLoops);
+  const timers = [giveUp(limits.drainLoopsMs, () => (waitsForLoops = false))];
+  if (!hasDeadline) timers.push(giveUp(limits.drainHandlersMs, () => (waitsForHandlers = false)));
+  const finish = async (): Promise<void> => {
+    for (const stage of [consumers, responders]) {
+      for (const inbox of stage) inbox.pause(() => change.resolve());
+      while (stage.some(isBusy)) {
+        change = withResolvers();
+        await change.promise;
+      }
+    }
+    for (const timer of timers) timer.cancel();
+  };
+  return finish();
+}
