@@ -65,6 +65,10 @@ export const oversizedHeadBytes = 131_072;
 export const readBufferBytesMax = 4_194_304;
 /** A write buffer above this size is not kept for the next write. */
 export const writeBufferBytesMax = 524_288;
+/** Bytes handed to the transport at a time, so that keep alive sees an upload's progress. */
+export const writeSliceBytes = 65_536;
+/** Upper bound on the factor by which keep alive waits longer after an upload. */
+export const uploadPatienceMax = 32;
 /** Upper bound on a sent WebSocket message, because the receiver must buffer each one whole. */
 export const webSocketSendBytesMax = 65_536;
 /** While a WebSocket buffers more bytes than this, a write does not complete. */

@@ -2,9 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ConnackPacket, type Packet, PacketType, ReasonCode } from '@godwit/protocol';
 import { SeededRandom, VirtualClock } from '@godwit/testkit';
-import { connect } from '../connect.ts';
+import { memoryPair } from '@godwit/transport';
+import { connect, createClient } from '../connect.ts';
 import { ErrorCode, type MqttError } from '../errors.ts';
-import { meet, publish, type Script, stage } from '../testing/scripted-server.ts';
+import type { Transport } from '../network/transport.ts';
+import { meet, publish, type Script, ScriptedServer, stage } from '../testing/scripted-server.ts';
 
 function connack(fields: Partial<ConnackPacket>): Script {
   const answer = { type: PacketType.connack, sessionPresent: false, reasonCode: 0, ...fields };
@@ -239,6 +241,58 @@ test('silence is broken by PINGREQ, and a server that stays silent is given up',
   // 0x8D is for servers to say
   assert.deepEqual(server.got(PacketType.disconnect), []);
   assert.ok(server.isClosed);
+});
+
+/** A client whose bytes travel at 64 KiB a second. The system buffers `bufferBytes` of them. */
+async function onSlowLink(bufferBytes: number) {
+  const clock = new VirtualClock();
+  const link = { isStuck: false, losses: [] as unknown[] };
+  const transport: Transport = async () => {
+    const [near, far] = memoryPair(clock.defer);
+    new ScriptedServer(far, 5, () => undefined);
+    let freeAt = clock.monotonicMs();
+    return {
+      open: handlers => near.open(handlers),
+      write(bytes, done) {
+        if (link.isStuck) return;
+        const copy = bytes.slice();
+        freeAt = Math.max(freeAt, clock.monotonicMs()) + bytes.length / 65.536;
+        const travelMs = freeAt - clock.monotonicMs();
+        clock.after(travelMs, () => near.write(copy));
+        clock.after(Math.max(0, travelMs - bufferBytes / 65.536), () => done?.());
+      },
+      end: () => near.destroy(),
+      destroy: () => near.destroy(),
+    };
+  };
+  const client = createClient('memory://server', { transport, clock, keepAliveMs: 3_000 });
+  client.on('down', error => link.losses.push(error?.code));
+  await clock.advance(100);
+  return { client, clock, link };
+}
+
+for (const [bufferBytes, losses] of [
+  [0, 0],
+  [1_000_000, 3],
+]) {
+  test(`an upload outlasts the keep alive, with ${bufferBytes} bytes in buffers`, async () => {
+    const { client, clock, link } = await onSlowLink(bufferBytes);
+    let isAcknowledged = false;
+    void client.publish('picture', new Uint8Array(2_000_000), { qos: 1 }).then(() => {
+      isAcknowledged = true;
+    });
+    assert.ok(await clock.advanceUntil(() => isAcknowledged, 200_000));
+    assert.equal(link.losses.length, losses);
+  });
+}
+
+test('an upload that makes no progress times out', async () => {
+  const { client, clock, link } = await onSlowLink(0);
+  void client.publish('picture', new Uint8Array(2_000_000), { qos: 1 });
+  await clock.advance(10_000);
+  link.isStuck = true;
+  await clock.advance(4_100);
+  assert.deepEqual(link.losses, [ErrorCode.keepAliveTimeout]);
 });
 
 test('keep alive 0 never pings', async t => {

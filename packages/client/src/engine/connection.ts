@@ -254,8 +254,7 @@ export class Connection {
     const server = serverSettings(this.#connect, packet);
     this.#phase = phase.open;
     this.#serverPacketSize = server.maximumPacketSize;
-    if (server.keepAliveMs)
-      this.keepAlive = keepAlive(this.#session.clock, server.keepAliveMs, this);
+    if (server.keepAliveMs) this.keepAlive = keepAlive(this.#session, server.keepAliveMs, this);
     this.#isHeld = true;
     this.#handlers.onUp(server);
     this.#session.clock.defer(() => this.#readHeld());

@@ -1,12 +1,16 @@
 /**
  * Watches both directions with one deadline on the monotonic clock. The deadline moves only when it
  * is reached, so traffic costs two timestamps and no timer.
+ *
+ * PINGREQ waits behind an upload, so the upload's progress counts as a sign of life. Progress in the
+ * system's buffers is invisible, so each timeout after an upload doubles the wait for the next one.
  */
 import * as packetType from '@godwit/protocol/packet-types';
-import type { Clock, Timer } from '@godwit/runtime';
+import type { Timer } from '@godwit/runtime';
 import { MqttError } from '../errors.ts';
-import { pingAnswerMsMax } from '../limits.ts';
+import { pingAnswerMsMax, uploadPatienceMax } from '../limits.ts';
 import type { Link } from './link.ts';
+import type { Session } from './session.ts';
 
 export interface KeepAlive {
   /** Records that the server has sent something. */
@@ -17,36 +21,53 @@ export interface KeepAlive {
 }
 
 /** Starts keep alive on a connection. `intervalMs` is the agreed interval, above 0. */
-export function keepAlive(clock: Clock, intervalMs: number, connection: Link): KeepAlive {
+export function keepAlive(session: Session, intervalMs: number, connection: Link): KeepAlive {
+  const { clock } = session;
+  const { outbox } = connection;
   let receivedAt = clock.monotonicMs();
-  /** The deadline for the answer to PINGREQ; 0 if no answer is due. */
-  let answerBy = 0;
+  /** When the unanswered PINGREQ was sent; undefined if no answer is due. */
+  let pingedAt: number | undefined;
   const received = (): void => {
     receivedAt = clock.monotonicMs();
-    answerBy = 0;
+    pingedAt = undefined;
   };
   const ping = (): void => {
-    if (answerBy || !timer) return;
+    if (pingedAt !== undefined || !timer) return;
     timer.cancel();
     connection.send({ type: packetType.pingreq });
-    answerBy = clock.monotonicMs() + Math.min(intervalMs, pingAnswerMsMax);
+    pingedAt = clock.monotonicMs();
     watch();
+  };
+  const isAfterUpload = (): boolean => outbox.uploadedAt >= receivedAt;
+  const leftMs = (): number => {
+    const answerMs =
+      Math.min(intervalMs, pingAnswerMsMax) * (isAfterUpload() ? session.uploadPatience : 1);
+    const deadline =
+      pingedAt === undefined
+        ? Math.min(outbox.writtenAt, receivedAt) + intervalMs
+        : Math.max(pingedAt, outbox.uploadedAt) + answerMs;
+    return Math.ceil(deadline - clock.monotonicMs());
   };
   /** Waits for the deadline, then pings or times out. */
   const watch = (): void => {
     if (!timer) return;
-    const deadline = answerBy || Math.min(connection.outbox.writtenAt, receivedAt) + intervalMs;
-    const leftMs = Math.ceil(deadline - clock.monotonicMs());
-    if (leftMs > 0) timer = clock.after(leftMs, watch);
+    const waitMs = leftMs();
+    // An answer may come early in a long wait, and the next ping is then due after one interval.
+    if (waitMs > 0) timer = clock.after(Math.min(waitMs, intervalMs), watch);
     // [MQTT-3.1.2-20] The client pings when either side has been silent for the interval.
-    else if (!answerBy) ping();
+    else if (pingedAt === undefined) ping();
     else {
       // If this process was blocked, PINGRESP may still be waiting to be read.
       clock.defer(() => {
         // While reading is paused, PINGRESP cannot arrive.
         if (connection.isPaused) received();
-        if (answerBy) connection.fail(new MqttError('keep-alive-timeout'));
-        else watch();
+        if (pingedAt === undefined || leftMs() > 0) watch();
+        else {
+          if (isAfterUpload()) {
+            session.uploadPatience = Math.min(session.uploadPatience * 2, uploadPatienceMax);
+          }
+          connection.fail(new MqttError('keep-alive-timeout'));
+        }
       });
     }
   };

@@ -9,5 +9,5 @@ export interface Link {
   fail(error: unknown): void;
   readonly isPaused: boolean;
   throttle(): void;
-  readonly outbox: { readonly writtenAt: number; flush(): void };
+  readonly outbox: { readonly writtenAt: number; readonly uploadedAt: number; flush(): void };
 }

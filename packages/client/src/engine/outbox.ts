@@ -1,8 +1,10 @@
 /**
  * Batches outgoing bytes. The packets of one tick are written together, and the next batch collects
- * while the transport is busy.
+ * while the transport is busy. A large batch is written slice by slice, which shows its progress.
  */
-import { writeBufferBytesMax } from '../limits.ts';
+import { soon } from '../call.ts';
+import { Fifo } from '../fifo.ts';
+import { writeBufferBytesMax, writeSliceBytes } from '../limits.ts';
 import type { ClientStream } from '../network/transport.ts';
 import type { Session } from './session.ts';
 
@@ -10,6 +12,8 @@ import type { Session } from './session.ts';
 export class Outbox {
   /** The time of the last write, on the monotonic clock. */
   declare writtenAt: number;
+  /** The time at which the transport last took a slice of a large batch. */
+  uploadedAt: number = -Infinity;
   readonly #session: Session;
   readonly #stream: ClientStream;
   #filling: Uint8Array = new Uint8Array();
@@ -20,6 +24,9 @@ export class Outbox {
   #parts: Uint8Array[] = [];
   /** Bytes of `#filling` that are already in `#parts`. */
   #cut = 0;
+  /** The rest of the batch that is being written, and the callback for its end. */
+  readonly #unwritten: Fifo<Uint8Array> = new Fifo();
+  #onBatchTaken: (() => void) | undefined;
   #isWriting = false;
   #isClosed = false;
   /** Callbacks in the order of their packets. */
@@ -56,7 +63,10 @@ export class Outbox {
   end(): void {
     if (this.#isClosed) return;
     this.flush(true);
-    this.#session.whenStored(() => this.#stream.end());
+    this.#session.whenStored(() => {
+      this.#write(Infinity);
+      this.#stream.end();
+    });
   }
 
   /** Stops writing. Unsent packets are lost. */
@@ -70,7 +80,6 @@ export class Outbox {
     const block = this.#filling;
     if (this.#cut < this.#filled) this.#parts.push(block.subarray(this.#cut, this.#filled));
     const parts = this.#parts.splice(0);
-    const last = parts.pop()!;
     this.#cut = 0;
     const waiters = this.#waiters.splice(0);
     this.#filling = this.#spare;
@@ -87,8 +96,36 @@ export class Outbox {
     this.#session.whenStored(() => {
       // The final write goes out even after `close`.
       if (this.#isClosed && !isLast) return;
-      for (const part of parts) this.#stream.write(part);
-      this.#stream.write(last, onTaken);
+      if (isLast) this.#write(Infinity);
+      for (const part of parts) this.#unwritten.push(part);
+      this.#onBatchTaken = onTaken;
+      this.#write(isLast ? Infinity : writeSliceBytes);
     });
+  }
+
+  /** Writes up to `bytesMax` of the current batch, and goes on when the transport has them. */
+  #write(bytesMax: number): void {
+    for (let room = bytesMax; this.#unwritten.size > 0; ) {
+      const part = this.#unwritten.shift()!;
+      if (part.length <= room && this.#unwritten.size === 0) {
+        this.#stream.write(part, this.#onBatchTaken);
+        return;
+      }
+      if (part.length >= room) {
+        if (part.length > room) this.#unwritten.unshift([part.subarray(room)]);
+        // The callback may come at once; without the microtask, each slice would deepen the stack.
+        this.#stream.write(part.subarray(0, room), () => soon(() => this.#onSliceTaken()));
+        return;
+      }
+      this.#stream.write(part);
+      room -= part.length;
+    }
+  }
+
+  #onSliceTaken(): void {
+    if (this.#isClosed) return;
+    this.writtenAt = this.#session.clock.monotonicMs();
+    this.uploadedAt = this.writtenAt;
+    this.#write(writeSliceBytes);
   }
 }

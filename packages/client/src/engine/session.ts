@@ -85,6 +85,8 @@ export class Session extends Listeners {
   declare adapter: Adapter | undefined;
   /** Without an order, SUBSCRIBE and UNSUBSCRIBE overtake queued messages. */
   declare order: CallOrder | undefined;
+  /** How many times longer keep alive waits for PINGRESP after an upload; see `keepAlive`. */
+  uploadPatience = 1;
   /** Called when a subscription has lost its last reader. */
   declare onIdle: (() => void) | undefined;
   /** The latest packet identifier in use. */
