@@ -316,7 +316,7 @@ import { ConnectionStream } from './connection/connection-stream.ts';
 import { Emitter } from './emitter.ts';
 import { type ConnectOptions, type IClientReconnectOptions } from './options/options.ts';
 import type { IAckPacket, IAuthPacket, IConnackPacket, IPublishPacket, ISubscriptionGrant, Packet } from './packets/packets.ts';
-import { type IStore } from './store.ts';
+import type { IStore } from './store.ts';
 export declare const MQTTJS_VERSION: string;
 export type IStream = object;
 export type StreamBuilder = (client: MqttClient, options?: IClientOptions) => IStream;

@@ -11,7 +11,7 @@ import type { IPublishPacket } from './packets/packets.ts';
 import type { MessagePayload } from './payload/payload.ts';
 
 /** The part of an `MqttClient` that receives messages. */
-interface Receiver {
+export interface Receiver {
   readonly options: ConnectOptions;
   emit(event: string, ...args: unknown[]): boolean;
   handleMessage(packet: IPublishPacket, done: DoneCallback): unknown;

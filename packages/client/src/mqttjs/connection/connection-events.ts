@@ -12,7 +12,7 @@ import { ConnectionStream } from './connection-stream.ts';
 import type { Connector } from './connector.ts';
 
 /** The part of an `MqttClient` that shows its connection. */
-interface EventHost extends ErrorHost {
+export interface EventHost extends ErrorHost {
   connected: boolean;
   reconnecting: boolean;
   readonly disconnecting: boolean;
