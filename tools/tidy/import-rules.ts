@@ -23,8 +23,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   flows: ['runtime', 'protocol', 'transport', 'storage', 'broker', 'client'],
   testing: ['runtime', 'protocol', 'transport', 'storage-local', 'broker', 'client', 'testkit'],
   conformance: ['runtime', 'protocol', 'transport', 'broker', 'auth', 'testkit'],
-  // The page takes only types and tables of keys from `admin` and `broker`.
-  dashboard: ['runtime', 'protocol', 'client', 'broker', 'admin'],
+  // The page takes only types and tables of keys from `admin`, `broker` and `flows`.
+  dashboard: ['runtime', 'protocol', 'client', 'broker', 'admin', 'flows'],
   admin: ['runtime', 'protocol', 'transport', 'broker'],
   server: [
     'runtime',

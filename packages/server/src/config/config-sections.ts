@@ -3,6 +3,7 @@
 import { schemaKeys, schemasMax } from '@godwit/admin/schema-keys';
 import { clientLimitRulesMax } from '@godwit/broker';
 import { queueKeys, streamKeys } from '@godwit/broker/stream-keys';
+import { flowKeys, flowsMax, remoteKeys } from '@godwit/flows/keys';
 import { type Keys, list, map, table } from '@godwit/runtime/config-keys';
 import type { Config } from './config.ts';
 import { aclKeys, attributeKeys, authKeys, banKeys } from './sections/access-keys.ts';
@@ -17,7 +18,6 @@ import {
   topicKeys,
 } from './sections/broker-keys.ts';
 import { clusterKeys } from './sections/cluster-keys.ts';
-import { flowKeys, flowsMax, remoteKeys } from './sections/flow-keys.ts';
 import { listener } from './sections/listener-keys.ts';
 import {
   deliveryKeys,

@@ -7,9 +7,9 @@ import { schemasMax } from '@godwit/admin/schema-keys';
 import { type AclRule, AclRuleError, aclRule } from '@godwit/auth';
 import { type ClientLimitRule, clientLimitRulesMax, streamFaults } from '@godwit/broker';
 import type { FlowSettings } from '@godwit/flows';
+import { flowsMax } from '@godwit/flows/keys';
 import { checkTable } from '../config/check.ts';
 import type { Config, SchemaConfig } from '../config/config.ts';
-import { flowsMax } from '../config/sections/flow-keys.ts';
 import { invalid } from './setting-error.ts';
 
 export interface SettingKind<Value = unknown> {

@@ -1,9 +1,11 @@
 /** Creates or edits a stored flow. The rule is tried on the latest real message as the user types. */
+import { flowKeys } from '@godwit/flows/keys';
 import { computed, useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { flowsApi, type RuleResult } from '../../api/flows.ts';
 import { ApiError } from '../../api/request.ts';
 import { type Document, settingsApi } from '../../api/settings.ts';
+import { gibibytes } from '../../format/units.ts';
 import { useResource } from '../../live/resource.ts';
 import { seenTopics } from '../../live/seen-topics.ts';
 import { useSettled } from '../../live/settled.ts';
@@ -11,7 +13,12 @@ import { Tail } from '../../live/tail.ts';
 import { type Fact, Facts } from '../../parts/facts.tsx';
 import { announce, Wrong } from '../../parts/form-state.tsx';
 import { type Draft, SettingDraft } from '../../parts/setting-draft.tsx';
-import { MoreFields, SettingFields, type SettingSpec } from '../../parts/setting-fields.tsx';
+import {
+  MoreFields,
+  SettingFields,
+  type SettingSpec,
+  withKeys,
+} from '../../parts/setting-fields.tsx';
 import { goTo, linkTo, place } from '../../router.ts';
 import { factsOf } from './flow-rule.tsx';
 
@@ -55,24 +62,28 @@ const rule: readonly SettingSpec[] = [
     hint: 'As {"celsius": payload.value}',
   },
 ];
-const options: readonly SettingSpec[] = [
-  { key: 'decode', label: 'Decode', kind: ['sparkplug', 'protobuf'] },
-  { key: 'rebirth', label: 'Ask Sparkplug nodes for births', kind: [true, false] },
+const options = withKeys(flowKeys, [
+  { key: 'decode', label: 'Decode' },
+  { key: 'rebirth', label: 'Ask Sparkplug nodes for births' },
   { key: 'proto', label: 'Protobuf file of a configured flow' },
   { key: 'type', label: 'Protobuf message' },
   { key: 'each', label: 'A record for each item of', isLong: true },
   { key: 'key', label: 'Key', isLong: true, placeholder: 'The topic' },
   { key: 'changed', label: 'Only if this has changed', isLong: true },
-  { key: 'everySeconds', label: 'At most every so many seconds', kind: 'number' },
-  { key: 'retain', label: 'Retain', kind: [true, false], placeholder: 'As it came' },
-  { key: 'bytesMax', label: 'Backlog in bytes, at most', kind: 'number', placeholder: '1 GiB' },
-  { key: 'whenFull', label: 'If the backlog is full', kind: ['drop-oldest', 'refuse'] },
-  { key: 'method', label: 'HTTP method', kind: ['POST', 'PUT', 'PATCH', 'DELETE', 'GET'] },
+  { key: 'everySeconds', label: 'At most every so many seconds' },
+  { key: 'retain', label: 'Retain', placeholder: 'As it came' },
+  {
+    key: 'bytesMax',
+    label: 'Backlog in bytes, at most',
+    placeholder: gibibytes(flowKeys.bytesMax.default!),
+  },
+  { key: 'whenFull', label: 'If the backlog is full' },
+  { key: 'method', label: 'HTTP method' },
   { key: 'headers', label: 'HTTP headers, as name=value', kind: 'pairs' },
-  { key: 'batch', label: 'HTTP batches', kind: ['none', 'lines', 'array'] },
-  { key: 'unknownFields', label: 'Fields without a column', kind: ['refuse', 'ignore'] },
-  { key: 'existingRows', label: 'Rows that exist', kind: ['refuse', 'skip'] },
-];
+  { key: 'batch', label: 'HTTP batches' },
+  { key: 'unknownFields', label: 'Fields without a column' },
+  { key: 'existingRows', label: 'Rows that exist' },
+]);
 const sample: readonly SettingSpec[] = [
   { key: 'topic', label: 'Sample topic' },
   { key: 'payload', label: 'Sample payload', isLong: true },

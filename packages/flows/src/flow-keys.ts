@@ -1,11 +1,11 @@
-/** The keys of remotes and flows. */
+/** The keys of remotes and flows. The dashboard reads this file too, so it imports only types of flows. */
 
-import type { FlowSettings, FlowsSettings } from '@godwit/flows';
 import { boolean, integer, type Keys, map, oneOf, path, text } from '@godwit/runtime/config-keys';
+import type { FlowSettings, RemoteSettings } from './config/settings.ts';
 
 export const flowsMax = 64;
 
-export const remoteKeys: Keys<NonNullable<FlowsSettings['remotes']>[string]> = {
+export const remoteKeys: Keys<RemoteSettings> = {
   url: {
     type: text(8192),
     isRequired: true,
