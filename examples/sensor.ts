@@ -16,7 +16,7 @@ await using shown = await screen.subscribe(['sensors/+/status', 'sensors/+/tempe
 
 await using sensor = await connect(url, {
   clientId: 'kitchen-sensor',
-  session: { expiryMs: 3_600_000 },
+  session: { cleanStart: false, expiryMs: 3_600_000 },
   // told by the server, should the sensor vanish
   will: { topic: status, payload: 'lost', qos: 1, retain: true },
   queue: { messagesMax: 1_000, whenFull: 'drop-oldest' },

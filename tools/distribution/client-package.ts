@@ -34,15 +34,23 @@ const builtins: Plugin = {
   },
 };
 
-/** The main entry as Node gets it: the same exports, with Node's transports behind `connect`. */
+/**
+ * The main entry as Node gets it: the same exports, with Node's transports behind `connect`. Only
+ * this one keeps the full sentences for errors; a page asks for them with `/explain`.
+ */
 const mainOnNode: Plugin = {
   name: 'main-on-node',
   setup({ onResolve, onLoad }) {
     onResolve({ filter: /^index-node$/ }, ({ path }) => ({ path, namespace: 'main' }));
     onLoad({ filter: /^/, namespace: 'main' }, () => ({
       resolveDir: join(source, 'src'),
-      contents: `export * from './index.ts';
+      contents: `import './sentences.ts';
+        export * from './index.ts';
         export { connect, createClient } from './connect-on-node.ts';`,
+    }));
+    onLoad({ filter: /client[\\/]src[\\/]index\.ts$/ }, ({ path }) => ({
+      loader: 'ts',
+      contents: readFileSync(path, 'utf8').replace("import './sentences.ts';", ''),
     }));
   },
 };

@@ -136,7 +136,8 @@ export class EmbeddedBroker extends Broker implements AsyncDisposable {
 
   /**
    * Pass this as the `transport` option of `@godwit/client` to connect within the process. The
-   * client then needs no port, and its URL is ignored.
+   * client then needs no port, and its URL is ignored. Once the broker is closed, the client closes
+   * instead of reconnecting, so that the process can end.
    */
   readonly transport = async (): Promise<ByteStream> => {
     const [near, far] = memoryPair(this.#defer);
@@ -232,6 +233,8 @@ export class EmbeddedBroker extends Broker implements AsyncDisposable {
   }
 
   async #close(options: CloseOptions): Promise<void> {
+    // `@godwit/client` reads this mark before it reconnects.
+    Object.assign(this.transport, { isClosed: true });
     if (this.#opening.size > 0) await Promise.allSettled(this.#opening);
     for (const end of this.#entries) await end();
     // A storage failure ends the broker without stopping the engine, which still holds its lock.

@@ -88,7 +88,7 @@ export type Wording = (code: ErrorCode, detail: unknown, reasonCode?: number) =>
 
 /**
  * Formats brief messages such as `connect-refused: 0x87`. Importing `@godwit/client/explain`
- * replaces them with sentences. Node's entry always imports it; a page may during development.
+ * replaces them with sentences. On Node, every entry has the sentences.
  */
 export const wording: { of: Wording } = {
   of: (code, detail, reasonCode) => {

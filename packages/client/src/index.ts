@@ -1,3 +1,5 @@
+import './sentences.ts';
+
 export type { AuthExchange, AuthMethod } from './auth/auth-method.ts';
 export { type EnhancedAuth, enhancedAuth } from './auth/enhanced-auth.ts';
 export type {

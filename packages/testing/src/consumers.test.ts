@@ -302,3 +302,13 @@ test("a request times out on its client's clock", async () => {
   await broker.advance(30_000);
   assert.equal(await outcome, 'timeout');
 });
+
+test('an in-process client closes with its broker, and leaves no timer', async () => {
+  const broker = await createTestBroker();
+  const client = await broker.connect();
+  const working = (await client.subscribe('a')).each(() => {});
+  await broker.close();
+  await broker.advance(1_000);
+  assert.deepEqual([client.state, broker.clock.timerCount], ['closed', 0]);
+  assert.deepEqual(await Promise.all([client.closed, working]), [undefined, undefined]);
+});

@@ -106,6 +106,12 @@ export class Dialer implements ConnectionHandlers {
     else this.onDown(error);
   }
 
+  /** Makes the next attempt. A closed in-process broker never comes back, so the client ends. */
+  #redial(): void {
+    if (Reflect.get(this.#transport, 'isClosed')) this.end();
+    else this.dial();
+  }
+
   async #open(attempt: Attempt, signal: AbortSignal, timeoutMs: number): Promise<void> {
     const session = this.#session;
     const { url } = attempt;
@@ -159,7 +165,7 @@ export class Dialer implements ConnectionHandlers {
     }
     this.state = delayMs > 0 ? 'waiting' : 'connecting';
     this.#timer =
-      delayMs === Infinity ? undefined : this.#session.clock.after(delayMs, () => this.dial());
+      delayMs === Infinity ? undefined : this.#session.clock.after(delayMs, () => this.#redial());
     this.#handlers.onDown(error!);
   }
 

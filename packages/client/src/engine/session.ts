@@ -22,7 +22,7 @@ import { defaultClock } from '../network/page-clock.ts';
 import type { ClientOptions } from '../options/options.ts';
 import { checks, type Settings } from '../options/settings.ts';
 import type { ServerSettings } from '../server-settings.ts';
-import { warnOfUnknownNames } from '../unknown-names.ts';
+import { warnOfUnknownNames, warnOnce } from '../unknown-names.ts';
 import type { CallOrder } from './call-order.ts';
 import type { Link } from './link.ts';
 
@@ -107,6 +107,12 @@ export class Session extends Listeners {
     checks.of?.(this.settings);
     this.connect = connectPacket(options, this.random);
     this.version = this.connect.protocolVersion;
+    const { expiryMs, cleanStart, store } = options.session ?? {};
+    if (expiryMs && cleanStart === undefined && !store) {
+      warnOnce(
+        "session.expiryMs keeps the session over reconnects, but each start of the program discards it; set session.cleanStart to false to resume it, or to 'first' if you mean that",
+      );
+    }
   }
 
   /** Whether a packet identifier is free. */

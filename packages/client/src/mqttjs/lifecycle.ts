@@ -58,7 +58,7 @@ export class Lifecycle {
 
   /** @throws Error after `end` */
   requireOpen(): void {
-    if (this.#host.disconnecting) throw new Error('client disconnecting');
+    if (this.#host.disconnecting || this.#ended) throw new Error('client disconnecting');
   }
 
   /** Ends the client. @throws an error in `options`, once the client has ended without them */
@@ -72,7 +72,15 @@ export class Lifecycle {
     const ended = this.#ended;
     if (force) void this.connector.destroy();
     else if (isFirst) void this.#drain(closing);
-    await ended;
+    try {
+      await ended;
+    } finally {
+      // As in MQTT.js, the flag is cleared only for a program that reconnects by itself.
+      const { reconnectPeriod, manualConnect } = this.#host.options;
+      if (this.#ended === ended && (reconnectPeriod === 0 || manualConnect)) {
+        this.#host.disconnecting = false;
+      }
+    }
     if (fault) throw fault;
   }
 

@@ -144,6 +144,23 @@ test('a refusal that no callback is there for is no error of the connection', as
   );
 });
 
+test('disconnecting turns false after end for a program that reconnects by itself', async t => {
+  const { url } = await serve(t, () => undefined);
+  for (const [options, disconnecting] of [
+    [{ reconnectPeriod: 0 }, false],
+    [{ manualConnect: true }, false],
+    [{}, true],
+  ] as const) {
+    const client = connect(url, options).connect();
+    await once(client, 'connect');
+    for (const _ of ['first', 'again']) {
+      await client.endAsync();
+      assert.equal(client.disconnecting, disconnecting);
+    }
+    await assert.rejects(client.publishAsync('a', 'x'), /client disconnecting/);
+  }
+});
+
 test('messages wait in the store of the program for the next process', async t => {
   const outgoingStore = new Store({ clean: false });
   const options = { outgoingStore, incomingStore: new Store() };

@@ -48,7 +48,8 @@ export interface ReconnectOptions {
 export interface SessionOptions {
   /**
    * Discards any session that the server holds for this client id. 'first' does so only on the
-   * first connection; MQTT 3.x cannot express that and treats it as true. Default: 'first'.
+   * first connection; MQTT 3.x cannot express that and treats it as true. Default: 'first', with a
+   * warning if `expiryMs` is set and there is no `store`.
    */
   cleanStart?: boolean | 'first';
   /**
