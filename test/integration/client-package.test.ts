@@ -7,7 +7,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { promisify } from 'node:util';
 import { runInNewContext } from 'node:vm';
@@ -79,9 +79,24 @@ suite('the client’s package', { timeout: suiteMs }, () => {
       'README.md',
       'cjs',
       'dist',
+      'docs',
       'package.json',
       'types',
     ]);
+  });
+
+  test('each link of its README and manual leads to a file in the package', async () => {
+    const pages = (await readdir(home, { recursive: true })).filter(name => name.endsWith('.md'));
+    let links = 0;
+    for (const page of pages) {
+      const text = await readFile(join(home, page), 'utf8');
+      const prose = text.replace(/^```[\s\S]*?^```/gm, '');
+      for (const [, path] of prose.matchAll(/\]\((?!\w+:)([^)#]+)/g)) {
+        ok(pages.includes(join(dirname(page), path)), `${page} links to ${path}`);
+        links += 1;
+      }
+    }
+    ok(links > 10);
   });
 
   test('publint and attw find no fault', async () => {

@@ -15,7 +15,7 @@ The Godwit MQTT client with the API of MQTT.js 5. Install it under the name \`mq
 npm install mqtt@file:./godwit-mqtt-${version}.tgz
 \`\`\`
 
-The guide "Coming from MQTT.js" lists the differences.
+[Coming from MQTT.js](docs/guides/coming-from-mqttjs.md) lists the differences.
 `;
 
 /** Writes the package into `folder`, which it creates. */

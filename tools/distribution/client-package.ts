@@ -10,6 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { build, type Metafile, type Plugin } from 'esbuild';
 import { addCommonJs } from './client-commonjs.ts';
 import { copyDeclarations } from './client-declarations.ts';
+import { copyManual } from './client-manual.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const source = join(root, 'packages/client');
@@ -143,7 +144,7 @@ export async function assembleClient(folder: string): Promise<void> {
   const published = {
     ...kept,
     sideEffects,
-    files: ['dist', 'cjs', 'types', ...licences],
+    files: ['dist', 'cjs', 'types', 'docs', ...licences],
     exports: Object.fromEntries(exports),
     // TypeScript 5 with `module: commonjs` does not read `exports`.
     main: './cjs/dist/index.js',
@@ -151,7 +152,7 @@ export async function assembleClient(folder: string): Promise<void> {
     typesVersions: { '*': typePaths },
   };
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(published, null, 2)}\n`);
-  copyFileSync(join(source, 'README.md'), join(folder, 'README.md'));
+  copyManual(folder);
   copyFileSync(join(root, 'LICENSE'), join(folder, 'LICENSE'));
 }
 
