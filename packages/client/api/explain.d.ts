@@ -1,2 +1,2 @@
 // explain.d.ts
-export {};
+import './sentences.ts';

@@ -1,4 +1,5 @@
 // index.d.ts
+import './sentences.ts';
 export type { AuthExchange, AuthMethod } from './auth/auth-method.ts';
 export { type EnhancedAuth, enhancedAuth } from './auth/enhanced-auth.ts';
 export type { Awaitable, CallOptions, CloseOptions, EachOptions, PublishCallOptions, PublishInit, PublishResult, SubscribeInit, Until, UserProperties, } from './call-options.ts';

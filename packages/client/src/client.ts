@@ -27,7 +27,8 @@ export interface ClientStats {
   readonly droppedQoS0: number;
   /**
    * QoS 1 and 2 messages that were dropped unread: beyond `receiveMaximum` after a lost session,
-   * or without a subscription, if the server would not keep them or they held up others for 30 s.
+   * or without a subscription, if the server would not keep them, they expired, their filter was
+   * removed, or they held up others for 30 s.
    */
   readonly droppedUnread: number;
   /** Messages that raised 'undelivered'. */
@@ -127,6 +128,7 @@ export interface Client extends AsyncDisposable {
   ): Promise<Subscription>;
   /**
    * Unsubscribes from filters that have no `Subscription` object, for example after a restart.
+   * Their backlog is dropped unless a subscription takes it, or the filter is shared.
    * @returns the reason code of each filter; always 0x00 in MQTT 3.x
    */
   unsubscribe(

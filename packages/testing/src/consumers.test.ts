@@ -111,6 +111,19 @@ test('unclaimed messages that fill the window are dropped late, counted and with
   assert.match(warnings.at(-1)!, /"old".*all but 5 are dropped/);
 });
 
+test('removing an old filter drops its backlog, and an expired message goes by itself', async t => {
+  const warnings = warningsOf(t);
+  await using broker = await createTestBroker();
+  await earlierRun(broker, ['old', 'response']);
+  await (await broker.connect()).publish('response', '', { qos: 1, expiryMs: 2_000 });
+  await publish(broker, 'old', 30);
+  await using client = start(broker, { ...persistent, receiveMaximum: 10 });
+  await client.unsubscribe('old');
+  await broker.advance(5_000);
+  assert.deepEqual([client.stats.droppedUnread, client.stats.unackedInbound], [31, 0]);
+  assert.deepEqual(warnings, []);
+});
+
 test('the backlog of a replaced filter reaches its successor, in order', async () => {
   await using broker = await createTestBroker();
   await earlierRun(broker, ['house/door']);

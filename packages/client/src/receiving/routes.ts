@@ -40,6 +40,9 @@ export class Routes {
   /** The latest routes that were unsubscribed, oldest first. */
   readonly #ended: Route[] = [];
   readonly #endedTree: RouteTree<Route> = new RouteTree();
+  /** The latest filters that the program removed with `client.unsubscribe`, oldest first. */
+  readonly #removed: Set<string> = new Set();
+  readonly #removedTree: RouteTree<string> = new RouteTree();
 
   add(route: Route): void {
     this.#tree.add(route.path, route);
@@ -61,6 +64,19 @@ export class Routes {
     if (this.#ended.push(route) <= endedFiltersMax) return;
     const oldest = this.#ended.shift()!;
     this.#endedTree.delete(topicsOf(oldest), oldest);
+  }
+
+  /** Records that the program wants no more messages of a filter that has no subscription. */
+  remove(filter: string): void {
+    this.#removedTree.add(filter, filter);
+    if (this.#removed.add(filter).size <= endedFiltersMax) return;
+    const [oldest] = this.#removed;
+    this.#removed.delete(oldest);
+    this.#removedTree.delete(oldest, oldest);
+  }
+
+  isRemoved(topic: string): boolean {
+    return this.#removedTree.match(topic).length > 0;
   }
 
   /** The current routes with exactly this route's filter. To the server they are one subscription. */

@@ -7,7 +7,6 @@ import {
   type PublishPacket,
   type QoS,
   type SubscriptionRequest,
-  type UnsubscribePacket,
   unspecifiedError,
 } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
@@ -68,10 +67,9 @@ export class Subscriptions {
     const isStable = this.#session.isPersistent && !filters.some(isFeedFilter);
     const id = options.subscriptionIdentifier ?? (isStable ? stableId(filters) : ++this.#lastId);
     const packet = subscribePacket(this.#session.version, filters, options, id);
-    const isShared = filters.some(one => one.startsWith('$share/'));
     const inbox: Inbox = new Inbox(this.#session, options, {
       unsubscribe: until => this.#endSubscription(routes, until),
-      isKeptByServer: () => isShared || this.#session.isPersistent,
+      isKeptByServer: () => filters.some(isShared) || this.#session.isPersistent,
       onUnread: message => this.#onUnread(routes, message),
       onReleased: () => void this.#inboxes.delete(inbox),
     });
@@ -113,14 +111,20 @@ export class Subscriptions {
     return inbox;
   }
 
+  /** Removes filters from the session, and drops their backlog unless other workers can have it. */
   async unsubscribe(
     filter: string | readonly string[],
     options: CallOptions,
   ): Promise<ReadonlyMap<string, number>> {
     const names = namesOf(filter);
     names.forEach(pathOf);
-    const packet: UnsubscribePacket = { type: packetType.unsubscribe, packetId: 0, filters: names };
-    const { reasonCodes } = await this.#requests.ask(packet, options);
+    const { reasonCodes } = await this.#askToUnsubscribe(names, options);
+    const removed = names.filter((name, at) => !(reasonCodes[at] >= 0x80) && !isShared(name));
+    for (const name of removed) this.#routes.remove(name);
+    this.#unclaimed.drop(
+      one => 'filters' in one && one.filters.every(old => removed.includes(old)),
+    );
+    this.offerUnclaimed();
     return new Map(names.map((name, at) => [name, reasonCodes[at] ?? 0]));
   }
 
@@ -215,6 +219,7 @@ export class Subscriptions {
       session.emit('unhandled', unhandled);
       unhandled.ack();
     } else if (!receipt) session.stats.droppedQoS0 += 1;
+    else if (this.#routes.isRemoved(packet.topic)) session.stats.droppedUnread += 1;
     else if (session.isPersistent || isResumed) return false;
     else {
       // [MQTT-4.5.0-2] The server would not keep the message, and it is no backlog.
@@ -337,9 +342,17 @@ export class Subscriptions {
         calls.push(this.#requests.ask({ ...other.packet, packetId: 0, subscriptions }, options));
       }
     }
-    if (unused.length > 0) calls.push(this.unsubscribe(unused, options));
+    if (unused.length > 0) calls.push(this.#askToUnsubscribe(unused, options));
     await Promise.all(calls);
   }
+
+  #askToUnsubscribe(filters: readonly string[], options: CallOptions): Promise<Answered> {
+    return this.#requests.ask({ type: packetType.unsubscribe, packetId: 0, filters }, options);
+  }
+}
+
+function isShared(filter: string): boolean {
+  return filter.startsWith('$share/');
 }
 
 /** Whether a subscription reads only streams and work queues. */

@@ -1,7 +1,7 @@
 /**
  * Holds received messages that no subscription takes. They stay unanswered, so the server keeps
  * them for the next start, and a later `subscribe` may claim them. They are dropped, with a warning,
- * only when they keep the messages of other subscriptions out for too long.
+ * when they keep the messages of other subscriptions out for too long.
  */
 import { implementationSpecificError, type PublishPacket } from '@godwit/protocol/client';
 import type { Timer } from '@godwit/runtime';
@@ -21,6 +21,8 @@ export class Unclaimed implements Holder {
   readonly #session: Session;
   readonly #isAnotherWaiting: () => boolean;
   #waiting: Waiting[] = [];
+  /** When each message with an expiry interval expires, on the monotonic clock. */
+  readonly #expiries: WeakMap<Message, number> = new WeakMap();
   #qos0Messages = 0;
   #qos0Bytes = 0;
   /** Set by the first QoS 1 or 2 message, and kept once the warning is given. */
@@ -37,6 +39,10 @@ export class Unclaimed implements Holder {
   }
 
   add(waiting: Waiting): void {
+    const { message } = waiting;
+    if (message.expiryMs !== undefined) {
+      this.#expiries.set(message, this.#session.clock.monotonicMs() + message.expiryMs);
+    }
     this.#keep(waiting);
     this.#watch();
   }
@@ -53,12 +59,20 @@ export class Unclaimed implements Holder {
     this.#watch();
   }
 
+  /** Refuses and counts the QoS 1 and 2 messages for which `isUnwanted` holds. */
+  drop(isUnwanted: (waiting: Waiting) => boolean): void {
+    this.offer(waiting => {
+      if (waiting.message.qos === 0 || !isUnwanted(waiting)) return false;
+      this.#refuse(waiting);
+      return true;
+    });
+  }
+
   /** Drops the oldest QoS 1 and 2 messages beyond `messagesMax`, and counts them. */
   trim(messagesMax: number): void {
     for (let count = this.#unanswered; count > messagesMax; count -= 1) {
       const at = this.#waiting.findIndex(({ message }) => message.qos > 0);
-      this.#waiting.splice(at, 1)[0].message.nack(implementationSpecificError);
-      this.#session.stats.droppedUnread += 1;
+      this.#refuse(this.#waiting.splice(at, 1)[0]);
     }
   }
 
@@ -73,6 +87,11 @@ export class Unclaimed implements Holder {
 
   get #unanswered(): number {
     return this.#waiting.length - this.#qos0Messages;
+  }
+
+  #refuse({ message }: Waiting): void {
+    message.nack(implementationSpecificError);
+    this.#session.stats.droppedUnread += 1;
   }
 
   #keep(waiting: Waiting): void {
@@ -97,12 +116,7 @@ export class Unclaimed implements Holder {
     const { clock, receiveWindow } = this.#session;
     const count = this.#unanswered;
     const share = Math.floor(receiveWindow / 2);
-    if (count > 0) {
-      this.#warningTimer ??= clock.after(limits.unclaimedWarningMs, () => {
-        if (this.#unanswered === 0) this.#warningTimer = undefined;
-        else this.#warn('they stay unacknowledged until a subscription takes them');
-      });
-    }
+    if (count > 0) this.#warningTimer ??= this.#warnLater();
     if (count < share || count === 0 || !this.#isAnotherWaiting()) {
       this.#overflowTimer?.cancel();
       this.#overflowTimer = undefined;
@@ -115,6 +129,17 @@ export class Unclaimed implements Holder {
         this.#watch();
       });
     }
+  }
+
+  /** Warns of the messages that are still waiting after `unclaimedWarningMs`. */
+  #warnLater(): Timer {
+    return this.#session.clock.after(limits.unclaimedWarningMs, () => {
+      // An expired message, such as a response to an earlier process, would come at every start.
+      const now = this.#session.clock.monotonicMs();
+      this.drop(({ message }) => now >= (this.#expiries.get(message) ?? Infinity));
+      if (this.#unanswered === 0) this.#warningTimer = undefined;
+      else this.#warn('they stay unacknowledged until a subscription takes them');
+    });
   }
 
   #warn(consequence: string): void {
