@@ -346,7 +346,7 @@ export class Subscriptions {
     await Promise.all(calls);
   }
 
-  #askToUnsubscribe(filters: readonly string[], options: CallOptions): Promise<Answered> {
+  #askToUnsubscribe(filters: string[], options: CallOptions): Promise<Answered> {
     return this.#requests.ask({ type: packetType.unsubscribe, packetId: 0, filters }, options);
   }
 }
