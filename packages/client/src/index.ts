@@ -1,3 +1,4 @@
+/** The main entry: the client over WebSocket, with requests, typed topics, streams and queues. */
 import './sentences.ts';
 
 export type { AuthExchange, AuthMethod } from './auth/auth-method.ts';
