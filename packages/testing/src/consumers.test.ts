@@ -43,7 +43,9 @@ function sleep({ clock }: TestBroker, ms: number): Promise<void> {
 
 function warningsOf(t: TestContext): string[] {
   const warnings: string[] = [];
-  t.mock.method(process, 'emitWarning', (text: string) => warnings.push(text));
+  t.mock.method(process, 'emitWarning', (text: string) => {
+    if (`${text}`.startsWith('@godwit/client')) warnings.push(text);
+  });
   return warnings;
 }
 

@@ -232,7 +232,9 @@ const plans: Readonly<Record<string, Plan>> = {
 };
 
 for (const [name, plan] of Object.entries(plans)) {
-  test(name, async () => {
+  test(name, async t => {
+    // Programs that leave a loop for good are warned, rightly.
+    t.mock.method(process, 'emitWarning', () => {});
     for (let seed = 1; seed <= seeds; seed += 1) {
       await tryPrograms(seed, plan).catch(cause => {
         throw new Error(`seed ${seed}: ${cause.message}`, { cause });
