@@ -1,8 +1,8 @@
 /**
  * Group commit. Writes wait in lanes, one for each log. At most one batch is in flight, with all
  * its lanes written in parallel; writes that arrive meanwhile form the next batch. Callers are
- * notified when the whole batch is durable. Writes that nobody waits for stay in their lane for up to
- * the sync interval. The journal does not interpret the data.
+ * notified when the whole batch is durable. Writes that nobody waits for may stay unsynced for up
+ * to the sync interval. The journal does not interpret the data.
  */
 
 import type { Clock, Timer } from '@godwit/runtime';

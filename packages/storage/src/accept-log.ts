@@ -45,7 +45,7 @@ export interface AcceptLog {
   /**
    * Appends a copy of `bytes[start..end)`, kept until all `holders` (1 or more) release it.
    *
-   * @param canWait nobody waits for the entry, so the engine may write it later, together with
+   * @param canWait nobody waits for the entry, so the engine may sync it later, together with
    * others. {@link flush}, {@link settle} and any offer or table write that cannot wait end the delay.
    * @returns the entry's position, an increasing safe integer that is never reused, even after a
    * restart; 0 if the log is full or the engine has stopped
@@ -53,7 +53,7 @@ export interface AcceptLog {
    */
   offer(bytes: Uint8Array, start: number, end: number, holders: number, canWait?: boolean): number;
 
-  /** Starts writing the entries that were offered with `canWait`. */
+  /** Starts syncing the entries that were offered with `canWait`. */
   flush?(): void;
 
   /**
@@ -106,4 +106,7 @@ export interface AcceptLog {
    * calls, after `onAccepted` for entries offered before. Not called when the engine ends first.
    */
   settle(done: () => void): void;
+
+  /** Like {@link settle}, but does not wait for entries, which a full disk may hold up. */
+  settleMarks?(done: () => void): void;
 }

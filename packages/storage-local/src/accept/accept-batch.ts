@@ -7,6 +7,8 @@ export class AcceptBatch {
   readonly writer: LogWriter;
   /** Position of its first entry. */
   readonly first: number;
+  /** The log address of the record's body; 0 until the batch is written. */
+  bodyAddress = 0;
   /** Bytes of the record body that hold entries. */
   #entryBytes = 0;
 

@@ -1,5 +1,6 @@
 /**
- * Writes the accept log in batches and notifies the callers that wait for them. When the disk is
+ * Writes the accept log in batches and notifies the callers that wait for them. Entries that nobody
+ * waits for are written at once, so that they survive a kill, and synced later. When the disk is
  * full, entries wait for space, while marks are still written to the reserve.
  */
 
@@ -7,10 +8,13 @@ import type { Clock, Timer } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import type { Journal, Lane } from '../journal.ts';
 import { RECORD_HEADER_BYTES } from '../log/log-format.ts';
-import { LogWriter } from '../log/log-writer.ts';
+import { BATCH_BYTES_MAX, LogWriter } from '../log/log-writer.ts';
 import { AcceptBatch } from './accept-batch.ts';
 import type { AcceptStore } from './accept-store.ts';
 import { SettleQueue } from './settle-queue.ts';
+
+/** Upper bound on the batches that wait for a delayed sync. They stay in memory until then. */
+const UNSYNCED_BATCHES_MAX = 4096;
 
 /** Longest time that a changed mark waits for a batch to join. */
 const MARKS_WAIT_MS = 100;
@@ -32,6 +36,8 @@ export class AcceptLane implements Lane {
   readonly #onAccepted: (upTo: number) => void;
   readonly #onRoom: () => void;
   readonly #settles = new SettleQueue();
+  /** Callers that wait only for marks, so entries that find no room do not hold them up. */
+  readonly #markSettles = new SettleQueue();
   /** Writes marks without entries. */
   readonly #markWriter = new LogWriter();
   /** Queued batches, oldest first. New entries go to the last batch. */
@@ -42,6 +48,16 @@ export class AcceptLane implements Lane {
   /** The writer whose buffer the next batch may share. */
   #before: LogWriter | null = null;
   #accepted = 0;
+  /** The last position that is in the files, synced or not. */
+  #written = 0;
+  /** The last position that was added. */
+  #added = 0;
+  /** The last position whose sync may not be delayed. */
+  #urgent = 0;
+  /** The written batches that wait for their sync. The log reads their entries from here. */
+  readonly #unsynced: AcceptBatch[] = [];
+  /** Bytes of the entries that were added since the last sync. */
+  #delayedBytes = 0;
   /** The log is loaded. Until then the lane neither writes nor removes segments. */
   #isOpen = false;
   #parked = false;
@@ -49,8 +65,6 @@ export class AcceptLane implements Lane {
   #reserveFull = false;
   #closing = false;
   #marksDue = false;
-  /** Nobody waits for any of the queued entries, and their delay has not ended. */
-  #isDelayed = false;
   /** Number of dead segments at the time when the current batch took its marks. */
   #deadSegments = 0;
   #marksTimer: Timer | null = null;
@@ -76,29 +90,35 @@ export class AcceptLane implements Lane {
 
   /** Whether nothing is left to be written. */
   get empty(): boolean {
-    return this.#batches.length === 0 && !this.#store.marks.dirty && this.#settles.empty;
+    const isSettled = this.#settles.empty && this.#markSettles.empty;
+    return this.#accepted === this.#added && !this.#store.marks.dirty && isSettled;
   }
 
   /** Begins after position `accepted`. */
   open(accepted: number): void {
     this.#accepted = accepted;
+    this.#written = accepted;
+    this.#added = accepted;
     this.#isOpen = true;
   }
 
   /** Encodes an entry and returns its offset in its batch. */
   add(position: number, bytes: Uint8Array, start: number, end: number, canWait: boolean): number {
     let batch = this.#last;
-    const mayDelay = canWait && (this.#batches.length === 0 || (this.#isDelayed && !batch?.full));
     if (batch === null || batch.full) batch = this.#newBatch(position);
     const at = batch.add(bytes, start, end);
-    this.#isDelayed = mayDelay && this.#journal.delay();
-    if (!this.#isDelayed) this.#journal.kick();
+    this.#added = position;
+    this.#delayedBytes += end - start;
+    const isSmall =
+      this.#delayedBytes < BATCH_BYTES_MAX && this.#unsynced.length < UNSYNCED_BATCHES_MAX;
+    if (!(canWait && isSmall && this.#journal.delay())) this.#urgent = position;
+    this.#journal.kick();
     return at;
   }
 
   hurry(): void {
-    if (!this.#isDelayed) return;
-    this.#isDelayed = false;
+    if (this.#urgent === this.#added) return;
+    this.#urgent = this.#added;
     this.#journal.kick();
   }
 
@@ -112,6 +132,13 @@ export class AcceptLane implements Lane {
     return batch.writer.view(at, length);
   }
 
+  /** The bytes of a written entry that is not accepted yet; null for any other entry. */
+  viewWritten(position: number, address: number, length: number): Uint8Array | null {
+    const batch = this.#unsynced.findLast(({ first }) => first <= position);
+    if (batch === undefined || position > batch.last) return null;
+    return batch.writer.view(address - batch.bodyAddress, length);
+  }
+
   /** Schedules a write of the changed marks. */
   touched(): void {
     if (this.#closing) this.#writeMarks();
@@ -121,7 +148,13 @@ export class AcceptLane implements Lane {
   /** Calls `done` when all marks and entries up to `position` are durable. */
   settle(position: number, done: () => void): void {
     this.#settles.add(position, done);
-    this.#isDelayed = false;
+    this.#urgent = this.#added;
+    this.#journal.kick();
+  }
+
+  /** Calls `done` when all marks are durable. */
+  settleMarks(done: () => void): void {
+    this.#markSettles.add(0, done);
     this.#journal.kick();
   }
 
@@ -136,7 +169,7 @@ export class AcceptLane implements Lane {
   roomIsBack(): void {
     this.#parked = false;
     this.#reserveFull = false;
-    this.#isDelayed = false;
+    this.#urgent = this.#added;
     this.#journal.kick();
     this.#onRoom();
   }
@@ -144,11 +177,12 @@ export class AcceptLane implements Lane {
   get waiting(): boolean {
     const { marks, mover, set } = this.#store;
     if (!this.#isOpen) return false;
-    if (set.oldestIsDead) return true;
+    if (set.oldestIsDead || this.#owesSync) return true;
     if (this.#reserveFull) return false;
     return (
-      (this.#batches.length > 0 && !this.#parked && !this.#isDelayed) ||
+      (this.#batches.length > 0 && !this.#parked) ||
       this.#settles.ready(this.#accepted) ||
+      !this.#markSettles.empty ||
       (this.#marksDue && marks.dirty) ||
       mover.waiting
     );
@@ -158,7 +192,7 @@ export class AcceptLane implements Lane {
     if (!this.#isOpen) return;
     const { marks, mover, set } = this.#store;
     this.#deadSegments = set.deadCount;
-    const isHeld = this.#parked || this.#reserveFull || this.#isDelayed;
+    const isHeld = this.#parked || this.#reserveFull;
     const batch = isHeld ? null : (this.#batches.shift() ?? null);
     if (batch === this.#last) this.#last = null;
     this.#batch = batch;
@@ -168,6 +202,7 @@ export class AcceptLane implements Lane {
     batch?.close();
     marks.write(batch?.writer ?? this.#markWriter);
     this.#settles.take();
+    this.#markSettles.take();
     if (batch === null) return;
     batch.writer.seal();
     this.#before = batch.writer;
@@ -178,14 +213,15 @@ export class AcceptLane implements Lane {
     const { log, mover, set } = this.#store;
     const needed = this.#bytes;
     const adding = this.#batch !== null;
-    if (needed > 0 && !(await log.reserve(needed, adding, this.#accepted + 1))) {
+    if (needed > 0 && !(await log.reserve(needed, adding, this.#written + 1))) {
       await this.#handleFullDisk();
     }
     if (this.#journal.error !== null) return;
-    const entries = this.#batch !== null;
-    const sync = entries || mover.taken || this.#settles.taken || set.oldestIsDead;
+    const isUrgent = this.#batch === null ? this.#owesSync : this.#urgent > this.#accepted;
+    const isAwaited = this.#settles.taken || this.#markSettles.taken;
+    const sync = isUrgent || isAwaited || mover.taken || set.oldestIsDead;
     await this.#append(sync);
-    // Marks that nobody waits for are not worth a sync.
+    // Marks and entries that nobody waits for are not worth a sync.
     if (sync && !log.synced) await log.sync();
   }
 
@@ -196,10 +232,14 @@ export class AcceptLane implements Lane {
     this.#batch = null;
     this.#markWriter.clear();
     if (batch !== null) {
-      this.#accepted = batch.last;
-      this.#journal.tell(() => this.#onAccepted(batch.last));
+      this.#written = batch.last;
+      this.#unsynced.push(batch);
     }
-    for (const done of this.#settles.settled(this.#accepted)) {
+    if (log.synced && this.#written > this.#accepted) this.#acceptWritten();
+    for (const done of [
+      ...this.#settles.settled(this.#accepted),
+      ...this.#markSettles.settled(0),
+    ]) {
       if (this.#journal.error !== null) return;
       this.#journal.tell(done);
     }
@@ -209,7 +249,8 @@ export class AcceptLane implements Lane {
     log.retire(this.#deadSegments);
     this.#onRoom();
     if ((this.#parked || this.#reserveFull) && !log.lacksRoom) this.roomIsBack();
-    if (!log.lacksRoom) cleaner.consider();
+    if (log.lacksRoom) cleaner.considerWithin(log.reserveBytes);
+    else cleaner.consider();
   }
 
   /** Cancels the timer, so that no more callbacks run. */
@@ -222,11 +263,23 @@ export class AcceptLane implements Lane {
     this.#store.mover.finish(error);
   }
 
+  /** Somebody waits for an entry that is written, but not synced. */
+  get #owesSync(): boolean {
+    return this.#written > this.#accepted && this.#urgent > this.#accepted;
+  }
+
   /** Bytes needed by the current batch. */
   get #bytes(): number {
     const moved = this.#store.mover.writer.bodyBytes;
     const own = (this.#batch?.writer ?? this.#markWriter).bodyBytes;
     return moved === 0 ? own : moved + RECORD_HEADER_BYTES + own;
+  }
+
+  #acceptWritten(): void {
+    this.#accepted = this.#written;
+    this.#delayedBytes = 0;
+    this.#journal.tell(() => this.#onAccepted(this.#written));
+    this.#unsynced.length = 0;
   }
 
   #newBatch(first: number): AcceptBatch {
@@ -260,22 +313,25 @@ export class AcceptLane implements Lane {
     }
     marks.write(this.#markWriter);
     const needed = this.#markWriter.bodyBytes;
-    if (needed === 0 || (await log.reserve(needed, false, this.#accepted + 1))) return;
+    if (needed === 0 || (await log.reserve(needed, false, this.#written + 1))) return;
     marks.takeBack();
     this.#settles.putBack();
+    this.#markSettles.putBack();
     this.#markWriter.clear();
     this.#reserveFull = true;
   }
 
   async #append(beforeSync: boolean): Promise<void> {
     const { log, marks, mover } = this.#store;
-    const sequence = this.#accepted + 1;
+    const sequence = this.#written + 1;
     if (mover.writer.bodyBytes > 0) mover.stored(await log.append(mover.writer, sequence));
     const batch = this.#batch;
     const writer = batch?.writer ?? this.#markWriter;
     if (writer.bodyBytes === 0) return;
     const bodyAddress = await log.append(writer, batch?.first ?? sequence, beforeSync);
     marks.stored(bodyAddress);
-    if (batch !== null) this.#store.entriesStored(batch, bodyAddress);
+    if (batch === null) return;
+    batch.bodyAddress = bodyAddress;
+    this.#store.entriesStored(batch, bodyAddress);
   }
 }

@@ -133,7 +133,10 @@ export class LocalAcceptLog implements AcceptLog {
     if (Number.isNaN(address)) throw new RangeError(`no entry at ${at} has a holder`);
     const length = index.lengthOf(at);
     if (address < 0) return this.lane.view(at, placeInBatch(address), length);
-    const bytes = reader.read(address, length);
+    const bytes =
+      this.#store.cache.find(address, length) ??
+      this.lane.viewWritten(at, address, length) ??
+      reader.read(address, length);
     return bytes instanceof Uint8Array ? bytes : this.#checked(bytes);
   }
 
@@ -172,6 +175,10 @@ export class LocalAcceptLog implements AcceptLog {
 
   settle(done: () => void): void {
     if (this.#journal.error === null) this.lane.settle(this.#next - 1, done);
+  }
+
+  settleMarks(done: () => void): void {
+    if (this.#journal.error === null) this.lane.settleMarks(done);
   }
 
   /** Stops accepting offers and schedules a flush. */

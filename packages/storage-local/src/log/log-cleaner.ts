@@ -32,6 +32,8 @@ export interface LogCleanerOptions<Item> {
 export class LogCleaner<Item> {
   readonly #options: LogCleanerOptions<Item>;
   #running: Promise<void> | null = null;
+  /** The segment that was last tried on a full disk. It is read again when half its items are gone. */
+  #tried: { readonly segment: Segment; readonly live: number } | null = null;
 
   constructor(options: LogCleanerOptions<Item>) {
     this.#options = options;
@@ -39,10 +41,28 @@ export class LogCleaner<Item> {
 
   /** Starts cleaning if the log is mostly dead data. */
   consider(): void {
-    const { set, liveBytes, segmentBytes, journal, onError } = this.#options;
+    const { set, liveBytes, segmentBytes } = this.#options;
     if (this.#running !== null || set.segments.length <= 2) return;
-    if (set.bytes <= 2 * segmentBytes + 2 * liveBytes()) return;
-    this.#running = this.#clean(set.oldest)
+    if (set.bytes > 2 * segmentBytes + 2 * liveBytes()) this.#start(this.#clean(set.oldest));
+  }
+
+  /**
+   * On a full disk: moves the last items out of the oldest segment, if they take a small part of the
+   * room that is left. Otherwise one idle session's mark would keep all segments from being deleted.
+   */
+  considerWithin(roomBytes: number): void {
+    const { set } = this.#options;
+    if (this.#running !== null || set.segments.length < 2) return;
+    const { oldest } = set;
+    const isTried = this.#tried?.segment === oldest && oldest.live > this.#tried.live / 2;
+    if (oldest.live === 0 || isTried) return;
+    this.#tried = { segment: oldest, live: oldest.live };
+    this.#start(this.#clean(oldest, Math.min(MOVE_BYTES_MAX - 1, roomBytes / 4)));
+  }
+
+  #start(cleaning: Promise<void>): void {
+    const { journal, onError } = this.#options;
+    this.#running = cleaning
       .catch(error => {
         // If the disk is full or the engine has ended, the segment stays unchanged.
         if (journal.error === null && error?.code !== 'full') onError(error);
@@ -78,7 +98,8 @@ export class LogCleaner<Item> {
     }
   }
 
-  async #clean(segment: Segment): Promise<void> {
+  /** @param bytesMax moves nothing if the live items take more */
+  async #clean(segment: Segment, bytesMax: number = Number.POSITIVE_INFINITY): Promise<void> {
     const { reader, collect, set } = this.#options;
     let items: Item[] = [];
     let size = 0;
@@ -91,6 +112,7 @@ export class LogCleaner<Item> {
         for (const record of recordsIn(bytes, segment.salt, 0, bytes.length, offset)) {
           size += collect(record, segment.base + record.bodyAt, items);
         }
+        if (size > bytesMax) return;
         if (size === 0 || (size < MOVE_BYTES_MAX && index < segment.records)) continue;
         await this.#move(items, size);
         items = [];

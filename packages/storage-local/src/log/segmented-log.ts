@@ -95,6 +95,11 @@ export class SegmentedLog {
     return this.#lacksRoom && this.#spare === null && this.#left(true) < RECORD_HEADER_BYTES;
   }
 
+  /** Bytes that are left in the current segment, the reserve for removals included. */
+  get reserveBytes(): number {
+    return this.#left(false);
+  }
+
   /** Whether the disk has had no room for a segment since the log was opened. */
   get isReadOnly(): boolean {
     return this.#lacksRoom && !this.#hasBegun;

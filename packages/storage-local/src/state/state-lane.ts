@@ -126,7 +126,10 @@ export class StateLane implements Lane {
     }
     mover.finish(null);
     log.retire();
-    if (log.lacksRoom) return;
+    if (log.lacksRoom) {
+      cleaner.considerWithin(log.reserveBytes);
+      return;
+    }
     if (this.#reserveFull || this.#refusing) this.roomIsBack();
     cleaner.consider();
   }
