@@ -28,6 +28,7 @@ import { presencePrefix } from './presence/presence-record.ts';
 import { stampSteps } from './publishing/stamper.ts';
 import { RefusalLog } from './refusals/refusal-log.ts';
 import { Retained } from './retained/retained.ts';
+import { RetainedExpiry } from './retained/retained-expiry.ts';
 import type { OtherHomes } from './routing/other-homes.ts';
 import { QueueGate } from './routing/queue-gate.ts';
 import { Router } from './routing/router.ts';
@@ -165,6 +166,7 @@ export function newContext(options: BrokerOptions): BrokerParts {
     presence: null,
     schemas: new SchemaChecks({ clock, metrics, refusals, router, turns }),
   };
+  new RetainedExpiry(parts);
   addFeatures(parts, options);
   configureStorage(parts, options);
   return parts;

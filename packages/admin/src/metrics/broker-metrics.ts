@@ -89,7 +89,7 @@ export const brokerMetrics: Readonly<Record<Counted, BrokerMetric>> = {
   messagesDroppedStorageFull: { ...dropped('storage_full'), isBound: true },
   messagesDroppedExpired: dropped('expired'),
   messagesDroppedTooLarge: dropped('too_large'),
-  messagesDroppedNoMember: dropped('no_member'),
+  messagesDroppedNoMember: { ...dropped('no_member'), isBound: true },
   messagesDroppedUnauthorized: dropped('unauthorized'),
   messagesDroppedOverload: { ...dropped('overload'), isBound: true },
   messagesReassigned: counter(

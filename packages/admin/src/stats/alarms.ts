@@ -52,8 +52,14 @@ export function alarmsOf(system: AdminSystem, stats: Stats): readonly Alarm[] {
   return alarms;
 }
 
-function queueAlarms({ name, bytes, bytesMax, deadLetters, counts }: QueueInfo): Alarm[] {
+function queueAlarms(queue: QueueInfo): Alarm[] {
+  const { name, bytes, bytesMax, deadLetters, counts } = queue;
   const messages: string[] = [];
+  if (queue.isBlocked) {
+    messages.push(
+      `the queue ${name} stands still until its oldest job is finished; check that a worker may receive that job`,
+    );
+  }
   if (bytesMax !== null && bytes >= 0.8 * bytesMax) {
     messages.push(`the queue ${name} is ${Math.floor((100 * bytes) / bytesMax)}% full`);
   }
@@ -61,6 +67,9 @@ function queueAlarms({ name, bytes, bytesMax, deadLetters, counts }: QueueInfo):
     messages.push(
       `the queue ${name} has deleted its oldest ${counts.deadDropped} dead letters to make room`,
     );
+  } else if (deadLetters > 0) {
+    const count = `${deadLetters} dead ${deadLetters === 1 ? 'letter' : 'letters'}`;
+    messages.push(`the queue ${name} has ${count}; see "godwit ctl dead --queue ${name}"`);
   }
   return messages.map(message => ({ name: 'queue', severity: 'warning', message }));
 }

@@ -14,7 +14,7 @@ import {
   type ProgressMark,
   readProgress,
 } from '../format/progress-mark.ts';
-import { homeOwner, readSession, readSubscription } from '../format/session-record.ts';
+import { homeOwner, readerOwner, readSession, readSubscription } from '../format/session-record.ts';
 import { readWill } from '../format/will-record.ts';
 import { decodeIdentifiers } from '../message/subscription-identifiers.ts';
 import type {
@@ -124,6 +124,7 @@ class ArchiveReader {
         inbound: [...known].sort((a, b) => a - b),
         ...(owner === homeOwner && { inbound: [], hopUpTo: lastHop(mark, inbound)[0] }),
         ...(attributes !== '' && { attributes }),
+        ...(owner === readerOwner && this.#readerFields(mark)),
       };
     }
   }
@@ -193,6 +194,14 @@ class ArchiveReader {
       }
       yield { kind: 'ban', key, value };
     }
+  }
+
+  #readerFields({ done, leads = [] }: ProgressMark): Pick<ArchivedSession, 'finished' | 'leads'> {
+    const hasJumped = leads.some(([, leadMs]) => leadMs !== this.#leadMs);
+    return {
+      ...(done.length > 0 && { finished: done }),
+      ...(hasJumped && { leads: leads.map(([first, leadMs]) => [first, leadMs - this.#leadMs]) }),
+    };
   }
 
   /** Converts a stored deadline to calendar time; null for 0, which means no deadline. */

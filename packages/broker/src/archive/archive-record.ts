@@ -26,6 +26,13 @@ export interface ArchivedSession {
   readonly inbound: readonly number[];
   /** Only in the record of another home: the number of the last message received from it. */
   readonly hopUpTo?: number | undefined;
+  /** Only for a work queue: the first and last number of each range of finished jobs after `sentUpTo`. */
+  readonly finished?: readonly (readonly [number, number])[] | undefined;
+  /**
+   * Only for a stream or work queue whose clock has jumped: from each message number on, the
+   * milliseconds by which the times of arrival are behind the calendar of the export.
+   */
+  readonly leads?: readonly (readonly [number, number])[] | undefined;
   /** The client's attributes as JSON; absent if it has none. */
   readonly attributes?: string | undefined;
 }

@@ -158,7 +158,7 @@ export class ArchiveWriter {
   }
 
   async #message(record: ArchivedMessage): Promise<void> {
-    const message = messageOf(record, record.retain);
+    const message = messageOf(record, record.retain, true);
     const { targets, arrivedAtMs = 0 } = record;
     checkInteger(arrivedAtMs, 0, timeMaxMs, 'arrivedAtMs');
     if (arrivedAtMs !== 0) await this.#engine.useFormat?.(readersFormat);
@@ -253,10 +253,12 @@ export class ArchiveWriter {
   }
 }
 
-function messageOf(record: ArchivedContent, retain: boolean): Message {
+function messageOf(record: ArchivedContent, retain: boolean, isQueued = false): Message {
   const { topic, payload, qos, expiresAtMs, properties } = record;
   if (!isValidTopicName(topic)) throw new RangeError('topic: is not a topic name');
-  if ((expiresAtMs === null) !== (properties.messageExpiryInterval === undefined)) {
+  // Jobs and dead letters keep their interval, which counts from their arrival, and have no deadline.
+  const hasInterval = properties.messageExpiryInterval !== undefined;
+  if (expiresAtMs === null ? hasInterval && !isQueued : !hasInterval) {
     throw new RangeError('expiresAtMs: goes with properties.messageExpiryInterval');
   }
   if (expiresAtMs !== null) checkInteger(expiresAtMs, 1, timeMaxMs, 'expiresAtMs');

@@ -1,11 +1,13 @@
 /** Builds a session's progress mark while its messages are read from an archive. */
 
-import { writeProgress } from '../format/progress-mark.ts';
-import { homeOwner } from '../format/session-record.ts';
+import { type OutboundProgress, writeProgress } from '../format/progress-mark.ts';
+import { homeOwner, readerOwner } from '../format/session-record.ts';
 import { storedInflightMax } from '../session/session-store.ts';
 import type { ArchivedSession } from './archive-record.ts';
 
 const packetIdMax = 65_535;
+/** A work queue runs at most this many jobs ahead of its oldest unfinished job. */
+const finishedSpanMax = 10_000;
 const numberMax = 2 ** 48 - 1;
 
 export class ArchivedProgress {
@@ -19,12 +21,14 @@ export class ArchivedProgress {
   readonly #inbound: readonly number[];
   /** Numbers of the messages in flight, including those that wait for PUBREL. */
   readonly #flight: Set<number>;
+  readonly #finished: OutboundProgress['done'];
+  readonly #leads: OutboundProgress['leads'];
   #lastNumber: number;
 
   /** @throws RangeError if the session's record is inconsistent */
   constructor(
     number: number,
-    { sentUpTo, received, inbound, owner, hopUpTo = 0 }: ArchivedSession,
+    { sentUpTo, received, inbound, owner, hopUpTo = 0, finished = [], leads }: ArchivedSession,
   ) {
     this.isHome = owner === homeOwner;
     this.#hopUpTo = hopUpTo;
@@ -36,6 +40,19 @@ export class ArchivedProgress {
     this.#lastNumber = 0;
     if (!Number.isInteger(sentUpTo) || sentUpTo < 0 || sentUpTo > numberMax) {
       throw new RangeError(`sentUpTo: is ${sentUpTo}, expected an integer from 0 to ${numberMax}`);
+    }
+    this.#finished = finished;
+    this.#leads = leads;
+    if (owner !== readerOwner && (finished.length > 0 || leads !== undefined)) {
+      throw new RangeError('finished, leads: only a stream or work queue has these');
+    }
+    checkAscending('finished', finished.flat(), sentUpTo + 1, sentUpTo + finishedSpanMax);
+    checkAscending('leads', leads?.map(([first]) => first) ?? [], 1, numberMax);
+    if (
+      finished.length > finishedSpanMax / 2 ||
+      (leads !== undefined && !(leads.length >= 1 && leads.length <= 64))
+    ) {
+      throw new RangeError('finished, leads: expected at most 5,000 ranges, and 1 to 64 leads');
     }
     for (const each of received) {
       if (each > sentUpTo) throw new RangeError(`received: ${each} was not sent`);
@@ -52,7 +69,13 @@ export class ArchivedProgress {
 
   /** The session has no progress to store. */
   get isFresh(): boolean {
-    return this.#sentUpTo === 0 && this.#inbound.length === 0 && this.#hopUpTo === 0;
+    return (
+      this.#sentUpTo === 0 &&
+      this.#inbound.length === 0 &&
+      this.#hopUpTo === 0 &&
+      this.#finished.length === 0 &&
+      this.#leads === undefined
+    );
   }
 
   /** @throws RangeError unless a message may have this number */
@@ -89,7 +112,8 @@ export class ArchivedProgress {
       doneUpTo,
       sentUpTo,
       droppedUpTo: sentUpTo,
-      done,
+      done: [...done, ...this.#finished],
+      leads: this.#leads,
       received: this.#received,
       inboundAt: 0,
       inbound: this.#inbound,
@@ -107,4 +131,12 @@ export class ArchivedProgress {
       throw new RangeError(`${field}: more than ${storedInflightMax} messages are in flight`);
     }
   }
+}
+
+function checkAscending(field: string, numbers: readonly number[], min: number, max: number): void {
+  if (
+    numbers.every((one, i) => Number.isInteger(one) && one >= (numbers[i - 1] ?? min) && one <= max)
+  )
+    return;
+  throw new RangeError(`${field}: expected ascending integers from ${min} to ${max}`);
 }

@@ -8,11 +8,14 @@ import {
   type InboundAliases,
   PacketType,
   ProtocolError,
+  type QoS,
   ReasonCode,
 } from '@godwit/protocol';
 import { errorText } from '@godwit/runtime';
 import type { ByteStream, StreamHandlers } from '@godwit/transport';
 import type { Ticket } from '../admission/entrance.ts';
+import { subackCode } from '../hooks/answers.ts';
+import { hookClient } from '../hooks/hook-arguments.ts';
 import type { ClientInfo, ConnectRefusal } from '../hooks/hook-types.ts';
 import type { AccessHooks } from '../hooks/hooks.ts';
 import type { RefusalCause } from '../refusals/causes.ts';
@@ -120,6 +123,18 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
   }
 
   /** Starts reading. If the stream is already closed, `onClosed` is called at once. */
+  async maySubscribe(filter: string, qos: QoS): Promise<boolean> {
+    const { hookRunner } = this.context;
+    try {
+      const asked = this.access.authorizeSubscribe?.(hookClient(this.client), { filter, qos });
+      if (this.access.authorizeSubscribe === undefined) return true;
+      return subackCode(await hookRunner.withinTime(asked ?? false, false), qos) < 0x80;
+    } catch (error) {
+      hookRunner.failed('authorizeSubscribe', this.client, error);
+      return false;
+    }
+  }
+
   start(): void {
     this.allowSilenceMs(this.context.wheel, this.context.limits.connectTimeoutMs);
     this.stream.open(this);

@@ -176,7 +176,8 @@ export class Acceptor {
     } else {
       this.lastAt = at;
       publisher?.inboundOffered(at);
-      for (let i = 0; i < count; i += 1) targets[i].durable!.consumer.offered(writer.messageSize);
+      for (let i = 0; i < count; i += 1)
+        targets[i].durable!.consumer.offered(writer.messageSize, timeMs);
       this.#pending.push(at, null, 0, 0, 0);
       if (willId !== 0) this.#handlers.onWill(willId, at);
       if (this.#timedAt === 0 && !canWait) this.#startTiming();

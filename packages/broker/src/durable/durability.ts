@@ -58,6 +58,8 @@ export class Durability implements SessionStorage<Session> {
   readonly #scratch: Uint8Array;
   /** The callbacks that wait for room in the log, by waiter. */
   #waiting: Map<object, () => void>;
+  /** The stored data is loaded. */
+  isRecovered = false;
 
   constructor(engine: Engine, context: DurabilityContext) {
     const { accepts, retained } = engine;
@@ -125,6 +127,7 @@ export class Durability implements SessionStorage<Session> {
     // Entries offered before the start were refused, but not because the log is full.
     this.acceptor.isFull = false;
     this.#time.start();
+    this.isRecovered = true;
     onReady();
     recovery.resume();
   }

@@ -18,6 +18,7 @@ import type { Session } from '../session/session.ts';
 import type { SessionStore } from '../session/session-store.ts';
 import type { QueueQuotas } from './queue-quotas.ts';
 import type { SessionReader } from './session-reader.ts';
+import { settleMarks } from './settle-marks.ts';
 import { placeOf } from './stored-delivery.ts';
 import { type QueueLedger, StoredQueue } from './stored-queue.ts';
 
@@ -48,6 +49,8 @@ export class DurableSession implements SessionStore, QueueLedger {
   restoredUpTo: number;
   /** Ranges above {@link restoredUpTo} that were done too. A work queue finishes out of order. */
   restoredDone: ProgressMark['done'] = noProgress.done;
+  /** Of a stream or work queue: the clock's leads in the stored mark. */
+  restoredLeads: ProgressMark['leads'];
   /** The engine has a record of the session, though perhaps not the latest. */
   isRecorded: boolean;
   /** The session has ended. */
@@ -124,7 +127,7 @@ export class DurableSession implements SessionStore, QueueLedger {
   settle(then: () => void): void {
     this.#unsettled += 1;
     this.#log.touch(this.number);
-    this.#log.settle(() => {
+    settleMarks(this.#log, () => {
       this.#unsettled -= 1;
       then();
     });
@@ -229,6 +232,7 @@ export class DurableSession implements SessionStore, QueueLedger {
     flight.sort((a, b) => a.number - b.number);
     this.queue.restore(flight, mark, lastNumber);
     this.restoredUpTo = mark.doneUpTo;
+    this.restoredLeads = mark.leads;
     if (mark.done.length > 0 && mark.sentUpTo === mark.doneUpTo) this.restoredDone = mark.done;
     if (this.isHome) [this.hopUpTo, this.#inboundAt] = lastHop(mark, inbound);
     else this.#restoreInbound(mark, inbound);

@@ -74,6 +74,8 @@ interface Found {
   readonly inbound: [packetId: number, at: number][];
   /** Deliveries did not come in the order of their numbers. */
   isUnsorted: boolean;
+  /** One of the session's messages has an expiry. */
+  hasExpiry?: true;
   lastNumber: number;
 }
 
@@ -141,6 +143,9 @@ export class Recovery {
 
   /** Starts expiry timers, publishes due wills and continues interrupted retained feeds. */
   resume(): void {
+    for (const { session, hasExpiry } of this.#found.values()) {
+      if (hasExpiry && session.queue.length > 0) session.expectExpiry(1);
+    }
     for (const [number, { durable }] of this.#found) if (durable.isOver) this.#found.delete(number);
     for (const { session, record } of this.#found.values()) this.#await(session, record);
     for (const will of this.#dueWills) will.publish();
@@ -249,6 +254,7 @@ export class Recovery {
       const found = this.#found.get(session);
       if (found === undefined) continue;
       found.durable.queue.waiting.push(number, at, placeOf(offset, qos, isShared), size);
+      if (view.message.expiresAtMs !== 0) found.hasExpiry = true;
       if (view.retain) this.#noteQueuedTopic(found.feeds, at);
       found.isUnsorted ||= number < found.lastNumber;
       found.lastNumber = Math.max(found.lastNumber, number);

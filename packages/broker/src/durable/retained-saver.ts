@@ -25,6 +25,8 @@ export class RetainedSaver {
     this.#writer = new EntryWriter();
     this.#savedUpTo = 0;
     this.#unsaved = new Map();
+    // A record that a full disk keeps is removed after the next start.
+    retained.onExpired = topic => void this.write(topic, null, true).catch(() => {});
   }
 
   /** Saves the retained message of the entry at position `at`, then releases the entry. */

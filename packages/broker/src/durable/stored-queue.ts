@@ -144,7 +144,18 @@ export class StoredQueue implements SessionQueue {
     const { outlet } = this.#session;
     if (this.waiting.length === 0 && outlet !== null && this.#canSend(outlet, number)) {
       this.#send(outlet, entry, at, place);
-    } else this.waiting.push(number, at, place, size);
+      return;
+    }
+    this.waiting.push(number, at, place, size);
+    if (entry.message.expiresAtMs !== 0) this.#session.expectExpiry(entry.message.expiresAtMs);
+  }
+
+  async oldest(): Promise<Message | undefined> {
+    if (this.waiting.length === 0) return undefined;
+    const entry = new EntryView();
+    entry.read(await this.#log.read(this.waiting.at));
+    entry.readMessage();
+    return entry.message;
   }
 
   dropOldest(): boolean {

@@ -4,7 +4,7 @@
  *
  *     mark     doneUpTo u48, sentUpTo u48, droppedUpTo u48, inboundAt u48,
  *              count u16, done {from u32, to u32}, count u16, received u32, count u16, inbound u16,
- *              [hopUpTo u48]
+ *              [hopUpTo u48, [count u16, leads {first u48, leadMs f64}]]
  *
  * - All deliveries up to `doneUpTo` are done.
  * - From there to `sentUpTo`, the ranges in `done` are done.
@@ -14,6 +14,8 @@
  *   `inboundAt`.
  * - In the record of another home, `hopUpTo` is the number of the last message from that home, up
  *   to log position `inboundAt`.
+ * - In the record of a stream or work queue, `leads` turns the times of its messages into steady
+ *   time. Versions that do not know them ignore them.
  *
  * Numbers in `done` and `received` are relative to `doneUpTo`.
  */
@@ -26,6 +28,9 @@ import {
   writeUint48,
 } from './numbers.ts';
 
+/** From the message numbered `first` on, steady time was `leadMs` ahead of the calendar. */
+export type ClockLead = readonly [first: number, leadMs: number];
+
 /** A session's delivery progress. */
 export interface OutboundProgress {
   readonly doneUpTo: number;
@@ -34,6 +39,7 @@ export interface OutboundProgress {
   /** The first and last number of each range of finished deliveries. */
   readonly done: readonly (readonly [number, number])[];
   readonly received: readonly number[];
+  readonly leads?: readonly ClockLead[] | undefined;
 }
 
 export interface ProgressMark extends OutboundProgress {
@@ -69,7 +75,14 @@ export function writeProgress(into: Uint8Array, mark: ProgressMark): number {
   for (const number of received) at = writeUint32(into, at, number - doneUpTo);
   at = writeUint16(into, at, inbound.length);
   for (const packetId of inbound) at = writeUint16(into, at, packetId);
-  return mark.hopUpTo ? writeUint48(into, at, mark.hopUpTo) : at;
+  if (mark.leads === undefined) return mark.hopUpTo ? writeUint48(into, at, mark.hopUpTo) : at;
+  at = writeUint16(into, writeUint48(into, at, 0), mark.leads.length);
+  for (const [first, leadMs] of mark.leads) {
+    at = writeUint48(into, at, first);
+    new DataView(into.buffer, into.byteOffset).setFloat64(at, leadMs, true);
+    at += 8;
+  }
+  return at;
 }
 
 export function readProgress(bytes: Uint8Array): ProgressMark {
@@ -85,6 +98,10 @@ export function readProgress(bytes: Uint8Array): ProgressMark {
   });
   const [received, receivedEnd] = list(doneEnd, 4, at => doneUpTo + readUint32(bytes, at));
   const [inbound, end] = list(receivedEnd, 2, at => readUint16(bytes, at));
+  const leadAt = (at: number): ClockLead => [
+    readUint48(bytes, at),
+    new DataView(bytes.buffer, bytes.byteOffset).getFloat64(at + 6, true),
+  ];
   return {
     doneUpTo,
     sentUpTo: readUint48(bytes, 6),
@@ -94,6 +111,7 @@ export function readProgress(bytes: Uint8Array): ProgressMark {
     received,
     inbound,
     ...(end < bytes.length && { hopUpTo: readUint48(bytes, end) }),
+    ...(end + 6 < bytes.length && { leads: list(end + 6, 14, leadAt)[0] }),
   };
 }
 

@@ -10,6 +10,7 @@ import type { SessionTable } from '../session/session-table.ts';
 import type { PendingWill } from '../session/will.ts';
 import type { Limits } from '../settings/limits.ts';
 import type { StreamsHome } from '../streams/streams-home.ts';
+import type { SteadyClock } from '../time/steady-clock.ts';
 import type { TimerWheel } from '../time/timer-wheel.ts';
 import type { ConnectionTable } from './connection-table.ts';
 
@@ -17,12 +18,16 @@ import type { ConnectionTable } from './connection-table.ts';
 export type BrokerPhase = 'starting' | 'running' | 'closing';
 
 interface LifecycleContext {
+  readonly clock: SteadyClock;
   readonly limits: Limits;
   readonly wheel: TimerWheel;
   readonly sessions: SessionTable;
   readonly hookRunner: HookRunner;
   readonly durability: Durability | null;
 }
+
+/** A stop waits at least this long for the positions of streams, even without a grace period. */
+const flushMsMin = 1000;
 
 export class Lifecycle {
   readonly #context: LifecycleContext;
@@ -105,12 +110,21 @@ export class Lifecycle {
     const { wheel, hookRunner, durability, limits } = this.#context;
     this.#streams.pause();
     await this.#connections.close(options);
-    if (this.#streams.isInUse) await this.#streams.flush();
+    if (this.#streams.isInUse) await this.#flushStreams();
     this.#streams.stop();
     if (this.#home !== undefined) await this.#home.close();
     wheel.stop();
     hookRunner.stop();
     this.#readers.close();
     await durability?.stop(limits.closeGraceMs);
+  }
+
+  /** Waits for the readers' positions and the workers' answers, but not for ever on a full disk. */
+  async #flushStreams(): Promise<void> {
+    const { clock, limits } = this.#context;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const timer = clock.after(Math.max(flushMsMin, limits.closeGraceMs), resolve);
+    await Promise.race([promise, this.#streams.flush()]);
+    timer.cancel();
   }
 }

@@ -49,8 +49,8 @@ export function splitDelay(topic: string, maxSeconds = 0): [seconds: number, top
 
 export class DelayedMessages {
   readonly #context: DelayContext;
-  /** The seconds of wall time in which a message is due. */
-  readonly #seconds = new Set<number>();
+  /** For each second that is named in a waiting message's topic, the second at which it is due. */
+  readonly #seconds = new Map<number, number>();
   #lastId = 0;
   #timer: Timer | null = null;
   #isStopped = false;
@@ -74,7 +74,12 @@ export class DelayedMessages {
   /** Schedules the message that is or will be retained on `topic`, if it is a delayed one. */
   expect(topic: string): void {
     if (!topic.startsWith(delayedPrefix) || !this.#context.router.isPrivate(topic)) return;
-    this.#seconds.add(Number(topic.split('/')[1]));
+    const [second, id] = topic.split('/').slice(1).map(Number);
+    // A message from another home or an import counts in another steady time if a calendar has
+    // jumped. It waits no longer than its whole delay, which follows from the time in its ID.
+    const delaySeconds = Math.max(0, second - Math.floor(id / 1e6));
+    const latest = Math.ceil(this.#context.clock.wallMs() / 1000) + delaySeconds;
+    if (!this.#seconds.has(second)) this.#seconds.set(second, latest < second ? latest : second);
     this.#schedule();
   }
 
@@ -94,7 +99,7 @@ export class DelayedMessages {
       this.#lastId = Math.max(this.#lastId + 1, Math.floor(nowMs) * 1000);
       return `${delayedPrefix}${second}/${`${this.#lastId}`.padStart(16, '0')}`;
     };
-    this.#seconds.add(second);
+    this.#seconds.set(second, second);
     this.#schedule();
     return encodeMessage(
       {
@@ -125,7 +130,8 @@ export class DelayedMessages {
   async #publishDue(): Promise<void> {
     const { retained, clock, hookRunner } = this.#context;
     const now = clock.wallMs() / 1000;
-    for (const second of [...this.#seconds].filter(due => due <= now).sort((a, b) => a - b)) {
+    const due = [...this.#seconds].filter(([, at]) => at <= now).map(([second]) => second);
+    for (const second of due.sort((a, b) => a - b)) {
       const found = Array.from(retained.match(`${delayedPrefix}${second}/+`, clock), message =>
         isMarked(message) ? message.topic : [],
       );

@@ -1,5 +1,6 @@
 /** The older messages of a reader that has fallen behind. They wait in a stream of their own. */
 import type { AcceptLog, Stream, StreamChunk } from '@godwit/storage';
+import { settleMarks } from '../durable/settle-marks.ts';
 import { decodeChunk, encodeChunk } from './batch-format.ts';
 import type { ChunkCache } from './chunk-cache.ts';
 import type { ReadBatch } from './reader.ts';
@@ -72,6 +73,7 @@ export class Backlog {
   release(number: number): void {
     const chunks = this.#chunks;
     const before = chunks.length;
+    const newest = this.lastNumber;
     while (chunks.length > 0 && lastNumberOf(chunks[0]) <= number) {
       const chunk = chunks.shift()!;
       this.#chunkMessages -= chunk.count;
@@ -80,9 +82,12 @@ export class Backlog {
     }
     this.#released = chunks.length === 0 ? 0 : Math.max(0, number + 1 - chunks[0].first);
     if (chunks.length === before) return;
-    // Files go only when the mark is durable; otherwise a crash could make numbers start again
-    // lower. The engine itself reports a failure of the disk.
-    this.#log.settle(() => void this.#stream.trim(number).catch(() => {}));
+    // The engine itself reports a failure of the disk.
+    const trim = (upTo: number): void => void this.#stream.trim(upTo).catch(() => {});
+    // The newest chunk goes only when the mark is durable; otherwise a crash could make numbers
+    // start again lower. The others go at once, because a full disk may have no room for the mark.
+    trim(Math.min(number, newest - 1));
+    if (number >= newest) settleMarks(this.#log, () => trim(number));
   }
 }
 

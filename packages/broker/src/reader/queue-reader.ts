@@ -3,7 +3,6 @@
  * do, they move to the reader's backlog, so a reader that is far behind takes little memory and no
  * room from sessions. Messages in the backlog are always older than those in the accept log.
  */
-import type { Clock } from '@godwit/runtime';
 import type { Stream } from '@godwit/storage';
 import type { Durability } from '../durable/durability.ts';
 import type { DurableSession } from '../durable/durable-session.ts';
@@ -13,9 +12,11 @@ import type { OutboundProgress } from '../format/progress-mark.ts';
 import { encodeMessage, type MessageInit } from '../message/encode-message.ts';
 import type { Message } from '../message/message.ts';
 import type { Receiver } from '../routing/receiver.ts';
+import type { SteadyClock } from '../time/steady-clock.ts';
 import { Backlog } from './backlog.ts';
 import { rowBytes } from './batch-format.ts';
 import type { ChunkCache } from './chunk-cache.ts';
+import { ClockLeads } from './clock-leads.ts';
 import { HeldEntries } from './held-entries.ts';
 import type { ReadBatch, Reader, ReaderBounds, ReaderStats } from './reader.ts';
 
@@ -31,7 +32,7 @@ export interface ReaderShare {
 
 export interface QueueReaderParts {
   readonly clientId: string;
-  readonly clock: Clock;
+  readonly clock: SteadyClock;
   readonly durability: Durability;
   readonly durable: DurableSession;
   readonly stream: Stream;
@@ -60,6 +61,9 @@ export class QueueReader implements Reader, Receiver, SessionReader {
   owner: ReaderOwner | null = null;
   /** The filters that bring new messages. */
   filters: readonly string[] = [];
+  readonly leads: ClockLeads;
+  /** The time of the last offered message. The clock's lead is read only when this changes. */
+  #offeredAtMs = 0;
   readonly #parts: QueueReaderParts;
   readonly #held: HeldEntries;
   readonly #backlog: Backlog;
@@ -86,7 +90,10 @@ export class QueueReader implements Reader, Receiver, SessionReader {
     this.#parts = parts;
     this.#held = new HeldEntries(durability.engine.accepts);
     this.#backlog = new Backlog(stream, durability.engine.accepts, parts.cache);
-    this.#doneUpTo = durable.restoredUpTo;
+    // Files of the backlog may have been deleted before the mark said so.
+    const deletedUpTo = this.#backlog.length > 0 ? this.#backlog.firstNumber - 1 : 0;
+    this.#doneUpTo = Math.max(durable.restoredUpTo, deletedUpTo);
+    this.leads = new ClockLeads(durable.restoredLeads ?? [[1, parts.clock.leadMs()]]);
     this.#lastNumber = Math.max(queue.nextNumber - 1, this.#backlog.lastNumber);
     queue.nextNumber = this.#lastNumber + 1;
     queue.waiting.forEach((number, at, _, size) => {
@@ -147,6 +154,12 @@ export class QueueReader implements Reader, Receiver, SessionReader {
   /** Reads messages numbered above `after` without consuming them. Null if there is none. */
   peek(after: number, messagesMax: number, bytesMax: number): Promise<ReadBatch> | null {
     return this.#load(Math.max(after, this.#doneUpTo), messagesMax, bytesMax);
+  }
+
+  /** Changes the bounds. A reader that drops its oldest messages does so at once. */
+  setBounds(bounds: ReaderBounds): void {
+    this.bounds = bounds;
+    if (bounds.whenFull === 'drop-oldest') this.#dropOverflow();
   }
 
   /** Has the reader's mark written again. */
@@ -243,7 +256,8 @@ export class QueueReader implements Reader, Receiver, SessionReader {
     return false;
   }
 
-  offered(size: number): void {
+  offered(size: number, timeMs: number): void {
+    if (timeMs !== this.#offeredAtMs && this.owner !== null) this.#noteLead(timeMs);
     this.#unsyncedMessages += 1;
     this.#unsyncedBytes += size + rowBytes;
   }
@@ -261,7 +275,8 @@ export class QueueReader implements Reader, Receiver, SessionReader {
   progress(): OutboundProgress {
     const doneUpTo = this.#doneUpTo;
     const done = this.owner?.finished?.() ?? [];
-    return { doneUpTo, sentUpTo: doneUpTo, droppedUpTo: doneUpTo, done, received: [] };
+    const leads = this.owner === null ? this.#parts.durable.restoredLeads : this.leads.all;
+    return { doneUpTo, sentUpTo: doneUpTo, droppedUpTo: doneUpTo, done, received: [], leads };
   }
 
   /** Starts to move messages to the backlog if the reader is over its share or the log is full. */
@@ -282,6 +297,15 @@ export class QueueReader implements Reader, Receiver, SessionReader {
         this.spillIfNeeded();
         this.#resumePublishers();
       });
+  }
+
+  /** The mark is written together with the message, so no crash can part them. */
+  #noteLead(timeMs: number): void {
+    const { clock, durable } = this.#parts;
+    const isFirst = this.#offeredAtMs === 0;
+    const number = durable.queue.nextNumber - 1;
+    this.#offeredAtMs = timeMs;
+    if (this.leads.note(number, clock.leadMs(), this.#doneUpTo) || isFirst) this.progressed();
   }
 
   async #spillUpTo(number: number): Promise<void> {

@@ -102,7 +102,7 @@ export class ReaderTable implements Readers {
     const { filters, bytesMax = 1024 * mib, whenFull = 'drop-oldest' } = options;
     return await this.#inTurn(async () => {
       const row = this.#rows.get(`${kind}/${name}`) ?? (await this.#create(kind, name));
-      row.reader.bounds = { bytesMax, whenFull };
+      row.reader.setBounds({ bytesMax, whenFull });
       this.#subscribe(row, filters);
       return row.reader;
     });

@@ -24,6 +24,8 @@ const largeBytes = sharedPayloadBytes;
 const blockBytes = 1024;
 /** Upper bound on pooled passing messages. */
 const passingMax = 16;
+/** A walk returns to its caller after it has removed this many expired messages. */
+const removedAtOnce = 256;
 const textBytes = 256;
 const encoder = new TextEncoder();
 
@@ -40,6 +42,10 @@ export interface RetainedBelow {
 export class Retained {
   /** Gets the topic of each message that is put or removed by a publisher. */
   onPut: ((topic: string) => void) | null = null;
+  /** Gets the topic of each message that is removed because it has expired. */
+  onExpired: ((topic: string) => void) | null = null;
+  /** Gets the deadline of each message that is put with an expiry. */
+  onExpiring: ((expiresAtMs: number) => void) | null = null;
   /** Stored messages are loaded above the limits too, because {@link force} may have put them. */
   restoresAll = false;
   readonly #nodes: TopicNodes;
@@ -151,6 +157,7 @@ export class Retained {
       if (before === small) nodes.table.strip(node);
     }
     nodes.hold(node, size < largeBytes ? small : large);
+    if (message.expiresAtMs !== 0) this.onExpiring?.(message.expiresAtMs);
     return true;
   }
 
@@ -214,10 +221,14 @@ export class Retained {
         if (message !== undefined) yield message;
         return;
       }
-      for (;;) {
+      for (let removed = 0; ; ) {
         if (walk.advance()) {
           const message = this.#currentAt(walk.node, passing, clock);
           if (message !== undefined) yield message;
+          else {
+            removed += 1;
+            if (removed % removedAtOnce === 0) yield null;
+          }
         } else if (walk.node === root) return;
         else yield null;
       }
@@ -282,6 +293,7 @@ export class Retained {
     if (!message?.isExpired(clock.wallMs())) return message;
     this.#remove(node);
     this.#metrics.messagesDroppedExpired += 1;
+    this.onExpired?.(message.topic);
     return undefined;
   }
 

@@ -76,7 +76,12 @@ export class MemoryQueue implements SessionQueue {
     if (!makeRoom(session, message.size)) return Outcome.queueFull;
     this.#waiting ??= new DeliveryQueue(context.queued);
     this.#waiting.push(new Delivery(message, qos, retain, identifiers, groupFilter));
+    if (message.expiresAtMs !== 0) session.expectExpiry(message.expiresAtMs);
     return Outcome.accepted;
+  }
+
+  async oldest(): Promise<Message | undefined> {
+    return this.#waiting?.peek()?.message;
   }
 
   dropOldest(): boolean {

@@ -1,6 +1,6 @@
 /** The way from a session to its client. A session never sees sockets or encoded packets. */
 
-import type { AcknowledgementPacket } from '@godwit/protocol';
+import type { AcknowledgementPacket, QoS } from '@godwit/protocol';
 import type { Message } from '../message/message.ts';
 import type { PublishRun } from '../message/publish-run.ts';
 import type { RefusedClient } from '../refusals/refusal-log.ts';
@@ -13,6 +13,8 @@ export interface Outlet {
   readonly peerPacketBytesMax?: number;
   /** Too much is unsent. The outlet calls `Session.pump` when it has room again. */
   readonly isFull: boolean;
+  /** Asks whether the client would be granted a subscription. A hook that fails counts as no. */
+  maySubscribe?(filter: string, qos: QoS): Promise<boolean>;
   /**
    * Sends one message.
    * @param header the first byte of the PUBLISH, from `publishHeader`

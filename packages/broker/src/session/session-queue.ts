@@ -11,12 +11,14 @@ import type { QueueAlarm } from '../hooks/queue-alarm.ts';
 import type { Message } from '../message/message.ts';
 import type { Metrics } from '../metrics/metrics.ts';
 import type { RefusalCause } from '../refusals/causes.ts';
+import type { OtherHomes } from '../routing/other-homes.ts';
 import type { QueueGate } from '../routing/queue-gate.ts';
 import type { SharedReceiver } from '../routing/receiver.ts';
 import type { Router } from '../routing/router.ts';
 import type { OwnLimits } from '../settings/client-limits.ts';
 import type { Limits } from '../settings/limits.ts';
 import type { QueueFullPolicy } from '../settings/queue-full-policy.ts';
+import type { TimerWheel } from '../time/timer-wheel.ts';
 import type { Delivery, QueueTotal, StoredDelivery } from './delivery.ts';
 import type { Outcome } from './outcome.ts';
 import type { Outlet } from './outlet.ts';
@@ -28,6 +30,8 @@ export interface QueueContext {
   readonly router: Router;
   readonly queued: QueueTotal;
   readonly queueGate: QueueGate;
+  readonly wheel: TimerWheel;
+  readonly homes: OtherHomes | null;
   readonly queueFullPolicy: QueueFullPolicy;
   readonly hooks: AsyncHooks;
   readonly hookRunner: HookRunner;
@@ -48,6 +52,8 @@ export interface QueueOwner extends SharedReceiver {
   recordDrop(cause: RefusalCause, topic: string): void;
   dropped(message: Message, outcome: Outcome): void;
   mayReceive(message: Message): boolean;
+  /** A queued message expires at this steady time. */
+  expectExpiry(expiresAtMs: number): void;
   advance(): void;
 }
 
@@ -74,6 +80,8 @@ export interface SessionQueue {
     identifiers: Uint8Array | null,
     groupFilter: string | null,
   ): Outcome;
+  /** The oldest queued message; undefined if there is none that {@link dropOldest} could drop. */
+  oldest(): Promise<Message | undefined>;
   /** Drops the oldest queued message. @returns false if there is none to drop */
   dropOldest(): boolean;
   /** Sends queued messages while the client has room. */

@@ -19,6 +19,7 @@ import type { Departure } from './departure.ts';
 import { MemoryQueue } from './memory-queue.ts';
 import { countDrop, dropCauses, Outcome } from './outcome.ts';
 import type { Outlet } from './outlet.ts';
+import { QueueExpiry } from './queue-expiry.ts';
 import { RetainedFeed } from './retained-feed.ts';
 import type { SessionContext } from './session-context.ts';
 import type { SessionFeeds } from './session-feeds.ts';
@@ -77,6 +78,8 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   #holds: number;
   /** With `queueQos0`: the client has not yet received all that was queued while it was offline. */
   #isCatchingUp: boolean;
+  /** Null until a message with an expiry has had to wait in the queue. */
+  #expiry: QueueExpiry | null;
   /** Null unless a will has had to wait in the queue. */
   #wills: WillBacklog | null;
   /** The last alarm since the queue was empty. */
@@ -106,6 +109,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.#retained = null;
     this.#holds = 0;
     this.#isCatchingUp = false;
+    this.#expiry = null;
     this.#wills = null;
     this.queueAlarm = null;
   }
@@ -268,6 +272,11 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     return true;
   }
 
+  expectExpiry(expiresAtMs: number): void {
+    this.#expiry ??= new QueueExpiry(this);
+    this.#expiry.expect(expiresAtMs);
+  }
+
   hasRoomFor(size: number): boolean {
     return this.queue.hasRoomFor(size);
   }
@@ -427,6 +436,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   clear(): Delivery[] {
     const shared = this.queue instanceof MemoryQueue ? this.queue.clear() : [];
     this.#retained?.clear();
+    this.#expiry?.cancel();
     this.feeds?.clear();
     this.subscriptions.clear();
     this.#outbound = null;

@@ -6,6 +6,9 @@ import { FilterTree, parseTopicFilter } from '@godwit/protocol';
 import { isFeedTopic } from '../routing/reserved-topic.ts';
 import type { SubscriptionSet } from './subscription-set.ts';
 
+/** Stands for every topic. Unlike `#`, it includes those that begin with `$`. */
+const wholeFeed = '$feed/#';
+
 export class Withdrawn {
   /** The revoked filters, except those that the session has subscribed to again. */
   readonly filters: Set<string>;
@@ -53,7 +56,7 @@ export class Withdrawn {
 
 /** The topics that a subscription to a stream or work queue can bring, as far as its filter tells. */
 function fedTopics(filter: string): string {
-  return filter.split('/').slice(2).join('/') || '#';
+  return filter.split('/').slice(2).join('/') || wholeFeed;
 }
 
 function keep(tree: FilterTree<string>, filter: string): void {
@@ -69,5 +72,5 @@ function put(tree: FilterTree<string>, filter: string): void {
 function isMatched(tree: FilterTree<string>, topic: string): boolean {
   const found: string[] = [];
   tree.match(topic, found);
-  return found.length > 0;
+  return found.length > 0 || tree.get(wholeFeed) !== undefined;
 }

@@ -13,7 +13,7 @@ import { PageSource } from './page-source.ts';
 import { QueueFeed, type QueueFeedHost } from './queue-feed.ts';
 import { parseStart, type Start } from './start.ts';
 import type { Position, StorePort } from './store-port.ts';
-import { StreamFeed, type StreamFeedHost, type StreamState } from './stream-feed.ts';
+import { StreamFeed, type StreamFeedHost, type StreamState, wholeStream } from './stream-feed.ts';
 import type { StreamDefinitions } from './stream-options.ts';
 import { WorkerLink } from './worker-link.ts';
 
@@ -44,6 +44,7 @@ export class Feeds implements FeedSource<Session>, StreamFeedHost, QueueFeedHost
   definitions: StreamDefinitions = {};
   /** A stream or a work queue is defined. */
   isInUse = false;
+  isChanging = false;
   readonly pages: PageSource;
   readonly link: WorkerLink;
   readonly reading: Set<StreamFeed> = new Set();
@@ -60,6 +61,10 @@ export class Feeds implements FeedSource<Session>, StreamFeedHost, QueueFeedHost
     this.#port = port;
     this.pages = new PageSource(port, pause);
     this.link = new WorkerLink(port, context.random, pause);
+  }
+
+  streamFilterOf(stream: string): string | undefined {
+    return this.definitions.streams?.find(({ name }) => name === stream)?.filter;
   }
 
   filterOf(queue: string): string | undefined {
@@ -154,10 +159,9 @@ export class Feeds implements FeedSource<Session>, StreamFeedHost, QueueFeedHost
 
   #streamRequest(wanted: FeedFilter, mountPoint: string, start: string | undefined): FeedRequest {
     const { name, filter } = wanted;
-    const own = this.definitions.streams?.find(one => one.name === name)?.filter;
+    const own = this.streamFilterOf(name);
     const place = parseStart(start ?? 'latest', this.#context.clock.calendarMs());
-    const whole = own?.startsWith(mountPoint) ? own : `${mountPoint}#`;
-    const topics = wanted.topics ?? whole;
+    const topics = wanted.topics ?? wholeStream(own ?? '#', mountPoint);
     const isValid = own !== undefined && place !== null && parseTopicFilter(topics)?.share === null;
     if (!isValid) {
       // The log shows the refused filter, so it keeps a bad start.
@@ -170,7 +174,8 @@ export class Feeds implements FeedSource<Session>, StreamFeedHost, QueueFeedHost
       filter,
       permissionFilters: [`$stream/${name}`, topics],
       prepare: async () => {
-        state = { topics, start, ...(await this.#positionOf(name, place)) };
+        const follows = wanted.topics === undefined && { mountPoint };
+        state = { topics, start, ...follows, ...(await this.#positionOf(name, place)) };
         return true;
       },
       open: subscription => {

@@ -1,8 +1,9 @@
 /**
  * One stream on the home that keeps it. Its reader has the messages, and only retention releases
- * them. Their times never fall, so a time is found by binary search.
+ * them. Their times fall only where the calendar has jumped, so a time is found by binary search.
  */
 import type { QueueReader, ReaderOwner } from '../reader/queue-reader.ts';
+import { jumpMinMs } from '../time/steady-clock.ts';
 import { OldestTime } from './oldest-time.ts';
 import type { Page, Position } from './store-port.ts';
 import type { StreamOptions } from './stream-options.ts';
@@ -40,13 +41,13 @@ export class KeptStream implements ReaderOwner {
   /** Reads the times of the messages that an earlier run left. */
   async restore(): Promise<void> {
     const newestMs = await this.timeOf(this.reader.lastNumber);
-    this.#newestMs = Math.max(this.#newestMs, newestMs ?? 0);
+    this.#newestMs ||= newestMs ?? 0;
     await this.#oldest.refresh();
   }
 
-  /** Times hold still while the clock is behind the newest message. */
+  /** Times hold still while the clock is slightly behind the newest message, but follow a jump. */
   arrived(timeMs: number): number {
-    if (timeMs > this.#newestMs) this.#newestMs = timeMs;
+    if (timeMs > this.#newestMs || timeMs < this.#newestMs - jumpMinMs) this.#newestMs = timeMs;
     this.arrivals.wake();
     return this.#newestMs;
   }
@@ -60,19 +61,43 @@ export class KeptStream implements ReaderOwner {
     return (await this.reader.peek(offset - 1, 1, 0))?.timesMs[0] ?? null;
   }
 
-  /**
-   * The offset of the first message at or after a time; the next offset if there is none.
-   * @param isNearOldest the message is probably among the oldest, so the search widens from there
-   */
-  async seek(timeMs: number, isNearOldest = false): Promise<number> {
-    let [low, high] = [this.reader.doneUpTo + 1, this.reader.lastNumber + 1];
-    if (timeMs > this.#newestMs) return high;
-    for (let reach = isNearOldest ? 1 : high; low < high; reach *= 2) {
-      const middle = low + Math.min(reach - 1, Math.floor((high - low) / 2));
-      if (((await this.timeOf(middle)) ?? timeMs) < timeMs) low = middle + 1;
-      else high = middle;
+  /** The offset of the first message at or after a time; the next offset if there is none. */
+  async seek(timeMs: number): Promise<number> {
+    const { doneUpTo, lastNumber, leads } = this.reader;
+    const ranges = leads.ranges(doneUpTo + 1, lastNumber);
+    /** The range that begins soonest after the time, for a time that no range has. */
+    let next = { first: doneUpTo + 1, firstMs: Number.POSITIVE_INFINITY };
+    let isBeforeOldest = false;
+    if (ranges.length <= 1 && timeMs > this.#newestMs) return lastNumber + 1;
+    for (const [first, last] of ranges) {
+      const firstMs = (await this.timeOf(first)) ?? timeMs;
+      if (firstMs > timeMs) {
+        isBeforeOldest ||= first === doneUpTo + 1;
+        if (firstMs < next.firstMs) next = { first, firstMs };
+      } else if (timeMs <= ((await this.timeOf(last)) ?? timeMs)) {
+        return await this.#search(first, last + 1, last - first + 1, foundMs => foundMs < timeMs);
+      }
     }
-    return low;
+    if (timeMs > this.#newestMs) return lastNumber + 1;
+    return isBeforeOldest ? doneUpTo + 1 : next.first;
+  }
+
+  /**
+   * The first offset from `low` on whose message is not too early, or else `high`.
+   * @param reach the width of the first step, which doubles
+   */
+  async #search(
+    low: number,
+    high: number,
+    reach: number,
+    isEarly: (timeMs: number, offset: number) => boolean,
+  ): Promise<number> {
+    if (low >= high) return low;
+    const middle = low + Math.min(reach - 1, Math.floor((high - low) / 2));
+    const timeMs = await this.timeOf(middle);
+    return timeMs !== null && isEarly(timeMs, middle)
+      ? this.#search(middle + 1, high, 2 * reach, isEarly)
+      : this.#search(low, middle, 2 * reach, isEarly);
   }
 
   /** The messages after a position. Waits once for an arrival, and is null if there are still none. */
@@ -84,14 +109,17 @@ export class KeptStream implements ReaderOwner {
     return await this.#page(position);
   }
 
-  /** Deletes the messages that are older than `keepSeconds`. */
+  /** Deletes the messages that are older than `keepSeconds`. @param nowMs in steady time */
   async retain(nowMs: number): Promise<void> {
     await this.#oldest.refresh();
     const keepSeconds = this.options?.keepSeconds;
-    if (keepSeconds === undefined) return;
-    const fromMs = nowMs - keepSeconds * 1000;
-    if ((this.#oldest.timeMs ?? fromMs) >= fromMs) return;
-    this.reader.done((await this.seek(fromMs, true)) - 1);
+    const { timeMs: oldestMs } = this.#oldest;
+    if (keepSeconds === undefined || oldestMs === null) return;
+    const { doneUpTo, lastNumber, leads } = this.reader;
+    const isOld = (timeMs: number, offset: number): boolean =>
+      timeMs + leads.of(offset) < nowMs - keepSeconds * 1000;
+    if (!isOld(oldestMs, doneUpTo + 1)) return;
+    this.reader.done((await this.#search(doneUpTo + 1, lastNumber + 1, 1, isOld)) - 1);
     await this.#oldest.refresh();
   }
 
@@ -120,13 +148,15 @@ export class KeptStream implements ReaderOwner {
   async #page({ streamId, after, fromMs }: Position): Promise<Page | null> {
     const isKnown = streamId === 0 || streamId === this.#id;
     const isExact = isKnown && fromMs === 0;
-    if (isKnown && fromMs > this.#newestMs) return null;
+    const { lastNumber } = this.reader;
     // A reader of an earlier stream of this name begins with the oldest message.
-    const passed = isExact ? after : (await this.seek(isKnown ? fromMs : 0, fromMs <= 1)) - 1;
+    const passed = isExact ? after : (await this.seek(isKnown ? fromMs : 0)) - 1;
+    if (!isExact && passed >= lastNumber) return null;
     const batch = await this.reader.peek(passed, pageMessagesMax, pageBytesMax);
     if (batch === null) return null;
     const { bytes, ends, timesMs, numbers } = batch;
     const skipped = isExact ? numbers[0] - 1 - after : 0;
-    return { streamId: this.#id, first: numbers[0], skipped, bytes, ends, timesMs };
+    const filter = this.options?.filter;
+    return { streamId: this.#id, filter, first: numbers[0], skipped, bytes, ends, timesMs };
   }
 }

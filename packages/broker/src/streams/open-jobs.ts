@@ -15,7 +15,7 @@ const readBytesMax = 256 * 1024;
 export interface Job<Worker = unknown> {
   readonly number: number;
   readonly arrivedAtMs: number;
-  /** In calendar time; 0 if the job never expires. */
+  /** In steady time; 0 if the job never expires. */
   readonly expiresAtMs: number;
   /** Null once the job was sent; a retry reads it again. */
   packet: Uint8Array | null;
@@ -56,6 +56,11 @@ export class OpenJobs<Worker> {
     return this.#readUpTo < Math.min(lastNumber, doneUpTo + spanMax);
   }
 
+  /** Later jobs wait, because the oldest unfinished job is too far behind them. */
+  get isBlocked(): boolean {
+    return !this.hasMore && this.#readUpTo < this.#reader.lastNumber;
+  }
+
   get(number: number): Job<Worker> | undefined {
     return this.#jobs.get(number);
   }
@@ -76,7 +81,10 @@ export class OpenJobs<Worker> {
         const isFinished = this.#ahead.some(([from, to]) => number >= from && number <= to);
         if (number <= this.#readUpTo || isFinished) continue;
         const seconds = expirySecondsOf(viewAt(batch, i));
-        jobs.push(newJob(number, batch.timesMs[i], seconds, packetAt(batch, i)));
+        const arrivedAtMs = batch.timesMs[i];
+        const expiresAtMs =
+          seconds === null ? 0 : arrivedAtMs + reader.leads.of(number) + seconds * 1000;
+        jobs.push(newJob(number, arrivedAtMs, expiresAtMs, packetAt(batch, i)));
       }
       for (const job of jobs) this.#jobs.set(job.number, job);
       this.#passTo(batch.numbers.at(-1)!);
@@ -139,10 +147,9 @@ export class OpenJobs<Worker> {
 function newJob<Worker>(
   number: number,
   arrivedAtMs: number,
-  expirySeconds: number | null,
+  expiresAtMs: number,
   packet: Uint8Array,
 ): Job<Worker> {
-  const expiresAtMs = expirySeconds === null ? 0 : arrivedAtMs + expirySeconds * 1000;
   return {
     number,
     arrivedAtMs,

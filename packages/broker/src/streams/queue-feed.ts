@@ -1,5 +1,5 @@
 /** One subscription to a work queue. It sends the worker its jobs, and the stream store their results. */
-import { PacketType, publishFrameSize, reasonCodeName } from '@godwit/protocol';
+import { PacketType, publishFrameSize, reasonCodeName, topicMatchesFilter } from '@godwit/protocol';
 import type { Message } from '../message/message.ts';
 import type { Subscription } from '../routing/subscription.ts';
 import { Outcome } from '../session/outcome.ts';
@@ -11,8 +11,16 @@ import type { LinkedWorker, WorkerLink } from './worker-link.ts';
 
 const tooLarge = { failure: "the job exceeds the worker's Maximum Packet Size" };
 
+/** Whether the worker may take one job; null until the hook has answered. */
+interface Question {
+  readonly offer: Offer;
+  answer: boolean | null;
+}
+
 export interface QueueFeedHost {
   readonly link: WorkerLink;
+  /** The definitions have changed, and the clients' permissions are not all checked yet. */
+  readonly isChanging: boolean;
   /** The filter of a queue; undefined if there is no such queue. */
   filterOf(queue: string): string | undefined;
 }
@@ -29,6 +37,7 @@ export class QueueFeed implements Feed, LinkedWorker {
   #unsent: Offer[] = [];
   /** Unanswered jobs. A stored session sends them again, so they outlast a connection. */
   readonly #sent = new Set<Attempt>();
+  #question: Question | null = null;
   #waitsForSuback = false;
   /** The subscription has ended. The worker gets no more jobs, but may answer those that it has. */
   #isClosed = false;
@@ -77,7 +86,7 @@ export class QueueFeed implements Feed, LinkedWorker {
   }
 
   advance(): void {
-    if (this.#waitsForSuback || this.#isClosed) return;
+    if (this.#waitsForSuback || this.#isClosed || this.#host.isChanging) return;
     const { link } = this.#host;
     if (this.#worker === 0) {
       this.#worker = link.add(this);
@@ -122,7 +131,9 @@ export class QueueFeed implements Feed, LinkedWorker {
     const { receiver: session, qos, identifiers } = subscription;
     const added = [['attempt', `${attempt.attempt}`] as const];
     const message = withProperties(viewOf(packet), added, expirySeconds);
-    let outcome = this.#obstacle(message);
+    const mayTake = this.#mayTake(offer, message.topic);
+    if (mayTake === null) return false;
+    let outcome = mayTake ? this.#obstacle(message) : Outcome.unauthorized;
     if (outcome === Outcome.accepted) {
       const onAnswer = (code: number): void => this.#answer(attempt, resultOf(code));
       // The job counts as sent first, because sending can end the connection.
@@ -139,6 +150,25 @@ export class QueueFeed implements Feed, LinkedWorker {
       return false;
     } else if (qos === 0) this.#answer(attempt, 'done');
     return true;
+  }
+
+  /**
+   * The worker was authorized for the queue's present filter. A job from the time of another
+   * filter needs a permission of its own.
+   * @returns null while the answer is pending
+   */
+  #mayTake(offer: Offer, topic: string): boolean | null {
+    const filter = this.#host.filterOf(this.#queue);
+    if (filter !== undefined && topicMatchesFilter(topic, filter)) return true;
+    if (this.#question?.offer === offer) return this.#question.answer;
+    const { receiver: session, qos } = this.#subscription;
+    const question: Question = { offer, answer: null };
+    this.#question = question;
+    void session.outlet!.maySubscribe!(topic, qos).then(answer => {
+      question.answer = answer;
+      session.pump();
+    });
+    return null;
   }
 
   /** A stored session would find these out only later, and drop the job without a word. */

@@ -12,7 +12,7 @@ type Call = {
   [Name in keyof StorePort]: [Name, ...Parameters<StorePort[Name]>];
 }[keyof StorePort];
 
-type PageHead = Pick<Page, 'streamId' | 'first' | 'skipped'>;
+type PageHead = Pick<Page, 'streamId' | 'filter' | 'first' | 'skipped'>;
 
 /** The port of a home that does not run the stream store. */
 export function remoteStore(mesh: Mesh, home: string): StorePort {

@@ -17,6 +17,8 @@ export interface Position {
 /** Consecutive messages of a stream. */
 export interface Page extends Pick<ReadBatch, 'bytes' | 'ends' | 'timesMs'> {
   readonly streamId: number;
+  /** The stream's present filter. A home of an older version sends none. */
+  readonly filter?: string | undefined;
   /** The offset of the first message. */
   readonly first: number;
   /** Messages between the reader's position and `first` that retention has deleted. */

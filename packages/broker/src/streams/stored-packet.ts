@@ -41,6 +41,17 @@ export function messageAt(batch: ReadBatch, i: number): StoredMessage {
   return { offset, atMs, topic, payload, qos, retain, properties };
 }
 
+/** False if the packet certainly has no user property. */
+export function mayHaveUserProperties({
+  bytes,
+  propertiesStart,
+  propertiesEnd,
+}: PublishView): boolean {
+  for (let at = propertiesStart; at < propertiesEnd; at += 1)
+    if (bytes[at] === userPropertyId) return true;
+  return false;
+}
+
 /** The packet's Message Expiry Interval in seconds; null if it has none. */
 export function expirySecondsOf({ bytes, messageExpiryAt: at }: PublishView): number | null {
   return at < 0 ? null : new DataView(bytes.buffer, bytes.byteOffset).getUint32(at);

@@ -13,7 +13,7 @@ import type { Feed } from '../session/session-feeds.ts';
 import type { PageSource, SharedPage } from './page-source.ts';
 import { placeProperties } from './place-properties.ts';
 import type { Position } from './store-port.ts';
-import { matches, viewAt } from './stored-packet.ts';
+import { matches, mayHaveUserProperties, viewAt } from './stored-packet.ts';
 
 /** Messages that are sent before other clients get their turn. One that is left out counts 1/8. */
 const stepsAtOnce = 256;
@@ -25,6 +25,8 @@ const passing = new Message('passing');
 export interface StreamState extends Position {
   /** The filter of the messages, as it was authorized. */
   readonly topics: string;
+  /** Set if the subscription has no filter of its own, so that `topics` follows the stream's filter. */
+  readonly mountPoint?: string | undefined;
   /** The start that the client has named last. */
   readonly start?: string | undefined;
 }
@@ -33,8 +35,17 @@ export interface StreamFeedHost {
   readonly pages: PageSource;
   /** The feeds whose clients are connected. */
   readonly reading: Set<StreamFeed>;
+  /** The definitions have changed, and the clients' permissions are not all checked yet. */
+  readonly isChanging: boolean;
+  /** The filter of a stream; undefined if there is no such stream. */
+  streamFilterOf(name: string): string | undefined;
   /** Stores the position of a stored session's feed. */
   save(feed: StreamFeed): void;
+}
+
+/** The filter for all of a stream's messages that lie below a mount point. */
+export function wholeStream(filter: string, mountPoint: string): string {
+  return filter.startsWith(mountPoint) ? filter : `${mountPoint}#`;
 }
 
 export class StreamFeed implements Feed {
@@ -46,6 +57,8 @@ export class StreamFeed implements Feed {
   moves = 0;
   readonly #host: StreamFeedHost;
   #topics: Uint8Array;
+  /** The stream's filter from which `#topics` was derived. */
+  #filter: string | undefined;
   #streamId: number;
   #after: number;
   #fromMs: number;
@@ -76,7 +89,14 @@ export class StreamFeed implements Feed {
   }
 
   get permissionFilters(): readonly string[] {
-    return [`$stream/${this.name}`, this.stored.topics];
+    return [`$stream/${this.name}`, this.#wantedTopics];
+  }
+
+  /** The filter of the messages that the subscription stands for now. */
+  get #wantedTopics(): string {
+    const own = this.#host.streamFilterOf(this.name);
+    const { topics, mountPoint } = this.stored;
+    return own === undefined || mountPoint === undefined ? topics : wholeStream(own, mountPoint);
   }
 
   get state(): string {
@@ -96,13 +116,14 @@ export class StreamFeed implements Feed {
    * session only repeats it: most clients send their subscriptions again after each reconnect.
    */
   subscribed(wanted: StreamState): void {
-    const { start, topics } = wanted;
+    const { start, topics, mountPoint } = wanted;
     const isRepeated = this.#isInherited && start === this.stored.start;
     this.#isInherited = false;
     this.#waitsFor = 'suback';
     this.#topics = Buffer.from(topics);
+    this.#filter = undefined;
     if (start === undefined || isRepeated) {
-      this.stored = { ...this.stored, topics };
+      this.stored = { ...this.stored, topics, mountPoint };
       return;
     }
     this.stored = wanted;
@@ -122,9 +143,16 @@ export class StreamFeed implements Feed {
   advance(): void {
     const { receiver: session, qos } = this.subscription;
     this.#host.reading.add(this);
+    if (!this.#followFilter()) return;
     for (let steps = 0; this.#waitsFor === null && session.feeds!.takes(qos); ) {
       if (this.#page === null) {
         this.#fetchPage();
+        return;
+      }
+      // Another home may have applied a new filter before this one has.
+      const { filter = this.#filter } = this.#page.page;
+      if (filter !== this.#filter) {
+        this.#page = null;
         return;
       }
       const work = this.#step(this.#page, qos);
@@ -148,6 +176,21 @@ export class StreamFeed implements Feed {
     this.subscription.receiver.feeds!.forget(this);
   }
 
+  /** Takes over a changed filter of the stream. @returns false if that has to wait */
+  #followFilter(): boolean {
+    const own = this.#host.streamFilterOf(this.name);
+    if (own === this.#filter) return true;
+    if (this.#host.isChanging) return false;
+    // An older version has not stored whether the subscription follows the stream's filter.
+    const isWhole =
+      this.subscription.filter === `$stream/${this.name}` && this.stored.topics === own;
+    if (isWhole) this.stored = { mountPoint: '', ...this.stored };
+    this.#filter = own;
+    this.stored = { ...this.stored, topics: this.#wantedTopics };
+    this.#topics = Buffer.from(this.stored.topics);
+    return true;
+  }
+
   /** Passes the next message of the page. @returns the work done; 0 if it has to wait for room */
   #step(shared: SharedPage, qos: QoS): number {
     const { page } = shared;
@@ -167,7 +210,9 @@ export class StreamFeed implements Feed {
     const { receiver: session, retainAsPublished, identifiers } = subscription;
     const feeds = session.feeds!;
     const retain = retainAsPublished && view.retain;
-    const isPlain = this.#skipped === 0 && view.messageExpiryAt < 0 && feeds.forgets(qos);
+    // The quick way puts `ts` and `offset` first, where a publisher's own would override them.
+    const isSimple = view.messageExpiryAt < 0 && !mayHaveUserProperties(view);
+    const isPlain = this.#skipped === 0 && isSimple && feeds.forgets(qos);
     const message = isPlain ? passing : shared.message(i, this.#skipped);
     if (isPlain) {
       passing.setStored(view);

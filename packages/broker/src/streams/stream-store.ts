@@ -121,7 +121,7 @@ export class StreamStore {
 
   async #retain(): Promise<void> {
     this.#isRetaining = true;
-    for (const stream of this.streams.values()) await stream.retain(this.#clock.calendarMs());
+    for (const stream of this.streams.values()) await stream.retain(this.#clock.wallMs());
     for (const { oldest } of this.queues.values()) await oldest.refresh();
     this.#isRetaining = false;
   }

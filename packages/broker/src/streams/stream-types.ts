@@ -143,6 +143,8 @@ export interface QueueInfo {
   /** When the oldest waiting job arrived, as of the last second; null if none waits. */
   readonly oldestAtMs: number | null;
   readonly workers: number;
+  /** The queue has run 10,000 jobs ahead of its oldest unfinished job, and waits for that job. */
+  readonly isBlocked?: boolean;
   readonly deadLetters: number;
   /** Since the broker started. `dropped` jobs and `deadDropped` dead letters were lost at a bound. */
   readonly counts: Readonly<

@@ -4,6 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Timer } from '@godwit/runtime';
+import { settleMarks } from '../durable/settle-marks.ts';
 import { settingsFormat } from '../format/session-record.ts';
 import type { MeshHome } from '../mesh/mesh-home.ts';
 import type { ReaderTable } from '../reader/reader-table.ts';
@@ -109,12 +110,16 @@ export class StreamsHome {
     await this.#inTurn(async () => {
       const before = this.feeds?.definitions ?? {};
       if (isDeepStrictEqual(before, definitions)) return;
-      await this.#apply(definitions);
-      // Cached permissions to publish, and those of workers, rest on the old definitions.
-      const isStale = definitions.queues?.some(
-        ({ name, filter }) => before.queues?.find(one => one.name === name)?.filter !== filter,
-      );
-      if (isStale || hasAny(before) !== hasAny(definitions)) await this.#reauthorize();
+      const isStale = filtersOf(before) !== filtersOf(definitions);
+      if (this.feeds === null) return;
+      this.feeds.isChanging = isStale;
+      try {
+        await this.#apply(definitions);
+        // Cached permissions to publish, and those of readers and workers, rest on the old filters.
+        if (isStale) await this.#reauthorize();
+      } finally {
+        this.feeds.isChanging = false;
+      }
     });
   }
 
@@ -185,7 +190,7 @@ export class StreamsHome {
   #durably(change: () => number | Promise<number>): Promise<number> {
     return this.#inTurn(async () => {
       const count = await change();
-      await new Promise<void>(go => this.#context.durability!.engine.accepts.settle(go));
+      await new Promise<void>(go => settleMarks(this.#context.durability!.engine.accepts, go));
       return count;
     });
   }
@@ -198,6 +203,12 @@ export class StreamsHome {
 
 function hasAny({ streams = [], queues = [] }: StreamDefinitions): boolean {
   return streams.length + queues.length > 0;
+}
+
+function filtersOf({ streams = [], queues = [] }: StreamDefinitions): string {
+  return JSON.stringify(
+    [streams, queues].map(list => list.map(({ name, filter }) => [name, filter])),
+  );
 }
 
 function found<T>(all: ReadonlyMap<string, T>, kind: string, name: string): T {

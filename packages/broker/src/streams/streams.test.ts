@@ -156,14 +156,46 @@ test('retention deletes by age and size, and an overtaken reader is told', async
   assert.deepEqual([bytes <= 1000, lastOffset, messages + dropped], [true, 105, 102]);
 });
 
-test('times hold still when the clock goes back', async () => {
+test('times hold still when the clock goes back a little, and follow a jump', async () => {
   const world = await start();
-  await publish(world, ['1']);
-  world.clock.setWallMs(world.clock.wallMs() - 3_600_000);
-  await publish(world, ['2']);
+  const startMs = world.clock.wallMs();
+  for (const [text, errorMs] of [
+    ['1', 0],
+    ['2', -500],
+    ['3', -3_600_000],
+  ] as const) {
+    world.clock.setWallMs(startMs + errorMs);
+    await publish(world, [text]);
+  }
   const { items } = await result(world, world.broker.streams.history('readings'));
-  assert.equal(items[1].atMs, items[0].atMs);
+  assert.deepEqual(
+    items.map(({ atMs }) => atMs - startMs),
+    [0, 0, -3_600_000],
+  );
 });
+
+for (const jumpMs of [365 * 86_400_000, -365 * 86_400_000]) {
+  test(`a time is found on both sides of a jump of the calendar by ${jumpMs} ms`, async () => {
+    const world = await start();
+    const startMs = world.clock.wallMs();
+    let errorMs = 0;
+    for (const minute of [0, 1, 2, 3, 4, 5, 6]) {
+      const wantedMs = minute === 2 || minute === 3 ? jumpMs : 0;
+      world.clock.setWallMs(world.clock.wallMs() - errorMs + wantedMs);
+      errorMs = wantedMs;
+      await publish(world, [`${minute}`]);
+      await world.clock.advance(60_000);
+    }
+    const firstFrom = async (minute: number) => {
+      const from = new Date(startMs + minute * 60_000).toISOString();
+      const { items } = await result(world, world.broker.streams.history('readings', { from }));
+      return items.length === 0 ? null : `${Buffer.from(items[0].payload)}`;
+    };
+    const found = [];
+    for (const minute of [-1, 0.5, 1.5, 4.5, 7]) found.push(await firstFrom(minute));
+    assert.deepEqual(found, ['0', '1', '4', '5', null]);
+  });
+}
 
 test('a reader needs the stream and its topics, and loses them with the rules', async () => {
   const allowed = new Set(['$stream/readings', 'site/a/#']);

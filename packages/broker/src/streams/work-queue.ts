@@ -85,7 +85,7 @@ export class WorkQueue implements ReaderOwner {
   /** Hands out jobs while a worker has room, and gives up on those that have expired. */
   dispatch(): void {
     for (const job of this.#open.takeDropped()) this.#forget(job);
-    const nowMs = this.#parts.clock.calendarMs();
+    const nowMs = this.#parts.clock.wallMs();
     while (this.settings !== null && !this.#isLoading && !this.isPaused) {
       const job = this.#ready[0];
       if (job === undefined) {
@@ -153,6 +153,7 @@ export class WorkQueue implements ReaderOwner {
       bytes: reader.stats.waitingBytes,
       oldestAtMs: waiting === 0 ? null : (this.oldest.timeMs ?? this.#parts.clock.calendarMs()),
       workers: workers().size,
+      isBlocked: this.#open.isBlocked,
       deadLetters: this.dead.count,
       counts: {
         ...this.#counts,

@@ -6,7 +6,7 @@
 import type { Clock, Timer } from '@godwit/runtime';
 
 /** A smaller change of the calendar is treated as measuring noise. */
-const jumpMinMs = 1000;
+export const jumpMinMs = 1000;
 
 /** One moment in both steady time and calendar time. */
 export interface TimeAnchor {

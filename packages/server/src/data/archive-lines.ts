@@ -64,6 +64,8 @@ const recordSchema: z.ZodType<LineRecord> = z.discriminatedUnion('kind', [
     received: z.array(z.int()).default([]),
     inbound: z.array(z.int()).default([]),
     hopUpTo: z.int().optional(),
+    finished: z.array(z.tuple([z.int(), z.int()])).optional(),
+    leads: z.array(z.tuple([z.int(), z.int()])).optional(),
     attributes: z.string().optional(),
   }),
   z.strictObject({
