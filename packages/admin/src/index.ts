@@ -10,6 +10,7 @@ export type {
   SchemaAnswer,
   StoredAnswer,
 } from './answers.ts';
+export { View as AdminView } from './app/view.ts';
 export { type CertificateInfo, certificateAlarms } from './certificates.ts';
 export type {
   ClusterControl,

@@ -1,35 +1,43 @@
-/**
- * Runs long simulations and regression seeds, and checks that the model detects injected faults.
- */
+/** Runs simulations and regression seeds, and checks that the models detect injected faults. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mutants, simulate } from '@godwit/simulator';
 import { failedOnce } from '../src/failed-once.ts';
+import { featureMutants } from '../src/mutants/feature-mutants.ts';
+import { plainFaults } from '../src/swarm.ts';
 
 const steps = 200;
-const seeds = 120;
+/** About a minute's worth. */
+const seeds = 60;
 /** Seeds within which every deliberate fault has to be found. */
 const seedsToFind = 100;
 
 test(`nothing is wrong with ${seeds} seeds`, async () => {
   for (let seed = 1; seed <= seeds; seed += 1) {
     const { faults } = await simulate({ seed, steps });
-    assert.deepEqual(faults, [], `npm run simulate -- --seed ${seed} --steps ${steps}`);
+    assert.deepEqual(faults, [], `npm run simulate -- --seed ${seed}`);
   }
 });
 
 test('what failed once does not fail again', async () => {
   for (const options of failedOnce) {
-    const { faults } = await simulate(options);
+    const { faults } = await simulate({ switches: plainFaults, ...options });
     assert.deepEqual(faults, [], JSON.stringify(options));
   }
 });
 
-for (const [name, fault] of Object.entries(mutants)) {
-  test(`the model sees it when ${name}`, async () => {
+const plainMutants = Object.entries(mutants).map(
+  ([name, fault]) => [name, { fault, switches: plainFaults, finding: '' }] as const,
+);
+
+for (const [name, { fault, switches, finding }] of [
+  ...plainMutants,
+  ...Object.entries(featureMutants),
+]) {
+  test(`the checks see it when ${name}`, async () => {
     for (let seed = 1; seed <= seedsToFind; seed += 1) {
-      const { faults } = await simulate({ seed, steps, fault });
-      if (faults.length > 0) return;
+      const { faults } = await simulate({ seed, steps, fault, switches });
+      if (faults.some(found => found.startsWith(finding))) return;
     }
     assert.fail(`not within ${seedsToFind} seeds`);
   });

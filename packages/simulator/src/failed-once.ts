@@ -4,6 +4,8 @@ export interface FailedOnce {
   readonly seed: number;
   readonly steps: number;
   readonly homes?: number;
+  /** Default: the faults of a broker without further features. Undefined: as the seed draws them. */
+  readonly switches?: readonly string[] | undefined;
 }
 
 export const failedOnce: readonly FailedOnce[] = [

@@ -7,6 +7,7 @@ import { PacketType } from '@godwit/protocol';
 import { steadyGroup } from './model/group-check.ts';
 import type { Backbone } from './world/backbone.ts';
 import type { Client } from './world/client.ts';
+import { firstHome } from './world/life.ts';
 import type { World } from './world/world.ts';
 
 /** Upper bound on the time without faults in which all shares must have moved. */
@@ -83,7 +84,10 @@ export class HomesScript {
     const staying = map.homes.filter(home => !map.leaving.includes(home));
     const grows = staying.length <= 2 || random.chance(0.5);
     this.#resizes += 1;
-    const wanted = grows ? [...staying, `new${this.#resizes}`] : random.shuffle(staying).slice(1);
+    const others = staying.filter(home => home !== firstHome);
+    const wanted = grows
+      ? [...staying, `${100 + this.#resizes}`]
+      : [firstHome, ...random.shuffle(others).slice(1)];
     trace.add(`wanted homes: ${wanted}`);
     return setHomes(store, wanted);
   }

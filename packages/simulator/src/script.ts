@@ -42,8 +42,8 @@ export class Script {
       [4, () => this.#someone(client => client.resume())],
       [2, () => this.#network()],
       [3, () => this.#habits()],
-      [2, () => this.#crash()],
-      [1, () => this.#disk()],
+      [world.switches.has('crashes') ? 2 : 0, () => this.#crash()],
+      [world.switches.has('disk-faults') ? 1 : 0, () => this.#disk()],
     ];
     this.#weights = this.#steps.reduce((sum, [weight]) => sum + weight, 0);
   }

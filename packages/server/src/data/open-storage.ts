@@ -3,7 +3,13 @@
 import { join } from 'node:path';
 import { systemClock } from '@godwit/runtime';
 import type { Engine } from '@godwit/storage';
-import { DataDirectory, type Disk, LocalEngine, NodeDisk } from '@godwit/storage-local';
+import {
+  DataDirectory,
+  type Disk,
+  LocalEngine,
+  type LocalEngineOptions,
+  NodeDisk,
+} from '@godwit/storage-local';
 import { defaultSyncIntervalMs, type StorageConfig } from '../config/config.ts';
 import { removeManifest } from './backup-manifest.ts';
 import { refuseNodeFolder, removeMarker } from './copy-marker.ts';
@@ -19,6 +25,8 @@ export interface StoragePart {
   /** The number of homes that divide the storage limits and the free space. */
   readonly count: number;
 }
+
+export type NewEngine = (options: LocalEngineOptions) => Engine & Pick<LocalEngine, 'stats'>;
 
 export interface OpenStorage {
   readonly engine: Engine;
@@ -40,6 +48,7 @@ export async function openStorage(
   config: StorageConfig,
   disk?: Disk,
   part?: StoragePart,
+  newEngine: NewEngine = options => new LocalEngine(options),
 ): Promise<OpenStorage> {
   const { folder = '.', count = 1 } = part ?? {};
   const bytesMax = Math.floor(config.bytesMax / count);
@@ -53,7 +62,7 @@ export async function openStorage(
   const limits = { acceptBytesMax: bytesMax, cacheBytesMax, ...(disk && replicatedLimits) };
   // A failover is routine in a cluster, and must not take retained messages back in time.
   const syncIntervalMs = disk ? 0 : (config.syncIntervalMs ?? defaultSyncIntervalMs);
-  const engine = new LocalEngine({ clock: systemClock, data, limits, syncIntervalMs });
+  const engine = newEngine({ clock: systemClock, data, limits, syncIntervalMs });
   const stats = engine.stats as unknown as Readonly<Record<string, number>>;
   const onStarted: OpenStorage['onStarted'] = step => {
     const start = engine.start.bind(engine);

@@ -163,7 +163,7 @@ function flows(home: Home): Part {
     async apply({ before, after, isReload }) {
       // Applying flows ends their waits for a remote, so other stored changes must not do it.
       if (storage === null || (before !== null && !isReload && hasSameFlows(before, after))) return;
-      home.flows ??= await openFlows(after, broker, storage.engine, host.front.log, host.dataId);
+      home.flows ??= await openFlows(after, broker, storage.engine, host);
       await home.flows?.apply(after);
     },
     close: () => home.flows?.close(),

@@ -10,8 +10,8 @@ import type { Config } from '../config/config.ts';
 import { ConfigError } from '../config/config-error.ts';
 import { identityName } from '../data/home-folders.ts';
 import { FrequentLog } from '../log/frequent-log.ts';
-import type { Log } from '../log/log.ts';
 import type { MergedConfig } from '../settings/merge-settings.ts';
+import type { ServerHost } from './server-host.ts';
 
 /**
  * Checks the flows of a configuration, which a program may have made, and returns their readers.
@@ -42,16 +42,21 @@ export async function openFlows(
   config: MergedConfig,
   broker: Broker,
   engine: Engine,
-  log: Log,
-  clusterDataId: string | undefined,
+  host: ServerHost,
 ): Promise<Flows | null> {
   if (!hasFlows(config) && broker.readers.names.length === 0) return null;
   const { Flows, readersOf } = await import('@godwit/flows');
   // The first reader raises the data format, which replaces the file that identifies the data.
   for (const reader of Object.entries(readersOf(config))) await broker.readers.set(...reader);
-  const dataId = clusterDataId ?? (await dataIdOf(config.storage.dataDir!));
-  const frequent = new FrequentLog(log);
-  return Flows.open({ broker, engine, dataId, log: (...line) => frequent.write(...line) });
+  const dataId = host.dataId ?? (await dataIdOf(config.storage.dataDir!));
+  const frequent = new FrequentLog(host.front.log);
+  return Flows.open({
+    broker,
+    engine,
+    dataId,
+    log: (...line) => frequent.write(...line),
+    ...host.standIns?.flows,
+  });
 }
 
 /** The inode alone is not enough: a file that is deleted and restored often gets the same one. */

@@ -67,7 +67,7 @@ export function newBroker(
         });
         onFailure(error);
       },
-      hooks,
+      hooks: host.standIns?.hooks(hooks) ?? hooks,
     });
   } catch (error) {
     storage?.close();
@@ -86,7 +86,13 @@ async function storageOf(config: StorageConfig, host: ServerHost): Promise<OpenS
   if (dataDir === undefined) return null;
   const { openStorage } = await import('../data/open-storage.ts');
   try {
-    return await openStorage(dataDir, config, host.disk, host.home?.storagePart);
+    return await openStorage(
+      dataDir,
+      config,
+      host.disk,
+      host.home?.storagePart,
+      host.standIns?.newEngine,
+    );
   } catch (error) {
     throw new StorageError(dataDir, error as Error);
   }

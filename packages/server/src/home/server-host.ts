@@ -1,9 +1,10 @@
 /** What a server, a thread or a cluster node lends to the home that it runs. */
-import type { BrokerOptions, Limits } from '@godwit/broker';
+import type { BrokerOptions, Hooks, Limits } from '@godwit/broker';
+import type { FlowsOptions } from '@godwit/flows';
 import type { Disk } from '@godwit/storage-local';
 import type { Administered } from '../admin/admin-system.ts';
 import type { ListenerConfig } from '../config/config.ts';
-import type { StoragePart } from '../data/open-storage.ts';
+import type { NewEngine, StoragePart } from '../data/open-storage.ts';
 import type { FrontEnd } from '../listeners/front-end.ts';
 
 export interface ServerHost {
@@ -17,8 +18,17 @@ export interface ServerHost {
   readonly willGraceMs?: number;
   /** Default: the first and only home. */
   readonly home?: HomeRole | undefined;
+  readonly standIns?: StandIns;
   /** Called when the home has reloaded the configuration. */
   changeListeners(wanted: readonly ListenerConfig[]): Promise<void>;
+}
+
+/** Replaces the parts of a home that need real time or threads, so that it can run in a simulation. */
+export interface StandIns {
+  readonly newEngine: NewEngine;
+  readonly flows: Pick<FlowsOptions, 'clock' | 'random' | 'runner'>;
+  /** Returns the hooks that the broker gets in place of the home's own. */
+  hooks(own: Hooks): NonNullable<BrokerOptions['hooks']>;
 }
 
 /** A home's place among the homes, each of which has a share of the sessions. */

@@ -16,6 +16,7 @@ type Ports = Omit<Engine, 'durability' | 'start' | 'stop' | 'onHealth'>;
 /** The engine with other ports. */
 export function withPorts(engine: Engine, ports: Partial<Ports>): Engine {
   const { accepts, sessions, subscriptions, retained, wills, bans, users, durability } = engine;
+  const { settings, streams } = engine;
   return {
     durability,
     accepts,
@@ -25,6 +26,9 @@ export function withPorts(engine: Engine, ports: Partial<Ports>): Engine {
     wills,
     bans,
     users,
+    ...(settings && { settings }),
+    ...(streams && { streams }),
+    useFormat: async format => engine.useFormat?.(format),
     ...ports,
     start: () => engine.start(),
     stop: graceMs => engine.stop(graceMs),

@@ -28,7 +28,14 @@ export class Backbone {
   /** Homes that reach each other, but neither the other homes nor the store. */
   #cutOff: ReadonlySet<string> = new Set();
 
-  constructor(homes: readonly string[], clock: Clock, random: SeededRandom, trace: Trace) {
+  /** @param splits whether the network may deliver a write in pieces */
+  constructor(
+    homes: readonly string[],
+    clock: Clock,
+    random: SeededRandom,
+    trace: Trace,
+    splits = true,
+  ) {
     this.map = firstShareMap(homes);
     this.#clock = clock;
     this.#random = random;
@@ -37,7 +44,7 @@ export class Backbone {
     this.network = new FaultNetwork({
       clock,
       random,
-      splitChance: random.pick([0, 0.1]),
+      splitChance: random.pick([0, splits ? 0.1 : 0]),
       delayMsMax: random.pick([0, 2, 20, 100]),
     });
   }

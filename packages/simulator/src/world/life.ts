@@ -1,14 +1,22 @@
-/** One simulated broker process, from start to exit. None of its work runs after the exit. */
-import { Broker, type BrokerOptions, type Mesh, type MeshOptions } from '@godwit/broker';
+/** One simulated server process, from start to exit. None of its work runs after the exit. */
+import type { AdminView, Alarm } from '@godwit/admin';
+import type { AsyncHooks, Mesh, MeshOptions } from '@godwit/broker';
+import { localRunner } from '@godwit/flows';
 import type { Clock } from '@godwit/runtime';
+import type { Config, ListenerConfig } from '@godwit/server';
+import { FrontEnd, type HomeServer, Log, openView, startHome } from '@godwit/server/home';
 import type { Engine } from '@godwit/storage';
-import { DataDirectory, type Disk, LocalEngine, type LocalLimits } from '@godwit/storage-local';
+import { type Disk, LocalEngine, type LocalEngineOptions } from '@godwit/storage-local';
 import type { SeededRandom } from '@godwit/testkit';
 import type { ByteStream } from '@godwit/transport';
 import { EdgeStream } from './edge-stream.ts';
 import { type Calendar, LifeClock } from './life-clock.ts';
+import type { ScriptedRemote } from './scripted-remote.ts';
 
-/** Deliberate faults, as wrappers around the broker's disk, engine and streams. */
+/** The home that keeps streams and settings, and runs the flows. */
+export const firstHome = '0';
+
+/** Deliberate faults, as wrappers around the server's surroundings. */
 export interface Fault {
   disk?(disk: Disk): Disk;
   engine?(engine: Engine): Engine;
@@ -16,18 +24,27 @@ export interface Fault {
   stream?(stream: ByteStream): ByteStream;
   /** Wraps a stream to another home. */
   link?(stream: ByteStream): ByteStream;
+  /** Stands between the broker and its hooks. */
+  hooks?(hooks: AsyncHooks): AsyncHooks;
+  /** Changes what the server is told, at its start and at each reload. */
+  config?(config: Config): Config;
 }
 
 export interface LifeOptions {
+  readonly name: string;
   readonly clock: Clock;
   readonly calendar: Calendar;
   readonly random: SeededRandom;
   readonly disk: Disk;
-  readonly broker: Pick<
-    BrokerOptions,
-    'hooks' | 'limits' | 'queueFullPolicy' | 'sharedStrategy' | 'streams' | 'queues'
-  >;
-  readonly engineLimits: Partial<LocalLimits>;
+  readonly config: () => Config;
+  readonly engine: Pick<LocalEngineOptions, 'limits' | 'syncIntervalMs'>;
+  readonly remote: ScriptedRemote;
+  /** Stays the same for a disk, and differs for a copy of it. */
+  readonly dataId?: string;
+  /** The first home computes alarms, which takes time. */
+  readonly hasAlarms: boolean;
+  /** Adds a program's hooks to the server's own. */
+  readonly hooks?: (own: AsyncHooks) => AsyncHooks;
   readonly fault: Fault;
   /** Makes the broker one of several homes. It gets the process's own clock. */
   readonly mesh?: (clock: Clock) => MeshOptions | undefined;
@@ -40,19 +57,24 @@ export interface LifeOptions {
 
 export class Life {
   isReady: boolean;
+  /** The data is recovered, so other homes may link up. */
+  acceptsPeers = false;
+  /** The configuration that is in force; null while it changes. */
+  inForce: Config | null;
   readonly #clock: LifeClock;
   readonly #options: LifeOptions;
   readonly #streams: Set<EdgeStream>;
   readonly #links: EdgeStream[] = [];
-  #broker: Broker | null;
+  #server: HomeServer | null = null;
+  #view: AdminView | null = null;
   #isOver: boolean;
 
   constructor(options: LifeOptions) {
     this.isReady = false;
     this.#clock = new LifeClock(options.clock, options.calendar);
     this.#options = options;
+    this.inForce = options.config();
     this.#streams = new Set();
-    this.#broker = null;
     this.#isOver = false;
     this.#start().catch(error => {
       if (!this.#isOver) options.onRefused(error);
@@ -64,12 +86,26 @@ export class Life {
     return [...this.#streams].filter(({ isClosed }) => !isClosed).length;
   }
 
-  get broker(): Broker | null {
-    return this.#broker;
+  /** The server exists once the process is ready. */
+  get server(): HomeServer {
+    return this.#server!;
+  }
+
+  /** The alarms that an operator sees on the first home. */
+  get alarms(): readonly Alarm[] {
+    return this.#view!.alarms();
+  }
+
+  /** Applies the present configuration, as a reload does. */
+  async reload(): Promise<void> {
+    const wanted = this.#options.config();
+    this.inForce = null;
+    await this.server.apply(this.#config());
+    if (this.#options.config() === wanted) this.inForce = wanted;
   }
 
   get mesh(): Mesh | undefined {
-    return this.#broker?.mesh;
+    return this.#server?.broker.mesh;
   }
 
   acceptPeer(stream: ByteStream): void {
@@ -77,16 +113,18 @@ export class Life {
   }
 
   /** Serves a client. */
-  accept(stream: EdgeStream): void {
+  accept(stream: EdgeStream, listener: Partial<ListenerConfig> = {}): void {
     const { fault } = this.#options;
+    const enter = this.server.entrance({ ...this.server.config.listeners[0], ...listener });
     this.#streams.add(stream);
-    this.#broker!.accept(fault.stream?.(stream) ?? stream);
+    enter(fault.stream?.(stream) ?? stream);
   }
 
   /** Stops the broker in order. */
   stop(): Promise<void> {
     this.isReady = false;
-    return this.#broker!.close();
+    this.acceptsPeers = false;
+    return this.#server!.close();
   }
 
   /** Closes the connections of the clients that `isKept` rejects, in view of the model. */
@@ -100,7 +138,9 @@ export class Life {
   end(): void {
     this.#isOver = true;
     this.isReady = false;
+    this.acceptsPeers = false;
     this.#clock.end();
+    this.#view?.close();
     for (const stream of [...this.#streams, ...this.#links]) stream.kill();
   }
 
@@ -112,29 +152,69 @@ export class Life {
     return this.#options.fault.link?.(link) ?? link;
   }
 
-  async #start(): Promise<void> {
-    const { disk, random, broker, engineLimits, fault, onReady, onFailure } = this.#options;
-    const clock = this.#clock;
-    const data = await DataDirectory.open(fault.disk?.(disk) ?? disk);
-    const local = new LocalEngine({ clock, data, random, limits: engineLimits });
-    const engine = fault.engine?.(local) ?? local;
-    const mesh = this.#options.mesh?.(clock);
-    this.#broker = new Broker({
-      ...broker,
-      ...(mesh && { mesh: { ...mesh, dial: async home => this.#link(await mesh.dial(home)) } }),
-      clock,
-      random,
-      engine,
-      // A run follows from its seed, not from the machine.
-      memoryBytes: () => 0,
-      // Without this hook, each packet that a failing disk interrupts prints a process warning.
-      hooks: broker.hooks ?? { onProtocolError: () => {} },
-      onFailure: () => {
-        if (!this.#isOver) onFailure();
+  /** The disk, which a process that was killed early in its start must not reach. */
+  #guarded(disk: Disk): Disk {
+    return new Proxy(disk, {
+      get: (_, name: keyof Disk) => {
+        const member = disk[name];
+        if (typeof member !== 'function') return member;
+        return this.#isOver ? () => new Promise(() => {}) : member.bind(disk);
       },
     });
-    await this.#broker.start();
+  }
+
+  #config(): Config {
+    const { config, fault } = this.#options;
+    return fault.config?.(config()) ?? config();
+  }
+
+  async #start(): Promise<void> {
+    const {
+      name,
+      disk,
+      random,
+      fault,
+      remote,
+      dataId = 'original',
+      onReady,
+      onFailure,
+    } = this.#options;
+    const clock = this.#clock;
+    const config = this.#config();
+    const mesh = this.#options.mesh?.(clock);
+    const dial: MeshOptions['dial'] = async home => this.#link(await mesh!.dial(home));
+    const server = await startHome(config, clock, {
+      front: new FrontEnd(new Log(config.log, { write: () => {} }), clock),
+      disk: this.#guarded(fault.disk?.(disk) ?? disk),
+      dataId,
+      changeListeners: async () => {},
+      home: {
+        isFirst: name === firstHome,
+        // A run follows from its seed, not from the machine's memory.
+        brokerOptions: { random, memoryBytes: () => 0, ...(mesh && { mesh: { ...mesh, dial } }) },
+        onCreated: async created => {
+          this.#server = created as HomeServer;
+          void this.#server.failed.then(() => this.#isOver || onFailure());
+        },
+        // A home that is not the first waits for the first one's settings, which come over a link.
+        onRecovered: async () => {
+          this.acceptsPeers = true;
+        },
+      },
+      standIns: {
+        newEngine: ({ data }) => {
+          const local = new LocalEngine({ clock, data, random, ...this.#options.engine });
+          return Object.assign(fault.engine?.(local) ?? local, { stats: local.stats });
+        },
+        flows: { clock, random, runner: localRunner(clock, () => remote) },
+        hooks: own => {
+          const hooks = this.#options.hooks?.(own) ?? own;
+          return fault.hooks?.(hooks) ?? hooks;
+        },
+      },
+    });
     if (this.#isOver) return;
+    if (name === firstHome && this.#options.hasAlarms) this.#view = openView(server, clock);
     this.isReady = true;
     onReady();
   }

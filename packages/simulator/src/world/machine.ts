@@ -1,5 +1,6 @@
 /** One simulated machine: a disk, and the broker processes that run on it one after another. */
 import type { Mesh } from '@godwit/broker';
+import type { ListenerConfig } from '@godwit/server';
 import type { SimulatedDisk } from '@godwit/storage-local/simulated-disk';
 import { SeededRandom } from '@godwit/testkit';
 import type { ByteStream } from '@godwit/transport';
@@ -16,8 +17,12 @@ const engineLimits = {
 };
 
 export interface MachineOptions
-  extends Pick<LifeOptions, 'clock' | 'calendar' | 'broker' | 'fault' | 'mesh'> {
+  extends Pick<
+    LifeOptions,
+    'name' | 'clock' | 'calendar' | 'config' | 'remote' | 'hooks' | 'hasAlarms' | 'fault' | 'mesh'
+  > {
   readonly disk: SimulatedDisk;
+  readonly syncIntervalMs: number;
   readonly model: Model;
   /** Gives each process its own random numbers. */
   readonly nextSeed: () => number;
@@ -27,7 +32,7 @@ export interface MachineOptions
 }
 
 export class Machine {
-  readonly disk: SimulatedDisk;
+  disk!: SimulatedDisk;
   readonly trace: (line: string) => void;
   readonly #options: MachineOptions;
   #life: Life | null = null;
@@ -37,8 +42,18 @@ export class Machine {
   constructor(options: MachineOptions) {
     this.#options = options;
     this.trace = options.trace;
-    this.disk = options.disk;
-    this.disk.onCrash = () => this.#died('in the middle of a call of the disk');
+    this.useDisk(options.disk);
+  }
+
+  /** The running process, if it accepts clients. */
+  get life(): Life | null {
+    return this.isReady ? this.#life : null;
+  }
+
+  /** Replaces the disk of a stopped machine. */
+  useDisk(disk: SimulatedDisk): void {
+    this.disk = disk;
+    disk.onCrash = () => this.#died('in the middle of a call of the disk');
   }
 
   /** Whether the broker accepts clients. */
@@ -66,14 +81,15 @@ export class Machine {
     return this.#life?.mesh;
   }
 
-  acceptClient(stream: ByteStream): void {
+  acceptClient(stream: ByteStream, listener: Partial<ListenerConfig>): void {
     const { model, clock } = this.#options;
-    if (this.#life?.isReady) this.#life.accept(new EdgeStream(stream, model.watch(), clock.wallMs));
+    if (this.#life?.isReady)
+      this.#life.accept(new EdgeStream(stream, model.watch(), clock.wallMs), listener);
     else stream.destroy();
   }
 
   acceptPeer(stream: ByteStream): void {
-    if (this.#life?.isReady) this.#life.acceptPeer(stream);
+    if (this.#life?.acceptsPeers) this.#life.acceptPeer(stream);
     else stream.destroy();
   }
 
@@ -96,7 +112,8 @@ export class Machine {
     const life = new Life({
       ...this.#options,
       random: new SeededRandom(nextSeed()),
-      engineLimits,
+      disk: this.disk,
+      engine: { limits: engineLimits, syncIntervalMs: this.#options.syncIntervalMs },
       onReady: () => {
         this.trace('ready');
         this.#hasData = true;
@@ -105,7 +122,9 @@ export class Machine {
       onFailure: () => this.#failed(life),
       onRefused: error => {
         // A failing disk may keep the broker from starting; a full disk only the first time.
-        const { code } = error as { code?: unknown };
+        const { cause, code = (cause as { code?: unknown })?.code } = error as Error & {
+          code?: unknown;
+        };
         if (code !== 'io' && (code !== 'full' || this.#hasData)) {
           model.ledger.fail(`did not start: ${error}`);
         }

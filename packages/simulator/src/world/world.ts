@@ -2,20 +2,24 @@
  * The parts of a simulation, on one clock: clients, network, machines, and the model that checks
  * them. The script drives them.
  */
-import { type BrokerOptions, homeOf } from '@godwit/broker';
+import { homeOf } from '@godwit/broker';
 import { PacketType } from '@godwit/protocol';
+import type { Config, ListenerConfig } from '@godwit/server';
 import { SimulatedDisk } from '@godwit/storage-local/simulated-disk';
 import { FaultNetwork, SeededRandom, VirtualClock } from '@godwit/testkit';
-import { type ByteStream, MemoryNetwork } from '@godwit/transport';
+import { type ByteStream, MemoryNetwork, memoryPair } from '@godwit/transport';
 import { Model } from '../model/model.ts';
 import { Backbone } from './backbone.ts';
 import { Client } from './client.ts';
-import type { Fault } from './life.ts';
+import { EdgeStream } from './edge-stream.ts';
+import type { Feature } from './feature.ts';
+import { homeConfig, type Settings } from './home-config.ts';
+import { type Fault, firstHome, type Life } from './life.ts';
 import type { Calendar } from './life-clock.ts';
 import { Machine } from './machine.ts';
+import { ScriptedRemote } from './scripted-remote.ts';
 import type { Trace } from './trace.ts';
 
-const firstHome = 'h0';
 const endless = 0xffffffff;
 
 export class World {
@@ -28,40 +32,59 @@ export class World {
   readonly model: Model;
   readonly clients: readonly Client[];
   readonly trace: Trace;
+  /** The names of the features and kinds of fault that are on. */
+  readonly switches: ReadonlySet<string>;
+  /** Add all features before the first machine boots. */
+  readonly features: Feature[] = [];
+  readonly remote: ScriptedRemote = new ScriptedRemote();
+  /** The settings of the listener that the script's clients use. */
+  listener: Partial<ListenerConfig> = {};
+  #config: Config | null = null;
+  /** The processes that are reading their configuration again. */
+  readonly #reloading = new WeakSet<Life>();
   readonly #machines = new Map<string, Machine>();
   readonly #fault: Fault;
-  readonly #broker: Pick<BrokerOptions, 'limits' | 'queueFullPolicy' | 'sharedStrategy'>;
+  readonly #settings: Settings;
   readonly #straight: MemoryNetwork;
   readonly #outgoingMax: number;
   /** Number of broker runs so far. */
   #lives = 0;
 
-  constructor(seed: number, homes: number, trace: Trace, fault: Fault) {
+  constructor(
+    seed: number,
+    homes: number,
+    switches: ReadonlySet<string>,
+    trace: Trace,
+    fault: Fault,
+  ) {
     const random = new SeededRandom(seed);
     const clock = new VirtualClock();
     this.random = random;
     this.clock = clock;
     this.trace = trace;
+    this.switches = switches;
     this.#fault = fault;
-    const firstDisk = this.#newDisk();
+    const firstDisk = this.newDisk();
     const isSmall = random.chance(0.2);
     const receiveMaximum = random.pick([5, 100, 1024]);
     this.#outgoingMax = Math.min(20, receiveMaximum);
-    this.#broker = {
+    this.#settings = {
       limits: {
         receiveMaximum,
         inflightMax: random.pick([2, 20, 1024]),
         outboundBytesMax: 65_536,
-        queueMessagesMax: isSmall ? 3 : undefined,
+        ...(isSmall && { queueMessagesMax: 3 }),
       },
-      queueFullPolicy: random.pick(['drop-newest', 'drop-oldest', 'reject']),
-      sharedStrategy: random.pick(['round-robin', 'least-inflight', 'sticky-client']),
+      delivery: {
+        queueFullPolicy: random.pick(['drop-newest', 'drop-oldest', 'reject']),
+        sharedStrategy: random.pick(['round-robin', 'least-inflight', 'sticky-client']),
+      },
     };
     this.model = new Model({
       wallMs: clock.wallMs,
       note: line => trace.add(line),
       mayDrop: isSmall,
-      rejects: this.#broker.queueFullPolicy === 'reject',
+      rejects: this.#settings.delivery!.queueFullPolicy === 'reject',
       hasHops: homes > 1,
     });
     this.network = new FaultNetwork({
@@ -74,8 +97,10 @@ export class World {
     const length = 7 + Math.floor(homes / 3);
     this.clients = Array.from({ length }, (_, i) => this.stranger(`c${i}`));
     if (homes > 1) {
-      const names = Array.from({ length: homes }, (_, i) => `h${i}`);
-      this.backbone = new Backbone(names, clock, new SeededRandom(random.uint32()), trace);
+      const names = Array.from({ length: homes }, (_, i) => `${i}`);
+      // With alarms, homes exchange figures of the real process, whose lengths differ between runs.
+      const splits = !switches.has('alarms');
+      this.backbone = new Backbone(names, clock, new SeededRandom(random.uint32()), trace, splits);
       this.backbone.onChange = () => this.#followMap();
     }
     this.#addMachine(firstHome, firstDisk);
@@ -84,6 +109,63 @@ export class World {
 
   get machines(): Machine[] {
     return [...this.#machines.values()];
+  }
+
+  /** The configuration that the operator has written. */
+  get config(): Config {
+    this.#config ??= homeConfig(
+      this.#settings,
+      ...this.features.map(one => one.settings?.() ?? {}),
+    );
+    return this.#config;
+  }
+
+  /** Whether every home runs on {@link config}. */
+  get isConfigInForce(): boolean {
+    return this.machines.every(({ life }) => life?.inForce === this.config);
+  }
+
+  /** Whether what a home announces reaches all others. */
+  get isLinked(): boolean {
+    return this.backbone === null || this.#isQuiet;
+  }
+
+  /** The process of the first home, if it accepts clients. */
+  get first(): Life | null {
+    return this.#machines.get(firstHome)!.life;
+  }
+
+  /** Reads the features' settings anew. The homes reload when time passes. */
+  reconfigure(): void {
+    this.#config = null;
+  }
+
+  /** The process of a client's home, if it accepts clients. */
+  lifeOf(clientId: string): Life | null {
+    return this.#machines.get(this.#homeOf(clientId))?.life ?? null;
+  }
+
+  /** A connection without faults that only a feature's own model sees; null while the home is down. */
+  dial(clientId: string): ByteStream | null {
+    const life = this.lifeOf(clientId);
+    if (life === null) return null;
+    const [near, far] = memoryPair(this.clock.defer);
+    life.accept(new EdgeStream(far, null, this.clock.wallMs));
+    return near;
+  }
+
+  fail(fault: string): void {
+    this.model.ledger.fail(fault);
+  }
+
+  /** Lets time pass until a call of the operator has ended. */
+  async run<T>(call: Promise<T>): Promise<T> {
+    let isSettled = false;
+    void Promise.allSettled([call]).then(() => {
+      isSettled = true;
+    });
+    if (await this.clock.advanceUntil(() => isSettled, 60_000)) return call;
+    throw new Error('a call of the operator got no answer within a minute');
   }
 
   /** Draws no random number if there is only one machine. */
@@ -156,6 +238,7 @@ export class World {
   /** Lets time pass, then runs the model's time-based checks. */
   async advance(ms: number): Promise<void> {
     const wasQuiet = this.#isQuiet;
+    this.#reload();
     await this.clock.advance(ms);
     if (this.#isReady) this.model.tick();
     this.model.ledger.transit.observe(wasQuiet && this.#isQuiet);
@@ -164,7 +247,20 @@ export class World {
   /** Ends everything: nothing is left that could run. */
   end(): void {
     for (const client of this.clients) client.cut();
+    for (const feature of this.features) feature.end?.();
     for (const machine of this.machines) machine.end();
+  }
+
+  /** Has each home with an old configuration reload. On a full disk that can fail, and is tried again. */
+  #reload(): void {
+    for (const { life } of this.machines) {
+      if (life === null || life.inForce === this.config || this.#reloading.has(life)) continue;
+      this.#reloading.add(life);
+      void life
+        .reload()
+        .catch(error => this.trace.add(`reload failed: ${error.code}`))
+        .then(() => this.#reloading.delete(life));
+    }
   }
 
   get #isReady(): boolean {
@@ -186,8 +282,7 @@ export class World {
   /** Keeps one machine for each home in the share map. */
   #followMap(): void {
     const homes = this.backbone?.map.homes ?? [firstHome];
-    for (const name of homes)
-      if (!this.#machines.has(name)) this.#addMachine(name, this.#newDisk());
+    for (const name of homes) if (!this.#machines.has(name)) this.#addMachine(name, this.newDisk());
     for (const [name, machine] of this.#machines) {
       if (homes.includes(name)) continue;
       machine.end();
@@ -195,7 +290,7 @@ export class World {
     }
   }
 
-  #newDisk(): SimulatedDisk {
+  newDisk(): SimulatedDisk {
     const { random, clock } = this;
     const disk = new SimulatedDisk({ random: new SeededRandom(random.uint32()), clock });
     disk.latencyMaxMs = random.pick([0, 1, 5, 30]);
@@ -205,8 +300,12 @@ export class World {
   #addMachine(name: string, disk: SimulatedDisk): void {
     const { clock, calendar, model, backbone } = this;
     const machine = new Machine({
-      ...{ clock, calendar, model, disk },
-      broker: this.#broker,
+      ...{ name, clock, calendar, model, disk },
+      config: () => this.config,
+      remote: this.remote,
+      hooks: own => this.features.reduce((hooks, feature) => feature.hooks?.(hooks) ?? hooks, own),
+      hasAlarms: this.switches.has('alarms'),
+      syncIntervalMs: this.switches.has('delayed-syncs') ? 5000 : 0,
       fault: this.#fault,
       mesh: lifeClock => backbone?.optionsOf(name, lifeClock),
       nextSeed: () => {
@@ -217,8 +316,8 @@ export class World {
       trace: line => this.trace.add(backbone === null ? line : `${name} ${line}`),
     });
     this.#machines.set(name, machine);
-    this.network.listen(name, stream => machine.acceptClient(stream));
-    this.#straight.listen(name, stream => machine.acceptClient(stream));
+    this.network.listen(name, stream => machine.acceptClient(stream, this.listener));
+    this.#straight.listen(name, stream => machine.acceptClient(stream, this.listener));
     backbone?.network.listen(name, stream => machine.acceptPeer(stream));
   }
 }

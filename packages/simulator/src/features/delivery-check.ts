@@ -50,7 +50,7 @@ export class DeliveryCheck {
   /** Looks for lost messages, once nothing is in flight. */
   finish(): void {
     for (const [text, { packet, isAcknowledged, deliveries }] of this.#messages) {
-      if (isAcknowledged && deliveries === 0 && packet.topic.startsWith('public/')) {
+      if (isAcknowledged && deliveries === 0 && packet.topic.startsWith('$app/public/')) {
         this.#fail(`acknowledged and lost: ${text}, QoS ${packet.qos}`);
       }
     }
@@ -60,7 +60,8 @@ export class DeliveryCheck {
     const { topic, qos, retain } = packet;
     const text = textOf(packet);
     const tracked = this.#messages.get(text);
-    if (!topic.startsWith('public/')) this.#fail(`forbidden and delivered: ${text} on ${topic}`);
+    if (!topic.startsWith('$app/public/'))
+      this.#fail(`forbidden and delivered: ${text} on ${topic}`);
     if (tracked?.packet.topic !== topic || tracked.packet.qos !== qos || retain) {
       this.#fail(`changed by a hook: ${text} on ${topic}`);
       return;

@@ -8,6 +8,8 @@ import type { SeededRandom } from '@godwit/testkit';
 
 /** Hooks never fail for this client, so it must stay connected and get every allowed message. */
 export const bystanderId = 'bystander';
+/** The clients for which the hooks are unruly. */
+export const unrulyIds: readonly string[] = ['u0', 'u1', 'u2', 'u3'];
 export const hookTimeoutMs = 500;
 const delayMsMax = 200;
 
@@ -34,7 +36,26 @@ export class UnrulyHooks {
     };
   }
 
-  get hooks(): AsyncHooks {
+  /** These hooks for the unruly clients and the bystander, and `others` for everybody else. */
+  besides(others: AsyncHooks): AsyncHooks {
+    const defaults: Readonly<Record<string, unknown>> = {
+      attributesOf: [],
+      authorizeReceive: null,
+    };
+    type Hook = (client: ClientInfo | null, ...rest: unknown[]) => unknown;
+    const joined = Object.entries(this.#hooks as Record<string, Hook>).map(([name, own]) => {
+      const other = (others as Record<string, Hook | undefined>)[name];
+      const hook: Hook = (client, ...rest) => {
+        if (isUnruly(client) || client?.clientId === bystanderId) return own(client, ...rest);
+        if (other !== undefined) return other(client, ...rest);
+        return name in defaults ? defaults[name] : true;
+      };
+      return [name, hook];
+    });
+    return { ...others, ...Object.fromEntries(joined) };
+  }
+
+  get #hooks(): AsyncHooks {
     const event = (client: ClientInfo | null, details?: unknown): unknown =>
       this.#call(client, details, () => undefined, true);
     return {
@@ -43,7 +64,7 @@ export class UnrulyHooks {
       isStillWelcome: client => this.#call(client, null, () => true),
       authorizeSubscribe: (client, request) => this.#call(client, request, () => true),
       authorizePublish: (client, request) =>
-        this.#call(client, request, () => request.topic.startsWith('public/')),
+        this.#call(client, request, () => request.topic.startsWith('$app/public/')),
       authorizeReceive: client =>
         this.#call(client, null, () => () => {
           if (this.#happens('error', client)) throw new Error('the receive filter failed');
@@ -62,7 +83,7 @@ export class UnrulyHooks {
   }
 
   #happens(habit: 'late' | 'error' | 'change', client: ClientInfo | null): boolean {
-    if (this.isCalm || client?.clientId === bystanderId) return false;
+    if (this.isCalm || !isUnruly(client)) return false;
     return this.#random.chance(this.#chances[habit]);
   }
 
@@ -96,6 +117,11 @@ export class UnrulyHooks {
   }
 }
 
+/** A hook that overwrites its copy of a client renames that copy for the later hooks. */
+function isUnruly(client: ClientInfo | null): boolean {
+  return [...unrulyIds, 'changed'].includes(client?.clientId ?? '');
+}
+
 function contentOf(argument: unknown): string {
   const { topic, filter, qos, retain, payload } = Object(argument);
   return JSON.stringify({ topic, filter, qos, retain, payload: payload?.join() });
@@ -103,7 +129,7 @@ function contentOf(argument: unknown): string {
 
 function overwrite(argument: unknown): void {
   if (typeof argument !== 'object' || argument === null) return;
-  const changes = { clientId: 'changed', topic: 'staff/changed', qos: 0, retain: true };
+  const changes = { clientId: 'changed', topic: '$app/staff/changed', qos: 0, retain: true };
   for (const [name, value] of Object.entries(changes)) Reflect.set(argument, name, value);
   if ('payload' in argument && argument.payload instanceof Uint8Array) argument.payload.fill(0x21);
 }

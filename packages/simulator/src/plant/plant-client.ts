@@ -1,5 +1,6 @@
-/** A client of the simulation of streams and queues. It reconnects when the script tells it to. */
+/** A small MQTT 5 client of the plant. It reconnects when the plant tells it to. */
 import {
+  type ConnectPacket,
   decodePacket,
   encodePacket,
   FrameReader,
@@ -15,11 +16,12 @@ export interface Role {
   readonly isLasting: boolean;
   /** The filter to subscribe to on each new connection. */
   filter?(): string;
-  onMessage?(packet: PublishPacket, client: StreamClient): void;
+  onMessage?(packet: PublishPacket, client: PlantClient): void;
   onPuback?(packetId: number, reasonCode: number): void;
+  onSubscribed?(): void;
 }
 
-export class StreamClient {
+export class PlantClient {
   readonly role: Role;
   /** Counts the connections, so that a delayed answer can tell whether its own has ended. */
   connections = 0;
@@ -34,7 +36,7 @@ export class StreamClient {
     return this.#stream !== null;
   }
 
-  connect(stream: ByteStream): void {
+  connect(stream: ByteStream, fields: Partial<ConnectPacket> = {}): void {
     const { clientId, isLasting } = this.role;
     const reader = new FrameReader(1 << 20);
     this.#stream = stream;
@@ -60,12 +62,17 @@ export class StreamClient {
       clientId,
       keepAlive: 0,
       cleanStart: !isLasting,
-      properties: { sessionExpiryInterval: isLasting ? 86_400 : 0, receiveMaximum: 8 },
+      properties: { sessionExpiryInterval: isLasting ? 0xffffffff : 0, receiveMaximum: 8 },
+      ...fields,
     });
   }
 
   send(packet: Packet): void {
     this.#stream?.write(encodePacket(packet, 5)!);
+  }
+
+  acknowledge({ packetId, qos }: PublishPacket, reasonCode = 0): void {
+    if (qos > 0) this.send({ type: PacketType.puback, packetId, reasonCode });
   }
 
   cut(): void {
@@ -80,6 +87,7 @@ export class StreamClient {
     if (packet.type === PacketType.publish) role.onMessage?.(packet, this);
     else if (packet.type === PacketType.puback) role.onPuback?.(packet.packetId, packet.reasonCode);
     else if (packet.type === PacketType.suback && packet.reasonCodes[0] >= 0x80) this.cut();
+    else if (packet.type === PacketType.suback) role.onSubscribed?.();
     else if (packet.type === PacketType.connack && packet.reasonCode === 0) {
       this.isConnected = true;
       if (role.filter === undefined) return;

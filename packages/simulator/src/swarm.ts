@@ -1,0 +1,104 @@
+/**
+ * Each seed draws which features and kinds of fault are on, and how often each action happens.
+ * Leaving some out lets the rest go deeper (swarm testing: Groce and others, 2012).
+ */
+import { SeededRandom } from '@godwit/testkit';
+import { alarms } from './features/alarms.ts';
+import { flows } from './features/flows.ts';
+import { Hooks } from './features/hooks.ts';
+import { presence } from './features/presence.ts';
+import { Queues } from './features/queues.ts';
+import { Rights } from './features/rights.ts';
+import { Streams } from './features/streams.ts';
+import { subscribers } from './features/subscribers.ts';
+import { delays, mountPoints, rewrites, schemas, stamps } from './features/ways-in.ts';
+import { Plant } from './plant/plant.ts';
+import type { Action, Feature } from './world/feature.ts';
+import type { World } from './world/world.ts';
+
+/** The features, in the order in which they finish. Sessions, wills and retained messages are always on. */
+const features: Readonly<Record<string, (plant: Plant) => Feature>> = {
+  delays,
+  rewrites,
+  'mount-points': mountPoints,
+  stamps,
+  schemas,
+  rights: plant => new Rights(plant),
+  hooks: plant => new Hooks(plant),
+  subscribers,
+  queues: plant => new Queues(plant),
+  flows,
+  streams: plant => new Streams(plant),
+  presence,
+  alarms,
+};
+
+/** The faults that end a broker's process or fill its disk. */
+const harshFaults: readonly string[] = ['crashes', 'disk-faults', 'restarts'];
+/** The faults of a broker that has no other features. */
+export const plainFaults: readonly string[] = [...harshFaults, 'calendar'];
+export const allSwitches: readonly string[] = [
+  ...Object.keys(features),
+  ...plainFaults,
+  ...['exports', 'changes', 'delayed-syncs'],
+];
+
+/** Upper bound on the time without faults in which all promises must be fulfilled. */
+const calmSecondsMax = 600;
+
+/** The switches and the number of homes of a seed. */
+export function draw(seed: number): { switches: readonly string[]; homes: number } {
+  const random = new SeededRandom((seed * 31 + 5) >>> 0);
+  const chance = random.pick([0.3, 0.6, 0.9]);
+  const drawn = allSwitches.filter(() => random.chance(chance));
+  const homes = random.pick([1, 1, 1, 3]);
+  const isSteady = homes === 1 && random.chance(0.15);
+  const leftOut = isSteady ? harshFaults : ['hooks'];
+  return { switches: drawn.filter(name => !leftOut.includes(name)), homes };
+}
+
+export class Swarm {
+  readonly #world: World;
+  readonly #random: SeededRandom;
+  readonly #actions: readonly Action[];
+
+  /** Adds the features that are on to the world. */
+  constructor(world: World) {
+    const wanted = Object.entries(features).filter(([name]) => world.switches.has(name));
+    const plant = new Plant(world);
+    const { random } = plant;
+    this.#world = world;
+    this.#random = random;
+    if (wanted.length > 0) world.features.push(plant, ...wanted.map(([, create]) => create(plant)));
+    this.#actions = world.features
+      .flatMap(({ actions = [] }) => actions)
+      .map(([chance, run]) => [
+        chance === 1 ? 1 : Math.min(1, chance * random.pick([0.3, 1, 1, 3])),
+        run,
+      ]);
+  }
+
+  async step(): Promise<void> {
+    for (const [chance, run] of this.#actions) if (this.#random.chance(chance)) await run();
+  }
+
+  /** Ends the features' faults and restrictions. */
+  calm(): void {
+    for (const feature of this.#world.features) feature.calm?.();
+  }
+
+  /** Waits until a world without faults has fulfilled every promise, without a restart. */
+  async finish(): Promise<void> {
+    const world = this.#world;
+    let open = world.features.length === 0 ? [] : ['not checked'];
+    // A delayed reading is owed before it is due, so one check without findings is enough.
+    for (let second = 0; second < calmSecondsMax && open.length > 0; second += 2) {
+      await world.advance(2000);
+      open = [];
+      for (const feature of world.features) open.push(...((await feature.open?.()) ?? []));
+    }
+    for (const fault of open.slice(0, 10)) world.fail(fault);
+    for (const feature of world.features)
+      if (world.model.faults.length === 0) await feature.finish?.();
+  }
+}

@@ -1,0 +1,30 @@
+/** The configuration of a simulated home. */
+import { type Config, defaultConfig } from '@godwit/server';
+
+/** Keys of the configuration. A section needs only the keys that differ from the default. */
+export type Settings = {
+  readonly [Key in keyof Config]?: Config[Key] extends readonly unknown[] | undefined
+    ? Config[Key]
+    : Partial<Config[Key]>;
+};
+
+const quiet: Settings = {
+  auth: { allowAnonymous: 'always' },
+  log: { level: 'silent' },
+  sys: { intervalSeconds: 0 },
+  storage: { dataDir: 'simulated' },
+  // The URL only has to be valid, because the scripted remote stands in for every kind.
+  remotes: { other: { url: 'file:///unused' } },
+};
+
+/** Lays settings over the defaults. Lists are joined, and the keys of sections are merged. */
+export function homeConfig(...layers: readonly Settings[]): Config {
+  const config: Record<string, object> = { ...defaultConfig };
+  for (const [key, value] of [quiet, ...layers].flatMap(layer => Object.entries(layer))) {
+    const before = config[key];
+    config[key] = Array.isArray(value)
+      ? [...((before as []) ?? []), ...value]
+      : { ...before, ...value };
+  }
+  return config as unknown as Config;
+}
