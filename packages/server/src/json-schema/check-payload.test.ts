@@ -3,6 +3,7 @@ import { deepEqual, equal, match, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import fc from 'fast-check';
+import { z } from 'zod';
 import { checkPayload } from './check-payload.ts';
 import { compileSchema } from './compile-schema.ts';
 
@@ -163,6 +164,109 @@ test('an ordinary schema has steps enough for a payload of the largest size', ()
   };
   const check = checker({ items: { $ref: '#/$defs/row' }, uniqueItems: true, $defs: { row } });
   equal(check(JSON.stringify(times(1800, at => ({ id: `sensor-${at}`, value: at + 0.5 })))), null);
+});
+
+test('the schemas that Zod writes accept a valid payload of the largest size', () => {
+  const kinds = times(30, at => z.object({ k: z.literal(at), v: z.int() }));
+  const cases: [z.ZodType, unknown][] = [
+    [
+      z.object({ id: z.uuid(), v: z.number() }),
+      { id: '3f2b8c1e-9d4a-4b6f-8a21-5c7e0d9f1a33', v: 1 },
+    ],
+    [z.iso.datetime({ offset: true }), '2026-03-01T10:00:00.123+01:00'],
+    [z.ipv4(), '1.1.1.1'],
+    [z.cidrv6(), '2001:db8::1:2/64'],
+    [z.email(), 'a.b@example.org'],
+    [z.hostname(), 'plc-7.example.org'],
+    [z.base64(), 'AAAA'.repeat(500)],
+    [z.int().min(0).nullable(), 0],
+    [z.union(times(30, at => z.literal(29 - at))), 0],
+    [z.union(kinds), { k: 29, v: 0 }],
+    [z.record(z.string().regex(/^\w+$/), z.tuple([z.number().multipleOf(0.1)])), { a: [0.5] }],
+    [z.json(), [[0], { a: null }]],
+  ];
+  const bytesMax = 256 * 1024;
+  for (const [type, item] of cases) {
+    const validator = compileSchema(JSON.stringify(z.toJSONSchema(z.array(type))));
+    const count = Math.floor((bytesMax - 1) / (JSON.stringify(item).length + 1));
+    const payload = Buffer.from(JSON.stringify(new Array(count).fill(item)));
+    equal(checkPayload(validator, payload, bytesMax), null, JSON.stringify(item));
+  }
+});
+
+test("a pattern gives the answers of JavaScript's own", () => {
+  const { pattern } = fc.letrec<{ pattern: string }>(tie => ({
+    pattern: fc.oneof(
+      { maxDepth: 4 },
+      fc.constantFrom(
+        'a',
+        'b',
+        '[aA]',
+        '[^a]',
+        '.',
+        '\\d',
+        '🐦',
+        '^',
+        '$',
+        '\\b',
+        '\\p{Letter}',
+        '[|(]',
+      ),
+      fc
+        .tuple(tie('pattern'), fc.constantFrom('', '', '|'), tie('pattern'))
+        .map(parts => parts.join('')),
+      fc
+        .tuple(tie('pattern'), fc.constantFrom('*', '+', '?', '{2}', '{1,3}'))
+        .map(([inner, count]) => `(${inner})${count}`),
+    ),
+  }));
+  const ahead = fc
+    .tuple(fc.constantFrom('=', '!'), pattern, pattern)
+    .map(([sign, first, rest]) => `^(?${sign}${first})(${rest})`);
+  const text = fc.string({ unit: fc.constantFrom(...'abA1 \n🐦|'), maxLength: 5 });
+  const agrees = (source: string, texts: string[]): void => {
+    const validate = checker({ pattern: source });
+    // V8 also looks for an empty match between the halves of a character.
+    const own = new RegExp(`^[^]*?(?:${source})`, 'u');
+    for (const one of texts) equal(validate(JSON.stringify(one)) === null, own.test(one), one);
+  };
+  fc.assert(
+    fc.property(fc.oneof(pattern, pattern, ahead), fc.array(text, { minLength: 20 }), agrees),
+    { seed: 53, numRuns: Number(process.env.FUZZ_RUNS ?? 100) },
+  );
+});
+
+test('keywords that ajv reads in its own way have the meaning of the standard', () => {
+  const $schema = 'http://json-schema.org/draft-07/schema#';
+  const inner = { $id: 'urn:x:inner', $defs: { n: { type: 'number' } }, $ref: '#/$defs/n' };
+  const definitions = {
+    n: { $id: 'n.json', type: 'number' },
+    s: { $id: 'http://b/n.json', type: 'string' },
+  };
+  const cases: [schema: object, valid: string, invalid: string][] = [
+    [{ $schema, id: 'reading', type: 'number' }, '1', '"a"'],
+    [{ nullable: true, allOf: [{ enum: ['on'] }] }, '"on"', '1'],
+    [{ nullable: true, type: 'number' }, 'null', '"a"'],
+    [{ properties: { nullable: false } }, '{}', '{"nullable":1}'],
+    [
+      JSON.parse('{"properties":{"__proto__":{"type":"number"}}}'),
+      '{"__proto__":1}',
+      '{"__proto__":"a"}',
+    ],
+    [{ $ref: 'urn:x:inner', $defs: { inner } }, '1', '"a"'],
+    [
+      { $schema, $id: 'http://a/', definitions, allOf: [{ $id: 'http://b/', $ref: 'n.json' }] },
+      '1',
+      '"a"',
+    ],
+  ];
+  for (const [schema, ...payloads] of cases) {
+    deepEqual(
+      payloads.map(checker(schema)).map(error => error === null),
+      [true, false],
+      JSON.stringify(schema),
+    );
+  }
 });
 
 test('the replaced keywords agree with those of ajv, and any bytes get an answer', () => {

@@ -2,6 +2,7 @@
 import { _, Ajv, type KeywordCxt, MissingRefError, Name, type Options } from 'ajv';
 import { Ajv2019 } from 'ajv/dist/2019.js';
 import { Ajv2020 } from 'ajv/dist/2020.js';
+import { avoidAjvDepartures } from './ajv-departures.ts';
 import { upgradeDraft04 } from './draft-04.ts';
 import { useLinearKeywords } from './linear-keywords.ts';
 import { linearPatterns } from './linear-patterns.ts';
@@ -11,6 +12,8 @@ import { allowSteps, spend, spendOnMembers } from './step-budget.ts';
 export interface Validator {
   (data: unknown): boolean;
   readonly errors?: Ajv['errors'];
+  /** The branches of all `anyOf` and `oneOf`. A valid value may fail each but one. */
+  readonly branches: number;
 }
 
 const textLengthMax = 131_072;
@@ -55,9 +58,10 @@ export function compileSchema(text: string): Validator {
   }
   // An instance never forgets a schema, so each schema gets its own.
   const ajv = newAjv(draft, { meta: false, validateSchema: false });
-  meterKeywords(ajv);
+  const counts = meterKeywords(ajv);
+  avoidAjvDepartures(schema, drafts[draft] === Ajv);
   try {
-    return ajv.compile(schema);
+    return Object.assign(ajv.compile(schema), counts);
   } catch (error) {
     if (error instanceof RangeError) throw new Error('its $ref form a loop, or too long a chain');
     if (!(error instanceof MissingRefError)) throw error;
@@ -112,12 +116,15 @@ function newAjv(draft: Draft, options: Options): Ajv | Ajv2020 {
   });
   // Ajv2019 and Ajv2020 track the members that they have seen, for keywords that are refused here.
   ajv.opts.unevaluated = false;
+  // ajv refuses `id`, which has been an unknown keyword since draft-06.
+  ajv.removeKeyword('id');
   useLinearKeywords(ajv);
   return ajv;
 }
 
 /** Makes each keyword pay for its work. This also covers a `$ref` into an unknown keyword. */
-function meterKeywords(ajv: Ajv | Ajv2020): void {
+function meterKeywords(ajv: Ajv | Ajv2020): Pick<Validator, 'branches'> {
+  const counts = { branches: 0 };
   let parts = 0;
   for (const keyword of Object.keys(ajv.RULES.all)) {
     const definition = ajv.getKeyword(keyword);
@@ -127,11 +134,13 @@ function meterKeywords(ajv: Ajv | Ajv2020): void {
       if (unsupported.includes(keyword)) throw new Error(`the keyword ${keyword} is not supported`);
       const own = partsOf(cxt);
       parts += own;
+      if (keyword === 'anyOf' || keyword === 'oneOf') counts.branches += own - 1;
       if (parts > partsMax) throw new Error(`it has more than ${partsMax} keywords and members`);
       writePayment(cxt, own);
       code(cxt, type);
     };
   }
+  return counts;
 }
 
 /** The number of subschemas or names in a keyword's value, but at least 1. */
