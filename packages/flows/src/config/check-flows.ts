@@ -64,11 +64,19 @@ export function checkFlows(settings: FlowsSettings): FlowFault[] {
 /** Loads the `.proto` files of flows that have passed {@link checkFlows}. */
 export async function checkProtoFiles({ flows = [] }: FlowsSettings): Promise<FlowFault[]> {
   const faults: FlowFault[] = [];
-  for (const [index, { decode, proto, type }] of flows.entries()) {
+  for (const [index, flow] of flows.entries()) {
+    const { decode, proto, type } = flow;
     if (decode !== 'protobuf' || proto === undefined || type === undefined) continue;
-    const { loadProtoType, ProtoError } = await import('../decode/proto-file.ts');
+    const { loadProtoType, noSuchType, ProtoError } = await import('../decode/proto-file.ts');
     try {
-      await loadProtoType(proto, type);
+      const { types } = await loadProtoType(proto, type);
+      for (const { key, typeName } of new Rule(flow, null).protobufCalls) {
+        if (typeName === null || types.has(typeName.replace(/^\./, ''))) continue;
+        faults.push({
+          path: ['flows', `${index}`, key],
+          message: `${proto} has ${noSuchType(typeName, types)}`,
+        });
+      }
     } catch (error) {
       if (!(error instanceof ProtoError)) throw error;
       faults.push({ path: ['flows', `${index}`, error.key], message: error.reason });

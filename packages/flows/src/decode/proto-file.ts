@@ -25,6 +25,8 @@ export class ProtoError extends RemoteError {
 
 export interface ProtoType {
   readonly type: Type;
+  /** All message types of the files, by their full names. */
+  readonly types: ReadonlyMap<string, Type>;
   /** Changes when one of the files does. */
   readonly digest: string;
 }
@@ -36,13 +38,18 @@ export async function loadProtoType(file: string, typeName: string): Promise<Pro
   });
   const types = new Map(typesIn(root).map(type => [type.fullName.slice(1), type]));
   const type = types.get(typeName.replace(/^\./, ''));
-  if (type !== undefined) return { type, digest };
+  if (type !== undefined) return { type, types, digest };
+  throw new ProtoError('type', `${file} has ${noSuchType(typeName, types)}`);
+}
+
+/** Says that a message type is missing, and which one may be meant. */
+export function noSuchType(typeName: string, types: ProtoType['types']): string {
   const names = [...types.keys()];
   const meant = names.find(name => name.endsWith(`.${typeName}`)) ?? nearest(typeName, names);
   const hint = meant
     ? `did you mean ${meant}?`
     : `it has ${names.slice(0, 10).join(', ') || 'none'}`;
-  throw new ProtoError('type', `${file} has no message ${typeName}; ${hint}`);
+  return `no message ${typeName}; ${hint}`;
 }
 
 async function loadFiles(main: string): Promise<{ root: Namespace; digest: string }> {

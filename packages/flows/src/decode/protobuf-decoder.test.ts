@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
 import { type Fields, protobufBytes } from '@godwit/testkit/sparkplug';
 import fc from 'fast-check';
-import { tryDecoding } from '../index.ts';
+import { checkProtoFiles, tryDecoding } from '../index.ts';
 import { formatJson } from '../rules/exact-json.ts';
 import { openProtobuf } from './protobuf-decoder.ts';
 
@@ -80,6 +80,111 @@ test('a message is one object with the names of its files', async () => {
   );
   const rule = { when: 'payload.temp_c > 20 && !has(payload.spare)', each: 'payload.places' };
   equal(await tried(protobufBytes(sample), rule), '{"site":"007","hall":0}');
+});
+
+const uplink = {
+  type: 'Uplink',
+  proto: save(
+    'uplink.proto',
+    `syntax = "proto3";
+    import "google/protobuf/any.proto";
+    import "google/protobuf/struct.proto";
+    import "google/protobuf/wrappers.proto";
+    message Position { sfixed32 spare = 1; int32 altitude = 2; }
+    message Uplink {
+      google.protobuf.Struct object = 1;
+      google.protobuf.DoubleValue volts = 2;
+      repeated google.protobuf.Int32Value levels = 3;
+      map<string, google.protobuf.BoolValue> flags = 4;
+      repeated google.protobuf.Any extras = 5;
+      bytes body = 6;
+    }`,
+  ),
+};
+const entry = (field: number, key: string, value: Fields): Fields[number] => [
+  field,
+  [
+    [1, key],
+    [2, value],
+  ],
+];
+const uplinkBytes = protobufBytes([
+  [
+    1,
+    [
+      entry(1, 't', [[2, { double: 21.5 }]]),
+      entry(1, 'l', [
+        [
+          6,
+          [
+            [1, [[1, 0]]],
+            [1, [[3, 'a']]],
+            [1, [[5, []]]],
+          ],
+        ],
+      ]),
+    ],
+  ],
+  [2, [[1, { double: 3.3 }]]],
+  [3, []],
+  entry(4, 'on', [[1, true]]),
+  entry(5, 'x/Position', [[2, 7]]),
+  entry(5, 'x/google.protobuf.StringValue', [[1, 'a']]),
+  entry(5, 'x/Unknown', [[1, 1]]),
+  [6, [[2, 512]]],
+]);
+
+test('Struct, wrappers and Any follow the JSON mapping', async () => {
+  deepEqual(JSON.parse((await tried(uplinkBytes, uplink))!), {
+    object: { t: 21.5, l: [null, 'a', {}] },
+    volts: 3.3,
+    levels: [0],
+    flags: { on: true },
+    extras: [
+      { '@type': 'x/Position', spare: 0, altitude: 7 },
+      { '@type': 'x/google.protobuf.StringValue', value: 'a' },
+      { '@type': 'x/Unknown', value: 'CAE=' },
+    ],
+    body: 'EIAE',
+  });
+});
+
+test('a rule that names the own fields of those types gets them, and only for that field', async () => {
+  for (const [rule, expected] of [
+    [{ payload: '[payload.object.fields.t.numberValue, payload.volts]' }, '[21.5,3.3]'],
+    [{ payload: 'payload["volts"].?value.orValue(0)', when: 'payload.object.t > 1' }, '3.3'],
+    [{ payload: 'cel.bind(v, payload.volts, v.value)' }, '3.3'],
+    [
+      {
+        payload: 'payload.object',
+        to: '{has(payload.volts.value)}',
+        when: 'payload.volts.value > 3',
+      },
+      '{"t":21.5,"l":[null,"a",{}]}',
+    ],
+    [{ payload: '[payload.flags.on.value, payload.extras[0].type_url]' }, '[true,"x/Position"]'],
+    [{ payload: 'payload.flags.map(name, payload.flags[name].value)' }, '[true]'],
+    [{ payload: 'payload.extras.filter(x, true).map(x, x.value.size())' }, '[2,3,2]'],
+    [{ each: 'payload.extras', payload: 'item.type_url' }, 'x/Position'],
+  ] as const) {
+    equal(await tried(uplinkBytes, { ...uplink, ...rule }), expected);
+  }
+});
+
+test('a rule decodes a field of bytes as another type of its files', async () => {
+  const decoding = (payload: string) => tried(uplinkBytes, { ...uplink, payload });
+  equal(await decoding('payload.body.protobuf("Position").altitude'), '512');
+  match(
+    (await decoding('payload.body.slice(0, 2).protobuf("Position")'))!,
+    /^dead: .*cannot be read as Position/,
+  );
+  match((await decoding('payload.body.protobuf(topic)'))!, /^dead: .*no message a$/);
+  const flow = { name: 'f', from: '#', to: 'out', decode: 'protobuf', ...uplink } as const;
+  const [fault] = await checkProtoFiles({
+    flows: [{ ...flow, when: 'raw.protobuf("Positon") != 1' }],
+  });
+  deepEqual(fault.path, ['flows', '0', 'when']);
+  match(fault.message, /did you mean Position\?/);
 });
 
 test('an empty payload has the defaults, unless it is retained and so a deletion', async () => {

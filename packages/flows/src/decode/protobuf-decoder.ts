@@ -1,14 +1,30 @@
 /** Turns a Protobuf message into one object for a flow's expressions, with the names of its file. */
 import { shortestFloat, whole } from '@godwit/protocol/sparkplug';
 import type { Enum, Field, MapField, Type } from 'protobufjs';
+import type { FieldPath } from '../rules/syntax-tree.ts';
 import { toTime } from '../rules/times.ts';
-import type { FlowMessage } from '../rules/variables.ts';
+import type { DecodeField, FlowMessage } from '../rules/variables.ts';
 import type { Decoded } from './decoder.ts';
-import { loadProtoType } from './proto-file.ts';
+import { loadProtoType, type ProtoType } from './proto-file.ts';
 
 const payloadBytesMax = 1024 * 1024;
 /** Two bytes of an empty message become all its defaults, so the values need a bound of their own. */
 const flowValuesMax = 1_000_000;
+
+/** Decoding this many bytes of a field counts as one value, which bounds a rule that does it in a loop. */
+const bytesPerValue = 16;
+
+const wrappers = 'Double Float Int64 UInt64 Int32 UInt32 Bool String Bytes'.split(' ');
+/** The types that Protobuf's JSON mapping writes without their own fields, and those fields. */
+const mappedTypes = new Map<string, readonly string[]>(
+  Object.entries({
+    ...Object.fromEntries(wrappers.map(name => [`${name}Value`, ['value']])),
+    Struct: ['fields'],
+    ListValue: ['values'],
+    Value: ['null', 'number', 'string', 'bool', 'struct', 'list'].map(kind => `${kind}Value`),
+    Any: ['type_url', 'value'],
+  }).map(([name, fields]) => [`.google.protobuf.${name}`, fields]),
+);
 
 type Message = Readonly<Record<string, unknown>>;
 
@@ -19,20 +35,33 @@ export interface ProtobufDecoder {
   decode(message: Pick<FlowMessage, 'payload' | 'retain'>, valuesMax?: number): Decoded;
 }
 
-/** @throws ProtoError */
-export async function openProtobuf(file: string, typeName: string): Promise<ProtobufDecoder> {
-  const { type, digest } = await loadProtoType(file, typeName);
-  return new TypeDecoder(type, digest);
+/**
+ * @param paths the fields that the flow's rule reads. A `Struct`, wrapper or `Any` whose own fields
+ *   are among them stays an ordinary message.
+ * @throws ProtoError
+ */
+export async function openProtobuf(
+  file: string,
+  typeName: string,
+  paths: readonly FieldPath[] = [],
+): Promise<ProtobufDecoder> {
+  return new TypeDecoder(await loadProtoType(file, typeName), paths);
 }
 
 class TypeDecoder implements ProtobufDecoder {
   readonly digest: string;
   readonly #type: Type;
+  readonly #types: ProtoType['types'];
+  readonly #paths: readonly FieldPath[];
+  /** Whether the rule reads the own fields of a field's mapped type. */
+  readonly #isReadInside = new Map<Field, boolean>();
   #values = 0;
   #valuesMax = flowValuesMax;
 
-  constructor(type: Type, digest: string) {
+  constructor({ type, types, digest }: ProtoType, paths: readonly FieldPath[]) {
     this.#type = type;
+    this.#types = types;
+    this.#paths = paths;
     this.digest = digest;
   }
 
@@ -49,10 +78,9 @@ class TypeDecoder implements ProtobufDecoder {
     this.#values = 0;
     this.#valuesMax = valuesMax;
     try {
-      // The library's reader for a Buffer is the faster one.
-      const bytes = Buffer.from(payload.buffer, payload.byteOffset, payload.length);
-      const message = this.#type.decode(bytes) as unknown as Message;
-      return { result: 'decoded', values: [{ payload: this.#message(this.#type, message) }] };
+      const isMapped = !this.#readsInside('payload', this.#type, false);
+      const value = this.#read(this.#type, payload, isMapped);
+      return { result: 'decoded', values: [{ payload: value, decodeField: this.#decodeField }] };
     } catch (error) {
       const name = this.#type.fullName.slice(1);
       const reason = `decode: the payload cannot be read as ${name}: ${(error as Error).message}`;
@@ -60,40 +88,108 @@ class TypeDecoder implements ProtobufDecoder {
     }
   }
 
+  readonly #decodeField: DecodeField = (bytes, typeName) => {
+    const type = this.#types.get(typeName.replace(/^\./, ''));
+    const name = typeName.slice(0, 100);
+    if (type === undefined) throw new RangeError(`the .proto files have no message ${name}`);
+    try {
+      this.#count(bytes.length / bytesPerValue);
+      return this.#read(type, bytes, true);
+    } catch (error) {
+      throw new RangeError(`the bytes cannot be read as ${name}: ${(error as Error).message}`);
+    }
+  };
+
+  #read(type: Type, bytes: Uint8Array, isMapped: boolean): unknown {
+    // The library's reader for a Buffer is the faster one.
+    const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    return this.#message(type, type.decode(buffer) as unknown as Message, isMapped);
+  }
+
+  /** @param isMapped the types of {@link mappedTypes} follow the JSON mapping */
+  #message(type: Type, message: Message, isMapped: boolean): unknown {
+    const { fullName } = type;
+    const isSpecial = mappedTypes.has(fullName);
+    if (isMapped && fullName === '.google.protobuf.Any') return this.#any(message);
+    const fields = this.#fields(type, message, isMapped || !isSpecial);
+    if (fullName === '.google.protobuf.Timestamp') {
+      const [seconds, nanos] = ['seconds', 'nanos'].map(name =>
+        BigInt((fields.get(name) ?? 0) as 0),
+      );
+      return toTime(seconds * 1_000_000_000n + nanos, 'ns');
+    }
+    if (!isSpecial || !isMapped) return fields;
+    if (fields.size > 0) return fields.has('nullValue') ? null : fields.values().next().value;
+    // A wrapper without its field has the default; a `Value` without a kind is null.
+    const [first] = type.fieldsArray;
+    return first.name === 'value' ? this.#value(first, first.typeDefault, true) : null;
+  }
+
+  /** The content of an `Any` stays bytes if the files lack its type. */
+  #any({ type_url: url, value }: Message): Map<string, unknown> {
+    const bytes = value instanceof Uint8Array ? value : new Uint8Array();
+    const any = new Map<string, unknown>(url ? [['@type', url]] : []);
+    const type = this.#types.get(String(url).split('/').at(-1)!);
+    if (type === undefined)
+      return url || bytes.length > 0 ? any.set('value', Uint8Array.from(bytes)) : any;
+    const content = this.#read(type, bytes, true);
+    const isPlain = content instanceof Map && !mappedTypes.has(type.fullName);
+    return isPlain ? new Map([...any, ...content]) : any.set('value', content);
+  }
+
+  /** Whether the rule reads a field of the mapped `type` below `name`, or below a key of that map. */
+  #readsInside(name: string, type: Type, isMap: boolean): boolean {
+    const own = mappedTypes.get(type.fullName) ?? [];
+    return this.#paths.some(
+      path =>
+        own.includes(path.at(-1)!) && (path.at(-2) === name || (isMap && path.at(-3) === name)),
+    );
+  }
+
   /** A field that can tell "absent" from its default is left out when it is absent. */
-  #message(type: Type, message: Message): unknown {
+  #fields(type: Type, message: Message, isMapped: boolean): Map<string, unknown> {
     const fields = new Map<string, unknown>();
     for (const field of type.fieldsArray) {
       const { name } = field;
       const isSent = Object.hasOwn(message, name);
       const value = isSent ? message[name] : undefined;
       this.#count();
-      if (field.map) fields.set(name, this.#map(field, (value ?? {}) as Message));
+      if (field.map) fields.set(name, this.#map(field, (value ?? {}) as Message, isMapped));
       else if (field.repeated) {
-        const items = ((value ?? []) as unknown[]).map(item => this.#value(field, item));
+        const items = ((value ?? []) as unknown[]).map(item => this.#value(field, item, isMapped));
         fields.set(name, items);
-      } else if (isSent) fields.set(name, this.#value(field, value));
+      } else if (isSent) fields.set(name, this.#value(field, value, isMapped));
       else if (!field.hasPresence && !isMessage(field)) {
-        fields.set(name, this.#value(field, field.typeDefault));
+        fields.set(name, this.#value(field, field.typeDefault, isMapped));
       }
     }
-    if (type.fullName !== '.google.protobuf.Timestamp') return fields;
-    const [seconds, nanos] = ['seconds', 'nanos'].map(name => BigInt((fields.get(name) ?? 0) as 0));
-    return toTime(seconds * 1_000_000_000n + nanos, 'ns');
+    return fields;
   }
 
-  #map(field: Field, entries: Message): Map<string, unknown> {
+  #map(field: Field, entries: Message, isMapped: boolean): Map<string, unknown> {
     const { keyType } = field as unknown as MapField;
     const keyOf = (key: string): string => (keyType.endsWith('64') ? longKey(key, keyType) : key);
     return new Map(
-      Object.entries(entries).map(([key, value]) => [keyOf(key), this.#value(field, value)]),
+      Object.entries(entries).map(([key, value]) => [
+        keyOf(key),
+        this.#value(field, value, isMapped),
+      ]),
     );
   }
 
-  #value(field: Field, value: unknown): unknown {
+  #value(field: Field, value: unknown, isMapped: boolean): unknown {
     this.#count();
-    if (isMessage(field))
-      return this.#message(field.resolvedType as Type, (value ?? {}) as Message);
+    if (isMessage(field)) {
+      const type = field.resolvedType as Type;
+      if (!this.#isReadInside.has(field)) {
+        this.#isReadInside.set(field, this.#readsInside(field.name, type, field.map));
+      }
+      return this.#message(
+        type,
+        (value ?? {}) as Message,
+        isMapped && !this.#isReadInside.get(field),
+      );
+    }
     if (field.resolvedType)
       return (field.resolvedType as Enum).valuesById[value as number] ?? value;
     if (field.type === 'float') return shortestFloat(value as number);
@@ -102,8 +198,8 @@ class TypeDecoder implements ProtobufDecoder {
     return field.type.endsWith('64') ? whole(BigInt(String(value))) : value;
   }
 
-  #count(): void {
-    this.#values += 1;
+  #count(values = 1): void {
+    this.#values += values;
     if (this.#values > this.#valuesMax)
       throw new RangeError(`it has more than ${this.#valuesMax} values`);
   }

@@ -1,19 +1,27 @@
 /** The variables, functions and operators of expressions: CEL, with additions for JSON's numbers. */
 import { Environment } from '@marcbachmann/cel-js';
+import { UnsignedInt } from '@marcbachmann/cel-js/evaluator';
 import { registerByteFunctions } from './byte-functions.ts';
 import { parseExactJson, resultLengthMax } from './exact-json.ts';
 import { lineProtocol } from './line-protocol.ts';
 import { registerMapFunctions } from './map-functions.ts';
-import { formatTime, nanosOf, toTime } from './times.ts';
+import { formatTime, nanosOf, toFormattedTime, toTime } from './times.ts';
+import type { DecodeField } from './variables.ts';
 
 /**
  * Functions of the library that we replace, with the names of the replacements. Its `timestamp`
- * uses the machine's time zone and refuses microseconds; its `json` rounds large numbers.
+ * uses the machine's time zone and refuses microseconds; its `json` rounds large numbers; its `int`
+ * and `uint` read an empty text as 0.
  */
 export const replacedFunctions: ReadonlyMap<string, string> = new Map([
   ['timestamp', 'timestamp_'],
   ['json', 'json_'],
+  ['int', 'int_'],
+  ['uint', 'uint_'],
 ]);
+
+/** The library passes no variables to a function, so each evaluation leaves here what `protobuf()` needs. */
+export const evaluation: { decodeField: DecodeField | undefined } = { decodeField: undefined };
 
 const timestamp = 'google.protobuf.Timestamp';
 
@@ -46,6 +54,7 @@ export function newEnvironment(): Environment {
     .registerVariable('item', 'dyn')
     .registerVariable('index', 'dyn')
     .registerVariable('time', 'string')
+    .registerVariable('uniqueTime', 'string')
     .registerVariable('qos', 'int')
     .registerVariable('retain', 'bool')
     .registerVariable('user', 'map<string, string>')
@@ -55,14 +64,26 @@ export function newEnvironment(): Environment {
     .registerFunction('round(dyn, int): dyn', round)
     .registerFunction('string.json_(): dyn', parseEmbeddedJson)
     .registerFunction('bytes.json_(): dyn', (bytes: Uint8Array) =>
-      parseEmbeddedJson(new TextDecoder().decode(bytes)),
+      parseEmbeddedJson(new TextDecoder('utf-8', { fatal: true }).decode(bytes)),
     )
     .registerFunction(`timestamp_(dyn): ${timestamp}`, (value: unknown) => toTime(value))
     .registerFunction(`timestamp_(dyn, string): ${timestamp}`, toTime)
+    .registerFunction(`timestamp_(dyn, string, string): ${timestamp}`, toFormattedTime)
+    .registerFunction('bytes.protobuf(string): dyn', (bytes: Uint8Array, typeName: string) =>
+      evaluation.decodeField!(bytes, typeName),
+    )
     .registerFunction(`string(${timestamp}): string`, formatTime)
     .registerFunction(`${timestamp}.epochMillis(): int`, (time: Date) => BigInt(time.getTime()))
     .registerFunction(`${timestamp}.epochNanos(): int`, nanosOf)
     .registerFunction('lineProtocol(string, map, map, dyn): string', lineProtocol);
+  for (const type of ['int', 'uint', 'double', 'string']) {
+    environment
+      .registerFunction(`int_(${type}): int`, (value: unknown) => toWhole(value, 'int'))
+      .registerFunction(
+        `uint_(${type}): uint`,
+        (value: unknown) => new UnsignedInt(toWhole(value, 'uint')),
+      );
+  }
   registerByteFunctions(environment);
   registerMapFunctions(environment);
   // JSON has one kind of number, so `payload.temp * 2` has to work without `2.0`.
@@ -80,7 +101,23 @@ function calculate(sign: keyof typeof onDoubles, a: Numeric, b: Numeric): Numeri
   const isExact = (n: Numeric): boolean => Math.abs(Number(n)) <= Number.MAX_SAFE_INTEGER;
   const isWhole = (n: Numeric): boolean => typeof n === 'bigint' || Number.isSafeInteger(n);
   if (isExact(a) && isExact(b) && isExact(result)) return result;
-  return isWhole(a) && isWhole(b) ? onIntegers[sign](BigInt(a), BigInt(b)) : result;
+  if (!isWhole(a) || !isWhole(b)) return result;
+  const whole = onIntegers[sign](BigInt(a), BigInt(b));
+  if (sign !== '/' || !isExact(whole)) return whole;
+  return Number(whole) + Number(BigInt(a) % BigInt(b)) / Number(b);
+}
+
+/** Drops the fraction of a double, as CEL does. An `int` of JSON keeps its digits at any size. */
+function toWhole(value: unknown, type: 'int' | 'uint'): bigint {
+  if (typeof value === 'bigint' || value instanceof UnsignedInt) return value.valueOf();
+  const isWhole =
+    typeof value === 'string' &&
+    /^([+-]?\d{1,20}|0x[\da-f]{1,16}|0b[01]{1,64}|0o[0-7]{1,22})$/i.test(value);
+  if (isWhole || Number.isFinite(value)) {
+    const whole = BigInt(isWhole ? value : Math.trunc(value as number));
+    if (whole === (type === 'int' ? BigInt.asIntN : BigInt.asUintN)(64, whole)) return whole;
+  }
+  throw new RangeError(`${type}() cannot convert ${JSON.stringify(String(value).slice(0, 64))}`);
 }
 
 function parseEmbeddedJson(text: string): unknown {

@@ -6,7 +6,15 @@ import type {
   ParseError,
   ParseResult,
 } from '@marcbachmann/cel-js';
-import { newEnvironment, replacedFunctions } from './cel-environment.ts';
+import { evaluation, newEnvironment, replacedFunctions } from './cel-environment.ts';
+import {
+  accessors,
+  calledName,
+  childrenOf,
+  loopMacros,
+  matchDefaultsToFields,
+  nodesOf,
+} from './syntax-tree.ts';
 import type { Variables } from './variables.ts';
 
 /** The text of a rule is wrong. */
@@ -28,8 +36,9 @@ export class RuleSyntaxError extends RangeError {
 /** A JSON object lacks a field, or a message lacks a user property. */
 export class MissingFieldError extends Error {}
 
-const loopMacros = ['all', 'exists', 'exists_one', 'map', 'filter'];
-const accessors = ['.', '.?', '[]', '[?]'];
+export interface ProtobufCall extends Pick<RuleSyntaxError, 'key' | 'offset'> {
+  readonly typeName: string | null;
+}
 
 let environment: Environment | undefined;
 
@@ -40,6 +49,7 @@ export class Expression {
   /** The expression reads `item` or `index`, which `each` provides. */
   readonly readsItem: boolean;
   readonly #key: string;
+  readonly #offset: number;
   readonly #run: ParseResult;
   /** The expression names fields of the payload and does not test `type(payload)` itself. */
   readonly #needsObject: boolean;
@@ -53,6 +63,7 @@ export class Expression {
     environment ??= newEnvironment();
     this.text = text;
     this.#key = key;
+    this.#offset = offset;
     const fail = (start: number, reason: string): never => {
       throw new RuleSyntaxError(key, offset + start, reason);
     };
@@ -71,6 +82,7 @@ export class Expression {
       throw failAt(error as ParseError);
     }
     const nodes = nodesOf(this.#run.ast);
+    if (nodes.some(node => calledName(node) === 'lineProtocol')) matchDefaultsToFields(nodes);
     for (const { op, args } of nodes) {
       if (op === 'call' || op === 'rcall') args[0] = replacedFunctions.get(args[0]) ?? args[0];
     }
@@ -88,11 +100,28 @@ export class Expression {
     this.#needsObject = nodes.some(namesPayloadField) && !nodes.some(testsPayloadType);
   }
 
+  get syntaxTree(): ASTNode {
+    return this.#run.ast;
+  }
+
+  /** The calls of `protobuf()`. `typeName` is null if the expression computes it. */
+  get protobufCalls(): ProtobufCall[] {
+    return nodesOf(this.#run.ast)
+      .filter(node => calledName(node) === 'protobuf')
+      .map(node => childrenOf(node)[1])
+      .map(({ op, args, start }) => ({
+        key: this.#key,
+        offset: this.#offset + start,
+        typeName: op === 'value' ? String(args) : null,
+      }));
+  }
+
   /**
    * Evaluates the expression and passes its value through `convert`.
    * @throws Error whose message starts with the key; MissingFieldError for a missing field
    */
   evaluate<T>(variables: Variables, convert: (value: unknown) => T): T {
+    evaluation.decodeField = variables.decodeField;
     try {
       const result = convert(this.#run(variables));
       if (!this.#lacksObject(variables)) return result;
@@ -129,15 +158,6 @@ function hyphenAdvice(text: string, error: ParseError['range']): string {
     }
   }
   return '';
-}
-
-function childrenOf(node: ASTNode): ASTNode[] {
-  if (node.op === 'value' || node.op === 'id') return [];
-  return [node.args].flat(2).filter(child => typeof child === 'object') as ASTNode[];
-}
-
-function nodesOf(node: ASTNode): ASTNode[] {
-  return [node, ...childrenOf(node).flatMap(nodesOf)];
 }
 
 /** The library starts `a.b` at `b`; people mean the whole of it. */

@@ -33,17 +33,20 @@ export function registerMapFunctions(environment: Environment): void {
     );
 }
 
-/** Turns nested objects and lists into fields with joined names, as `energy_power_0`. */
+/** Turns nested objects and lists into fields with joined names, as `energy_power_0`. @throws RangeError */
 export function flatten(map: object): [string, unknown][] {
-  const fields: [string, unknown][] = [];
+  const fields = new Map<string, unknown>();
   let length = 0;
   const add = (name: string, value: unknown): void => {
     length += name.length;
     if (length > resultLengthMax)
       throw new RangeError('the names of the fields are larger than 16 MiB');
-    if (!Array.isArray(value) && !isJsonObject(value)) fields.push([name, value]);
-    else for (const [part, inner] of entriesOf(value)) add(`${name}_${part}`, inner);
+    if (Array.isArray(value) || isJsonObject(value)) {
+      for (const [part, inner] of entriesOf(value)) add(`${name}_${part}`, inner);
+    } else if (fields.has(name)) {
+      throw new RangeError(`two fields would be named ${JSON.stringify(name.slice(0, 64))}`);
+    } else fields.set(name, value);
   };
   for (const [name, value] of entriesOf(map)) add(name, value);
-  return fields;
+  return [...fields];
 }

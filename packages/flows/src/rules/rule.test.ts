@@ -165,11 +165,19 @@ describe('the functions of a rule', () => {
       '[0,1,0,2,10]',
     ],
     ['timestamp(time).epochMillis()', '', '1000'],
+    ['[payload / 1e9, payload / 1000000000]', '1766700000500000000', '[1766700000.5,1766700000]'],
+    ['[int(payload.a), int(payload.b), uint(payload.a)]', '{"a":"+007","b":-2.7}', '[7,-2,7]'],
+    [
+      'lineProtocol("m", {}, {"a": coalesce(payload.?a, 0), "b": payload.?b.orValue(-1), "c": has(payload.c) ? payload.c / 10 : 0, "d": has(payload.d) ? int(payload.d) : 0, "e": payload.on ? 1 : 0, "f": int(coalesce(payload.?f, 0))}, 0)',
+      '{"on": true}',
+      'm a=0,b=-1,c=0,d=0i,e=1i,f=0i 0',
+    ],
+    ['lineProtocol("m", {}, payload, 0)', '{"time":1,"time_":2}', 'm time__=1,time_=2 0'],
     ['payload.map(item, item + 1)', '[1]', '[2]'],
     [
       'lineProtocol("a b,", {"t": payload.t, "e": "", "a": 1}, payload.f.with({"n": qos}), time)',
-      JSON.stringify({ t: 'x=1, y\nz', f: { 's s': 'q"\\', o: { p: 2, q: null }, on: true } }),
-      String.raw`a\ b\,,a=1,t=x\=1\,\ y\nz s\ s="q\"\\",o_p=2,on=true,n=1i 1000000000`,
+      JSON.stringify({ t: 'x=1, y', f: { 's s': 'q"\\', o: { p: 2, q: null }, on: true } }),
+      String.raw`a\ b\,,a=1,t=x\=1\,\ y s\ s="q\"\\",o_p=2,on=true,n=1i 1000000000`,
     ],
   ] as const) {
     it(`${expression} gives ${expected}`, () => {
@@ -189,10 +197,76 @@ describe('the functions of a rule', () => {
       ['timestamp(payload)', '2026-02-30T00:00:00Z', /ISO 8601/],
       ['timestamp(payload, "Mars/Base")', '2026-02-03T00:00', /time zone/],
       ['lineProtocol("m", {"t": payload}, {"f": 1}, time)', 'a\\', /cannot express/],
+      ['lineProtocol("m", {"t": payload}, {"f": 1}, time)', 'a\nb', /cannot express/],
+      ['payload.flatten()', '{"a":{"b":1},"a_b":2}', /two fields would be named "a_b"/],
+      ['payload.a', '{"a":"\\ud800"}', /not valid Unicode/],
+      ['int(payload.a)', '{"a":""}', /int\(\) cannot convert ""/],
+      ['uint(payload.a)', '{"a":""}', /uint\(\) cannot convert ""/],
+      ['int(payload)', '1e30', /cannot convert/],
+      ['double(payload.a)', '{"a":""}', /cannot convert/],
       ['lineProtocol("m", {}, payload, time)', '{"a": null}', /needs a field/],
     ] as const) {
       assert.match(apply({ payload: expression }, payload), expected);
     }
+  });
+});
+
+describe('timestamp()', () => {
+  const read = (text: string, ...more: string[]): string =>
+    apply(
+      { payload: `string(timestamp(${['payload.at', ...more.map(one => `"${one}"`)]}))` },
+      JSON.stringify({ at: text }),
+    );
+  const ten = 'out 2026-03-01T10:00:00.000Z';
+
+  it('reads each text that can mean only one time', () => {
+    for (const text of [
+      '2026-03-01t10:00z',
+      '2026/3/1 10:00:00',
+      '2026.03.01 11:00:00.000 CET',
+      '20260301T153000+0530',
+      '2026-03-01 11:00:00 Europe/Berlin',
+      '2026-03-01 11:00:00 +0100',
+      'Sun Mar 01 2026 11:00:00 GMT+0100 (Central European Standard Time)',
+      'Sun Mar  1 10:00:00 2026',
+      'Sun Mar 01 05:00:00 EST 2026',
+      'Sunday, March 1, 2026 10:00:00 AM',
+      '01-Mar-2026 10:00:00',
+      '01/Mar/2026 05:00:00 -0500',
+    ]) {
+      assert.equal(read(text), ten, text);
+    }
+  });
+
+  it('guesses at no other text', () => {
+    for (const text of [
+      '01.03.2026 10:00:00.000',
+      '03/01/2026 10:00:00 AM',
+      '26-03-01 10:00:00.000',
+      'waiting for NTP server 1',
+      'it may be 1 of 2026 errors',
+      'Sun, 01 Mar 26 10:00:00 GMT',
+      '2026-03-01T10:00:00+99:00',
+      '2026-03-01 10:00:00 IST',
+      '2026-03-01T25:00:00Z',
+      '20260301',
+      '',
+    ]) {
+      assert.match(read(text), /^dead: .*name (its|a) format/, text);
+    }
+    assert.match(
+      read('2026-03-29T02:30', 'Europe/Berlin'),
+      /^dead: .*clocks of Europe\/Berlin skip/,
+    );
+  });
+
+  it('reads the rest with a format', () => {
+    assert.equal(read('01.03.2026 10:00:00.000', '%d.%m.%Y %H:%M:%S.%f'), ten);
+    assert.equal(read('3/1/26 11:00 am', '%m/%d/%y %I:%M %p', 'Europe/Berlin'), ten);
+    assert.equal(read('20260301120000+02', '%Y%m%d%H%M%S%z'), ten);
+    assert.match(read('31.02.2026', '%d.%m.%Y'), /^dead: .*not a time of the form %d.%m.%Y/);
+    assert.match(read('1.3.', '%d.%m.'), /^dead: .*needs a year/);
+    assert.match(read('1', '%Q'), /^dead: .*unknown or repeated %Q/);
   });
 });
 
@@ -252,6 +326,7 @@ it('a rule that is wrong or unbounded is refused with the character', () => {
     [{ when: 'true && paylod.a' }, /when, character 9: Unknown variable: paylod/],
     [{ when: '1 +' }, /when, character 4: /],
     [{ payload: '1 + item' }, /character 5: item needs the key each/],
+    [{ payload: 'raw.protobuf("a.B")' }, /protobuf\(\) needs decode/],
     [{ each: 'topic' }, /expected a list or an object/],
     [{ each: 'payload', payload: 'payload.map(x, x)' }, /only run over a part of item/],
     [{ when: 'topic' }, /expected true or false, found string/],

@@ -10,7 +10,8 @@ import {
   isJsonObject,
   resultLengthMax,
 } from './exact-json.ts';
-import { Expression, MissingFieldError, RuleSyntaxError } from './expression.ts';
+import { Expression, MissingFieldError, type ProtobufCall, RuleSyntaxError } from './expression.ts';
+import { type FieldPath, findPaths } from './syntax-tree.ts';
 import { parseTemplate, shapeOf, type Template } from './template.ts';
 import { type DecodedValue, type FlowMessage, Variables } from './variables.ts';
 
@@ -118,6 +119,29 @@ export class Rule {
         `expected a list or an object, found ${this.#each.type}`,
       );
     }
+    const [call] = settings.decode === 'protobuf' ? [] : this.protobufCalls;
+    if (call !== undefined) {
+      throw new RuleSyntaxError(call.key, call.offset, 'protobuf() needs decode = "protobuf"');
+    }
+  }
+
+  get protobufCalls(): ProtobufCall[] {
+    return this.#expressions.flatMap(expression => expression.protobufCalls);
+  }
+
+  /** The fields that the expressions read, each with up to two names before it. */
+  get fieldPaths(): FieldPath[] {
+    const found: FieldPath[] = [];
+    const items = this.#each === null ? [] : findPaths(this.#each.syntaxTree, new Map(), []);
+    for (const { syntaxTree } of this.#expressions) {
+      findPaths(syntaxTree, new Map([['item', items]]), found);
+    }
+    return found;
+  }
+
+  get #expressions(): Expression[] {
+    const all = [...this.template, this.#each, this.#when, this.#payload, this.#key, this.#changed];
+    return all.filter(part => part instanceof Expression);
   }
 
   /** Whether the message takes the place of an earlier one at the target. */
@@ -139,7 +163,7 @@ export class Rule {
     let reason: string | null = null;
     try {
       for (const value of values) {
-        const variables = new Variables(message, value.payload);
+        const variables = new Variables(message, value);
         if (this.#each !== null) reason = this.#applyToItems(message, variables, value, made);
         else {
           reason = this.#mismatch(message, variables);
@@ -157,8 +181,9 @@ export class Rule {
   keysOf(message: FlowMessage, values?: readonly DecodedValue[]): string[] {
     const keys = new Set<string>();
     try {
-      for (const { payload, key = message.topic } of values ?? (this.#decodes ? [] : undecoded)) {
-        const variables = new Variables(message, payload);
+      for (const value of values ?? (this.#decodes ? [] : undecoded)) {
+        const { key = message.topic } = value;
+        const variables = new Variables(message, value);
         const keyOf = (): string => this.#key?.evaluate(variables, formatText) ?? key;
         if (!this.#key?.readsItem) keys.add(keyOf());
         else for (const _ of this.#items(variables)) keys.add(keyOf());
@@ -321,7 +346,10 @@ function toItems(value: unknown): [index: bigint | string, item: unknown][] {
 
 function toPayload(value: unknown): { bytes: Uint8Array; isJson: boolean; byteFields?: string[] } {
   if (value instanceof Uint8Array) return { bytes: value, isJson: false };
-  if (typeof value === 'string') return { bytes: Buffer.from(value), isJson: false };
+  if (typeof value === 'string') {
+    if (!value.isWellFormed()) throw new RangeError('the text is not valid Unicode');
+    return { bytes: Buffer.from(value), isJson: false };
+  }
   let byteFields: string[] | undefined;
   if (isJsonObject(value)) {
     forEachField(value, (name, field) => {

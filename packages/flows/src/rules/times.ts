@@ -1,5 +1,6 @@
 /** Times in expressions: from text or an epoch, to the nanosecond, whatever the machine's time zone. */
 import { isoTime } from '../remotes/iso-time.ts';
+import { instantMs, readFormattedTime, readTime, type ShownTime } from '../remotes/time-text.ts';
 
 /** A time that may have digits beyond its milliseconds. */
 interface ExactDate extends Date {
@@ -15,19 +16,17 @@ const nanosPerUnit = new Map([
 ]);
 /** The years 1 to 9999, as in CEL. */
 const [earliestMs, latestMs] = [-62_135_596_800_000, 253_402_300_799_999];
-const dayMs = 86_400_000;
-const iso8601 =
-  /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d+))?)?)? ?(Z|[+-]\d\d(?::?\d\d)?)?$/i;
-const zonesMax = 100;
-const zoneFormats = new Map<string, Intl.DateTimeFormat>();
+/** `YYYYMMDD`, perhaps with the time of day. */
+const digitsOfDate = /^(19|20)\d\d(0[1-9]|1[0-2])[0-3]\d(\d{4}|\d{6})?$/;
 
 /**
- * @param unitOrZone the unit of a number, seconds by default; or the zone of a text that has none,
- *   UTC by default
+ * @param unitOrZone the unit of a number, seconds by default; the zone of a text that has none,
+ *   UTC by default; or a format, which has a `%`
  * @throws RangeError
  */
 export function toTime(value: unknown, unitOrZone?: string): Date {
   if (value instanceof Date) return value;
+  if (unitOrZone?.includes('%')) return toFormattedTime(value, unitOrZone);
   const unit = nanosPerUnit.get(unitOrZone ?? 's');
   const isNumber =
     typeof value === 'bigint' ||
@@ -36,13 +35,37 @@ export function toTime(value: unknown, unitOrZone?: string): Date {
   if (isNumber) {
     if (unit === undefined)
       throw new RangeError('the unit of timestamp() is "s", "ms", "us" or "ns"');
+    if (unitOrZone === undefined && typeof value === 'string' && digitsOfDate.test(value)) {
+      throw new RangeError(`"${value}" may be a date or an epoch; name a format or a unit`);
+    }
     // Decimal digits avoid the error of a double: 1.1 s is exactly 1,100 ms.
     const text = String(value);
     const [whole, fraction = ''] = (text.includes('e') ? '1'.repeat(30) : text).split('.');
     return fromNanos((BigInt(whole + fraction) * unit) / 10n ** BigInt(fraction.length));
   }
   if (typeof value !== 'string') throw new RangeError('timestamp() needs a text or a number');
-  return parseTime(value.trim(), unitOrZone);
+  const shown = readTime(value.trim());
+  if (shown !== null) return fromShown(shown, unitOrZone);
+  throw new RangeError(
+    `${quoted(value)} is not a time in ISO 8601; name its format, as in timestamp(text, "%d.%m.%Y %H:%M")`,
+  );
+}
+
+/** @param zone the zone of a text that has none, UTC by default @throws RangeError */
+export function toFormattedTime(value: unknown, format: string, zone?: string): Date {
+  const text = String(value).trim();
+  const shown = readFormattedTime(text, format);
+  if (shown === null) throw new RangeError(`${quoted(text)} is not a time of the form ${format}`);
+  return fromShown(shown, zone);
+}
+
+/**
+ * The arrival of a message, with digits after the millisecond that come from its number in the queue.
+ * The nanoseconds stay below 500, so a database that rounds to microseconds keeps the microsecond.
+ */
+export function uniqueTimeOf(arrivalMs: number, number: number): string {
+  const digits = (number % 1000) * 1000 + (Math.floor(number / 1000) % 500);
+  return `${isoTime(arrivalMs).slice(0, -1)}${String(digits).padStart(6, '0')}Z`;
 }
 
 /** Nanoseconds since 1970. */
@@ -68,41 +91,11 @@ function fromNanos(total: bigint): Date {
   return nanos === 0n ? new Date(ms) : Object.assign(new Date(ms), { nanos: Number(nanos) });
 }
 
-function parseTime(text: string, zone: string | undefined): Date {
-  const [, day, minute = '00:00', second = '00', fraction = '', offset] = iso8601.exec(text) ?? [];
-  let ms = Number.NaN;
-  if (day !== undefined) {
-    ms = Date.parse(`${day}T${minute}:${second}Z`);
-    // JavaScript would turn 30 February into March.
-    if (new Date(Date.parse(day)).getUTCDate() !== Number(day.slice(8))) ms = Number.NaN;
-    else if (offset !== undefined) ms -= offsetMs(offset);
-    else if (zone !== undefined && !Number.isNaN(ms)) ms = fromZone(ms, zone);
-  } else if (text.length >= 20 && text.length <= 40) {
-    // Other formats, such as HTTP's.
-    const hasZone = /(GMT|UTC?|Z|[ECMP][SD]T|[+-]\d\d:?\d\d)$/.test(text);
-    ms = Date.parse(hasZone ? text : `${text} UTC`);
-    if (!hasZone && zone !== undefined && !Number.isNaN(ms)) ms = fromZone(ms, zone);
-  }
-  if (Number.isNaN(ms)) throw new RangeError('timestamp() needs a time in ISO 8601, or a number');
-  return fromNanos(BigInt(ms) * 1_000_000n + BigInt(fraction.padEnd(9, '0').slice(0, 9)));
+function fromShown(shown: ShownTime, zone: string | undefined): Date {
+  const nanos = BigInt(shown.fraction.padEnd(9, '0').slice(0, 9));
+  return fromNanos(BigInt(instantMs(shown, zone)) * 1_000_000n + nanos);
 }
 
-/** @param offset as `+01`, `-0330` or `+05:45`; any other text is 0 */
-function offsetMs(offset: string): number {
-  const [, sign = '+', hours = 0, minutes = 0] = /([+-])(\d\d):?(\d\d)?/.exec(offset) ?? [];
-  return Number(`${sign}1`) * (Number(hours) * 60 + Number(minutes)) * 60_000;
-}
-
-/** The instant at which the clocks of `zone` show `shownMs`; the earlier one if there are two. */
-function fromZone(shownMs: number, zone: string): number {
-  let format = zoneFormats.get(zone);
-  if (format === undefined) {
-    format = new Intl.DateTimeFormat('en', { timeZone: zone, timeZoneName: 'longOffset' });
-    if (zoneFormats.size >= zonesMax) zoneFormats.clear();
-    zoneFormats.set(zone, format);
-  }
-  const offsetAt = (ms: number): number => offsetMs(format.format(ms));
-  const [before, after] = [offsetAt(shownMs - dayMs), offsetAt(shownMs + dayMs)];
-  const isAfter = offsetAt(shownMs - before) !== before && offsetAt(shownMs - after) === after;
-  return shownMs - (isAfter ? after : before);
+function quoted(text: string): string {
+  return JSON.stringify(text.slice(0, 64));
 }

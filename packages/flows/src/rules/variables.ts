@@ -2,6 +2,7 @@
 import type { PublishProperties, QoS } from '@godwit/protocol';
 import { plain } from './byte-functions.ts';
 import { isJsonObject, parseJsonOrText } from './exact-json.ts';
+import { uniqueTimeOf } from './times.ts';
 
 /** A message on its way through a flow. */
 export interface FlowMessage {
@@ -12,6 +13,8 @@ export interface FlowMessage {
   readonly properties: PublishProperties;
   /** The wall time of its arrival. */
   readonly timeMs: number;
+  /** The number that the message had when it was first queued; absent in a trial. */
+  readonly origin?: number;
 }
 
 /** One value of `payload` that the key `decode` has made of a message. */
@@ -22,7 +25,11 @@ export interface DecodedValue {
   readonly key?: string;
   /** A `historical` value is never retained. A `stale` one is never throttled. */
   readonly age?: 'current' | 'historical' | 'stale';
+  readonly decodeField?: DecodeField;
 }
+
+/** Decodes bytes as a message type of the flow's `.proto` files. @throws RangeError */
+export type DecodeField = (bytes: Uint8Array, typeName: string) => unknown;
 
 const payloadBytesMax = 1024 * 1024;
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true });
@@ -34,12 +41,15 @@ export class Variables {
   item: unknown = null;
   /** The place of `item` in its list, or its name in its object. */
   index: bigint | string = 0n;
+  /** Undefined unless the flow decodes Protobuf. */
+  readonly decodeField: DecodeField | undefined;
   readonly #message: FlowMessage;
   #payload: unknown;
 
-  /** @param decoded replaces the parsed payload */
-  constructor(message: FlowMessage, decoded?: unknown) {
-    this.#payload = decoded;
+  /** @param decoded its payload, unless undefined, replaces the parsed one */
+  constructor(message: FlowMessage, decoded: DecodedValue) {
+    this.#payload = decoded.payload;
+    this.decodeField = decoded.decodeField;
     this.topic = message.topic;
     this.retain = message.retain;
     this.#message = message;
@@ -51,6 +61,10 @@ export class Variables {
 
   get time(): string {
     return new Date(this.#message.timeMs).toISOString();
+  }
+
+  get uniqueTime(): string {
+    return uniqueTimeOf(this.#message.timeMs, this.#message.origin ?? 0);
   }
 
   get user(): ReadonlyMap<string, string> {
