@@ -6,7 +6,7 @@ export {
   type NamedMetric,
   UnknownMetricError,
 } from './sparkplug/metric-names.ts';
-export { readPayload, type SparkplugPayload } from './sparkplug/payload.ts';
+export { type Inflate, readPayload, type SparkplugPayload } from './sparkplug/payload.ts';
 export {
   birthTopic,
   certificatesPrefix,

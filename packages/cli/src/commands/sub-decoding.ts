@@ -1,4 +1,5 @@
 /** `godwit sub --decode`: replaces Sparkplug or Protobuf payloads by JSON before they are printed. */
+import { unzipSync } from 'node:zlib';
 import type { Client, Message } from '@godwit/client';
 import {
   certificatesPrefix,
@@ -41,7 +42,9 @@ export async function decodingOf({ decode, proto, type }: DecodeValues): Promise
 }
 
 function sparkplugDecoding(): Decoding {
-  const viewer = new SparkplugViewer();
+  const viewer = new SparkplugViewer((packed, maxOutputLength) =>
+    unzipSync(packed, { maxOutputLength }),
+  );
   return {
     decoded(message) {
       const { topic, payload } = message;

@@ -32,6 +32,8 @@ export interface BirthEvent {
   readonly kind: 'born' | 'died' | 'forgotten';
   /** For `born`: the birth as JSON, which only the decoder reads. */
   readonly birth?: string;
+  /** For the death of a node: the `seq` of its last message, if that is known. */
+  readonly seq?: number | undefined;
 }
 
 export interface StoredBirths {

@@ -18,6 +18,8 @@ export interface KnownBirth extends Omit<BirthRecord, 'definitions'> {
   /** What the birth counts against {@link knownMetricsMax}. */
   readonly size: number;
   isDead: boolean;
+  /** `BirthEvent.seq` of the death that has ended this birth. */
+  lastSeq?: number | undefined;
 }
 
 const knownMetricsMax = 1_000_000;
@@ -37,11 +39,13 @@ export class KnownNodes {
   }
 
   /** @param parsed the content of `event.birth`, if the caller has it */
-  apply({ node, device, kind, birth }: BirthEvent, parsed?: BirthRecord): void {
+  apply({ node, device, kind, birth, seq }: BirthEvent, parsed?: BirthRecord): void {
     const births = this.#nodes.get(node) ?? new Map<string, KnownBirth>();
     for (const [name, known] of this.#concerned(node, device)) {
-      if (kind === 'died') known.isDead = true;
-      else {
+      if (kind === 'died') {
+        if (!known.isDead) known.lastSeq = seq;
+        known.isDead = true;
+      } else {
         this.#size -= known.size;
         births.delete(name);
       }

@@ -1,8 +1,9 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
+import { deflateSync, gzipSync } from 'node:zlib';
 import { MetricNames, readPayload } from '@godwit/protocol/sparkplug';
 import { SeededRandom } from '@godwit/testkit';
-import { sparkplugBytes, type TestMetric } from '@godwit/testkit/sparkplug';
+import { protobufBytes, sparkplugBytes, type TestMetric } from '@godwit/testkit/sparkplug';
 import { checkFlows, type FlowSettings } from '../index.ts';
 import { FlowWorld } from '../testing/flow-world.ts';
 import { KnownNodes } from './known-nodes.ts';
@@ -31,7 +32,7 @@ class Plant {
     return this.world.remote.payloads;
   }
 
-  /** @param way `certified`: also kept as a certificate; `lost`: only the certificate arrives */
+  /** @param way `certified`: also kept as a certificate; `lost`: only the certificate arrives; `missing`: nothing does */
   async birth(names: string[], device = '', way = 'plain', bdSeq = 1): Promise<void> {
     const metrics: TestMetric[] = names.map((name, alias) => ({ name, alias, type: 3, value: 0 }));
     if (device === '') {
@@ -39,6 +40,7 @@ class Plant {
       metrics.push({ name: 'bdSeq', type: 4, value: BigInt(bdSeq) });
     }
     const [topic, payload] = [topicOf('BIRTH', device), this.#bytes(metrics)];
+    if (way === 'missing') return;
     if (way !== 'plain') {
       const certificate = { topic: `$sparkplug/certificates/${topic}`, payload, retain: true };
       await this.world.publish([''], certificate, 1);
@@ -123,10 +125,81 @@ test('a death makes each metric stale once, whatever the throttle says', async (
   await plant.death(1);
   await plant.world.restart();
   await plant.death(1);
+  await plant.birth(['b'], '', 'missing');
   await plant.data(0, 1);
   await plant.birth(['a'], '', 'plain', 2);
   deepEqual(plant.payloads, ['a=0', 'x=0', 'y=0', 'y=stale', 'a=stale', 'x=stale', 'a=0']);
   deepEqual(await plant.reasons(), ['decode: no known birth defines alias 0']);
+});
+
+test('a will counts unless its bdSeq, by name or alias, is that of another connection', async () => {
+  const plant = await Plant.start();
+  const a = { name: 'a', alias: 2, type: 3, value: 0 };
+  const bdSeq = { name: 'bdSeq', alias: 1, type: 8, value: 4n };
+  for (const [birth, will, isDeath] of [
+    [[a, bdSeq], sparkplugBytes([{ alias: 1, value: 4n }]), true],
+    [[a, bdSeq], sparkplugBytes([{ alias: 1, value: 3n }]), false],
+    [[a, bdSeq], sparkplugBytes([], { timeMs: 1 }), true],
+    [[a, bdSeq], new Uint8Array(), true],
+    [[a], sparkplugBytes([bdSeq]), true],
+  ] as const) {
+    await plant.send(topicOf('BIRTH', ''), sparkplugBytes(birth));
+    await plant.send(topicOf('DEATH', ''), will);
+    equal(plant.payloads.at(-1), isDeath ? 'a=stale' : 'a=0');
+  }
+});
+
+for (const restarts of [false, true]) {
+  test(`data whose seq goes on undoes a late will${restarts ? ', also after a restart' : ''}`, async () => {
+    const plant = await Plant.start();
+    await plant.birth(['a']);
+    await plant.birth(['x'], 'd');
+    await plant.death(1);
+    if (restarts) await plant.world.clock.advance(2000).then(() => plant.world.restart());
+    await plant.data(0, 1, 'd');
+    await plant.data(0, 2);
+    await plant.death(1);
+    equal(plant.payloads.join(), 'a=0,x=0,a=stale,x=stale,x=1,a=2,a=stale,x=stale');
+  });
+}
+
+test('a value that is wider than its type at birth keeps all of it', async () => {
+  const plant = await Plant.start({ payload: 'payload.type + " " + string(payload.value)' });
+  await plant.birth(['a']);
+  for (const [metric, expected] of [
+    [{ type: 4, value: 3_000_000_000n }, 'Int64 3000000000'],
+    [{ value: 2n ** 40n }, 'Int64 1099511627776'],
+    [{ value: -(2n ** 40n) }, 'Int64 -1099511627776'],
+    [{ value: -5n }, 'Int32 -5'],
+    [{ type: 10, value: { double: 1.5 } }, 'Double 1.5'],
+    [{ value: { float: 21.3 } }, 'Float 21.3'],
+    [{ type: 1, value: 300 }, 'Int32 300'],
+    [{ type: 12, value: 7 }, 'Int32 7'],
+  ] as const) {
+    await plant.data(0, 0, '', metric);
+    equal(plant.payloads.at(-1), expected);
+  }
+});
+
+test('a compressed payload is unpacked, up to 1 MiB', async () => {
+  const plant = await Plant.start();
+  const wrap = (body: Uint8Array) =>
+    protobufBytes([
+      [4, 'SPBV1.0_COMPRESSED'],
+      [5, body],
+    ]);
+  const birth = sparkplugBytes([{ name: 'a', alias: 0, type: 3, value: 1 }]);
+  await plant.send(topicOf('BIRTH', ''), wrap(gzipSync(birth)));
+  for (const body of [
+    deflateSync(sparkplugBytes([{ alias: 0, value: 2 }])),
+    gzipSync(new Uint8Array(2 ** 20 + 1)),
+    gzipSync(birth).subarray(0, 15),
+    gzipSync(wrap(gzipSync(birth))),
+  ]) {
+    await plant.send(topicOf('DATA', ''), wrap(body));
+  }
+  deepEqual(plant.payloads, ['a=1', 'a=2']);
+  match((await plant.reasons()).join('\n'), /more than 1 MiB\n.*end of file\n.*is compressed$/);
 });
 
 test('a historical value is not retained, and does not hold back the current one', async () => {

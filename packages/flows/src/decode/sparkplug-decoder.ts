@@ -3,9 +3,11 @@
  * names from the birth that preceded it in the queue. Where that birth may be missing, as in a new
  * flow or after a gap in `seq`, the broker's certificate stands in for it.
  */
+import { unzipSync } from 'node:zlib';
 import {
   birthTopic,
   dateOf,
+  type Inflate,
   MetricNames,
   type NamedMetric,
   parseSparkplugTopic,
@@ -48,6 +50,7 @@ interface Watch {
 }
 
 const noNames = new MetricNames([]);
+const inflate: Inflate = (packed, maxOutputLength) => unzipSync(packed, { maxOutputLength });
 
 export class SparkplugDecoder implements Decoder {
   readonly #known = new KnownNodes();
@@ -115,7 +118,7 @@ export class SparkplugDecoder implements Decoder {
   /** A birth that cannot be read still ends the names of the birth before it. */
   #payloadOf(message: NumberedMessage, topic: SparkplugTopic, isRetry: boolean): SparkplugPayload {
     try {
-      return readPayload(message.payload);
+      return readPayload(message.payload, inflate);
     } catch (error) {
       if (topic.kind.endsWith('BIRTH') && !isRetry) {
         this.#forget(message, `${topic.group}/${topic.node}`, topic.device);
@@ -132,8 +135,10 @@ export class SparkplugDecoder implements Decoder {
     if (kind === 'DBIRTH' && watch?.confirmed.has('') === false) {
       await this.#confirm({ ...arrival, device: '' }, watch);
     }
-    if (kind.endsWith('BIRTH')) return this.#birth(arrival, watch);
-    if (!watch?.confirmed.has(device)) await this.#confirm(arrival, watch);
+    const isBirth = kind.endsWith('BIRTH');
+    if (!isBirth && !watch?.confirmed.has(device)) await this.#confirm(arrival, watch);
+    if (!isRetry && kind !== 'NBIRTH' && kind !== 'NDEATH') this.#revive(arrival);
+    if (isBirth) return this.#birth(arrival, watch);
     if (kind.endsWith('DEATH')) return this.#death(arrival);
     try {
       return this.#data(arrival);
@@ -170,6 +175,27 @@ export class SparkplugDecoder implements Decoder {
     return watch;
   }
 
+  /**
+   * Undoes the death of a node whose `seq` goes on without a gap. A node that starts again may use the
+   * `bdSeq` of its old connection, whose will comes only when the keep alive ends.
+   */
+  #revive({ id, message, payload: { seq } }: Arrival): void {
+    const births = this.#known.of(id);
+    const lastSeq = births?.get('')?.lastSeq;
+    if (lastSeq === undefined || seq !== (lastSeq + 1) % 256) return;
+    for (const [device, { stampMs, bdSeq, origin, names, lastSeq: diedAt }] of [...births!]) {
+      if (diedAt === undefined) continue;
+      const birth = { stampMs, bdSeq, origin, definitions: names.definitions };
+      this.#record(
+        message,
+        { node: id, device, kind: 'born', birth: JSON.stringify(birth) },
+        birth,
+      );
+    }
+    // The metrics stay stale at the target until they change, or a new birth repeats them.
+    this.#unborn.set(id, message.timeMs);
+  }
+
   #birth(arrival: Arrival, watch: Watch | undefined): DecodedValue[] {
     const { id, device, message, payload, isRetry } = arrival;
     // Births that came after a retried one are in force, so a retry only repeats the values.
@@ -201,14 +227,17 @@ export class SparkplugDecoder implements Decoder {
     const own = births?.get(device);
     if (isRetry && this.#isReborn(arrival)) throw reborn();
     if (births === undefined || (device !== '' && own === undefined)) return 'no birth is known';
-    if (device === '' && own !== undefined && own.bdSeq !== bdSeqOf(payload)) {
+    const bdSeq = bdSeqOf(payload, own?.names.definitions);
+    // Only two numbers that differ show that the will is that of an earlier connection.
+    if (device === '' && bdSeq !== null && (own?.bdSeq ?? bdSeq) !== bdSeq) {
       return 'the death has the bdSeq of another connection';
     }
     const dying = (device === '' ? [...births] : [[device, own!] as const]).filter(
       ([, birth]) => isRetry || !birth.isDead,
     );
     if (dying.length === 0) return 'its metrics are stale already';
-    if (!isRetry) this.#record(message, { node: id, device, kind: 'died' });
+    const seq = device === '' ? (this.#watches.get(id)?.seq ?? undefined) : undefined;
+    if (!isRetry) this.#record(message, { node: id, device, kind: 'died', seq });
     const count = dying.reduce((sum, [, { names }]) => sum + names.definitions.length, 0);
     if (count > recordsMax) {
       throw new SparkplugError(`the node has more than ${recordsMax} metrics`);
@@ -243,7 +272,7 @@ export class SparkplugDecoder implements Decoder {
       const mayTie = known === undefined || watch?.hasGap === true;
       const isEarlier =
         kind === 'NDEATH'
-          ? found.bdSeq === bdSeqOf(payload) && found.bdSeq !== known?.bdSeq
+          ? found.bdSeq === bdSeqOf(payload, found.definitions) && found.bdSeq !== known?.bdSeq
           : found.stampMs < stampOf(arrival) || (mayTie && found.stampMs === stampOf(arrival));
       if (isEarlier && device === '') watch?.confirmed.clear();
       if (isEarlier) this.#learn(arrival, device, found);
@@ -258,7 +287,7 @@ export class SparkplugDecoder implements Decoder {
       const bytes = await this.#certificate(topic);
       this.#certificates.set(topic, null);
       try {
-        const payload = bytes && readPayload(bytes);
+        const payload = bytes && readPayload(bytes, inflate);
         // Without a timestamp nothing shows whether the birth came before the data.
         if (payload?.timeMs) this.#certificates.set(topic, recordOf(payload, 0, null));
       } catch (error) {
@@ -303,8 +332,15 @@ function stampOf({ payload, message }: Arrival): number {
   return payload.timeMs ?? message.timeMs;
 }
 
-function bdSeqOf({ metrics }: SparkplugPayload): string | null {
-  const sent = metrics.find(({ name }) => name === 'bdSeq')?.sent;
+/** @param definitions those of the birth, because a will may have only the alias of `bdSeq` */
+function bdSeqOf(
+  { metrics }: SparkplugPayload,
+  definitions: BirthRecord['definitions'] = [],
+): string | null {
+  const bornAlias = definitions.find(([name]) => name === 'bdSeq')?.[2];
+  const sent = metrics.find(
+    ({ name, alias }) => name === 'bdSeq' || (name === '' && `${alias}` === bornAlias),
+  )?.sent;
   return sent?.field === 'integer' ? `${sent.value}` : null;
 }
 

@@ -3,7 +3,7 @@
  * A member of a template is a metric of its own, named `INSTANCE/MEMBER`.
  */
 import type { SentMetric } from './payload.ts';
-import { type MetricValue, typedValue, typeNames, untypedValue } from './values.ts';
+import { currentType, type MetricValue, typedValue, typeNames, untypedValue } from './values.ts';
 import { SparkplugError } from './wire-reader.ts';
 
 /** A metric as a birth defines it. The alias is decimal; a member's is `INSTANCE/ALIAS`. */
@@ -91,7 +91,7 @@ export class MetricNames {
       const { sent } = metric;
       if (sent.field === 'template' && sent.value.isDefinition) return;
       const [name, bornType] = this.#find(metric, instance?.name, isLenient);
-      const type = bornType || metric.type;
+      const type = currentType(sent, metric.type, bornType);
       const timeMs = metric.timeMs ?? instance?.timeMs ?? null;
       const isHistorical = metric.isHistorical || instance?.isHistorical === true;
       const quality = metric.quality ?? instance?.quality ?? goodQuality;

@@ -51,20 +51,43 @@ export interface SparkplugPayload {
   readonly metrics: SentMetric[];
 }
 
+const noBytes = new Uint8Array();
 const none: SentValue = { field: 'none' };
 /** Wire types. A tag is the field's number times 8, plus its wire type. */
 const [varint, fixed64, delimited, fixed32] = [0, 1, 2, 5];
 const metricFields = [1, 2, 3, 4, 5, 7, 10, 11, 12, 13, 14, 15, 16, 17, 18];
 
-/** The result refers to `bytes`. @throws SparkplugError */
-export function readPayload(bytes: Uint8Array): SparkplugPayload {
+/** Unpacks gzip or zlib data. It throws if the data is damaged or has more than `bytesMax` bytes. */
+export type Inflate = (packed: Uint8Array, bytesMax: number) => Uint8Array;
+
+/**
+ * The result refers to `bytes`.
+ * @param inflate without it, a compressed payload is refused
+ * @throws SparkplugError
+ */
+export function readPayload(bytes: Uint8Array, inflate?: Inflate): SparkplugPayload {
   if (bytes.length > payloadBytesMax) {
     throw new SparkplugError(`the payload has ${bytes.length} bytes; at most 1 MiB is decoded`);
   }
-  return new PayloadReader(bytes).payload();
+  const reader = new PayloadReader(bytes);
+  const outer = reader.payload();
+  if (!reader.isCompressed) return outer;
+  if (inflate === undefined) throw new SparkplugError('the payload is compressed');
+  let unpacked: Uint8Array;
+  try {
+    unpacked = inflate(reader.body, payloadBytesMax);
+  } catch (error) {
+    const why = error instanceof RangeError ? 'it has more than 1 MiB' : (error as Error).message;
+    throw new SparkplugError(`the compressed payload cannot be unpacked: ${why}`);
+  }
+  const { timeMs, seq, metrics } = readPayload(unpacked);
+  return { timeMs: timeMs ?? outer.timeMs, seq: seq ?? outer.seq, metrics };
 }
 
 class PayloadReader extends WireReader {
+  /** `body` is another payload, compressed. Eclipse Tahu does this; it is no part of the standard. */
+  isCompressed = false;
+  body: Uint8Array = noBytes;
   #metrics = 0;
 
   payload(): SparkplugPayload {
@@ -74,11 +97,9 @@ class PayloadReader extends WireReader {
       if (tag === 1 * 8 + varint) payload.timeMs = Number(this.varint());
       else if (tag === 2 * 8 + delimited) payload.metrics.push(this.#metric(0));
       else if (tag === 3 * 8 + varint) payload.seq = Number(this.varint());
-      else if (tag !== 4 * 8 + delimited) this.skip(tag, [1, 2, 3, 4]);
-      // Eclipse Tahu's compression, which is no part of the standard, would look like no metrics.
-      else if (this.text() === 'SPBV1.0_COMPRESSED') {
-        throw new SparkplugError('the payload is compressed; turn that off at the edge node');
-      }
+      else if (tag === 4 * 8 + delimited) this.isCompressed = this.text() === 'SPBV1.0_COMPRESSED';
+      else if (tag === 5 * 8 + delimited) this.body = this.bytes();
+      else this.skip(tag, [1, 2, 3, 4]);
     }
     return payload;
   }

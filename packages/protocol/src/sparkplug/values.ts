@@ -52,6 +52,42 @@ export function typedValue(sent: SentValue, type: number): MetricValue {
   throw new SparkplugError(`its type is ${name}, but its value was sent as ${sent.field}`);
 }
 
+/**
+ * The type to read a value as. Some nodes send a wider type than their birth gave, so the message's own
+ * type counts first, and a number that its type cannot hold gets a type that can.
+ *
+ * @param ownType the type that the message names; 0 if it names none
+ * @param bornType the type that the birth gave; 0 if none is known
+ */
+export function currentType(sent: SentValue, ownType: number, bornType: number): number {
+  const isWhole = (type: number): boolean => type >= 1 && type <= 8;
+  const isOwnUsable =
+    ownType !== 0 && (bornType === 0 || ownType === bornType || fits(sent, ownType));
+  const type = isOwnUsable ? ownType : bornType;
+  if (!isWhole(type)) return type;
+  if (sent.field === 'float') return typeNames.indexOf('Float');
+  if (sent.field === 'double') return typeNames.indexOf('Double');
+  if (sent.field !== 'integer' || hasBits(sent.value, 8 << ((type - 1) % 4))) return type;
+  return typeNames.indexOf(`${type > 4 ? 'U' : ''}Int${sent.value < 2 ** 32 ? 32 : 64}`);
+}
+
+function fits(sent: SentValue, type: number): boolean {
+  try {
+    return convert(sent, type, typeNames[type]) !== undefined;
+  } catch {
+    return false;
+  }
+}
+
+/** Whether the number has at most `bits` bits, or is a negative one that an encoder has extended. */
+function hasBits(value: Whole, bits: number): boolean {
+  if (value < 2 ** bits) return true;
+  return [16, 32, 64].some(width => {
+    const below = 2n ** BigInt(width) - BigInt(value);
+    return below > 0n && below <= 2 ** (bits - 1);
+  });
+}
+
 /** The value of a metric whose type is not known. Integers count as unsigned. */
 export function untypedValue(sent: SentValue): MetricValue {
   const name = { integer: 'UInt64', boolean: 'Boolean', string: 'String', bytes: 'Bytes' }[
@@ -69,6 +105,8 @@ function convert(sent: SentValue, type: number, name: string): MetricValue | und
       return null;
     case 'integer':
       if (name === 'DateTime') return dateOf(Number(integerOf(sent.value, 64, true)));
+      // From 2^31 on, nothing says whether the sender meant a negative number.
+      if (isFraction && sent.value < 2 ** 31) return sent.value;
       // The types 1 to 4 are signed and 5 to 8 unsigned, each with 8, 16, 32 and 64 bits.
       if (type < 1 || type > 8) return undefined;
       return integerOf(sent.value, 8 << ((type - 1) % 4), type <= 4);

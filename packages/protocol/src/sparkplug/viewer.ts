@@ -1,6 +1,6 @@
 /** Decodes messages for people, with names from the births and certificates that it was given. */
 import { MetricNames, type NamedMetric } from './metric-names.ts';
-import { readPayload } from './payload.ts';
+import { type Inflate, readPayload } from './payload.ts';
 import { birthTopic, parseSparkplugTopic } from './topic.ts';
 import { dateOf, type MetricValue } from './values.ts';
 import { SparkplugError } from './wire-reader.ts';
@@ -28,7 +28,13 @@ const noNames = new MetricNames([]);
 export class SparkplugViewer {
   /** By the topic of the birth. */
   readonly #births = new Map<string, Birth>();
+  readonly #inflate: Inflate | undefined;
   #bytes = 0;
+
+  /** @param inflate without it, compressed payloads are refused */
+  constructor(inflate?: Inflate) {
+    this.#inflate = inflate;
+  }
 
   /** Remembers a birth or a certificate, and ignores any other message. */
   learn(topic: string, payload: Uint8Array): void {
@@ -37,7 +43,7 @@ export class SparkplugViewer {
     const key = birthTopic(place);
     this.#forget(key);
     try {
-      const { timeMs, metrics } = readPayload(payload);
+      const { timeMs, metrics } = readPayload(payload, this.#inflate);
       const names = MetricNames.ofBirth(metrics);
       let bytes = birthOverheadBytes + key.length;
       for (const [name] of names.definitions) bytes += metricOverheadBytes + name.length;
@@ -56,7 +62,7 @@ export class SparkplugViewer {
   view(topic: string, payload: Uint8Array): ViewedMessage | null {
     const place = parseSparkplugTopic(topic);
     if (place === null || payload.length === 0) return null;
-    const { timeMs, seq, metrics } = readPayload(payload);
+    const { timeMs, seq, metrics } = readPayload(payload, this.#inflate);
     const birth = place.kind.endsWith('BIRTH') ? undefined : this.#births.get(birthTopic(place));
     // A birth after the message may have given its aliases to other metrics.
     const names = birth && birth.timeMs <= (timeMs ?? Infinity) ? birth.names : noNames;
