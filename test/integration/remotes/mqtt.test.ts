@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
+import { eventually } from '@godwit/testkit';
 import { mosquittoMissing } from '@godwit/testkit/mosquitto';
 import { certificatesMissing } from '@godwit/transport/test-certificates';
 import { generate, parser } from 'mqtt-packet';
@@ -68,6 +69,22 @@ for (const version of ['5', '3.1.1'] as const) {
       const { stored } = await cloud.target('state');
       await (await openTarget({ ...cloud, url: `${cloud.url}&stateTopic=state` }, 'x')).close();
       assert.deepEqual(await stored(), ['1', '0']);
+    });
+
+    test('the state topic stays 1 until the last flow of the remote has left', async () => {
+      const { stored } = await cloud.target('shared');
+      const remote = { ...cloud, url: `${cloud.url}&stateTopic=shared` };
+      const [up, down] = [await openTarget(remote, 'up'), await openSource(remote, 'back')];
+      await down.close();
+      await removeSource(remote, 'back');
+      assert.equal((await stored()).includes('0'), false);
+      // Another client with its identifier ends the connection, and the remote publishes the will.
+      await using lost = await openTarget(remote, 'lost');
+      await (await openTarget(cloud, 'lost')).close();
+      await eventually(async () => assert.deepEqual((await stored()).slice(-2), ['0', '1']));
+      await lost.close();
+      await up.close();
+      assert.deepEqual((await stored()).slice(-2), ['1', '0']);
     });
 
     if (version === '3.1.1') {

@@ -109,17 +109,6 @@ describe('Redis', { skip }, () => {
     assert.equal((await source.take(10_000))[0].topic, 'command/a');
   });
 
-  test('keys of another type make dead letters of their messages alone', async () => {
-    await redis.cli('SET', 'at:site/1', 'text');
-    await using flow = await startFlow(redis, 'stream/at:{topic}');
-    await flow.publish(range(0, 39).map(String)).then(flow.drained);
-    assert.deepEqual([flow.status().counts.done, await redis.cli('XLEN', 'at:site/2')], [38, 2]);
-    assert.deepEqual(
-      await flow.reasons(),
-      Array(2).fill('WRONGTYPE: the key holds a string, not a stream'),
-    );
-  });
-
   test('a flow follows the failover of a sentinel, with or without a password of its own', async t => {
     const [first, second] = await Promise.all([startRedis(), startRedis()]);
     t.after(() => Promise.all([first.close(), second.close()]));

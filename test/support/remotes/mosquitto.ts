@@ -21,6 +21,8 @@ export function mosquittoUnderTest(version: '5' | '3.1.1'): RemoteUnderTest {
     // MQTT 3 can refuse only by closing the connection.
     doubtful: version === '5' ? undefined : { payload: oversizedPayload, reason: /connection/ },
     refusedPayload: version === '5' ? oversizedPayload : undefined,
+    // With MQTT 3, Mosquitto acknowledges a forbidden message and drops it.
+    canBarPlaces: version === '5',
     start: () => startMosquitto(version),
   };
 }
@@ -31,9 +33,14 @@ export async function startMosquitto(version = '5') {
   const username = 'site7';
   execFileSync('mosquitto_passwd', ['-c', '-b', join(folder, 'passwords'), username, password]);
   writeFileSync(
+    join(folder, 'rights'),
+    `user ${username}\ntopic deny barred/site/7\ntopic #\ntopic $aws/#\n`,
+  );
+  writeFileSync(
     join(folder, 'mosquitto.conf'),
     `user ${userInfo().username}
 password_file passwords
+acl_file rights
 persistence true
 log_type error
 log_type unsubscribe
@@ -70,6 +77,11 @@ keyfile key.pem
     async target(place: string) {
       const packets = await watch(place);
       return { place, stored: async () => (await packets()).map(({ payload }) => String(payload)) };
+    },
+    async barredPlaces() {
+      const packets = await watch('barred/#');
+      const stored = async () => (await packets()).map(({ payload }) => String(payload));
+      return [{ place: 'barred/{topic}', reason: /not authorized/i, stored }];
     },
     source: async (place: string) => ({
       place,

@@ -3,7 +3,7 @@ import { DiscardPolicy, type JetStreamManager, jetstreamManager } from '@nats-io
 import { connect } from '@nats-io/transport-node';
 import type { Certificate } from './certificate.ts';
 import { ServerProcess, scratchFolder, stablePort } from './server-process.ts';
-import { password, type RemoteUnderTest } from './test-remote.ts';
+import { keyCount, password, type RemoteUnderTest, range } from './test-remote.ts';
 
 export type Nats = Awaited<ReturnType<typeof startNats>>;
 
@@ -17,6 +17,7 @@ export const natsUnderTest: RemoteUnderTest = {
   hasSource: true,
   refusedPayload: 'x'.repeat(20_000),
   doubtful: { payload: 'x'.repeat(60_000), reason: /maximum bytes exceeded/ },
+  canBarPlaces: true,
   start: startNats,
 };
 
@@ -82,6 +83,12 @@ export async function startNats(certificate?: Certificate) {
     async target(place: string) {
       await addStream(place);
       return { place, stored: async () => (await messages(place)).map(({ text }) => text) };
+    },
+    async barredPlaces() {
+      const subjects = range(0, keyCount - 1).flatMap(n => (n === 7 ? [] : `barred.site.${n}`));
+      await manage(({ streams }) => streams.add({ name: 'barred', subjects }));
+      const stored = async () => (await messages('barred')).map(({ text }) => text);
+      return [{ place: 'barred.{topic}', reason: /stream/, stored }];
     },
     async source(place: string) {
       await addStream(place);

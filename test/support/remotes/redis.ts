@@ -4,9 +4,16 @@ import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { createClient } from '@redis/client';
 import { makeCertificate } from './certificate.ts';
 import { ServerProcess, scratchFolder, stablePort } from './server-process.ts';
-import { password, type RemoteUnderTest } from './test-remote.ts';
+import {
+  type BarredPlace,
+  keyCount,
+  password,
+  type RemoteUnderTest,
+  range,
+} from './test-remote.ts';
 
 export type Redis = Awaited<ReturnType<typeof startRedis>>;
 
@@ -15,6 +22,7 @@ export const redisUnderTest: RemoteUnderTest = {
   keepsPositions: true,
   hasServer: true,
   hasSource: true,
+  canBarPlaces: true,
   start: startRedis,
 };
 
@@ -58,12 +66,59 @@ export async function startRedis() {
       stored: async (): Promise<string[]> =>
         (await cli('XRANGE', name, '-', '+')).map(([, fields]: string[][]) => fields[3]),
     }),
+    barredPlaces: () => barredPlaces(cli, port),
     source: async (name: string) => ({
       place: `stream/${name}`,
       send: (payloads: string[]) => cli('EVAL', addAll, '1', name, ...payloads),
     }),
     close: () => server.kill(),
   };
+}
+
+async function barredPlaces(
+  cli: (...args: string[]) => Promise<string[]>,
+  port: number,
+): Promise<BarredPlace[]> {
+  const allowed = range(0, keyCount - 1).filter(n => n !== 7);
+  const rights = allowed.flatMap(n => [`~acl:site/${n}`, `&site/${n}`]);
+  await cli('ACL', 'SETUSER', 'limited', 'on', `>${password}`, '+@all', '~{*', ...rights);
+  await cli('SET', 'type:site/7', 'text');
+  const entries = (prefix: string) => async (): Promise<string[]> => {
+    const script = `local all = {} for _, key in ipairs(KEYS) do
+      for _, entry in ipairs(redis.call('XRANGE', key, '-', '+')) do all[#all + 1] = entry[2][4] end end return all`;
+    return await cli(
+      'EVAL',
+      script,
+      `${allowed.length}`,
+      ...allowed.map(n => `${prefix}:site/${n}`),
+    );
+  };
+  const heard: string[] = [];
+  const socket = { host: '127.0.0.1', port, reconnectStrategy: false as const };
+  const listener = await createClient({ RESP: 2, socket, password })
+    .on('error', () => {})
+    .connect();
+  await listener.pSubscribe('site/*', payload => heard.push(payload));
+  listener.unref();
+  return [
+    {
+      place: 'stream/type:{topic}',
+      reason: /^WRONGTYPE: the key holds a string, not a stream$/,
+      stored: entries('type'),
+    },
+    {
+      place: 'stream/acl:{topic}',
+      reason: /^NOPERM.* key/,
+      username: 'limited',
+      stored: entries('acl'),
+    },
+    {
+      place: 'channel/{topic}',
+      reason: /^NOPERM.* channel/,
+      username: 'limited',
+      stored: async () => heard,
+    },
+  ];
 }
 
 /** A sentinel without a password, which knows the server at `primaryPort` as `my.main`. */

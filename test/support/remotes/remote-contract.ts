@@ -213,7 +213,7 @@ export function remoteContract(kind: RemoteUnderTest, remote: () => TestRemote):
 
 /** How a whole flow deals with messages that the server does not take. */
 function failureContract(
-  { refusedPayload, doubtful }: RemoteUnderTest,
+  { refusedPayload, doubtful, canBarPlaces }: RemoteUnderTest,
   remote: () => TestRemote,
 ): void {
   if (doubtful !== undefined) {
@@ -241,11 +241,28 @@ function failureContract(
     });
   }
 
-  if (refusedPayload !== undefined && refusedPayload.length < 100_000) {
+  if (canBarPlaces) {
+    test('a message for a barred place is a dead letter, and all others arrive once', async () => {
+      for (const { place, reason, stored, username } of await remote().barredPlaces!()) {
+        await using flow = await startFlow({ ...remote(), ...(username && { username }) }, place);
+        await flow.publish(range(0, 26).map(payloadOf)).then(flow.drained);
+        const expected = range(0, 26).filter(n => n !== 7);
+        await eventually(async () =>
+          assert.deepEqual(ascending((await stored()).map(numberOf)), expected),
+        );
+        assert.deepEqual(
+          (await flow.reasons()).map(text => reason.test(text) || text),
+          [true],
+        );
+      }
+    });
+  }
+
+  if (refusedPayload !== undefined) {
     test('a streak of refusals pauses the flow until a message succeeds', async () => {
       const { place, stored } = await remote().target('streak');
       await using flow = await startFlow(remote(), place, {
-        payload: `payload == 1 ? '${payloadOf(1)}' : '${refusedPayload}'`,
+        payload: `payload == 1 ? '${payloadOf(1)}' : '${refusedPayload.slice(0, 20_000)}'`,
       });
       await flow.publish(range(1, 120).map(() => '0'));
       await flow.until(({ state }) => state === 'paused');

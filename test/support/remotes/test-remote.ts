@@ -22,6 +22,15 @@ export interface Address {
   readonly tls?: RemoteConfig['tls'];
 }
 
+export interface BarredPlace {
+  /** Has `{topic}`. */
+  readonly place: string;
+  readonly reason: RegExp;
+  /** The user that the bar applies to, if it is not the usual one. */
+  readonly username?: string;
+  stored(): Promise<string[]>;
+}
+
 export interface TestRemote extends Address {
   /** Absent if there is no server, as for a folder. */
   readonly server?: {
@@ -31,6 +40,11 @@ export interface TestRemote extends Address {
   };
   /** Prepares a place. `stored` reads its payloads back, oldest first, without using a flow. */
   target(name: string): Promise<{ place: string; stored(): Promise<string[]> }>;
+  /**
+   * Prepares places that depend on the topic, of which that of `site/7` is barred: one for each way
+   * in which the server can bar it. Absent if a place cannot have an expression, or none can be barred.
+   */
+  barredPlaces?(): Promise<readonly BarredPlace[]>;
   /** Prepares a place. `send` resolves when the server has the payloads. */
   source?(name: string): Promise<{ place: string; send(payloads: string[]): Promise<unknown> }>;
   close(): Promise<unknown>;
@@ -42,6 +56,8 @@ export interface RemoteUnderTest {
   readonly keepsPositions: boolean;
   readonly hasServer: boolean;
   readonly hasSource: boolean;
+  /** The server has `barredPlaces`. */
+  readonly canBarPlaces?: boolean;
   /** A payload that the server refuses, if there is one. */
   readonly refusedPayload?: string;
   /** A payload that always fails with an answer that would fit an outage, too; and that answer. */

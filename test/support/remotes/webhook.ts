@@ -23,6 +23,7 @@ export const webhookUnderTest: RemoteUnderTest = {
   hasSource: false,
   refusedPayload: 'invalid',
   doubtful: { payload: 'crash', reason: /HTTP 500 Internal Server Error: no luck$/ },
+  canBarPlaces: true,
   start: startWebhook,
 };
 
@@ -59,8 +60,8 @@ export async function startWebhook(certificate?: Certificate) {
     requests,
     server: { start, kill, signal },
     /** 0: no answer. */
-    statusOf: (body: string, _response: http.ServerResponse): number =>
-      ({ invalid: 422, crash: 500 })[body] ?? 204,
+    statusOf: (body: string, { req }: http.ServerResponse): number =>
+      req.url === '/v1/barred/site%2F7' ? 403 : ({ invalid: 422, crash: 500 }[body] ?? 204),
     target: async (name: string) => ({
       place: `/${name}`,
       stored: async () =>
@@ -68,6 +69,16 @@ export async function startWebhook(certificate?: Certificate) {
           .filter(({ path, status }) => path === `/v1/${name}` && status < 300)
           .map(({ body }) => body),
     }),
+    barredPlaces: async () => [
+      {
+        place: '/barred/{topic}',
+        reason: /^HTTP 403/,
+        stored: async () =>
+          requests
+            .filter(({ path, status }) => path.startsWith('/v1/barred/') && status < 300)
+            .map(({ body }) => body),
+      },
+    ],
     close: kill,
     [Symbol.asyncDispose]: async () => void (await kill()),
   };

@@ -31,6 +31,8 @@ export class FlowMonitor {
   readonly ends: Map<Role, (Outage & { readonly retryAtMs: number }) | null> = new Map();
   lastError: { readonly message: string; readonly atMs: number } | null = null;
   readonly sparkplug: SparkplugCounts = { metrics: 0, gaps: 0, rebirths: 0 };
+  /** Rows that `existingRows = "skip"` has left out, since the start. */
+  skippedRows = 0;
   #stuck: DeadLetter | null = null;
   readonly #counts: FlowCounts = { done: 0, filtered: 0, dead: 0, dropped: 0, loop: 0 };
   readonly #reader: Reader;

@@ -38,6 +38,8 @@ export interface FlowStatus
   readonly deadBytes: number;
   readonly stuck: StuckMessage | null;
   readonly counts: FlowCounts;
+  /** Present if the flow has `existingRows = "skip"`. */
+  readonly skippedRows?: number;
   /** Present if the flow has this key. */
   readonly decode?: FlowSettings['decode'];
   /** Present if the flow decodes Sparkplug. */
@@ -183,6 +185,7 @@ export class Flow {
       deadBytes: dead.bytes,
       stuck: monitor.stuck && shown(monitor.stuck),
       counts: monitor.counts,
+      ...(this.settings?.existingRows === 'skip' && { skippedRows: monitor.skippedRows }),
       ...(decode && { decode }),
       ...(decode === 'sparkplug' && { sparkplug: { ...monitor.sparkplug } }),
       error: this.fault ?? this.#saved.pauseReason ?? outage?.message ?? null,

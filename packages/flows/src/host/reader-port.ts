@@ -213,6 +213,10 @@ export class ReaderPort implements FlowPort {
     this.#parts.monitor.count({ dropped });
   }
 
+  async countSkipped(count: number): Promise<void> {
+    this.#parts.monitor.skippedRows += count;
+  }
+
   /** Starts a new epoch if the target is ahead of the data, and warns if it is behind. */
   #compare(stored: Position | null): void {
     const { state, reader, sentUpTo, log } = this.#parts;

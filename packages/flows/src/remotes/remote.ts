@@ -44,6 +44,8 @@ export interface FlowContext {
   readonly onLost?: (error: Error) => void;
   /** Sources: reports messages that came faster than they were read and will not come again. */
   readonly onDropped?: (count: number) => void;
+  /** Targets: reports rows that `existingRows = "skip"` has left out of a committed write. */
+  readonly onSkipped?: (count: number) => void;
 }
 
 export type Role = 'source' | 'target';

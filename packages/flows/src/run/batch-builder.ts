@@ -38,6 +38,12 @@ export interface Batch {
   upTo: Position;
 }
 
+/** Upper bounds on what one batch makes. Decoded values count as records, even if they are filtered out. */
+export interface OutputBounds {
+  readonly recordsMax: number;
+  readonly bytesMax: number;
+}
+
 /** The parts of a flow that outlive its connections. */
 export interface RuleParts {
   readonly rule: Rule;
@@ -55,6 +61,12 @@ export class BatchBuilder {
   readonly #keepsPositions: boolean;
   readonly #decoder: Decoder | null;
   #position: Position;
+  /** The reads that have messages which are in no batch yet. */
+  readonly #unbuilt: ReadBatch[] = [];
+  /** The index of the next message in the oldest unbuilt read. */
+  #nextIndex = 0;
+  /** What the current batch counts against its bounds. */
+  #made = { values: 0, bytes: 0 };
 
   constructor(
     parts: RuleParts,
@@ -75,7 +87,16 @@ export class BatchBuilder {
     return this.#stored !== null && number <= this.#stored.number && timeMs <= this.#stored.timeMs;
   }
 
-  async build(parts: readonly ReadBatch[]): Promise<Batch> {
+  /** Messages were given to {@link build} that did not fit its last batch. */
+  get hasMore(): boolean {
+    return this.#unbuilt.length > 0;
+  }
+
+  /**
+   * Builds a batch of the messages that are left over, and then of `parts`. A small message can make
+   * many records, so the batch ends with the message that takes it to one of `bounds`.
+   */
+  async build(parts: readonly ReadBatch[], bounds: OutputBounds): Promise<Batch> {
     const { epoch, buried } = this.#start;
     const batch: Batch = {
       records: [],
@@ -85,17 +106,24 @@ export class BatchBuilder {
       loop: [],
       upTo: this.#position,
     };
-    for (const part of parts) {
-      for (let i = 0; i < part.numbers.length; i += 1) {
-        const number = part.numbers[i];
-        // Without positions the time is the message's own, so a repeat has the same id.
-        const timeMs = Math.max(part.timesMs[i], this.#latestMs(number));
-        this.#position = { epoch, number, timeMs };
-        const message = messageAt(part, i);
-        // A birth still names the data after it when it is a dead letter itself.
-        const decoded = this.#decoder && (await this.#decoder.decode(message));
-        if (!buried.has(number)) this.#add(batch, message, decoded);
-      }
+    this.#unbuilt.push(...parts);
+    this.#made = { values: 0, bytes: 0 };
+    while (
+      this.hasMore &&
+      this.#made.values < bounds.recordsMax &&
+      this.#made.bytes < bounds.bytesMax
+    ) {
+      const [part, at] = [this.#unbuilt[0], this.#nextIndex];
+      this.#nextIndex = (at + 1) % part.numbers.length;
+      if (this.#nextIndex === 0) this.#unbuilt.shift();
+      const number = part.numbers[at];
+      // Without positions the time is the message's own, so a repeat has the same id.
+      const timeMs = Math.max(part.timesMs[at], this.#latestMs(number));
+      this.#position = { epoch, number, timeMs };
+      const message = messageAt(part, at);
+      // A birth still names the data after it when it is a dead letter itself.
+      const decoded = this.#decoder && (await this.#decoder.decode(message));
+      if (!buried.has(number)) this.#add(batch, message, decoded);
     }
     batch.upTo = this.#position;
     return batch;
@@ -120,6 +148,9 @@ export class BatchBuilder {
     const values = decoded?.result === 'decoded' ? decoded.values : undefined;
     const isRefused = decoded !== null && decoded.result !== 'decoded';
     const verdict = isRefused ? decoded : rule.apply(message, values);
+    const made = verdict.result === 'sent' ? verdict.records : [];
+    this.#made.values += Math.max(made.length, values?.length ?? 0);
+    for (const { payload } of made) this.#made.bytes += payload.length;
     if (values !== undefined && verdict.result !== 'filtered') {
       message.keys =
         verdict.result === 'sent'

@@ -95,7 +95,9 @@ export class Delivery {
     for (;;) {
       const { progress } = evidence;
       const isFirst = evidence.isEmpty;
-      let error = isFirst ? null : await this.#send(evidence.suspectsOf(open()), records, upTo);
+      const suspects =
+        isFirst || evidence.defersSuspects(open()) ? [] : evidence.suspectsOf(open());
+      let error = suspects.length === 0 ? null : await this.#send(suspects, records, upTo);
       if (error?.canContinue !== false) {
         error =
           (await this.#send(isFirst ? open() : evidence.nextOf(open()), records, upTo)) ?? error;
@@ -128,7 +130,9 @@ export class Delivery {
       if (hasProgressed && waitMs > 0 && waitMs <= quietWaitMsMax) return waitMs;
       throw error;
     }
-    const hold = hasProgressed || evidence.isTargetWorking ? null : evidence.holdOf(left);
+    // After a timeout the flow reads ahead, so that later batches do not wait for the next try too.
+    const goesOn = !evidence.takeNewTimeout() && (hasProgressed || evidence.isTargetWorking);
+    const hold = goesOn ? null : evidence.holdOf(left);
     if (hold !== null) throw new Held(hold, error?.kind);
     return error === null ? 0 : retryPauseMs;
   }
@@ -144,6 +148,7 @@ export class Delivery {
     let outcomes: readonly Outcome[];
     let partial: PartialWrite | null = null;
     this.current ??= records[0];
+    const startMs = clock.monotonicMs();
     try {
       const refusals = await target.write(records, this.#after, upTo);
       this.#after = upTo;
@@ -158,7 +163,7 @@ export class Delivery {
       else if (records.length === 1) outcomes = [{ record: records[0], reason: error.message }];
       else return await this.#send(records.slice(0, records.length >> 1), batch, upTo);
     }
-    await bury(evidence.judgeRecords(outcomes, batch, clock.monotonicMs()));
+    await bury(evidence.judgeRecords(outcomes, batch, { startMs, endMs: clock.monotonicMs() }));
     return partial;
   }
 }

@@ -40,6 +40,34 @@ describe('a failure that may be the fault of the message or the target', () => {
     });
   }
 
+  for (const silent of ['0', '500', '999']) {
+    it(`a timeout of message ${silent} holds up the other keys' backlog only once`, async () => {
+      const world = await FlowWorld.start({
+        to: 'r:hook',
+        key: `payload == ${silent} ? 9 : payload % 5`,
+      });
+      world.remote.answer = text => (text === silent ? 'either' : null);
+      world.remote.delayMs = text => (text === silent ? 30_000 : 0);
+      await world.publish(numbers(1200), {}, 35_000);
+      deepEqual([world.remote.records.length, world.status.deadLetters], [1199, 0]);
+      await world.clock.advance(30_000);
+      deepEqual(
+        [world.remote.records.length, await world.dead()],
+        [1199, [`${silent}: no, (hidden)`]],
+      );
+    });
+  }
+
+  it('timeouts of all messages make no dead letter, and the order of each key stays', async () => {
+    const world = await FlowWorld.start(fiveKeys);
+    Object.assign(world.remote, { answer: () => 'either', delayMs: () => 30_000 });
+    await world.publish(numbers(20), {}, 900_000);
+    Object.assign(world.remote, { answer: () => null, delayMs: () => 1 });
+    await world.clock.advance(200_000);
+    deepEqual([await world.dead(), world.status.waitingMessages], [[], 0]);
+    deepEqual(ascending(world.remote.payloads.slice(-20)), numbers(20));
+  });
+
   it('the last message waits for a later one, and what came before it is done', async () => {
     const world = await FlowWorld.start(fiveKeys);
     world.remote.answer = text => (text === '4' ? 'either' : null);

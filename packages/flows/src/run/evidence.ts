@@ -32,7 +32,16 @@ interface Suspect {
   tries: number;
   /** Failures while the target was known to work. */
   strikes: number;
+  /** When the write of the first strike began. */
   firstStrikeMs: number;
+  /** Its last write took as long as a timeout. */
+  readonly isSlow: boolean;
+}
+
+/** When a write began and ended, on the monotonic clock. */
+interface Span {
+  readonly startMs: number;
+  readonly endMs: number;
 }
 
 /** Why the flow waits. */
@@ -55,6 +64,7 @@ export class Evidence {
   #excusedUpTo = 0;
   /** The ids of records count from this message, which keeps them below 2^53. */
   #firstNumber = 0;
+  #hasNewTimeout = false;
 
   /** No record of an unfinished batch has an outcome. */
   get isEmpty(): boolean {
@@ -118,11 +128,7 @@ export class Evidence {
    * @param batch all records of the batch, in order
    * @returns the records that are dead letters
    */
-  judgeRecords(
-    outcomes: readonly Outcome[],
-    batch: readonly BuiltRecord[],
-    nowMs: number,
-  ): Failure[] {
+  judgeRecords(outcomes: readonly Outcome[], batch: readonly BuiltRecord[], span: Span): Failure[] {
     const hasSuccess = this.#count(outcomes);
     const dead: Failure[] = [];
     const recovered: BuiltRecord[] = [];
@@ -135,7 +141,7 @@ export class Evidence {
       }
       const failure = failureOf(outcome);
       const isFinal = !isDoubtful(outcome) && (hasSuccess || !this.#isHeld(failure));
-      if (!isFinal && !this.#noteFailure(id, failure.reason, outcome.blames, nowMs)) continue;
+      if (!isFinal && !this.#noteFailure(id, failure.reason, outcome.blames, span)) continue;
       this.#suspects.delete(id);
       this.progress += 1;
       dead.push(failure);
@@ -147,6 +153,23 @@ export class Evidence {
 
   isStored(record: BuiltRecord): boolean {
     return this.#stored.has(this.#idOf(record));
+  }
+
+  /** Whether a record has timed out for the first time since the last call. */
+  takeNewTimeout(): boolean {
+    const hasNew = this.#hasNewTimeout;
+    this.#hasNewTimeout = false;
+    return hasNew;
+  }
+
+  /**
+   * Whether the suspects must wait for the new records, because their next try may take 30 s again.
+   * If several have timed out and nothing succeeds, the target is at fault, and the oldest go first.
+   */
+  defersSuspects(open: readonly BuiltRecord[]): boolean {
+    const slow = [...this.#suspects.values()].filter(({ isSlow, tries }) => isSlow && tries === 1);
+    const mayWork = this.isTargetWorking || this.#suspects.size === 1;
+    return slow.length > 0 && mayWork && this.nextOf(open).length > 0;
   }
 
   /** The suspects to try again: the oldest one of each key. @param open the records not yet stored */
@@ -233,7 +256,12 @@ export class Evidence {
   }
 
   /** Returns whether the record has now failed often enough to be at fault. */
-  #noteFailure(id: number, reason: string, blames: Blame | undefined, nowMs: number): boolean {
+  #noteFailure(
+    id: number,
+    reason: string,
+    blames: Blame | undefined,
+    { startMs, endMs }: Span,
+  ): boolean {
     const suspect = {
       tries: 0,
       strikes: 0,
@@ -241,15 +269,17 @@ export class Evidence {
       ...this.#suspects.get(id),
       reason,
       blames,
+      isSlow: isBlocking({ blames }) && endMs - startMs >= strikesMsMax,
     };
     if (!this.#suspects.has(id) && !isBlocking(suspect)) this.progress += 1;
     this.#suspects.set(id, suspect);
     if (suspect.tries === 0 || !isBlocking(suspect)) this.isTargetWorking = false;
+    this.#hasNewTimeout ||= suspect.isSlow && suspect.tries === 0;
     suspect.tries += 1;
     if (!this.isTargetWorking) return false;
     suspect.strikes += 1;
-    if (suspect.strikes === 1) suspect.firstStrikeMs = nowMs;
-    return suspect.strikes >= strikesMax || nowMs - suspect.firstStrikeMs >= strikesMsMax;
+    if (suspect.strikes === 1) suspect.firstStrikeMs = startMs;
+    return suspect.strikes >= strikesMax || endMs - suspect.firstStrikeMs >= strikesMsMax;
   }
 
   #void(applies: (suspect: Suspect) => boolean): void {

@@ -101,6 +101,8 @@ export interface FlowPort extends BirthSource {
   /** Tells how one end of the flow is; null: it works. */
   report(role: Role, outage: Outage | null): Promise<void>;
   countDropped(count: number): Promise<void>;
+  /** Counts rows that were left out because the table has their key. */
+  countSkipped(count: number): Promise<void>;
 }
 
 /**

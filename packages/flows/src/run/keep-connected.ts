@@ -153,6 +153,7 @@ class Connector<T extends Closable> {
       outages: this.#outages,
       onLost,
       onDropped,
+      onSkipped: (count: number): void => void port.countSkipped(count),
     };
     const connection = await this.#end.open(remote, context);
     if (signal.aborted) return connection.close();

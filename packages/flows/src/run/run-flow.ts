@@ -12,7 +12,7 @@ import type { RemoteKind, Source, SourceRecord, Target } from '../remotes/remote
 import { parseEndpoint } from '../rules/endpoint.ts';
 import { Rule } from '../rules/rule.ts';
 import { Throttle } from '../rules/throttle.ts';
-import { type Batch, BatchBuilder, type RuleParts } from './batch-builder.ts';
+import { type Batch, BatchBuilder, type OutputBounds, type RuleParts } from './batch-builder.ts';
 import { BatchWriter } from './batch-writer.ts';
 import { Evidence } from './evidence.ts';
 import type { FlowPort, FlowRunner } from './flow-port.ts';
@@ -23,6 +23,8 @@ import { toQueued } from './queued-message.ts';
 
 const batchMessagesMax = 1000;
 const batchBytesMax = 1024 * 1024;
+/** Upper bounds on the records that a rule makes for one batch. */
+const [batchRecordsMax, batchRecordBytesMax] = [10_000, 16 * 1024 * 1024];
 /** Decoded records take many times the bytes of their messages, so such a flow reads that much less. */
 const decodedGrowth = 16;
 /** A flow that is held reads up to this many batches as one, to find a message that succeeds. */
@@ -99,13 +101,17 @@ async function drain(
     stored ?? null,
   );
   const growth = decoder === null ? 1 : decodedGrowth;
-  let isBehind = false;
+  let [isBehind, wasReadFull] = [false, false];
   const next = async (readUpTo = 0): Promise<Batch | null> => {
-    const read = await readFor(target, port, readUpTo, growth);
-    if (read.length === 0 || signal.aborted) return null;
-    isBehind =
-      read[0].ends.length === batchMessagesMax || read[0].bytes.length > batchBytesMax / growth / 2;
-    const batch = await builder.build(read);
+    let read: ReadBatch[] = [];
+    if (!builder.hasMore) {
+      read = await readFor(target, port, readUpTo, growth);
+      if (read.length === 0 || signal.aborted) return null;
+      const [{ ends, bytes }] = read;
+      wasReadFull = ends.length === batchMessagesMax || bytes.length > batchBytesMax / growth / 2;
+    }
+    const batch = await builder.build(read, outputBounds(target, readUpTo > 0));
+    isBehind = wasReadFull || builder.hasMore;
     const unborn = decoder?.endBatch?.();
     const commands = unborn && !isBehind ? parts.rebirths?.commandsFor(unborn) : undefined;
     if (commands?.length) await port.askForBirths(commands);
@@ -123,6 +129,12 @@ async function drain(
     signal.throwIfAborted();
     [batch] = await Promise.all([next(), written]);
   }
+}
+
+function outputBounds({ batch }: Target, looksAhead: boolean): OutputBounds {
+  if (batch !== undefined) return { recordsMax: batch.messagesMax, bytesMax: batch.bytesMax };
+  const batches = looksAhead ? lookAheadBatchesMax : 1;
+  return { recordsMax: batches * batchRecordsMax, bytesMax: batches * batchRecordBytesMax };
 }
 
 /** @param readUpTo further batches are read until this message is among them */

@@ -39,7 +39,11 @@ class FakeRemote implements RemoteKind {
   refuses: (payload: string) => boolean = () => false;
   /** What `hook` and `table` answer to a payload; null: it is stored. */
   answer: (payload: string) => Blame | null = () => null;
+  /** How long `hook` takes to answer a payload. */
+  delayMs: (payload: string) => number = () => 1;
   connections = 0;
+  /** The number of records in each write with a position. */
+  readonly writeSizes: number[] = [];
 
   get payloads(): string[] {
     return this.records.map(({ payload }) => Buffer.from(payload).toString());
@@ -61,6 +65,7 @@ class FakeRemote implements RemoteKind {
         await wait(clock, this.mode === 'hangs' ? 2 ** 30 : 1);
         if (this.mode === 'down') throw new Error('no route for s3cret');
         assert.deepEqual(after, this.position);
+        this.writeSizes.push(records.length);
         if (records.some(({ payload }) => this.refuses(Buffer.from(payload).toString()))) {
           throw new RemoteError('refused', 'bad row');
         }
@@ -86,7 +91,7 @@ class FakeRemote implements RemoteKind {
         const blocked = new Set<string>();
         for (const record of records) {
           if (blocked.has(record.key)) continue;
-          await wait(clock, 1);
+          await wait(clock, this.delayMs(Buffer.from(record.payload).toString()));
           const refusal = this.#refusalOf(record);
           outcomes.push(refusal ?? { record });
           if (refusal === null) this.records.push(record);

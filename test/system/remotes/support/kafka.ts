@@ -113,7 +113,14 @@ function kafkaClient(plain: number) {
     }
   };
   const createTopic = (topic: string) =>
-    administer(admin => admin.createTopics({ topics: [topic], partitions: 3, replicas: 1 }));
+    administer(admin =>
+      admin.createTopics({
+        topics: [topic],
+        partitions: 3,
+        replicas: 1,
+        configs: topic === 'streak' ? [{ name: 'max.message.bytes', value: '10000' }] : [],
+      }),
+    );
   const setPartitions = (name: string, count: number) =>
     administer(admin => admin.createPartitions({ topics: [{ name, count, assignments: null }] }));
   let readers = 0;

@@ -11,11 +11,16 @@ import { RemoteError, toRemoteError } from '../remote-error.ts';
 
 const versions: Readonly<Record<string, 3 | 4 | undefined>> = { '3.1': 3, '3.1.1': 4 };
 
+/** The open connections that share a state topic at a remote. All flows of a broker run in one thread. */
+const stateSharers = new Map<string, Set<MqttConnection>>();
+
 export class MqttConnection {
   readonly client: Client;
   /** The QoS of publications and subscriptions. */
   readonly qos: QoS;
   readonly #stateTopic: string | null;
+  /** The connection's key in {@link stateSharers}. */
+  readonly #stateKey: string;
   #stream: ByteStream | undefined;
 
   /** Starts to connect. */
@@ -27,6 +32,7 @@ export class MqttConnection {
     server.search = '';
     this.qos = Number(options.get('qos') ?? 1) as QoS;
     this.#stateTopic = topic;
+    this.#stateKey = JSON.stringify([flow.brokerId, server.host, remote.username, topic]);
     this.client = createClient(server, {
       protocolVersion,
       clientId: clientIdOf(remote, url, flow),
@@ -51,7 +57,14 @@ export class MqttConnection {
   /** Resolves when the remote has accepted the connection. */
   async ready(): Promise<this> {
     await this.client.ready().catch(error => Promise.reject(mqttError(error)));
+    if (this.#stateTopic === null) return this;
+    stateSharers.set(this.#stateKey, (stateSharers.get(this.#stateKey) ?? new Set()).add(this));
     void this.#publishState('1');
+    void this.client.closed.then(error => {
+      const other = this.#leaveSharers();
+      // The remote has published this connection's will, although the site is still connected.
+      if (error && other) void other.#publishState('1');
+    });
     return this;
   }
 
@@ -62,8 +75,16 @@ export class MqttConnection {
   }
 
   async close(): Promise<void> {
-    await this.#publishState('0');
+    if (this.#leaveSharers() === undefined) await this.#publishState('0');
     await this.client.close({ timeoutMs: 1000 });
+  }
+
+  /** Returns another open connection with the same state topic, if there is one. */
+  #leaveSharers(): MqttConnection | undefined {
+    const sharers = stateSharers.get(this.#stateKey);
+    sharers?.delete(this);
+    if (sharers?.size === 0) stateSharers.delete(this.#stateKey);
+    return sharers?.values().find(({ client }) => client.state === 'connected');
   }
 
   async #publishState(state: '0' | '1'): Promise<void> {

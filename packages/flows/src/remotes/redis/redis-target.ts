@@ -21,10 +21,22 @@ if (redis.call('GET', KEYS[1]) or '') ~= after then return 'mismatch' end
 local wrong = {}
 for i = 2, #KEYS do
   local found = redis.call('TYPE', KEYS[i]).ok
-  if found ~= 'none' and found ~= kind then wrong[#wrong + 1] = {KEYS[i], found} end
+  if found ~= 'none' and found ~= kind then
+    wrong[#wrong + 1] = {KEYS[i], 'WRONGTYPE: the key holds a ' .. found .. ', not a ' .. kind}
+  end
+end
+local offset = 1
+while kind == 'channel' and redis.acl_check_cmd and offset <= #batch do
+  local _, name
+  _, _, name, _, _, offset = struct.unpack('<I4BI4c0I4c0I4c0', batch, offset)
+  if not redis.acl_check_cmd('PUBLISH', name, '') then
+    wrong[#wrong + 1] = {name, 'NOPERM: the user may not publish to this channel'}
+  end
 end
 if #wrong > 0 then return wrong end
-local offset = 1
+-- A full or read-only server allows PUBLISH, and would refuse only the new position.
+if kind == 'channel' then redis.call('SET', KEYS[1], after) end
+offset = 1
 while offset <= #batch do
   local index, deletes, name, properties, payload
   index, deletes, name, properties, payload, offset = struct.unpack('<I4BI4c0I4c0I4c0', batch, offset)
@@ -57,6 +69,16 @@ export function openRedisTarget(
     // This write fails on a read-only replica, so the next server is tried.
     await command('SET', positionKey, '', 'NX');
     const hash = await command<Buffer>('SCRIPT', 'LOAD', script);
+    const run = (keys: string[], args: (string | Buffer)[]): Promise<Buffer | Buffer[][]> =>
+      command('EVALSHA', hash, String(keys.length), ...keys, ...args);
+    /** Redis refuses a script with a forbidden key without naming it. No position is "?", so this writes nothing. */
+    const forbiddenKeys = async (keys: string[]): Promise<string[]> => {
+      await run([positionKey], [type, '?']);
+      const answers = await Promise.all(
+        keys.map(key => run([positionKey, key], [type, '?']).then(() => false, isForbidden)),
+      );
+      return keys.filter((_, at) => answers[at]);
+    };
     /** Stores nothing if it returns refusals. */
     const store = async (
       records: readonly FlowRecord[],
@@ -65,35 +87,32 @@ export function openRedisTarget(
       const keys = [positionKey];
       const batch = pack(type, records, keys);
       const args = [type, ...positions, maxLength, batch];
-      const result = await command<Buffer | Buffer[][]>(
-        'EVALSHA',
-        hash,
-        String(keys.length),
-        ...keys,
-        ...args,
-      );
+      const result = await run(keys, args).catch(async (error: Error) => {
+        const forbidden = isForbidden(error) ? await forbiddenKeys(keys.slice(1)) : [];
+        if (forbidden.length === 0) throw error;
+        return forbidden.map(key => [key, 'NOPERM: the user may not write to this key']);
+      });
       if (String(result) === 'mismatch') throw positionMismatch();
       if (!Array.isArray(result)) return [];
-      const types = new Map(result.map(([key, found]) => [`${type}/${key}`, found]));
-      return records
-        .filter(({ place }) => types.has(place.toWellFormed()))
-        .map(record => ({
-          record,
-          reason: `WRONGTYPE: the key holds a ${types.get(record.place.toWellFormed())}, not a ${type}`,
-        }));
+      const reasons = new Map(
+        result.map(([key, reason]) => [`${type}/${key}`.toWellFormed(), String(reason)]),
+      );
+      return records.flatMap(record => {
+        const reason = reasons.get(record.place.toWellFormed());
+        return reason === undefined ? [] : [{ record, reason }];
+      });
     };
     return {
       position: async () => parsePosition(String((await command('GET', positionKey)) ?? '')),
       async write(records, after, upTo, review) {
         const positions = [after, upTo].map(formatPosition);
-        let refusals = await store(records, positions);
-        if (refusals.length > 0 && review !== undefined && name.includes('{}')) {
+        let left = records;
+        let refusals = await store(left, positions);
+        while (refusals.length > 0 && review !== undefined && name.includes('{}')) {
           await review(refusals);
           const refused = new Set(refusals.map(({ record }) => record));
-          refusals = await store(
-            records.filter(record => !refused.has(record)),
-            positions,
-          );
+          left = left.filter(record => !refused.has(record));
+          refusals = await store(left, positions);
         }
         if (refusals.length === 0) return [];
         // If the key is fixed, no record is to blame and all of them wait.
@@ -102,6 +121,10 @@ export function openRedisTarget(
       close,
     };
   });
+}
+
+function isForbidden({ message }: Error): boolean {
+  return message.startsWith('NOPERM');
 }
 
 /** Packs the records for the script, and appends the keys that they go to to `keys`. */
