@@ -28,6 +28,7 @@ describe('PostgreSQL', { skip }, () => {
   after(() => db.close());
   remoteContract(postgresUnderTest, () => db);
   tableContract(() => db, {
+    serial: 'int generated always as identity',
     bytes: 'bytea',
     hexOf: column => `encode(${column}, 'hex')`,
     time: 'timestamp',

@@ -20,8 +20,8 @@ export const mariadbUnderTest: RemoteUnderTest = {
   start: startMariadb,
 };
 
-/** @param options `isMysql` starts MySQL 8.4 from conda-forge instead */
-export async function startMariadb({ hasTls = true, isMysql = false } = {}) {
+/** @param options `isMysql` starts MySQL 8.4 from conda-forge instead; `more` are further settings */
+export async function startMariadb({ hasTls = true, isMysql = false, more = [] as string[] } = {}) {
   // The core packages have no service.
   debianProgram('mariadb-install-db', 'mariadb-server-core');
   debianProgram('mariadb', 'mariadb-client-core');
@@ -64,6 +64,7 @@ export async function startMariadb({ hasTls = true, isMysql = false } = {}) {
     ),
     ...(isMysql ? ['--mysqlx=off', '--skip-log-bin'] : []),
     ...(hasTls ? [`--ssl-cert=${certificate.certFile}`, `--ssl-key=${certificate.keyFile}`] : []),
+    ...more,
   ];
   const server = await new ServerProcess([program, ...common, socket, ...settings], () =>
     sql('do 0', 'mysql'),

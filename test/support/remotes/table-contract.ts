@@ -9,6 +9,8 @@ interface Dialect {
   readonly bytes: string;
   /** The type of a time without zone, with microseconds. */
   readonly time: string;
+  /** The type of a 32-bit column that counts by itself. */
+  readonly serial: string;
   hexOf(column: string): string;
 }
 
@@ -58,7 +60,29 @@ export function tableContract(
     await skipping.drained();
     assert.deepEqual([flow.status().deadLetters, skipping.status().deadLetters], [150, 2]);
     assert.deepEqual(await db().sql('select count(*), max(v) from repeated'), ['151|1']);
+    await skipping.publish(['{"n":1}', '{"n":151}', '{"n":151}']).then(skipping.drained);
+    assert.deepEqual([flow.status().skippedRows, skipping.status().skippedRows], [undefined, 152]);
   });
+
+  for (const existingRows of ['refuse', 'skip'] as const) {
+    test(`a row that exists uses up no id (${existingRows})`, async () => {
+      const name = `ids_${existingRows}`;
+      await db().sql(
+        `create table ${name} (id ${dialect.serial} primary key, k varchar(9) unique, v int check (v >= 0))`,
+      );
+      await using flow = await startFlow(db(), `${name}/k`, { existingRows });
+      const round = (keys: number): string[] =>
+        range(0, 299).map(v => `{"k":"d${v % keys}","v":${v}}`);
+      for (const keys of [10, 10, 11]) await flow.publish(round(keys)).then(flow.drained);
+      await flow.publish(['{"k":"d0","v":-1}', ...round(12)]).then(flow.drained);
+      const isSkipping = existingRows === 'skip';
+      assert.deepEqual(await db().sql(`select count(*), min(v) from ${name} where id < 20`), [
+        isSkipping ? '12|0' : '12|288',
+      ]);
+      if (isSkipping)
+        assert.equal(flow.status().skippedRows! + flow.status().deadLetters, 1201 - 12);
+    });
+  }
 
   test('the rows of one message are stored together or not at all', async () => {
     await db().sql('create table arrays (n int check (n > 0))');

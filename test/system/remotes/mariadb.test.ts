@@ -6,12 +6,13 @@ import { type Mariadb, mariadbUnderTest, startMariadb } from '../../support/remo
 import { remoteContract } from '../../support/remotes/remote-contract.ts';
 import { startFlow } from '../../support/remotes/running-flow.ts';
 import { tableContract } from '../../support/remotes/table-contract.ts';
-import { openTarget, recordOf } from '../../support/remotes/test-remote.ts';
+import { openTarget, range, recordOf } from '../../support/remotes/test-remote.ts';
 
 const rows = (...payloads: string[]) => payloads.map((payload, n) => recordOf('', n, payload));
 
 const dialect = {
   bytes: 'blob',
+  serial: 'int auto_increment',
   hexOf: (column: string) => `lower(hex(${column}))`,
   time: 'datetime(6)',
 };
@@ -105,6 +106,34 @@ describe('MariaDB', () => {
     await target.append(...rows('{"k":"a","v":1,"w":1}', '{"k":"b","v":2}', '{"k":"a","v":3}'));
     await assert.rejects(target.append(...rows('{"k":"c","v":2}')), { kind: 'refused' });
     assert.deepEqual(await db.sql('select * from latest order by k'), ['1|a|3|NULL', '2|b|2|NULL']);
+  });
+
+  test('no setting of the server changes a value, and no batch exceeds max_allowed_packet', async t => {
+    const odd = await startMariadb({
+      more: '--skip-character-set-client-handshake --character-set-server=latin1 --max-allowed-packet=16K --completion-type=RELEASE'.split(
+        ' ',
+      ),
+    });
+    t.after(odd.close);
+    await odd.sql(
+      'create table notes (id int auto_increment primary key, k int unique, t text, j json) character set utf8mb4',
+    );
+    await odd.sql('set global sql_select_limit = 1, global sql_quote_show_create = 0');
+    const texts = range(0, 399).map(n => `Küche °C 🐦${"'".repeat(n * 25)}`);
+    await using flow = await startFlow(odd, 'notes/k');
+    await flow
+      .publish(texts.map((text, k) => JSON.stringify({ k, t: text, j: 'a' })))
+      .then(flow.drained);
+    const stored = await odd.sql('select hex(t) from notes order by k limit 1000');
+    assert.ok(stored.length > 300, `${stored.length} rows`);
+    assert.deepEqual(
+      stored.map(hex => Buffer.from(hex, 'hex').toString()),
+      texts.slice(0, stored.length),
+    );
+    assert.deepEqual(
+      await flow.reasons(),
+      Array(400 - stored.length).fill("the row is larger than the server's max_allowed_packet"),
+    );
   });
 
   test('a table that cannot keep the promises is `failed`; a read-only server is `down`', async t => {

@@ -37,10 +37,11 @@ auth-enabled = true
 `,
   );
   const url = `http://127.0.0.1:${port}`;
+  const login = `db=home&u=godwit&p=${password}`;
   /** Returns one line for each point, with "|" between its columns after `time`. */
   const sql = async (q: string): Promise<string[]> => {
     const body = new URLSearchParams({ q });
-    const response = await fetch(`${url}/query?db=home&u=godwit&p=${password}`, {
+    const response = await fetch(`${url}/query?${login}`, {
       method: 'POST',
       body,
     });
@@ -50,9 +51,20 @@ auth-enabled = true
       series.flatMap(({ values }) => values.map(row => row.slice(1).join('|'))),
     );
   };
+  /** Returns each point with its time in nanoseconds. Numbers keep all their digits, and null is empty. */
+  const points = async (q: string): Promise<string[][]> => {
+    const query = new URLSearchParams({ q, epoch: 'ns' });
+    const text = await (await fetch(`${url}/query?${login}&${query}`)).text();
+    const { results }: Answer = JSON.parse(text, (_, value, context?: { source: string }) =>
+      typeof value === 'number' ? context!.source : (value ?? ''),
+    );
+    return (results[0].series?.[0].values ?? []) as string[][];
+  };
+  const write = async (body: string): Promise<void> =>
+    assert.equal((await fetch(`${url}/write?${login}`, { method: 'POST', body })).status, 204);
   const addUser = () => sql(`create user godwit with password '${password}' with all privileges`);
   const server = await new ServerProcess([program, '-config', 'influxdb.conf'], addUser, {
     cwd,
   }).start();
-  return { url, sql, close: () => server.kill() };
+  return { url, sql, points, write, close: () => server.kill() };
 }

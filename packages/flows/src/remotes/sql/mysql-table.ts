@@ -4,21 +4,27 @@
  */
 import { escapeId, escape as literal } from 'mysql2';
 import type { Refusal, TargetOptions } from '../remote.ts';
+import { checkTimeOfDay, plainUtcTime, shownTimeOf, unfit, utcText } from './column-values.ts';
 import { type Column, exactFields, type Row, type TablePlace } from './table-rows.ts';
 
 export interface MysqlColumn extends Column {
   readonly isJson: boolean;
+  readonly isReadable: boolean;
 }
 
 /** A row as SQL. */
 export interface Tuple {
   readonly row: Row;
-  /** The values in parentheses; for a deletion, the condition. */
-  readonly sql: string;
+  /** The value of each writable column; empty for a deletion. */
+  readonly values: readonly string[];
+  /** The condition that finds the row, if it is to be deleted or its id is to be looked up. */
+  readonly key: string | null;
+  /** Upper bound on what the row adds to a statement. */
+  readonly bytes: number;
 }
 
-const zonedTime =
-  /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d)?)(\.\d+)? ?(?:Z|([+-]\d\d):?(\d\d)?)$/i;
+/** Room for a row's separators, its id and its part of a lookup, beside the names in the lookup. */
+const rowOverheadBytes = 80;
 
 export function quote(name: string): string {
   return escapeId(name, true);
@@ -34,25 +40,37 @@ export class MysqlTable {
   readonly #writable: readonly MysqlColumn[];
   readonly #keyColumns: readonly MysqlColumn[];
   readonly #onDuplicate: string;
+  /** The place in `#writable` of an auto-increment column beside the key; -1 if there is none. */
+  readonly #idAt: number;
 
   constructor(place: TablePlace, columns: readonly MysqlColumn[], options: TargetOptions) {
     this.#name = tableName(place);
     this.#writable = columns.filter(column => column.isWritable);
     this.#keyColumns = columns.filter(({ name }) => place.keyColumns.includes(name));
+    const hasKey = this.#keyColumns.length > 0;
+    this.#idAt = this.#writable.findIndex(
+      column =>
+        hasKey && column.isSerial && column.isReadable && !this.#keyColumns.includes(column),
+    );
     this.#onDuplicate = this.#onDuplicateOf(options);
   }
 
-  /** @param bytesMax the size of the largest statement that the server takes */
+  /** The size of a statement without rows. */
+  get overheadBytes(): number {
+    return Buffer.byteLength(this.#insert([])) + rowOverheadBytes;
+  }
+
+  /** @param bytesMax the room for rows in one statement */
   tuples(rows: readonly Row[], bytesMax: number): { tuples: Tuple[]; refusals: Refusal[] } {
     const tuples: Tuple[] = [];
     const refusals: Refusal[] = [];
     for (const row of rows) {
       try {
-        const sql = this.#tupleOf(row);
-        if (sql.length > bytesMax / 3 && Buffer.byteLength(sql) > bytesMax) {
+        const tuple = this.#tupleOf(row);
+        if (tuple.bytes > bytesMax) {
           throw new RangeError("the row is larger than the server's max_allowed_packet");
         }
-        tuples.push({ row, sql });
+        tuples.push(tuple);
       } catch (error) {
         if (!(error instanceof RangeError)) throw error;
         refusals.push({ record: row.record, reason: error.message });
@@ -63,20 +81,45 @@ export class MysqlTable {
 
   /** @param tuples all of them are deletions, or none is */
   statement(tuples: readonly Tuple[]): string {
-    const parts = tuples.map(({ sql }) => sql);
-    if (tuples[0].row.isDeletion) return `delete from ${this.#name} where ${parts.join(' or ')}`;
-    const names = this.#writable.map(({ name }) => quote(name)).join();
-    return `insert into ${this.#name} (${names}) values ${parts.join()} ${this.#onDuplicate}`;
+    if (!tuples[0].row.isDeletion) return this.#insert(tuples);
+    return `delete from ${this.#name} where ${tuples.map(({ key }) => `(${key})`).join(' or ')}`;
   }
 
-  #tupleOf(row: Row): string {
+  /** A query for the `id` of each row that exists. Its column `at` is the index in `keys`. */
+  idQuery(keys: readonly string[]): string {
+    const id = `cast(${quote(this.#writable[this.#idAt].name)} as char)`;
+    const selects = keys.map(
+      (key, at) => `select ${at} at,${id} id from ${this.#name} where ${key}`,
+    );
+    return selects.join(' union all ');
+  }
+
+  withId(tuple: Tuple, id: string): Tuple {
+    return { ...tuple, values: tuple.values.with(this.#idAt, literal(id)) };
+  }
+
+  #insert(tuples: readonly Tuple[]): string {
+    const names = this.#writable.map(({ name }) => quote(name)).join();
+    const rows = tuples.map(({ values }) => `(${values.join()})`).join();
+    return `insert into ${this.#name} (${names}) values ${rows} ${this.#onDuplicate}`;
+  }
+
+  #tupleOf(row: Row): Tuple {
     const fields = exactFields(row);
     const sqlOf = (column: MysqlColumn): string =>
       Object.hasOwn(fields, column.name)
         ? sqlValue(column, fields[column.name], row.record.byteFields?.includes(column.name))
         : 'default';
-    if (!row.isDeletion) return `(${this.#writable.map(sqlOf).join()})`;
-    return `(${this.#keyColumns.map(column => `${quote(column.name)} = ${sqlOf(column)}`).join(' and ')})`;
+    const values = row.isDeletion ? [] : this.#writable.map(sqlOf);
+    const needsId = ['default', 'null', '0'].includes(values[this.#idAt]);
+    const key =
+      row.isDeletion || needsId
+        ? this.#keyColumns.map(column => `${quote(column.name)} = ${sqlOf(column)}`).join(' and ')
+        : null;
+    let bytes = rowOverheadBytes + Buffer.byteLength(key ?? '');
+    if (needsId) bytes += Buffer.byteLength(this.#name + this.#writable[this.#idAt].name);
+    for (const value of values) bytes += Buffer.byteLength(value) + 1;
+    return { row, values, key, bytes };
   }
 
   /** `insert ignore` is no choice for skipping: it would also store bad values, cut to fit. */
@@ -105,31 +148,45 @@ function sqlValue(
   if (value === null) return 'null';
   if (isJson) return literal(JSON.stringify(value));
   const text = typeof value === 'string' ? value : JSON.stringify(value);
-  const refuse = (what: string): never => {
-    throw new RangeError(
-      `${JSON.stringify(text.slice(0, 64))} is not ${what}, for the column ${JSON.stringify(name)}`,
-    );
-  };
   if (isInteger || /^(decimal|double|float|bit)/.test(type)) {
     if (typeof value === 'boolean') return text;
-    const number = text.trim();
-    if (!/^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i.test(number)) refuse('a number');
-    // The server would round a fraction.
-    if (isInteger && !Number.isInteger(Number(number))) refuse('a whole number');
+    const number = numberLiteral(text.trim(), isInteger || type.startsWith('bit'), name);
+    // The server would wrap a negative number around, and clip a large one.
+    const isBits = /^\+?\d+$/.test(number) && BigInt(number) < 2n ** 64n;
+    if (type.startsWith('bit') && !isBits) throw unfit(text, 'a number of up to 64 bits', name);
     return number;
   }
-  if (!text.isWellFormed()) refuse('valid Unicode');
+  if (!text.isWellFormed()) throw unfit(text, 'valid Unicode', name);
   if (isBytes && /blob|binary/.test(type)) return literal(Buffer.from(text, 'base64'));
-  return literal(/^(datetime|timestamp)/.test(type) ? inUtc(text) : text);
+  if (type === 'date') return literal(shownTimeOf(text, name).local.slice(0, 10));
+  if (/^(datetime|timestamp)/.test(type)) {
+    // The session's zone is UTC. MySQL would round further digits, and MariaDB would cut them.
+    const time = plainUtcTime.test(text) ? text.slice(0, -1) : utcText(shownTimeOf(text, name));
+    return literal(time.slice(0, 26));
+  }
+  if (/^time\b/.test(type)) checkTimeOfDay(text, name);
+  if (/^year/.test(type) && !/^\d{4}$/.test(text)) throw unfit(text, 'a year of four digits', name);
+  // The server would take a number for the place of a choice in the list.
+  if (/^(enum|set)\(/.test(type) && /^\s*[+-]?\d+\s*$/.test(text) && !type.includes(`'${text}'`)) {
+    throw unfit(text, 'one of the choices', name);
+  }
+  return literal(text);
 }
 
-/** The session's zone is UTC, and the server reads no "Z" and not every offset. */
-function inUtc(text: string): string {
-  const [, day, time, fraction = '', hours, minutes = '00'] = zonedTime.exec(text) ?? [];
-  if (day === undefined) return text;
-  if (hours === undefined) return `${day} ${time}${fraction.slice(0, 7)}`;
-  const date = new Date(`${day}T${time}${hours}:${minutes}`);
-  return Number.isNaN(date.getTime())
-    ? text
-    : date.toISOString().slice(0, 19) + fraction.slice(0, 7);
+/** Writes a number without exponent where it can, because the server reads one with as a double. */
+function numberLiteral(text: string, needsWhole: boolean, column: string): string {
+  if (/^-?\d{1,65}$/.test(text)) return text;
+  const [, sign, whole, fraction = '', exponent = '0'] =
+    /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d+))?$/i.exec(text) ?? [];
+  if (whole === undefined || !Number.isFinite(Number(text))) throw unfit(text, 'a number', column);
+  const [digits, point] = [whole + fraction, whole.length + Number(exponent)];
+  // The server would round a fraction.
+  if (needsWhole && /[1-9]/.test(digits.slice(Math.max(point, 0)))) {
+    throw unfit(text, 'a whole number', column);
+  }
+  // An exact number has up to 65 digits, 30 of them after the point.
+  if (point > 35 || digits.length - point > 30) return `${sign}0${whole}.${fraction}0e${exponent}`;
+  if (point <= 0) return `${sign}0.${'0'.repeat(-point)}${digits}`;
+  const integer = sign + digits.slice(0, point).padEnd(point, '0');
+  return needsWhole ? integer : `${integer}.${digits.slice(point) || 0}`;
 }

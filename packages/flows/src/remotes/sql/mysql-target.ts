@@ -10,12 +10,19 @@ import {
   type ResultSetHeader,
 } from 'mysql2';
 import { addressOf, connectInTurn, flowId } from '../connecting.ts';
-import type { Blame, FlowContext, Refusal, RemoteConfig, Target } from '../remote.ts';
+import type { Blame, FlowContext, RemoteConfig, Target } from '../remote.ts';
 import { RemoteError, toRemoteError } from '../remote-error.ts';
 import { closeBriefly, withTimeout } from '../waiting.ts';
+import { insertKeepingIds } from './mysql-ids.ts';
 import { type MysqlColumn, MysqlTable, quote, type Tuple, tableName } from './mysql-table.ts';
 import { parseTablePlace, type Row, type TablePlace } from './table-rows.ts';
-import { connectBySslMode, type Database, lockWaitSeconds, TableTarget } from './table-target.ts';
+import {
+  connectBySslMode,
+  type Database,
+  lockWaitSeconds,
+  TableTarget,
+  type Written,
+} from './table-target.ts';
 
 const duplicateKey = 1062;
 const tooManyRows = 1242;
@@ -27,19 +34,22 @@ const outageErrors = new Set([
 ]);
 const outageStates = /^(08|25|40|70)/;
 /** Errors that name a row as their cause without saying so in their SQL state. */
-const rowErrors = new Set([1265, 1364, 1366, 1369, 1644, 3819, tooManyRows]);
+const rowErrors = new Set([1265, 1267, 1364, 1366, 1369, 1644, 3819, tooManyRows]);
 /** So many rows are tried together after a failure. */
 const partRows = 12;
 const pingIntervalMs = 20_000;
-/** Room in a statement for all but its rows. */
-const statementOverheadBytes = 256 * 1024;
 
 /**
- * Strict mode makes an error of a value that would be cut to fit. The server ends a connection that
- * has missed its pings, because a cut line could otherwise keep the position locked for hours.
+ * Each setting that a write depends on, because the server's own may be any. A server may even ignore
+ * the character set of the handshake. Strict mode makes an error of a value that would be cut to fit.
+ * The server ends a connection that has missed its pings, because a cut line could otherwise keep the
+ * position locked for hours.
  */
-const sessionSettings = `set sql_mode = 'STRICT_ALL_TABLES,NO_ZERO_DATE,NO_ZERO_IN_DATE,NO_ENGINE_SUBSTITUTION',
-  time_zone = '+00:00', autocommit = 1, wait_timeout = ${(3 * pingIntervalMs) / 1000},
+const sessionSettings = `set names utf8mb4,
+  sql_mode = 'STRICT_ALL_TABLES,NO_ZERO_DATE,NO_ZERO_IN_DATE,NO_ENGINE_SUBSTITUTION',
+  time_zone = '+00:00', autocommit = 1, completion_type = 0, unique_checks = 1, foreign_key_checks = 1,
+  sql_select_limit = 1000000, sql_quote_show_create = 1, sql_safe_updates = 0,
+  wait_timeout = ${(3 * pingIntervalMs) / 1000},
   lock_wait_timeout = ${lockWaitSeconds}, innodb_lock_wait_timeout = ${lockWaitSeconds}`;
 
 type Result = Record<string, string>[];
@@ -79,7 +89,9 @@ class Mysql implements Database {
   readonly #flow: FlowContext;
   readonly #closing = new AbortController();
   #table!: MysqlTable;
-  #statementBytesMax = 0;
+  #packetBytesMax = 0;
+  /** The room for rows in one statement. */
+  #rowBytesMax = 0;
   #isOpen = false;
 
   constructor(
@@ -98,7 +110,8 @@ class Mysql implements Database {
       charset: 'utf8mb4_general_ci',
       connectTimeout: 0,
       // A server must not be able to ask for a file of this machine.
-      flags: ['-LOCAL_FILES'],
+      // Without FOUND_ROWS, a row that is skipped does not count as affected.
+      flags: ['-LOCAL_FILES', '-FOUND_ROWS'],
     });
     this.#connection.on('error', error => this.#lose(error));
   }
@@ -106,7 +119,7 @@ class Mysql implements Database {
   async prepare(): Promise<void> {
     await this.#query(sessionSettings);
     const [{ bytes }] = await this.#query('select @@max_allowed_packet as bytes');
-    this.#statementBytesMax = Math.max(Number(bytes) - statementOverheadBytes, Number(bytes) / 2);
+    this.#packetBytesMax = Number(bytes);
     // This write fails on a read-only server, so the next server is tried.
     const insert = `insert into godwit_flows values (${this.#id}, '') on duplicate key update flow = flow`;
     await this.#query(insert).catch(async (error: QueryError) => {
@@ -141,11 +154,13 @@ class Mysql implements Database {
         isInteger: /^(tiny|small|medium|big)?int/.test(Type),
         isSerial: Extra.includes('auto_increment'),
         isWritable: Privileges.includes('insert') && !/(VIRTUAL|STORED) GENERATED/.test(Extra),
+        isReadable: Privileges.includes('select'),
         // MariaDB's JSON is text with a check.
         isJson: Type === 'json' || definition.includes(`json_valid(${quote(Field)})`),
       }),
     );
     this.#table = new MysqlTable(this.#place, columns, this.#flow.options ?? {});
+    this.#rowBytesMax = this.#packetBytesMax - this.#table.overheadBytes;
     return columns;
   }
 
@@ -170,31 +185,38 @@ class Mysql implements Database {
   }
 
   async movePosition(from: string, to: string): Promise<boolean> {
+    if (from === to) return (await this.readPosition()) === from;
     const sql = `update godwit_flows set position = ${literal(to)} where flow = ${this.#id} and position = ${literal(from)}`;
     return (await this.#query<ResultSetHeader>(sql)).affectedRows > 0;
   }
 
-  async writeAll(rows: readonly Row[]): Promise<void> {
-    const { tuples, refusals } = this.#table.tuples(rows, this.#statementBytesMax);
+  async writeAll(rows: readonly Row[]): Promise<number> {
+    const { tuples, refusals } = this.#table.tuples(rows, this.#rowBytesMax);
+    let added = 0;
     if (refusals.length > 0) throw new RemoteError('refused', refusals[0].reason);
     for (let at = 0; at < tuples.length; ) {
       const part = this.#part(tuples, at, Infinity);
-      await this.#query(this.#table.statement(part));
+      added += await this.#write(part);
       at += part.length;
     }
+    return added;
   }
 
   /** A statement that fails is undone alone, so the rows of a failed part are tried in halves. */
-  async writeSome(rows: readonly Row[]): Promise<Refusal[]> {
-    const { tuples, refusals } = this.#table.tuples(rows, this.#statementBytesMax);
+  async writeSome(rows: readonly Row[]): Promise<Written> {
+    const { tuples, refusals } = this.#table.tuples(rows, this.#rowBytesMax);
+    let added = 0;
     let size = tuples.length;
     /** A row before this index is known to fail. */
     let failsBefore = 0;
     let lastRefused = -2;
     for (let at = 0; at < tuples.length; ) {
       const part = this.#part(tuples, at, size);
-      const error = await this.#query(this.#table.statement(part)).then(
-        () => null,
+      const error = await this.#write(part).then(
+        count => {
+          added += count;
+          return null;
+        },
         (cause: QueryError) => (this.mayBlameRow(cause) ? cause : Promise.reject(cause)),
       );
       if (error === null) {
@@ -217,7 +239,7 @@ class Mysql implements Database {
         at += 1;
       }
     }
-    return refusals;
+    return { refusals, added };
   }
 
   mayBlameRow(error: unknown): boolean {
@@ -259,15 +281,28 @@ class Mysql implements Database {
     return literal(flowId(this.#flow));
   }
 
+  /** Writes all tuples or none. Resolves with the count for `Written.added`. */
+  async #write(tuples: readonly Tuple[]): Promise<number> {
+    const { isDeletion } = tuples[0].row;
+    if (isDeletion || tuples.every(({ key }) => key === null)) {
+      const { affectedRows } = await this.#query<ResultSetHeader>(this.#table.statement(tuples));
+      return isDeletion ? 0 : affectedRows;
+    }
+    await this.#query('savepoint part');
+    try {
+      return await insertKeepingIds(this.#table, tuples, sql => this.#query(sql));
+    } catch (error) {
+      if (this.mayBlameRow(error)) await this.#query('rollback to part');
+      throw error;
+    }
+  }
+
   /** Up to `count` tuples from `start` on that fit one statement. */
   #part(tuples: readonly Tuple[], start: number, count: number): Tuple[] {
-    let [end, bytes] = [start + 1, Buffer.byteLength(tuples[start].sql)];
+    let [end, bytes] = [start + 1, tuples[start].bytes];
     for (; end < Math.min(tuples.length, start + count); end += 1) {
-      bytes += 3 * tuples[end].sql.length + 4;
-      if (
-        bytes > this.#statementBytesMax ||
-        tuples[end].row.isDeletion !== tuples[start].row.isDeletion
-      )
+      bytes += tuples[end].bytes;
+      if (bytes > this.#rowBytesMax || tuples[end].row.isDeletion !== tuples[start].row.isDeletion)
         break;
     }
     return tuples.slice(start, end);

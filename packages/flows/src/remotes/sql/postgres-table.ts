@@ -3,13 +3,18 @@
  * configuration and the database's catalog. Payloads travel unchanged in a JSON parameter, so they
  * never become SQL and numbers keep all their digits.
  */
-import type { TargetOptions } from '../remote.ts';
+import type { Refusal, TargetOptions } from '../remote.ts';
+import { checkTimeOfDay, plainUtcTime, shownTimeOf, utcText } from './column-values.ts';
 import { type Column, exactFields, type Row, type TablePlace } from './table-rows.ts';
 
 /** A row of the result of `columnsQuery`. */
 export interface PostgresColumn extends Column {
   /** Leaving the column out of an INSERT may give something other than NULL. */
   readonly hasDefault: boolean;
+  /** The type, or for a domain the type below it. */
+  readonly baseType: string;
+  /** The user may read the column and name it in an INSERT. */
+  readonly canCopy: boolean;
 }
 
 /** Consecutive rows that one statement can write. */
@@ -23,6 +28,9 @@ export interface Statement {
 
 export const columnsQuery = `
 select attname as name, format_type(atttypid, atttypmod) as type,
+  format_type(coalesce(nullif(typbasetype, 0), atttypid), null) as "baseType",
+  has_column_privilege(attrelid, attnum, 'select')
+    and has_column_privilege(attrelid, attnum, 'insert') as "canCopy",
   array[atttypid, typbasetype]::regtype[] && '{int2,int4,int8}' as "isInteger",
   atthasdef or attidentity <> '' or typtype = 'd' or relkind not in ('r', 'p') as "hasDefault",
   pg_get_serial_sequence($1::text, attname) is not null as "isSerial",
@@ -42,6 +50,9 @@ export class PostgresTable {
   readonly #writable: readonly PostgresColumn[];
   readonly #namesWithDefault: readonly string[];
   readonly #skipsExisting: boolean;
+  readonly #timeColumns: readonly PostgresColumn[];
+  /** The serial columns whose values a replaced row can repeat. */
+  readonly #serials: readonly PostgresColumn[];
 
   constructor(place: TablePlace, columns: readonly PostgresColumn[], options: TargetOptions) {
     this.#name = tableName(place);
@@ -53,6 +64,32 @@ export class PostgresTable {
       .filter(column => column.hasDefault)
       .map(({ name }) => name);
     this.#skipsExisting = options.existingRows === 'skip';
+    this.#timeColumns = this.#writable.filter(({ baseType }) =>
+      /^(date|timestamp .*|time without .*)$/.test(baseType),
+    );
+    this.#serials = columns.filter(column => column.isSerial && column.canCopy);
+  }
+
+  /** Writes each time in a form that no setting of the server changes, or refuses its row. */
+  withPlainTimes(all: readonly Row[]): { rows: Row[]; refusals: Refusal[] } {
+    const [rows, refusals]: [Row[], Refusal[]] = [[], []];
+    for (const row of all) {
+      try {
+        let changed: Record<string, unknown> | undefined;
+        for (const column of this.#timeColumns) {
+          const value = Object.hasOwn(row.fields, column.name) ? row.fields[column.name] : null;
+          const plain = value === null ? null : plainTime(value, column);
+          if (plain !== value) changed = { ...(changed ?? exactFields(row)), [column.name]: plain };
+        }
+        rows.push(
+          changed === undefined ? row : { ...row, fields: changed, json: JSON.stringify(changed) },
+        );
+      } catch (error) {
+        if (!(error instanceof RangeError)) throw error;
+        refusals.push({ record: row.record, reason: error.message });
+      }
+    }
+    return { rows, refusals };
   }
 
   /** Keeps the last row for each key, because one statement cannot change a row twice. */
@@ -112,11 +149,35 @@ export class PostgresTable {
   }
 
   #insert(columns: readonly Column[], source: string): string {
+    const ids = this.#serials.filter(column => !columns.includes(column));
+    if (this.#keyColumns.length > 0 && ids.length > 0)
+      return this.#insertKeepingIds(columns, ids, source);
     const rows =
       columns.length === 0
         ? `select from json_array_elements(${source})`
         : `(${columns.map(({ name }) => quote(name)).join()}) ${selectFromJson(columns, source)}`;
     return `insert into ${this.#name} ${rows} ${this.#onConflict(columns)}`;
+  }
+
+  /** An INSERT draws from a sequence even for a row that exists, unless it names that row's id. */
+  #insertKeepingIds(columns: readonly Column[], ids: readonly Column[], source: string): string {
+    const list = (some: readonly Column[], prefix = ''): string =>
+      some.map(({ name }) => prefix + quote(name)).join();
+    const sameKey = this.#keyColumns
+      .map(name => `godwit_old.${quote(name)} = godwit_new.${quote(name)}`)
+      .join(' and ');
+    const [into, onConflict] = [`insert into ${this.#name}`, this.#onConflict(columns)];
+    const replace = `, godwit_replaced as (${into} (${list([...ids, ...columns])}) overriding system value
+      select ${list(ids, 'godwit_old.')}, godwit_new.* from godwit_new join ${this.#name} godwit_old on ${sameKey} ${onConflict})`;
+    const keys = this.#keyColumns.map(quote).join();
+    // Without skipping, two rows of one key must make an error, so that they are written in turn.
+    const firsts = `(select distinct on (${keys}) * from (select *, row_number() over () as godwit_row from godwit_new) numbered
+      order by ${keys}, godwit_row) godwit_new`;
+    const fresh = this.#skipsExisting ? firsts : 'godwit_new';
+    return `with godwit_new (${list(columns)}) as (${selectFromJson(columns, source)})${this.#skipsExisting ? '' : replace}
+      ${into} (${list(columns)}) select ${list(columns)} from ${fresh}
+      where not exists (select from ${this.#name} godwit_old where ${sameKey})
+      ${this.#skipsExisting ? 'order by godwit_row' : ''} ${onConflict}`;
   }
 
   #onConflict(given: readonly Column[]): string {
@@ -137,7 +198,8 @@ export class PostgresTable {
 
 /**
  * Returns a block of PL/pgSQL that runs a statement for the rows in the setting `godwit.rows`, and
- * leaves `[ROW, CODE, MESSAGE]` for each row that fails in `godwit.refused`. It tries many rows at
+ * leaves `[ROW, CODE, MESSAGE]` for each row that fails in `godwit.refused`, and the
+ * number of rows that the statement has affected in `godwit.affected`. It tries many rows at
  * once and halves only a part that has failed, without a round trip for any of that.
  * @param outageCodes a pattern for the errors that no row causes; they end the block
  */
@@ -151,10 +213,14 @@ declare
   godwit_size int := 8;
   godwit_searching bool := false;
   godwit_last int := -1;
+  godwit_count int;
+  godwit_affected int := 0;
 begin
   while godwit_at <= cardinality(godwit_rows) loop
     begin
       ${statement.sql(part)};
+      get diagnostics godwit_count = row_count;
+      godwit_affected := godwit_affected + godwit_count;
       godwit_at := godwit_at + godwit_size;
       godwit_searching := godwit_searching and godwit_size > 1;
       godwit_size := case when godwit_searching then godwit_size / 2 else godwit_size * 2 end;
@@ -169,6 +235,7 @@ begin
     end;
   end loop;
   perform set_config('godwit.refused', array_to_json(godwit_refused)::text, true);
+  perform set_config('godwit.affected', godwit_affected::text, true);
 end`;
 }
 
@@ -183,16 +250,17 @@ function readingOf({ name, type, isInteger }: Column): { from: string; value: st
   const field = quote(name);
   // Casting through text lets 21.0 and 1e3 pass, and makes 21.5 an error.
   if (isInteger) return { from: 'numeric', value: `trim_scale(${field})::text::${type}` };
-  if (!/^timestamp.* time zone$/.test(type)) return { from: type, value: field };
-  // PostgreSQL would drop the offset for a column without zone, and assume its own zone for one with.
-  const [pattern, converted] = type.includes('without')
-    ? [':[0-9.]+ ?[+-][0-9:]+$', `${field}::timestamptz at time zone 'UTC'`]
-    : ['^[0-9-]+([T ][0-9:.]+)?$', `${field}::timestamp at time zone 'UTC'`];
-  const needsConversion = `${field} not like '%Z' and ${field} ~ '${pattern}'`;
-  return {
-    from: 'text',
-    value: `case when ${needsConversion} then ${converted} else ${field}::${type} end`,
-  };
+  return { from: type, value: field };
+}
+
+/** A timestamp is in UTC, whatever the column's type and the server's zone. @throws RangeError */
+function plainTime(value: unknown, { name, baseType }: PostgresColumn): string {
+  const text = typeof value === 'string' ? value : JSON.stringify(value);
+  if (baseType.startsWith('time ')) checkTimeOfDay(text, name);
+  if (baseType.startsWith('time ') || plainUtcTime.test(text) || /^-?infinity$/.test(text))
+    return text;
+  const shown = shownTimeOf(text, name);
+  return baseType === 'date' ? shown.local.slice(0, 10) : `${utcText(shown)}Z`;
 }
 
 function quote(name: string): string {

@@ -3,9 +3,16 @@
  * through a pooler such as PgBouncer.
  */
 import { Socket } from 'node:net';
-import { Client, type ClientConfig, DatabaseError, escapeLiteral, type QueryResultRow } from 'pg';
+import {
+  Client,
+  type ClientConfig,
+  DatabaseError,
+  escapeLiteral,
+  type QueryResult,
+  type QueryResultRow,
+} from 'pg';
 import { addressOf, connectInTurn, flowId } from '../connecting.ts';
-import type { Blame, FlowContext, Refusal, RemoteConfig, Target } from '../remote.ts';
+import type { Blame, FlowContext, RemoteConfig, Target } from '../remote.ts';
 import { RemoteError, toRemoteError } from '../remote-error.ts';
 import { closeBriefly, silenceMsMax, withTimeout } from '../waiting.ts';
 import {
@@ -16,7 +23,13 @@ import {
   writeSomeBlock,
 } from './postgres-table.ts';
 import { parseTablePlace, type Row, type TablePlace } from './table-rows.ts';
-import { connectBySslMode, type Database, lockWaitSeconds, TableTarget } from './table-target.ts';
+import {
+  connectBySslMode,
+  type Database,
+  lockWaitSeconds,
+  TableTarget,
+  type Written,
+} from './table-target.ts';
 
 const queryCanceled = '57014';
 const uniqueViolation = '23505';
@@ -141,29 +154,40 @@ class Postgres implements Database {
     return (await this.#query(sql, flowId(this.#flow), from, to)).length > 0;
   }
 
-  async writeAll(rows: readonly Row[]): Promise<void> {
-    for (const { sql, json } of this.#table.statements(this.#table.latest(rows)))
-      await this.#query(sql('$1'), json);
+  async writeAll(all: readonly Row[]): Promise<number> {
+    const { rows, refusals } = this.#table.withPlainTimes(all);
+    if (refusals.length > 0) throw new RemoteError('refused', refusals[0].reason);
+    let added = 0;
+    for (const statement of this.#table.statements(this.#table.latest(rows))) {
+      const { rowCount } = await this.#run(statement.sql('$1'), [statement.json]);
+      if (!statement.rows[0].isDeletion) added += rowCount ?? 0;
+    }
+    return added;
   }
 
-  async writeSome(all: readonly Row[]): Promise<Refusal[]> {
-    const refusals: Refusal[] = [];
+  async writeSome(all: readonly Row[]): Promise<Written> {
+    const { rows, refusals } = this.#table.withPlainTimes(all);
+    let added = 0;
     // Planning the statement anew for each part would take longer than running it.
     await this.#query(
       'set constraints all immediate; set local plan_cache_mode = force_generic_plan',
     );
-    for (const statement of this.#table.statements(all)) {
+    for (const statement of this.#table.statements(rows)) {
       await this.#query("select set_config('godwit.rows', $1, true) is null", statement.json);
       await this.#query(`do ${escapeLiteral(writeSomeBlock(statement, outageCodes))}`);
-      const [{ refused }] = await this.#query<{ refused: [number, string, string][] }>(
-        "select current_setting('godwit.refused')::json as refused",
+      const [{ refused, affected }] = await this.#query<{
+        refused: [number, string, string][];
+        affected: number;
+      }>(
+        "select current_setting('godwit.refused')::json as refused, current_setting('godwit.affected')::int as affected",
       );
+      if (!statement.rows[0].isDeletion) added += affected;
       for (const [index, code, message] of refused) {
         const { record } = statement.rows[index];
         refusals.push({ record, reason: `${message} (${code})`, blames: this.#blameOf(code) });
       }
     }
-    return refusals;
+    return { refusals, added };
   }
 
   mayBlameRow(error: unknown): boolean {
@@ -205,9 +229,15 @@ class Postgres implements Database {
   }
 
   async #query<Result extends QueryResultRow>(sql: string, ...values: string[]): Promise<Result[]> {
+    return (await this.#run<Result>(sql, values)).rows;
+  }
+
+  async #run<Result extends QueryResultRow>(
+    sql: string,
+    values: string[],
+  ): Promise<QueryResult<Result>> {
     try {
-      return (await withTimeout(this.#flow.clock, () => this.#client.query<Result>(sql, values)))
-        .rows;
+      return await withTimeout(this.#flow.clock, () => this.#client.query<Result>(sql, values));
     } catch (error) {
       // After a timeout, later queries would only wait behind this one.
       if (!(error instanceof DatabaseError)) this.#socket.destroy();

@@ -42,10 +42,12 @@ export function tableFault(place: string, as: Role): string | null {
 
 /** Parses a row so that `JSON.stringify` gives long numbers back with all their digits. */
 export function exactFields({ json, fields }: Row): Record<string, unknown> {
-  if (!/[\d.]{16}/.test(json)) return fields;
+  if (!/[\d.]{16}|\d[eE][+-]?\d{3}/.test(json)) return fields;
   const { rawJSON } = JSON as unknown as { rawJSON(text: string): object };
   return JSON.parse(json, (_name, value, context?: { source: string }) =>
-    typeof value === 'number' && context!.source.length > 15 ? rawJSON(context!.source) : value,
+    typeof value === 'number' && /.{16}|e[+-]?\d{3}/i.test(context!.source)
+      ? rawJSON(context!.source)
+      : value,
   );
 }
 

@@ -20,6 +20,12 @@ const columnsAgeMsMax = 5000;
 /** The server gives up on a lock before the flow gives up on the server, so no connection stays behind. */
 export const lockWaitSeconds = 20;
 
+export interface Written {
+  readonly refusals: readonly Refusal[];
+  /** With `existingRows = "skip"`: the rows that were inserted. Otherwise it has no meaning. */
+  readonly added: number;
+}
+
 /** One connection to a database, for one table. The position is a row of `godwit_flows`. */
 export interface Database {
   /** Later writes use these columns. */
@@ -30,10 +36,10 @@ export interface Database {
   readPosition(): Promise<string>;
   /** Resolves with false if the position is not `from`. */
   movePosition(from: string, to: string): Promise<boolean>;
-  /** Rejects if any row fails. */
-  writeAll(rows: readonly Row[]): Promise<void>;
+  /** Rejects if any row fails. Resolves with `Written.added`. */
+  writeAll(rows: readonly Row[]): Promise<number>;
   /** Writes the rows that it can, and returns the others. */
-  writeSome(rows: readonly Row[]): Promise<Refusal[]>;
+  writeSome(rows: readonly Row[]): Promise<Written>;
   /** Whether a row may have caused the error. */
   mayBlameRow(error: unknown): boolean;
   toRemoteError(error: unknown, messageCount: number): RemoteError;
@@ -166,26 +172,37 @@ export class TableTarget implements Target {
   ): Promise<void> {
     const { rows, refusals } = this.#rows.parse(records);
     if (refusals.length > 0) throw new RemoteError('refused', refusals[0].reason);
-    await this.#withPosition(positions, () => this.#database.writeAll(rows));
+    const added = await this.#withPosition(positions, () => this.#database.writeAll(rows));
+    this.#countSkipped(rows, { refusals, added });
   }
 
-  #storeSome(
+  async #storeSome(
     records: readonly FlowRecord[],
     positions: readonly [string, string],
     review: Review,
   ): Promise<void> {
-    return this.#withPosition(positions, async () => {
-      const { rows, refusals } = this.#rows.parse(records);
-      const all = refusals.concat(await this.#database.writeSome(rows));
+    const { rows, refusals } = this.#rows.parse(records);
+    const written = await this.#withPosition(positions, async () => {
+      const some = await this.#database.writeSome(rows);
+      const all = refusals.concat(some.refusals);
       this.#expectsRefusals = all.length > 0;
       if (all.length > 0) await review(all);
+      return some;
     });
+    this.#countSkipped(rows, written);
   }
 
-  #withPosition(positions: readonly [string, string], work: () => Promise<void>): Promise<void> {
+  #countSkipped(rows: readonly Row[], { refusals, added }: Written): void {
+    if (this.#flow.options?.existingRows !== 'skip') return;
+    const refused = new Set(refusals.map(({ record }) => record));
+    const offered = rows.filter(({ isDeletion, record }) => !isDeletion && !refused.has(record));
+    if (offered.length > added) this.#flow.onSkipped?.(offered.length - added);
+  }
+
+  #withPosition<T>(positions: readonly [string, string], work: () => Promise<T>): Promise<T> {
     return this.#database.transaction(async () => {
       if (!(await this.#database.movePosition(...positions))) throw positionMismatch();
-      await work();
+      return await work();
     });
   }
 }
