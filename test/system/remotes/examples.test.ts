@@ -152,6 +152,19 @@ test('Kafka', async t => {
     t.after(() => flink.kill());
     await eventually(() => assert.ok(averages.length > 0, flink.output));
     assert.deepEqual(averages, [block('text')]);
+    await broker.burstAndBacklog(() => [
+      ['site/b/temp', '{"value": 1, "at": "2026-03-01T10:01:20Z"}'],
+    ]);
+    // Windows close when every partition has a later record or is idle.
+    for (const site of 'ab')
+      await broker.publish(`site/${site}/temp`, '{"value": 1, "at": "2026-03-01T10:03:00Z"}');
+    await becomes(
+      () =>
+        averages
+          .filter(line => line.startsWith('site/b'))
+          .map(line => /"readings":\d+/.exec(line)?.[0]),
+      ['"readings":600'],
+    );
   });
 });
 

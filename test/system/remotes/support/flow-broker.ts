@@ -13,7 +13,7 @@ import {
   scratchFolder,
   stablePort,
 } from '../../../support/remotes/server-process.ts';
-import { password } from '../../../support/remotes/test-remote.ts';
+import { password, range } from '../../../support/remotes/test-remote.ts';
 
 const root = join(import.meta.dirname, '../../../..');
 
@@ -22,6 +22,7 @@ interface FlowStatus {
   readonly state: string;
   readonly waitingMessages: number;
   readonly deadLetters: number;
+  readonly skippedRows?: number;
   readonly counts: { readonly done: number };
 }
 
@@ -90,6 +91,34 @@ export async function startFlowBroker(toml: string, caFile?: string) {
     untilFlowing: () => until(flow => flow.state === 'flowing'),
     publish: (topic: string, payload: string, retain = false) =>
       client.publishAsync(topic, payload, { qos: 1, retain }),
+    /**
+     * Publishes 600 steps: half as a burst to running flows, and half as a backlog of paused ones.
+     * @param messagesOf the topics and payloads of step `n`, from 0 to 599
+     */
+    async burstAndBacklog(
+      messagesOf: (n: number) => [string, string | Uint8Array][],
+    ): Promise<void> {
+      const publish = (first: number) =>
+        Promise.all(
+          range(first, first + 299)
+            .flatMap(messagesOf)
+            .map(([topic, payload]) =>
+              client.publishAsync(topic, Buffer.from(payload), { qos: 1 }),
+            ),
+        );
+      const steer = async (action: string): Promise<void> => {
+        for (const { name } of await flows()) {
+          const address = `http://127.0.0.1:${adminPort}/api/v1/flows/${name}/${action}`;
+          assert.ok((await fetch(address, { method: 'POST' })).ok);
+        }
+      };
+      await publish(0);
+      await until(flow => flow.waitingMessages === 0);
+      await steer('pause');
+      await publish(300);
+      await steer('resume');
+      await until(flow => flow.waitingMessages === 0);
+    },
     /** Runs commands in which `godwit pub` reaches this broker. */
     shell: (commands: string) =>
       promisify(execFile)(
