@@ -12,7 +12,7 @@ let stepsLeft = 0;
 
 /** Starts the check of a document of this size. @param branches those of the schema's unions */
 export function allowSteps(bytes: number, branches = 0): void {
-  stepsLeft = 1_000_000 + Math.min(48 + 12 * branches, 512) * bytes;
+  stepsLeft = 1_000_000 + Math.min(48 + 12 * branches, 256) * bytes;
 }
 
 export function spend(steps: number): void {
