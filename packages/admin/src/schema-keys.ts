@@ -9,7 +9,7 @@ export interface SchemaConfig {
   readonly filter: string;
   readonly file?: string | undefined;
   readonly schema?: string | undefined;
-  readonly onMismatch: 'refuse' | 'mark';
+  readonly onMismatch: 'refuse' | 'disconnect' | 'mark';
   readonly bytesMax: number;
 }
 
@@ -30,10 +30,11 @@ export const schemaKeys: Keys<SchemaConfig> = {
   },
   schema: { type: text(131_072), help: 'The JSON Schema as text, in place of `file`.' },
   onMismatch: {
-    type: oneOf(['refuse', 'mark']),
+    type: oneOf(['refuse', 'disconnect', 'mark']),
     default: 'refuse',
     help:
-      '`refuse` publishes the message only below `$rejected/`. `mark` delivers it with the user ' +
+      '`refuse` publishes the message only below `$rejected/`. `disconnect` also closes the ' +
+      'connection of an MQTT 3 publisher. `mark` delivers the message with the user ' +
       'property `schema-error`.',
   },
   bytesMax: {

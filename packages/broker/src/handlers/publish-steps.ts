@@ -10,6 +10,7 @@ import { accountName } from '../session/session-owner.ts';
 import {
   type AcceptanceContext,
   acknowledge,
+  allowResend,
   type PublishAcceptance,
 } from './publish-acceptance.ts';
 import type { PublishRoutes } from './publish-routes.ts';
@@ -65,9 +66,15 @@ export class PublishSteps {
   #reject(
     connection: Connection,
     message: Message,
-    { reasonCode, reasonString, substitute }: Rejection,
+    { reasonCode, reasonString, substitute, disconnectsMqtt3 }: Rejection,
     packetId: number,
   ): void | Promise<void> {
+    if (disconnectsMqtt3 && !connection.withProperties) {
+      if (substitute !== null) this.#publisher.publish(substitute);
+      allowResend(connection, message, packetId);
+      connection.disconnect(reasonCode);
+      return undefined;
+    }
     if (substitute !== null && (message.qos === 0 || !connection.withProperties)) {
       // This client cannot be told, so its acknowledgement stands for the substitute.
       const encoded = encodeMessage(substitute, message.publisher);

@@ -27,17 +27,21 @@ export class Rejection {
   readonly text: string;
   /** A message to publish in place of a client's refused one; null for none. */
   readonly substitute: MessageInit | null;
+  /** An MQTT 3 client, whose acknowledgements cannot refuse, is disconnected instead. */
+  readonly disconnectsMqtt3: boolean;
 
   constructor(
     reasonCode: RefusalCode,
     reasonString: string,
     text: string,
     substitute: MessageInit | null,
+    disconnectsMqtt3: boolean = false,
   ) {
     this.reasonCode = reasonCode;
     this.reasonString = reasonString;
     this.text = text;
     this.substitute = substitute;
+    this.disconnectsMqtt3 = disconnectsMqtt3;
   }
 }
 

@@ -6,8 +6,11 @@ export interface PayloadSchema {
   readonly name: string;
   /** A topic filter. It is matched after rewriting, and includes a listener's mount point. */
   readonly filter: string;
-  /** `refuse` drops a message that does not match. `mark` adds the user property `schema-error`. */
-  readonly onMismatch: 'refuse' | 'mark';
+  /**
+   * `refuse` drops a message that does not match. `disconnect` also closes the connection of an MQTT 3
+   * publisher, which has no other way to learn of it. `mark` adds the user property `schema-error`.
+   */
+  readonly onMismatch: 'refuse' | 'disconnect' | 'mark';
   /**
    * Runs on the routing thread, so it must be quick. It must not throw, or keep `payload`.
    * @returns the first error; null if the payload matches
@@ -28,8 +31,8 @@ export class PayloadSchemas {
       if (parseTopicFilter(filter)?.share !== null) {
         throw new RangeError(`schemas.${at}.filter: expected a topic filter without $share`);
       }
-      if (onMismatch !== 'refuse' && onMismatch !== 'mark') {
-        throw new RangeError(`schemas.${at}.onMismatch: expected refuse or mark`);
+      if (!['refuse', 'disconnect', 'mark'].includes(onMismatch)) {
+        throw new RangeError(`schemas.${at}.onMismatch: expected refuse, disconnect or mark`);
       }
       if (this.#filters.get(filter) === undefined) this.#filters.set(filter, at);
     }

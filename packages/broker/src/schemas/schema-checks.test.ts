@@ -95,6 +95,19 @@ test('MQTT 3 is acknowledged once the rejected copy is durable, and stays connec
   deepEqual(await linesAt(keeper), ['$rejected/site/a hot reason=no number $clientid=old']);
 });
 
+test('with `disconnect`, MQTT 3 loses its connection each time, and MQTT 5 is told as before', async () => {
+  const { client, watcher, device } = await checked(digits({ onMismatch: 'disconnect' }));
+  for (const qos of [0, 1, 2, 2] as const) {
+    const old = client(4);
+    await old.connect({ clientId: 'old', cleanStart: false });
+    old.send(publishOf('site/a', 'hot', { qos }));
+    await old.expectClosed();
+    deepEqual(await linesAt(watcher), ['$rejected/site/a hot reason=no number $clientid=old']);
+  }
+  equal(await published(device, 'site/a', 'hot'), invalid);
+  equal(await published(device, 'site/a', '1'), 0);
+});
+
 test('a marked message is delivered and retained with its error', async () => {
   const { broker, watcher, device } = await checked(digits({ onMismatch: 'mark' }));
   equal(await published(device, 'site/a', 'hot', { retain: true }), 0);

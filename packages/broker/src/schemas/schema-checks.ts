@@ -67,7 +67,7 @@ export class SchemaChecks implements StepSource {
   /** The refusal that a message would get; null if it would be delivered. Nothing is counted. */
   predict(topic: string, payload: Uint8Array, retain: boolean): Rejection | null {
     const schema = this.#schemaOf(topic);
-    if (schema?.onMismatch !== 'refuse') return null;
+    if (schema === null || schema.onMismatch === 'mark') return null;
     const error = errorOf(schema, payload, retain);
     return error === null ? null : rejection(schema, error, null);
   }
@@ -88,7 +88,7 @@ export class SchemaChecks implements StepSource {
     if (error === null) return message;
     if (isClient) turns.add(Work.mismatch);
     // A will has passed the schema of its CONNECT, and nobody can correct it now.
-    const isRefused = schema.onMismatch === 'refuse' && sender.kind !== 'will';
+    const isRefused = schema.onMismatch !== 'mark' && sender.kind !== 'will';
     if (isRefused) metrics.schemaRefused += 1;
     else metrics.schemaMarked += 1;
     const { topic } = message;
@@ -112,7 +112,13 @@ function errorText({ name }: PayloadSchema, error: string): string {
 }
 
 function rejection(schema: PayloadSchema, error: string, copy: MessageInit | null): Rejection {
-  return new Rejection(ReasonCode.payloadFormatInvalid, error, errorText(schema, error), copy);
+  return new Rejection(
+    ReasonCode.payloadFormatInvalid,
+    error,
+    errorText(schema, error),
+    copy,
+    schema.onMismatch === 'disconnect',
+  );
 }
 
 /** A copy of a message with the user property `schema-error`. */

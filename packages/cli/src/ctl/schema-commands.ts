@@ -1,6 +1,7 @@
 /** The `ctl` commands for the schemas that check payloads. */
 import { schemaKeys } from '@godwit/admin/schema-keys';
 import { ExitCode } from '../exit-code.ts';
+import { UsageError } from '../usage-error.ts';
 import { type CtlCommand, listing, option, print, say } from './ctl-command.ts';
 import { inputText } from './input-text.ts';
 import { pathSegment } from './path-segment.ts';
@@ -20,16 +21,19 @@ export const schemaCommands: readonly CtlCommand[] = [
     summary: 'stores or replaces a JSON Schema (- for a pipe) for the topics of a filter',
     options: [
       option('--mark', 'deliver a message that does not match, with the property schema-error'),
+      option('--disconnect', 'refuse it, and close the connection of an MQTT 3 publisher'),
       option(
         '--bytes-max <bytes>',
         `larger payloads do not match; ${schemaKeys.bytesMax.default} by default`,
       ),
     ],
-    async run(api, [name, filter, file], { mark, bytesMax, json }) {
+    async run(api, [name, filter, file], { mark, disconnect, bytesMax, json }) {
+      if (mark && disconnect) throw new UsageError('expected either --mark or --disconnect');
       const document = {
         filter,
         schema: await inputText(file),
         ...(mark && { onMismatch: 'mark' }),
+        ...(disconnect && { onMismatch: 'disconnect' }),
         ...(bytesMax && { bytesMax: /^\d+$/.test(`${bytesMax}`) ? Number(bytesMax) : bytesMax }),
       };
       const outcome = await api.call('PUT', pathOf(name), {}, document);

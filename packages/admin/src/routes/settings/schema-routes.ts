@@ -29,7 +29,7 @@ export const schemaRoutes: readonly Route[] = [
         z.object({
           name: z.string(),
           filter: z.string(),
-          onMismatch: z.enum(['refuse', 'mark']),
+          onMismatch: z.enum(['refuse', 'disconnect', 'mark']),
           isStored: z.boolean().describe('False if it is in the configuration.'),
         }),
       ),

@@ -19,7 +19,10 @@ const columns: readonly SimpleColumn<Schema>[] = [
   { title: 'Topic filter', cell: ({ filter }) => <code>{filter}</code> },
   {
     title: 'A mismatch is',
-    cell: ({ onMismatch }) => (onMismatch === 'mark' ? 'marked' : 'refused'),
+    cell: ({ onMismatch }) =>
+      ({ mark: 'marked', refuse: 'refused', disconnect: 'refused; MQTT 3 is disconnected' })[
+        onMismatch
+      ],
   },
   {
     title: 'Source',
