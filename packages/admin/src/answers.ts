@@ -32,6 +32,10 @@ export interface FailedMessage {
   readonly reason: string;
   /** The first KiB, as text. */
   readonly payload: string;
+  /** The first KiB, if the payload is not text. */
+  readonly payloadHex?: string;
+  /** The start of the payload's JSON, if the flow can decode it. */
+  readonly decoded?: string;
 }
 
 /** The result of trying a flow's rule on a message. */

@@ -15,6 +15,7 @@ export interface FlowInfo {
   readonly deadLetters: number;
   readonly counts: Readonly<Record<string, number>>;
   readonly deadBytes?: number;
+  readonly skippedRows?: number;
   readonly sparkplug?: Readonly<Record<'metrics' | 'gaps' | 'rebirths', number>>;
   readonly stuck?: { readonly topic: string; readonly reason: string } | null;
   readonly error: string | null;
@@ -44,7 +45,9 @@ export interface FlowControl {
   deadLetters(
     name: string,
     limit: number,
-  ): Promise<readonly { reason: string; message: FlowMessage }[]>;
+  ): Promise<
+    readonly { reason: string; message: FlowMessage; payloadHex?: string; decoded?: string }[]
+  >;
   clearDeadLetters(name: string): Promise<number>;
   latestMessage(name: string): FlowMessage | null;
   /** @throws RangeError for a rule that is not valid */

@@ -189,6 +189,9 @@ ${flows}`,
     await drained();
     deepEqual(values.splice(0), ['85']);
     match(await ctl('dead'), /set aside: HTTP 503/);
+    await publish('\u0001\u0002');
+    await drained();
+    match(await ctl('dead'), /not a JSON object +0x0102\n/);
     await ctl('flow', 'hot', 'clear-dead');
     await publish('{"value": 8');
     await drained();

@@ -20,6 +20,13 @@ export const mariadbUnderTest: RemoteUnderTest = {
   start: startMariadb,
 };
 
+const laxSettings = [
+  '--sql-mode=NO_BACKSLASH_ESCAPES',
+  '--default-time-zone=+05:30',
+  '--innodb-flush-log-at-trx-commit=2',
+  '--max-allowed-packet=2M',
+];
+
 /** @param options `isMysql` starts MySQL 8.4 from conda-forge instead; `more` are further settings */
 export async function startMariadb({ hasTls = true, isMysql = false, more = [] as string[] } = {}) {
   // The core packages have no service.
@@ -59,9 +66,7 @@ export async function startMariadb({ hasTls = true, isMysql = false, more = [] a
     ...`--port=${port} --bind-address=127.0.0.1 --skip-name-resolve --character-set-server=utf8mb4`.split(
       ' ',
     ),
-    ...'--sql-mode=NO_BACKSLASH_ESCAPES --default-time-zone=+05:30 --innodb-flush-log-at-trx-commit=2 --max-allowed-packet=2M'.split(
-      ' ',
-    ),
+    ...laxSettings,
     ...(isMysql ? ['--mysqlx=off', '--skip-log-bin'] : []),
     ...(hasTls ? [`--ssl-cert=${certificate.certFile}`, `--ssl-key=${certificate.keyFile}`] : []),
     ...more,

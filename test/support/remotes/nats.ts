@@ -3,7 +3,13 @@ import { DiscardPolicy, type JetStreamManager, jetstreamManager } from '@nats-io
 import { connect } from '@nats-io/transport-node';
 import type { Certificate } from './certificate.ts';
 import { ServerProcess, scratchFolder, stablePort } from './server-process.ts';
-import { keyCount, password, type RemoteUnderTest, range } from './test-remote.ts';
+import {
+  type BarredPlace,
+  keyCount,
+  password,
+  type RemoteUnderTest,
+  range,
+} from './test-remote.ts';
 
 export type Nats = Awaited<ReturnType<typeof startNats>>;
 
@@ -38,12 +44,7 @@ export async function startNats(certificate?: Certificate) {
       await client.close();
     }
   };
-  const args = [
-    ...`-a 127.0.0.1 -p ${port} --user godwit --pass ${password} -js -sd`.split(' '),
-    scratchFolder(),
-  ];
-  if (certificate)
-    args.push('--tls', '--tlscert', certificate.certFile, '--tlskey', certificate.keyFile);
+  const args = serverArgs(port, certificate);
   const server = await new ServerProcess(['nats-server', ...args], () =>
     manage(async () => {}),
   ).start();
@@ -84,16 +85,34 @@ export async function startNats(certificate?: Certificate) {
       await addStream(place);
       return { place, stored: async () => (await messages(place)).map(({ text }) => text) };
     },
-    async barredPlaces() {
-      const subjects = range(0, keyCount - 1).flatMap(n => (n === 7 ? [] : `barred.site.${n}`));
-      await manage(({ streams }) => streams.add({ name: 'barred', subjects }));
-      const stored = async () => (await messages('barred')).map(({ text }) => text);
-      return [{ place: 'barred.{topic}', reason: /stream/, stored }];
-    },
+    barredPlaces: () => barredPlaces(manage, messages),
     async source(place: string) {
       await addStream(place);
       return { place, send: (payloads: string[]) => publish(place, payloads) };
     },
     close: () => server.kill(),
   };
+}
+
+function serverArgs(port: number, certificate: Certificate | undefined): string[] {
+  const plain = `-a 127.0.0.1 -p ${port} --user godwit --pass ${password} -js -sd`.split(' ');
+  const tls = certificate && [
+    '--tls',
+    '--tlscert',
+    certificate.certFile,
+    '--tlskey',
+    certificate.keyFile,
+  ];
+  return [...plain, scratchFolder(), ...(tls ?? [])];
+}
+
+/** No stream stores the subject of `site/7`. */
+async function barredPlaces(
+  manage: (use: (manager: JetStreamManager) => Promise<unknown>) => Promise<unknown>,
+  messages: (stream: string) => Promise<{ text: string }[]>,
+): Promise<BarredPlace[]> {
+  const subjects = range(0, keyCount - 1).flatMap(n => (n === 7 ? [] : `barred.site.${n}`));
+  await manage(({ streams }) => streams.add({ name: 'barred', subjects }));
+  const stored = async () => (await messages('barred')).map(({ text }) => text);
+  return [{ place: 'barred.{topic}', reason: /stream/, stored }];
 }

@@ -13,7 +13,7 @@ import { startPostgres } from '../../support/remotes/postgres.ts';
 import { startRedis } from '../../support/remotes/redis.ts';
 import { ServerProcess, scratchFolder, stablePort } from '../../support/remotes/server-process.ts';
 import { startWebhook } from '../../support/remotes/webhook.ts';
-import { becomes, example, startFlowBroker } from './support/flow-broker.ts';
+import { becomes, burstAndBacklog, example, startFlowBroker } from './support/flow-broker.ts';
 import { javaOptions, startKafka } from './support/kafka.ts';
 import { duckdb, startS3 } from './support/lake.ts';
 
@@ -152,7 +152,7 @@ test('Kafka', async t => {
     t.after(() => flink.kill());
     await eventually(() => assert.ok(averages.length > 0, flink.output));
     assert.deepEqual(averages, [block('text')]);
-    await broker.burstAndBacklog(() => [
+    await burstAndBacklog(broker, () => [
       ['site/b/temp', '{"value": 1, "at": "2026-03-01T10:01:20Z"}'],
     ]);
     // Windows close when every partition has a later record or is idle.

@@ -4,7 +4,7 @@ import { describe, test } from 'node:test';
 import { sparkplugBytes } from '@godwit/testkit/sparkplug';
 import { startMariadb } from '../../support/remotes/mariadb.ts';
 import { startPostgres } from '../../support/remotes/postgres.ts';
-import { becomes, example, startFlowBroker } from './support/flow-broker.ts';
+import { becomes, burstAndBacklog, example, startFlowBroker } from './support/flow-broker.ts';
 import { startInflux } from './support/influx.ts';
 import { startKafka } from './support/kafka.ts';
 
@@ -77,7 +77,7 @@ describe('the recipes', { concurrency: 2 }, () => {
     const records = await kafka.messages('uplinks');
     assert.equal(records.map(({ key, value }) => `${key}|${value}`).join('\n'), block('text'));
     const [, topic, sample] = /-t (\S+) -m '(.*)'/.exec(block('sh'))!;
-    await broker.burstAndBacklog(() => [[topic, sample]]);
+    await burstAndBacklog(broker, () => [[topic, sample]]);
     assert.equal((await kafka.messages('uplinks')).length, 601);
   });
 
@@ -91,9 +91,13 @@ describe('the recipes', { concurrency: 2 }, () => {
       await using broker = await startFlowBroker(block('toml'));
       await broker.shell(block('sh'));
       await becomes(() => db.sql(block('sql', 1)), block('text').split('\n'));
-      await broker.burstAndBacklog(messagesOf);
+      await burstAndBacklog(broker, messagesOf);
       assert.deepEqual(await db.sql(count), rows);
       await broker.until(flow => flow.deadLetters === 0 && (flow.skippedRows ?? 599) === 599);
+      if (start === startMariadb) {
+        const metrics = await (await fetch(`http://127.0.0.1:${broker.adminPort}/metrics`)).text();
+        assert.match(metrics, /^godwit_flow_skipped_rows_total\{flow="tags"\} 599$/m);
+      }
       if (heading !== `${devices} into InfluxDB`) return;
       // A point with a wrong type costs no other point, and no text breaks out of its tag or field.
       const text = 'a=1, b\\" c\nzigbee temperature=0\\';

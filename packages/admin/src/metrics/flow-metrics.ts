@@ -8,6 +8,12 @@ const messages = info(
   'Messages of a flow, by result: done, filtered, dead, dropped or loop.',
 );
 
+const skippedRows = info(
+  'godwit_flow_skipped_rows_total',
+  'counter',
+  'Rows that a flow has left out because the table has their key.',
+);
+
 const gauges: readonly (readonly [MetricInfo, (flow: FlowInfo) => number])[] = [
   [
     info('godwit_flow_up', 'gauge', '1 while a flow is flowing, else 0.'),
@@ -53,6 +59,7 @@ const sparkplug = (
 
 export const flowMetrics: readonly MetricInfo[] = [
   messages,
+  skippedRows,
   ...[...gauges, ...sparkplug].map(([metric]) => metric),
 ];
 
@@ -62,8 +69,12 @@ export function measuredFlows(flows: readonly FlowInfo[]): Measurement[] {
     Object.entries(counts).map(([result, value]) => ({ labels: { flow: name, result }, value })),
   );
   const decoding = flows.filter(flow => flow.sparkplug !== undefined);
+  const skipped = flows.flatMap(({ name, skippedRows: value }) =>
+    value === undefined ? [] : { labels: { flow: name }, value },
+  );
   return [
     { info: messages, values: counted },
+    ...(skipped.length === 0 ? [] : [{ info: skippedRows, values: skipped }]),
     ...gauges.map(([metric, read]) => ({
       info: metric,
       values: flows.map(flow => ({ labels: { flow: flow.name }, value: read(flow) })),

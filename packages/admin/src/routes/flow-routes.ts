@@ -29,6 +29,13 @@ const failedMessage = z.object({
   topic: z.string(),
   reason: z.string(),
   payload: z.string().describe('The first 1,024 bytes, as text.'),
+  payloadHex: z.string().optional().describe('The first 1,024 bytes, if the payload is not text.'),
+  decoded: z
+    .string()
+    .optional()
+    .describe(
+      'The first 1,024 characters of its JSON, if the flow can decode it and it has at most 4 KiB.',
+    ),
   payloadBytes: z.int(),
 });
 
@@ -56,6 +63,10 @@ const flow = z.object({
   perSecond: z.int().describe('Messages that reached the target in the last second.'),
   deadLetters: z.int(),
   deadBytes: z.int().describe('What the dead letters count against `bytesMax`.'),
+  skippedRows: z
+    .int()
+    .optional()
+    .describe('Rows that `existingRows = "skip"` has left out, since the start.'),
   stuck: failedMessage.nullable().describe('The message that the flow is stuck at.'),
   counts: z.record(z.string(), z.int()).describe('Messages since the start, by result.'),
   error: text.describe('Why the flow stands still now.'),
@@ -364,6 +375,8 @@ export const flowRoutes: readonly Route[] = [
             topic,
             reason: letter.reason,
             payload,
+            payloadHex: letter.payloadHex,
+            decoded: letter.decoded,
             payloadBytes: bytes.length,
           });
         }

@@ -53,7 +53,11 @@ export const flowCommands: readonly CtlCommand[] = [
       const answer = (await api.call('GET', '/flows')) as { isCopy: boolean; items: FlowInfo[] };
       if (json !== undefined) print(answer);
       else process.stdout.write(table(answer.items.map(rowOf), columns));
-      for (const { name, stuck } of json === undefined ? answer.items : []) {
+      for (const { name, stuck, skippedRows } of json === undefined ? answer.items : []) {
+        if (skippedRows)
+          process.stderr.write(
+            `${name} has skipped rows whose key its table had already: ${grouped(skippedRows)}\n`,
+          );
         if (stuck)
           process.stderr.write(`"godwit ctl flow ${name}" shows the message that it is stuck at\n`);
       }
@@ -87,7 +91,9 @@ export const flowCommands: readonly CtlCommand[] = [
       const rows = answer.items.map(item => ({
         ...item,
         time: new Date(Number(item.atMs)).toISOString(),
-        payload: String(item.payload).replace(/^(.{59}).{2,}$/su, '$1…'),
+        payload: String(
+          item.decoded ?? (item.payloadHex ? `0x${item.payloadHex}` : item.payload),
+        ).replace(/^(.{59}).{2,}$/su, '$1…'),
       }));
       if (json !== undefined) print(answer);
       else process.stdout.write(table(rows, ['time', 'flow', 'topic', 'reason', 'payload']));

@@ -202,6 +202,22 @@ test('a compressed payload is unpacked, up to 1 MiB', async () => {
   match((await plant.reasons()).join('\n'), /more than 1 MiB\n.*end of file\n.*is compressed$/);
 });
 
+test('a dead letter shows bytes as hex, and decoded if they can be', async () => {
+  const plant = await Plant.start();
+  await plant.send(topicOf('DATA', ''), sparkplugBytes([{ alias: 7, value: 5 }]));
+  await plant.send(topicOf('DATA', ''), Uint8Array.of(255, 0));
+  await plant.send(topicOf('DATA', ''), Buffer.from('grün\n'));
+  const letters = await plant.world.run(plant.world.flows.deadLetters('f', 3));
+  deepEqual(
+    letters.map(({ payloadHex, decoded }) => [payloadHex, decoded]),
+    [
+      [undefined, undefined],
+      ['ff00', undefined],
+      ['120410075005', '[{"alias 7":5}]'],
+    ],
+  );
+});
+
 test('a historical value is not retained, and does not hold back the current one', async () => {
   const rule = { to: 'p/{payload.metric}', retain: true, changed: 'payload.value' };
   const plant = await Plant.start(rule, { name: 'copy', from: 'p/#' });

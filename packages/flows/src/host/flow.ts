@@ -7,13 +7,14 @@ import { defaultBytesMax, type FlowSettings, readerOf } from '../config/settings
 import type { ProtobufDecoder } from '../decode/protobuf-decoder.ts';
 import type { DeadLetter, FlowCounts, FlowJob, FlowRunner, Outage } from '../run/flow-port.ts';
 import { decodeMessage } from '../run/queued-message.ts';
-import type { DeadLetters } from './dead-letters.ts';
+import { type BinaryView, binaryView, shownLengthMax } from './binary-view.ts';
+import type { DeadLetters, StoredLetter } from './dead-letters.ts';
 import { type FlowLog, FlowMonitor, type SparkplugCounts } from './flow-monitor.ts';
 import { type FlowHost, type FlowParts, ReaderPort } from './reader-port.ts';
 import type { SavedFlow } from './saved-state.ts';
 
 /** The message that a flow is stuck at. `payload` has its first 1,024 bytes, as text. */
-export interface StuckMessage {
+export interface StuckMessage extends BinaryView {
   readonly atMs: number;
   readonly topic: string;
   readonly reason: string;
@@ -51,7 +52,6 @@ export interface FlowStatus
 
 /** The pause before a run that broke down is started again. */
 const restartMs = 1000;
-const shownPayloadBytesMax = 1024;
 /** Dead letters may always take this much, however many messages wait. */
 const deadBytesMin = 8 * 1024 * 1024;
 
@@ -183,7 +183,7 @@ export class Flow {
       perSecond: monitor.samples.at(-1)?.perSecond ?? 0,
       deadLetters: dead.count,
       deadBytes: dead.bytes,
-      stuck: monitor.stuck && shown(monitor.stuck),
+      stuck: monitor.stuck && this.#shown(monitor.stuck),
       counts: monitor.counts,
       ...(this.settings?.existingRows === 'skip' && { skippedRows: monitor.skippedRows }),
       ...(decode && { decode }),
@@ -194,6 +194,23 @@ export class Flow {
         ? Math.max(0, Math.ceil((outage.retryAtMs - clock.monotonicMs()) / 1000))
         : null,
     };
+  }
+
+  /** The newest dead letters first. */
+  async deadLetters(limit: number): Promise<(StoredLetter & BinaryView)[]> {
+    const letters = await this.parts.dead.newest(limit);
+    return letters.map(letter => ({
+      ...letter,
+      ...binaryView(letter.message, this.settings?.decode, this.protobuf),
+    }));
+  }
+
+  #shown({ packet, timeMs, reason }: DeadLetter): StuckMessage {
+    const message = decodeMessage(packet, 0, timeMs);
+    const { topic, payload: bytes } = message;
+    const payload = new TextDecoder().decode(bytes.subarray(0, shownLengthMax));
+    const view = binaryView(message, this.settings?.decode, this.protobuf);
+    return { atMs: timeMs, topic, reason, payload, payloadBytes: bytes.length, ...view };
   }
 
   #state(outage: Outage | null | undefined): FlowStatus['state'] {
@@ -242,10 +259,4 @@ export class Flow {
       await sleep(clock, restartMs, stop);
     }
   }
-}
-
-function shown({ packet, timeMs, reason }: DeadLetter): StuckMessage {
-  const { topic, payload: bytes } = decodeMessage(packet, 0, timeMs);
-  const payload = new TextDecoder().decode(bytes.subarray(0, shownPayloadBytesMax));
-  return { atMs: timeMs, topic, reason, payload, payloadBytes: bytes.length };
 }

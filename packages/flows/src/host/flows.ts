@@ -34,6 +34,7 @@ import type { FlowMessage } from '../rules/variables.ts';
 import type { FlowJob, FlowRunner } from '../run/flow-port.ts';
 import { decodeMessage } from '../run/queued-message.ts';
 import { FlowThread } from '../thread/flow-thread.ts';
+import type { BinaryView } from './binary-view.ts';
 import { DeadLetters, type StoredLetter } from './dead-letters.ts';
 import { Flow, type FlowStatus } from './flow.ts';
 import { alarmsOf, type FlowAlarm } from './flow-alarms.ts';
@@ -191,8 +192,8 @@ export class Flows {
   }
 
   /** The newest dead letters first. */
-  deadLetters(name: string, limit: number): Promise<readonly StoredLetter[]> {
-    return this.#get(name).parts.dead.newest(limit);
+  deadLetters(name: string, limit: number): Promise<readonly (StoredLetter & BinaryView)[]> {
+    return this.#get(name).deadLetters(limit);
   }
 
   /** Queues the dead letters again, for this flow alone. Resolves with their count. */

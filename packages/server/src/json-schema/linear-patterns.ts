@@ -10,7 +10,7 @@ const instructionsMax = 10_000;
 /** A class such as `\p{L}` takes as long to compile as this many instructions. */
 const unicodeClassInstructions = 100;
 
-/** Upper bound on the work for the tables of one schema; about 0.1 s. */
+/** Upper bound on the work for the tables of one schema, in visited instructions. */
 const tableWorkMax = 2_000_000;
 
 /** RE2 knows Unicode's categories only by their short names. */

@@ -83,6 +83,7 @@ export async function startFlowBroker(toml: string, caFile?: string) {
     });
   return {
     url,
+    client,
     adminPort,
     server,
     configFile,
@@ -91,34 +92,6 @@ export async function startFlowBroker(toml: string, caFile?: string) {
     untilFlowing: () => until(flow => flow.state === 'flowing'),
     publish: (topic: string, payload: string, retain = false) =>
       client.publishAsync(topic, payload, { qos: 1, retain }),
-    /**
-     * Publishes 600 steps: half as a burst to running flows, and half as a backlog of paused ones.
-     * @param messagesOf the topics and payloads of step `n`, from 0 to 599
-     */
-    async burstAndBacklog(
-      messagesOf: (n: number) => [string, string | Uint8Array][],
-    ): Promise<void> {
-      const publish = (first: number) =>
-        Promise.all(
-          range(first, first + 299)
-            .flatMap(messagesOf)
-            .map(([topic, payload]) =>
-              client.publishAsync(topic, Buffer.from(payload), { qos: 1 }),
-            ),
-        );
-      const steer = async (action: string): Promise<void> => {
-        for (const { name } of await flows()) {
-          const address = `http://127.0.0.1:${adminPort}/api/v1/flows/${name}/${action}`;
-          assert.ok((await fetch(address, { method: 'POST' })).ok);
-        }
-      };
-      await publish(0);
-      await until(flow => flow.waitingMessages === 0);
-      await steer('pause');
-      await publish(300);
-      await steer('resume');
-      await until(flow => flow.waitingMessages === 0);
-    },
     /** Runs commands in which `godwit pub` reaches this broker. */
     shell: (commands: string) =>
       promisify(execFile)(
@@ -144,6 +117,34 @@ export async function startFlowBroker(toml: string, caFile?: string) {
       await server.kill();
     },
   };
+}
+
+/**
+ * Publishes in 600 steps: half as a burst to running flows, and half as a backlog of paused ones.
+ * @param messagesOf the topics and payloads of step `n`, from 0 to 599
+ */
+export async function burstAndBacklog(
+  { client, flows, until, adminPort }: Awaited<ReturnType<typeof startFlowBroker>>,
+  messagesOf: (n: number) => [string, string | Uint8Array][],
+): Promise<void> {
+  const publish = (first: number) =>
+    Promise.all(
+      range(first, first + 299)
+        .flatMap(messagesOf)
+        .map(([topic, payload]) => client.publishAsync(topic, Buffer.from(payload), { qos: 1 })),
+    );
+  const steer = async (action: string): Promise<void> => {
+    for (const { name } of await flows()) {
+      const address = `http://127.0.0.1:${adminPort}/api/v1/flows/${name}/${action}`;
+      assert.ok((await fetch(address, { method: 'POST' })).ok);
+    }
+  };
+  await publish(0);
+  await until(flow => flow.waitingMessages === 0);
+  await steer('pause');
+  await publish(300);
+  await steer('resume');
+  await until(flow => flow.waitingMessages === 0);
 }
 
 /** Waits until `read` returns the expected value. */

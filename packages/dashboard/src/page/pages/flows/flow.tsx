@@ -68,6 +68,7 @@ function factsOf(flow: Flow): Fact[] {
     ['Room', `${roomOf(flow)} of ${bytes(flow.bytesMax)}`],
     ['Delivered', count(flow.counts.done)],
     ['Filtered out', count(flow.counts.filtered)],
+    ...(flow.skippedRows === undefined ? [] : [['Rows skipped', count(flow.skippedRows)] as const]),
     ['Dropped', count(flow.counts.dropped)],
     ['Loops stopped', count(flow.counts.loop)],
     ...(flow.sparkplug ? [['Gaps in seq', count(flow.sparkplug.gaps)] as const] : []),
@@ -191,10 +192,10 @@ const deadColumns: readonly SimpleColumn<DeadLetter>[] = [
   { title: 'Time', isMinor: true, cell: ({ atMs }) => fullTime(atMs) },
   {
     title: 'Message',
-    cell: ({ topic, payload }) => (
+    cell: ({ topic, payload, payloadHex, decoded }) => (
       <>
         <p class="flow-text mono">{topic}</p>
-        <p class="flow-text mono quiet">{payload}</p>
+        <p class="flow-text mono quiet">{decoded ?? (payloadHex ? `0x${payloadHex}` : payload)}</p>
       </>
     ),
   },
