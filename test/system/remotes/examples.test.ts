@@ -155,9 +155,8 @@ test('Kafka', async t => {
     await burstAndBacklog(broker, () => [
       ['site/b/temp', '{"value": 1, "at": "2026-03-01T10:01:20Z"}'],
     ]);
-    // Windows close when every partition has a later record or is idle.
-    for (const site of 'ab')
-      await broker.publish(`site/${site}/temp`, '{"value": 1, "at": "2026-03-01T10:03:00Z"}');
+    // This record follows the others in their partition, and closes their window once the rest are idle.
+    await broker.publish('site/b/temp', '{"value": 1, "at": "2026-03-01T10:03:00Z"}');
     await becomes(
       () =>
         averages
