@@ -27,8 +27,7 @@ RUN install -d -o 1000 -g 1000 -m 0700 /var/lib/godwit \
  && ln -s /opt/godwit/node_modules/godwit/bin/godwit.js /usr/local/bin/godwit
 COPY --from=build /opt/godwit /opt/godwit
 COPY --from=log-server /usr/local/bin/nats-server /usr/local/bin/nats-server
-# It has the same licence as Godwit, Apache-2.0.
-COPY LICENSE /usr/share/doc/nats-server/LICENSE
+COPY distribution/LICENSE.nats-server /usr/share/doc/nats-server/LICENSE
 USER 1000:1000
 VOLUME /var/lib/godwit
 EXPOSE 1883

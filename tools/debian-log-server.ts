@@ -14,14 +14,16 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { sayStep } from './distribution/workspace.ts';
+import { root, sayStep } from './distribution/workspace.ts';
 
 /** distribution/Dockerfile names the same version. */
-const version = '2.15.1';
+export const version = '2.15.1';
+/** `log-server-licences.ts` writes this file. */
+export const licenceFile: string = join(root, 'distribution/LICENSE.nats-server');
 
 interface LogServerFiles {
   readonly program: string;
-  /** The text of its licence, with the libraries that are compiled into it. */
+  /** The text of its licence. `withLogServer` adds those of the libraries in it. */
   readonly licence: string;
 }
 
@@ -41,7 +43,8 @@ export function withLogServer(
           'Get it from snapshot.debian.org and name it with --log-server, or move the pin',
       );
     }
-    use(unpackLogServer(file, folder));
+    const { program, licence } = unpackLogServer(file, folder);
+    use({ program, licence: `${libraryLicences(file)}\n==== Debian's package ====\n\n${licence}` });
   } finally {
     rmSync(folder, { recursive: true });
   }
@@ -80,10 +83,27 @@ export function unpackLogServer(archive: string, folder: string): LogServerFiles
   const program = ['sbin', 'bin']
     .map(bin => join(folder, 'usr', bin, 'nats-server'))
     .find(existsSync)!;
-  const own = readFileSync(join(folder, 'usr/share/doc/nats-server/copyright'), 'utf8');
-  const libraries = field(archive, 'Built-Using').replaceAll(', ', '\n');
-  const licence = `${own}\nIt contains code of these Debian source packages, under their licences:\n${libraries}\n`;
-  return { program, licence };
+  return {
+    program,
+    licence: readFileSync(join(folder, 'usr/share/doc/nats-server/copyright'), 'utf8'),
+  };
+}
+
+/** @throws Error if Debian has compiled in a library whose licence is not in the file */
+function libraryLicences(archive: string): string {
+  const texts = readFileSync(licenceFile, 'utf8');
+  const titles = Array.from(texts.matchAll(/^==== (\S+):/gm), ([, title]) =>
+    title.replace(/\/v\d+$/, ''),
+  );
+  for (const [, source] of field(archive, 'Built-Using').matchAll(/(\S+) \(=/g)) {
+    // Debian's name ends like the module's path, or with the version of Go.
+    const name = source.replace(/^golang-[\d.]+$/, 'golang-Go');
+    if (titles.some(title => new RegExp(`[-.]${title.split('/').at(-1)}$`).test(name))) continue;
+    throw new Error(
+      `${licenceFile} lacks the licence of ${source}; run tools/log-server-licences.ts`,
+    );
+  }
+  return texts;
 }
 
 function field(archive: string, name: string): string {

@@ -57,7 +57,10 @@ suite('the Debian package', { timeout: 900_000, skip: missing }, () => {
     const recipe = readFileSync(join(root, 'distribution/Dockerfile'), 'utf8');
     equal(/v(\d\S+)/.exec(stdout)?.[1], /^FROM nats:([\d.]+)/m.exec(recipe)?.[1]);
     const licence = join(folder, 'root/usr/share/doc/godwit/LICENSE.nats-server');
-    match(readFileSync(licence, 'utf8'), /Apache-2/);
+    const texts = readFileSync(licence, 'utf8');
+    equal(/^nats-server (\S+)/.exec(texts)?.[1], /v(\d\S+)/.exec(stdout)?.[1]);
+    for (const holder of [/Apache License/, /The Go Authors/, /Klaus Post/, /Antithesis/])
+      match(texts, holder);
     // The token is looked at only after the log server was found.
     const args = ['cluster', 'join', 'x', '-c', join(folder, 'godwit.toml')];
     const env = { ...process.env, NATS_SERVER: '' };
