@@ -292,6 +292,13 @@ suite('the admin listener', () => {
       alarms.map(({ name }: { name: string }) => name),
       ['file', 'messagesDroppedQueueFull'],
     );
+    ok(alarms[1].nextStep.includes('godwit ctl refused'));
+    const metrics = await (await call('/metrics')).text();
+    const labels = '{name="file",severity="warning"}';
+    ok(metrics.includes(`godwit_alarms${labels} 1\n`));
+    ok(
+      metrics.includes(`_start_timestamp_seconds${labels} ${Date.parse(alarms[0].since) / 1000}\n`),
+    );
   });
 
   test('describes itself', async t => {

@@ -4,6 +4,7 @@ import { createServer, type RequestListener, type Server } from 'node:http';
 import type { Listener } from '@godwit/transport';
 import { upgradeOnlyToWebSockets } from '@godwit/transport/node';
 import type { AdminSystem } from './admin-system.ts';
+import type { Alarm } from './alarm.ts';
 import { View } from './app/view.ts';
 import type { HomeAdmin } from './homes/home-admin.ts';
 import { Access, type AdminToken } from './http/access.ts';
@@ -104,11 +105,18 @@ export class AdminServer {
 /** An admin listener without a port of its own: it serves the connections that it is given. */
 export class AdminHandler extends StreamServer {
   readonly #running: readonly Running[];
+  readonly #view: View;
 
   constructor(options: HandlerOptions) {
-    const { server, running } = httpServer(options);
+    const { server, running, view } = httpServer(options);
     super(server);
     this.#running = running;
+    this.#view = view;
+  }
+
+  /** The list of `GET /alarms`. */
+  alarms(): readonly Alarm[] {
+    return this.#view.alarms();
   }
 
   override close(): void {
@@ -117,7 +125,11 @@ export class AdminHandler extends StreamServer {
   }
 }
 
-function httpServer(options: HandlerOptions): { server: Server; running: readonly Running[] } {
+function httpServer(options: HandlerOptions): {
+  server: Server;
+  running: readonly Running[];
+  view: View;
+} {
   const { system, tokens, requestsPerSecondMax, pages } = options;
   const { users = [], loginSeconds = loginSecondsDefault } = options;
   const logins = new Logins(users, loginSeconds, system.clock);
@@ -155,5 +167,5 @@ function httpServer(options: HandlerOptions): { server: Server; running: readonl
   server.on('upgrade', (request, socket, head) => void mqtt.accept(request, socket, head));
   boundConnections(server, connectionsMax);
   server.requestTimeout = requestTimeoutMs;
-  return { server, running };
+  return { server, running, view };
 }

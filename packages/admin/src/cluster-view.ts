@@ -1,5 +1,6 @@
 /** A cluster as one of its nodes sees it; the API reference describes the fields. */
 import type { DrainOptions } from '@godwit/broker';
+import type { Alarm } from './alarm.ts';
 
 export interface ClusterNodeStatus {
   readonly name: string;
@@ -40,6 +41,8 @@ export interface ClusterStatus {
   readonly nodes: readonly ClusterNodeStatus[];
   readonly servers: readonly LogServerStatus[];
   readonly problems: readonly string[];
+  /** `problems` with their times and next steps, and all other alarms. Older versions lack it. */
+  readonly alarms?: readonly Alarm[] | undefined;
   /** Limits of the setup that are no fault, such as ports on loopback only. */
   readonly notes?: readonly string[] | undefined;
   /** Absent while the cluster has one home. */

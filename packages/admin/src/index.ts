@@ -1,5 +1,6 @@
 export { type AdminAccess, AdminHandler, type AdminOptions, AdminServer } from './admin-server.ts';
 export type { AccessRule, AdminSystem, Observer, PasswordFileUsers } from './admin-system.ts';
+export type { Alarm } from './alarm.ts';
 export type {
   FailedMessage,
   FlowAnswer,
@@ -45,6 +46,6 @@ export type {
   SettingStore,
   StoredSetting,
 } from './setting-store.ts';
-export type { Alarm } from './stats/alarms.ts';
+export { AlarmTimes } from './stats/alarm-times.ts';
 export type { LimitUse } from './stats/limit-uses.ts';
 export type { Sample } from './stats/sampler.ts';

@@ -30,7 +30,7 @@ with \`cursor=start\`, then repeat the request with each answer's \`cursor\` unt
 works once, for five minutes, and the server keeps the latest 64. After a 409, continue with
 \`cursor=start\` and the last \`next\` as \`offset\`.
 
-With [several homes](../operate/cluster-operation.md#several-homes-in-the-api), the API answers for all of them. Items have the field
+With [several homes](cluster.md#several-homes-in-the-api), the API answers for all of them. Items have the field
 \`home\`, and an incomplete answer has \`missingHomes\`.
 
 \`GET ${apiPrefix}/events\` (scope \`read\`) is a stream of server-sent events: \`connected\`,

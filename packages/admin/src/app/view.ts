@@ -1,17 +1,20 @@
 /** Where the admin listener gets its answers: from its own broker, or from all homes. */
 import type { TraceFilter } from '@godwit/broker';
 import type { AdminSystem } from '../admin-system.ts';
+import type { Alarm } from '../alarm.ts';
 import type { HomeAdmin } from '../homes/home-admin.ts';
 import { firstHome } from '../homes/home-calls.ts';
 import { HomeReports } from '../homes/home-reports.ts';
 import { labelledMetrics } from '../homes/merged-metrics.ts';
 import type { EventSource } from '../http/events.ts';
+import { measuredAlarms } from '../metrics/alarm-metrics.ts';
 import { measure } from '../metrics/measure.ts';
 import type { Measurement } from '../metrics/metric.ts';
 import { ProcessWatch } from '../metrics/process-watch.ts';
 import { clientEvents } from '../routes/events/client-events.ts';
 import { packetEvents } from '../routes/events/packet-events.ts';
-import { type Alarm, alarmsOf } from '../stats/alarms.ts';
+import { AlarmTimes } from '../stats/alarm-times.ts';
+import { alarmsOf } from '../stats/alarms.ts';
 import { Sampler } from '../stats/sampler.ts';
 import { Stats } from '../stats/stats.ts';
 
@@ -25,6 +28,7 @@ export class View {
   readonly stats: Stats;
   readonly #system: AdminSystem;
   readonly #homes: Homes | undefined;
+  readonly #times = new AlarmTimes();
 
   constructor(system: AdminSystem, admin: HomeAdmin | undefined) {
     if (admin !== undefined) admin.system = system;
@@ -32,10 +36,12 @@ export class View {
     this.#homes = admin && { admin, reports: new HomeReports(admin) };
     this.process = admin?.monitors.process ?? new ProcessWatch(system.clock, system.broker.metrics);
     const sampler = admin?.monitors.sampler ?? new Sampler(system, this.process);
-    this.stats = new Stats(
-      system.clock,
-      hasTotals => this.several?.reports.sample(hasTotals) ?? sampler.take(hasTotals),
-    );
+    this.stats = new Stats(system.clock, hasTotals => {
+      if (this.several !== undefined) return this.several.reports.sample(hasTotals);
+      // Looking at the alarms each second gives them their times, also while nobody asks.
+      this.alarms();
+      return sampler.take(hasTotals);
+    });
   }
 
   /** @param filter the packets to trace; null for the events of clients */
@@ -46,14 +52,18 @@ export class View {
 
   /** The metrics of the homes in this process. Prometheus scrapes the other nodes itself. */
   async scrape(): Promise<readonly Measurement[]> {
-    if (this.several === undefined) return measure(this.#system, this.process);
+    const alarms = measuredAlarms(this.alarms());
+    if (this.several === undefined)
+      return [...(await measure(this.#system, this.process)), ...alarms];
     const { calls, metricsAt } = this.several.admin;
     const all = (await calls.gather(home => metricsAt(home, null))).map(({ value }) => value);
-    return labelledMetrics(all.filter(({ node }) => node === all[0].node));
+    return [...labelledMetrics(all.filter(({ node }) => node === all[0].node)), ...alarms];
   }
 
   alarms(): readonly Alarm[] {
-    return this.several?.reports.alarms() ?? alarmsOf(this.#system, this.stats);
+    const { several } = this;
+    if (several !== undefined) return several.reports.alarms();
+    return this.#times.stamp(alarmsOf(this.#system, this.stats), this.#system.clock.wallMs());
   }
 
   /** Why other threads of this process cannot serve. A node stays ready when another one fails. */

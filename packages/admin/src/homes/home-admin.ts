@@ -5,6 +5,7 @@
 import { threadId } from 'node:worker_threads';
 import type { Mesh, MeshStatus } from '@godwit/broker';
 import type { AdminSystem } from '../admin-system.ts';
+import type { Alarm } from '../alarm.ts';
 import type { Caller } from '../http/access.ts';
 import type { AppParts } from '../http/app-parts.ts';
 import { Pager } from '../http/pager.ts';
@@ -15,7 +16,7 @@ import { ProcessWatch } from '../metrics/process-watch.ts';
 import { settingsOf } from '../routes/settings/setting-routes.ts';
 import type { RuleImpact, SettingChange } from '../setting-store.ts';
 import { AlarmPublisher } from '../stats/alarm-publisher.ts';
-import { type Alarm, alarmsOf } from '../stats/alarms.ts';
+import { alarmsOf } from '../stats/alarms.ts';
 import { type Sample, Sampler } from '../stats/sampler.ts';
 import { Stats } from '../stats/stats.ts';
 import { EventTaps } from './event-taps.ts';

@@ -1,5 +1,7 @@
 /** Collects a report from every home each second, and derives the statistics and alarms of all. */
-import type { Alarm } from '../stats/alarms.ts';
+import type { Alarm } from '../alarm.ts';
+import { AlarmTimes } from '../stats/alarm-times.ts';
+import { withNextStep } from '../stats/alarms.ts';
 import type { Percentiles } from '../stats/histogram-delta.ts';
 import type { Sample } from '../stats/sampler.ts';
 import type { HomeAdmin, HomeReport } from './home-admin.ts';
@@ -17,6 +19,7 @@ export class HomeReports {
   /** Samples that are not yet part of a merged sample. */
   readonly #unmerged = new Map<number, Sample>();
   readonly #requests = new Map<number, Promise<void>>();
+  readonly #times = new AlarmTimes();
 
   constructor(admin: HomeAdmin) {
     this.#admin = admin;
@@ -72,7 +75,8 @@ export class HomeReports {
         .filter(({ message }) => !common.some(one => one.message === message))
         .map(alarm => ({ ...alarm, message: `home ${home}: ${alarm.message}`, home }));
     });
-    return [...own, ...common];
+    const all = [...own, ...common].map(withNextStep);
+    return this.#times.stamp(all, this.#admin.system.clock.wallMs());
   }
 
   get #homes(): readonly number[] {

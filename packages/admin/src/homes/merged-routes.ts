@@ -1,6 +1,7 @@
 /** How each route is answered when there are several homes. Other routes run on the first home. */
 import { isReserved } from '@godwit/broker';
 import type { Page, PageQuery } from '../http/pager.ts';
+import { measuredAlarms } from '../metrics/alarm-metrics.ts';
 import { shownMetric } from '../routes/server-routes.ts';
 import type { LimitUse } from '../stats/limit-uses.ts';
 import { chainedPage } from './chained-page.ts';
@@ -110,9 +111,10 @@ async function status(request: HomeRequest): Promise<object> {
   return { ...all[0], storage, homes: request.homes.length };
 }
 
-async function metrics(request: HomeRequest): Promise<object> {
+async function metrics(request: HomeRequest, reports: HomeReports): Promise<object> {
   const all = await request.gather(home => request.admin.metricsAt(home, null));
-  return { items: summedMetrics(all.map(({ value }) => value)).map(shownMetric) };
+  const summed = summedMetrics(all.map(({ value }) => value));
+  return { items: [...summed, ...measuredAlarms(reports.alarms())].map(shownMetric) };
 }
 
 async function certificates(request: HomeRequest): Promise<object> {

@@ -2,6 +2,7 @@
 import type { HttpBindings } from '@hono/node-server';
 import type { Context, Hono } from 'hono';
 import type { AdminSystem } from '../admin-system.ts';
+import type { Alarm } from '../alarm.ts';
 import type { ProcessWatch } from '../metrics/process-watch.ts';
 import type { Stats } from '../stats/stats.ts';
 import type { Access } from './access.ts';
@@ -21,6 +22,7 @@ export interface AppParts {
   readonly pager: Pager;
   readonly process: ProcessWatch;
   readonly stats: Stats;
+  readonly view: { alarms(): readonly Alarm[] };
   /** Folder of the dashboard; undefined for none. */
   readonly pages: string | undefined;
 }

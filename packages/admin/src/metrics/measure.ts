@@ -2,6 +2,7 @@
 import type { Broker, Metrics, Totals } from '@godwit/broker';
 import { reasonCodeName } from '@godwit/protocol';
 import type { AdminSystem } from '../admin-system.ts';
+import { alarmMetrics } from './alarm-metrics.ts';
 import { brokerMetrics } from './broker-metrics.ts';
 import { flowMetrics, measuredFlows } from './flow-metrics.ts';
 import { homeMetrics } from './home-metrics.ts';
@@ -122,6 +123,7 @@ export function metricInfos(): readonly MetricInfo[] {
     ...flowMetrics,
     ...streamMetrics,
     ...homeMetrics,
+    ...alarmMetrics,
     ...processMetrics.map(([one]) => one),
   ];
   return [...new Map(all.map(one => [one.name, one])).values()];

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import type { ClusterStatus } from '../cluster-view.ts';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
+import { alarmAnswer } from './alarm-answer.ts';
 import { done } from './done.ts';
 
 const ifItDies = z.string().nullable().describe('What its death would cause; null if it is down.');
@@ -47,6 +48,10 @@ const status: z.ZodType<ClusterStatus> = z.object({
   nodes: z.array(node),
   servers: z.array(server).describe('The log servers.'),
   problems: z.array(z.string()).describe('Empty when the cluster would survive any one death.'),
+  alarms: z
+    .array(alarmAnswer)
+    .optional()
+    .describe('The whole list of `/alarms`. Those named `cluster` are the `problems`.'),
   notes: z
     .array(z.string())
     .optional()

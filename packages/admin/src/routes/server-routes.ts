@@ -1,6 +1,7 @@
 /** Routes for the server's status, metrics and audit log. */
 import { z } from 'zod';
 import { type Route, route } from '../http/route.ts';
+import { measuredAlarms } from '../metrics/alarm-metrics.ts';
 import { measure } from '../metrics/measure.ts';
 import type { Measurement } from '../metrics/metric.ts';
 import { pageOf, pageQuery } from './paging.ts';
@@ -69,8 +70,10 @@ export const serverRoutes: readonly Route[] = [
     summary: 'All that is measured: what `/metrics` has for Prometheus, for other programs.',
     scope: 'read',
     answer: z.object({ items: z.array(metric) }),
-    run: async (_, system, { process }) => ({
-      items: (await measure(system, process)).map(shownMetric),
+    run: async (_, system, { process, view }) => ({
+      items: [...(await measure(system, process)), ...measuredAlarms(view.alarms())].map(
+        shownMetric,
+      ),
     }),
   }),
   route({

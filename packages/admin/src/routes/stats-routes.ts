@@ -2,9 +2,8 @@
 import { z } from 'zod';
 import type { EventSource } from '../http/events.ts';
 import { type Route, route } from '../http/route.ts';
-import { alarmsOf } from '../stats/alarms.ts';
 import type { Stats } from '../stats/stats.ts';
-import { home } from './home-field.ts';
+import { alarmAnswer } from './alarm-answer.ts';
 
 const numbers = z.record(z.string(), z.number());
 const percentiles = z
@@ -70,18 +69,10 @@ export const statsRoutes: readonly Route[] = [
   route({
     method: 'get',
     path: '/alarms',
-    summary: 'Current alarms: limits hit in the last minute, storage, load, files.',
+    summary:
+      'Current problems: of the cluster, flows, storage, load, files, and limits hit in the last minute.',
     scope: 'read',
-    answer: z.object({
-      items: z.array(
-        z.object({
-          home,
-          name: z.string(),
-          severity: z.enum(['warning', 'critical']),
-          message: z.string(),
-        }),
-      ),
-    }),
-    run: (_, system, { stats }) => ({ items: alarmsOf(system, stats) }),
+    answer: z.object({ items: z.array(alarmAnswer) }),
+    run: (_input, _system, { view }) => ({ items: view.alarms() }),
   }),
 ];

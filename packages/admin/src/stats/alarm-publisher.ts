@@ -1,7 +1,7 @@
 /** Publishes raised and cleared alarms to `$SYS/alarms`, where a flow or a client picks them up. */
 import type { Timer } from '@godwit/runtime';
 import type { AdminSystem } from '../admin-system.ts';
-import type { Alarm } from './alarms.ts';
+import type { Alarm } from '../alarm.ts';
 
 const intervalMs = 2000;
 

@@ -1,23 +1,35 @@
-/** Current alarms: limits that were hit, a full disk, an unusable file, overload. */
+/** The one list of problems: limits that were hit, a full disk, a paused flow, a node that is down. */
 
 import type { QueueInfo } from '@godwit/broker';
 import type { AdminSystem } from '../admin-system.ts';
+import type { Alarm } from '../alarm.ts';
 import { certificateAlarms } from '../certificates.ts';
+import type { ClusterStatus } from '../cluster-view.ts';
 import { brokerMetrics } from '../metrics/broker-metrics.ts';
 import type { Stats } from './stats.ts';
 
-export interface Alarm {
-  /** `storage`, `load`, `file`, `flow`, `queue`, `certificate`, `drain`, `home`, or a limit's counter. */
-  readonly name: string;
-  /** `critical`: clients are not served as they should be. */
-  readonly severity: 'warning' | 'critical';
-  readonly message: string;
-  /** With several homes: the home concerned, unless the alarm is about all. */
-  readonly home?: number;
-}
-
 /** How many one-second samples an alarm lasts after a limit was hit. */
 const recentSamples = 60;
+
+/** The next step by an alarm's name. */
+const nextSteps: Readonly<Record<string, string>> = {
+  certificate:
+    'replace the file, which is then reloaded; "godwit ctl certificates" has the details',
+  cluster: 'run "godwit cluster status"',
+  drain: 'run "godwit ctl undrain" when the maintenance is over',
+  file: 'correct the cause, and run "godwit ctl reload"',
+  flow: 'do what the message says, or look at the flow with "godwit ctl flows"',
+  home: 'read the log of that home; in a cluster, run "godwit cluster status"',
+  load: 'find the busiest clients with "godwit ctl traffic", and limit them or add capacity',
+  queue: 'start more workers, or retry or clear the dead letters; see "godwit ctl queues"',
+  storage: 'check the disk and its free space, and read the log',
+};
+const stepAtLimit =
+  'see who is affected with "godwit ctl refused", and compare "godwit ctl limits"';
+
+export function withNextStep(alarm: Alarm): Alarm {
+  return { ...alarm, nextStep: alarm.nextStep ?? nextSteps[alarm.name] ?? stepAtLimit };
+}
 
 export function alarmsOf(system: AdminSystem, stats: Stats): readonly Alarm[] {
   const { inspector, load } = system.broker;
@@ -27,10 +39,7 @@ export function alarmsOf(system: AdminSystem, stats: Stats): readonly Alarm[] {
     .map(message => ({ name: 'file', severity: 'warning', message }));
   alarms.push(...certificateAlarms(system.certificates?.() ?? [], system.clock.wallMs()));
   const cluster = system.cluster?.status();
-  if (cluster !== undefined && cluster.problems.length > 0) {
-    const severity = cluster.hasQuorum ? 'warning' : 'critical';
-    alarms.push({ name: 'cluster', severity, message: cluster.problems.join('; ') });
-  }
+  if (cluster !== undefined) alarms.push(...clusterAlarms(cluster));
   if (system.broker.drains.refusal() !== undefined) {
     const message = 'a drain keeps new clients out; "godwit ctl undrain" ends it';
     alarms.push({ name: 'drain', severity: 'warning', message });
@@ -49,7 +58,16 @@ export function alarmsOf(system: AdminSystem, stats: Stats): readonly Alarm[] {
     const what = labels === undefined ? help : `${help.slice(0, -1)}: ${labels.reason}.`;
     alarms.push({ name, severity: 'warning', message: `${what} ${count} in the last minute.` });
   }
-  return alarms;
+  return alarms.map(withNextStep);
+}
+
+/** The cluster's own problems. Its status also repeats the other alarms. */
+function clusterAlarms({ alarms, problems, hasQuorum }: ClusterStatus): Alarm[] {
+  const severity = hasQuorum ? 'warning' : 'critical';
+  return (
+    alarms?.filter(({ name }) => name === 'cluster') ??
+    problems.map(message => ({ name: 'cluster', severity, message }))
+  );
 }
 
 function queueAlarms(queue: QueueInfo): Alarm[] {

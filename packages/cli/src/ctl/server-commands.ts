@@ -68,7 +68,15 @@ const expected = (text: string): Error => new UsageError(`${text}: expected name
 const shown = ({ value, ...row }: Row): Row => ({ ...row, value: JSON.stringify(value) });
 
 export const serverCommands: readonly CtlCommand[] = [
-  showing('status', 'server status', '/status'),
+  {
+    usage: 'status',
+    summary: 'server status, with the current alarms',
+    async run(api) {
+      const status = (await api.call('GET', '/status')) as object;
+      const { items } = (await api.call('GET', '/alarms')) as { readonly items: unknown };
+      print({ ...status, alarms: items });
+    },
+  },
   listing({
     usage: 'homes',
     summary: 'the load of each home, if there are several',
@@ -100,7 +108,7 @@ export const serverCommands: readonly CtlCommand[] = [
     usage: 'alarms',
     summary: 'current alarms',
     path: '/alarms',
-    columns: ['severity', 'name', 'message'],
+    columns: ['severity', 'name', 'message', 'since', 'nextStep'],
   }),
   {
     usage: 'metrics',

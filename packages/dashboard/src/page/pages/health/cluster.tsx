@@ -6,9 +6,8 @@ import {
   loadCluster,
 } from '../../api/cluster.ts';
 import { bytes, count } from '../../format/units.ts';
-import '../../parts/alarms.css';
 import { useResource } from '../../live/resource.ts';
-import { Icon } from '../../parts/icon.tsx';
+import { AlarmList } from '../../parts/alarms.tsx';
 import { type SimpleColumn, SimpleTable } from '../../parts/simple-table.tsx';
 import { Empty, Failed, Loading } from '../../parts/states.tsx';
 import { Homes } from './homes.tsx';
@@ -97,21 +96,23 @@ export function Cluster() {
   );
 }
 
-function Members({ nodes, servers, problems, notes = [], homes, sharesToMove = 0 }: ClusterStatus) {
+function Members({
+  nodes,
+  servers,
+  problems,
+  alarms,
+  notes = [],
+  homes,
+  sharesToMove = 0,
+}: ClusterStatus) {
+  const list =
+    alarms ?? problems.map(message => ({ name: 'cluster', severity: 'warning', message }) as const);
   return (
     <>
-      {problems.length === 0 ? (
+      {list.length === 0 && (
         <p>No problems: the cluster survives the loss of any one node and any one log server.</p>
-      ) : (
-        <ul class="alarms" aria-label="Problems">
-          {problems.map(problem => (
-            <li key={problem} class="warning">
-              <Icon name="warning" />
-              {problem}
-            </li>
-          ))}
-        </ul>
       )}
+      <AlarmList value={list} label="Problems" />
       {notes.map(note => (
         <p key={note}>Note: {note}.</p>
       ))}
