@@ -1,4 +1,4 @@
-# Three nodes, three log servers and a balancer on one machine: docs/operate/cluster.md.
+# Three nodes, three log servers and a balancer on one machine: docs/operate/cluster-own-nats.md.
 # For a new cluster, machines.yaml is simpler.
 name: godwit-cluster
 

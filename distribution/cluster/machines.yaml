@@ -1,5 +1,6 @@
 # Three machines and a balancer on one host: docs/operate/cluster.md.
-# After the first start, `init` and `join` only run their node.
+# After the first start, `init` and `join` only run their node. A container whose volume is empty
+# joins again with the token in /etc/godwit-nodes/join-token.
 name: godwit-machines
 
 x-service: &service
@@ -35,15 +36,15 @@ services:
   a:
     <<: *machine
     command: [cluster, init, -c, /etc/godwit/godwit.toml, --keep-config, --token-file, /etc/godwit-nodes/join-token]
-    environment: { GODWIT__CLUSTER__NODE: a, GODWIT__CLUSTER__LINK: "a:1884" }
+    environment: { GODWIT__CLUSTER__NODE: a, GODWIT__CLUSTER__LINK: "a:1884", GODWIT_CLUSTER_PEERS: "a,b,c" }
     volumes: [*config, *secrets, "a:/var/lib/godwit"]
   b:
     <<: *machine
-    environment: { GODWIT__CLUSTER__NODE: b, GODWIT__CLUSTER__LINK: "b:1884" }
+    environment: { GODWIT__CLUSTER__NODE: b, GODWIT__CLUSTER__LINK: "b:1884", GODWIT_CLUSTER_PEERS: "a,b,c" }
     volumes: [*config, *secrets, "b:/var/lib/godwit"]
   c:
     <<: *machine
-    environment: { GODWIT__CLUSTER__NODE: c, GODWIT__CLUSTER__LINK: "c:1884" }
+    environment: { GODWIT__CLUSTER__NODE: c, GODWIT__CLUSTER__LINK: "c:1884", GODWIT_CLUSTER_PEERS: "a,b,c" }
     volumes: [*config, *secrets, "c:/var/lib/godwit"]
 
   balancer:

@@ -1,6 +1,7 @@
 export { firstHomeKey, type ServerState } from '@godwit/storage-local/replicated';
 export type { HomeLogs } from './home-logs.ts';
 export { NatsLogs, type NatsOptions, type ServerLayout } from './nats-logs.ts';
+export { peerOf } from './peer-info.ts';
 export type { PlacedLog, ServerCare } from './server-care.ts';
 export {
   inspectServer,

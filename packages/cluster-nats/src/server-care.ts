@@ -73,6 +73,18 @@ export class ServerCare {
     await this.#pool.asSystem(to => ask(to, '$JS.API.SERVER.REMOVE', { peer_id: peer }));
   }
 
+  /**
+   * Lets `count` servers elect the leader that creates and moves logs, for five minutes. A server
+   * that knows a leader ignores this. The quorum of each log stays as it is.
+   */
+  async lowerQuorum(count: number): Promise<void> {
+    await this.#pool.asSystem(to =>
+      to.request('$JS.API.META.RESCUE', JSON.stringify({ quorum_needed: count }), {
+        timeout: requestMs,
+      }),
+    );
+  }
+
   async #placed(name: string): Promise<PlacedLog> {
     const home = /^godwit_[^_]+_homes_(\d+)-/.exec(name)?.[1] ?? '0';
     const info = await this.#ask<StreamInfo>(`INFO.${name}`, {}).catch(() => null);

@@ -18,7 +18,7 @@
 {{- end -}}
 {{- end -}}
 
-{{/* A first pod that has lost its volume finds the token, and so does not found a second cluster. */}}
+{{/* A first pod that has lost its volume finds the token or its peers, and founds no second cluster. */}}
 {{- define "godwit.machineCommand" -}}
 - sh
 - -c
@@ -58,6 +58,7 @@
 - { name: GODWIT__CLUSTER__NAME, value: godwit }
 {{- if .Values.cluster.machines }}
 - { name: GODWIT__CLUSTER__LINK, value: "$(GODWIT__CLUSTER__NODE).{{ include "godwit.name" . }}-nodes.{{ .Release.Namespace }}.svc:1884" }
+- { name: GODWIT_CLUSTER_PEERS, value: {{ include "godwit.podHosts" . | replace " " "," | quote }} }
 {{- else }}
 - { name: GODWIT__CLUSTER__LINK, value: "[$(GODWIT_POD_IP)]:1884" }
 - { name: GODWIT__CLUSTER__CA, value: /etc/godwit-nodes/ca.crt }

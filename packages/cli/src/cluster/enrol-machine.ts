@@ -1,25 +1,30 @@
 /** `godwit cluster init` and `join`: make this machine part of a cluster, and start it. */
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { dirname } from 'node:path';
 import { systemClock } from '@godwit/runtime';
 import { readTextFile } from '@godwit/runtime/text-file';
-import { loadConfig } from '@godwit/server';
 import {
+  actionOf,
+  addressOf,
+  authorityDigest,
   type ClusterConfig,
   callMember,
-  checkMachine,
+  firstToken,
   foundCluster,
+  inspectMachine,
+  isAnyRunning,
   type JoinToken,
+  type MachineFacts,
   NotYet,
+  Port,
   parseToken,
-  pinnedAuthority,
   prepareJoin,
+  reachCluster,
+  systemNetwork,
   unpackSettings,
   withDefaults,
 } from '@godwit/server/cluster';
 import { say } from '../ctl/ctl-command.ts';
-import { ExitCode } from '../exit-code.ts';
-import { shellWord } from '../run-program.ts';
 import { handOverData, writeForBroker } from '../service-user/ownership.ts';
 import type { ServiceUser } from '../service-user/service-user.ts';
 import { administration, hasOwnSettings, replaceConfig } from '../setup/config-file.ts';
@@ -29,43 +34,101 @@ import {
   installService,
   rememberService,
   shareWithService,
-  startService,
   stopService,
 } from '../setup/service.ts';
 import { UsageError } from '../usage-error.ts';
+import {
+  type CertificateFlags,
+  certifyForClients,
+  clientAuthorityFiles,
+  shareClientAuthority,
+} from './client-certificate.ts';
 import { findNatsServer } from './find-nats-server.ts';
-import { ClusterCaller, patiently } from './follow-change.ts';
+import { patiently } from './follow-change.ts';
 import { showToken, type TokenFlags, tokenTerms } from './machine-changes.ts';
 import {
+  checkedCluster,
   findPlace,
   type MachinePlace,
   ownLink,
   ownName,
   type PlaceFlags,
 } from './machine-place.ts';
+import { startMachine } from './start-machine.ts';
 
 interface EnrolFlags extends PlaceFlags {
   readonly name?: string;
   readonly address?: string;
   readonly keepConfig?: boolean;
+  /** Other machines of the cluster, separated by commas. */
+  readonly peers?: string;
   readonly start: boolean;
 }
 
 export interface InitFlags extends EnrolFlags, TokenFlags {}
 
-export interface JoinFlags extends EnrolFlags {
+export interface JoinFlags extends EnrolFlags, CertificateFlags {
   readonly tokenFile?: string;
   readonly replace?: string;
   readonly overwrite?: boolean;
 }
 
-/** Runs `godwit serve` with a configuration file. Resolves with the exit code. */
-export type Serve = (configFile: string) => Promise<number>;
+export async function initCluster(flags: InitFlags): Promise<number> {
+  const place = await prepare(flags);
+  const { machine, config, configOption } = place;
+  const { keepConfig: keepsConfig, tokenFile } = flags;
+  // A container's token file lies outside its volume, and outlasts that.
+  const oldToken = keepsConfig ? savedToken(tokenFile) : undefined;
+  const hadCluster = async (): Promise<boolean> =>
+    oldToken !== undefined || isAnyRunning(await peersOf(flags));
+  const facts = await inspectMachine(machine, { configured: config?.cluster, hadCluster });
+  const action = actionOf('init', facts, { configOption, keepsConfig });
+  if (action === 'found') await found(place, flags);
+  else if (action === 'join') await returnEmptied(place, flags, facts, oldToken);
+  else {
+    sayUnchanged(place);
+    // The first run may have ended before it wrote the token.
+    const isAlone = facts.joined!.members.machines.length === 1 && !facts.isRunning;
+    if (isAlone && tokenFile !== undefined && !existsSync(tokenFile)) {
+      showToken(await firstToken(machine, tokenTerms(flags)), flags);
+      handOverData(place.dataDir);
+    }
+  }
+  return startMachine(place, flags);
+}
 
-export async function initCluster(flags: InitFlags, serve: Serve): Promise<number> {
-  const place = await findPlace(flags);
+export async function joinCluster(text: string | undefined, flags: JoinFlags): Promise<number> {
+  const place = await prepare(flags);
+  const { machine, config, configOption } = place;
+  const facts = await inspectMachine(machine, { configured: config?.cluster });
+  const given = text === undefined ? savedToken(flags.tokenFile) : tokenOrNothing(text);
+  const isForeignToken =
+    given !== undefined &&
+    facts.joined !== undefined &&
+    given.authority !== authorityDigest(machine.authority.cert);
+  const request = { configOption, keepsConfig: flags.keepConfig, replaces: flags.replace };
+  if (actionOf('join', facts, { ...request, isForeignToken }) === 'run') sayUnchanged(place);
+  else
+    await join(place, flags, facts, async () =>
+      parseToken(text ?? (await tokenIn(flags.tokenFile))),
+    );
+  return startMachine(place, flags);
+}
+
+function prepare(flags: EnrolFlags): Promise<MachinePlace> {
+  // Without a handler, this signal opens Node's debugger while the command waits for the cluster.
+  process.on('SIGUSR1', () => {});
+  findNatsServer();
+  return findPlace(flags);
+}
+
+function sayUnchanged({ dataDir }: MachinePlace): void {
+  say(`${dataDir} is part of a cluster already, and stays as it is.`);
+}
+
+function found(place: MachinePlace, flags: InitFlags): Promise<void> {
   const { configFile, dataDir, machine } = place;
-  await enrol(place, flags, async rollback => {
+  return undoingOnFailure(place, async rollback => {
     if (flags.start && !place.isService) await checkStopped(place);
     if (!flags.keepConfig) {
       if (place.config?.cluster !== undefined) {
@@ -92,68 +155,104 @@ export async function initCluster(flags: InitFlags, serve: Serve): Promise<numbe
     );
     showToken(token, flags);
   });
-  return start(place, flags, serve);
 }
 
-export async function joinCluster(
-  text: string | undefined,
+/** The first machine has lost its data. A new cluster would be a second broker behind one balancer. */
+async function returnEmptied(
+  place: MachinePlace,
+  flags: InitFlags,
+  facts: MachineFacts,
+  token: JoinToken | undefined,
+): Promise<void> {
+  const sign = token ? `${flags.tokenFile} has a token of its cluster` : 'its peers are running';
+  const fault = `this machine has no data, but ${sign}, so it starts no new cluster`;
+  if (token === undefined) {
+    throw new Error(
+      `${fault}; run "godwit cluster token" on one of them, and join with that token`,
+    );
+  }
+  say(`Joining again: ${fault}.`);
+  await join(place, flags, facts, async () => token).catch(cause => {
+    throw new Error(
+      `cannot join again: ${cause.message}. To renew the token, run "godwit cluster token ` +
+        `--token-file ${flags.tokenFile}" on another machine. If the whole cluster is gone, delete ` +
+        'that file',
+      { cause },
+    );
+  });
+}
+
+function join(
+  place: MachinePlace,
   flags: JoinFlags,
-  serve: Serve,
-): Promise<number> {
-  const place = await findPlace(flags);
+  { joined }: MachineFacts,
+  readToken: () => Promise<JoinToken>,
+): Promise<void> {
   const { configFile, machine } = place;
-  await enrol(place, flags, async (rollback, user) => {
+  return undoingOnFailure(place, async (rollback, user) => {
     const isForeign = hasOwnSettings(configFile) && place.config?.cluster === undefined;
     if (isForeign && !flags.overwrite && !flags.keepConfig) {
       throw new UsageError(
         `${configFile} has settings; --overwrite replaces them and keeps a copy`,
       );
     }
-    const token = parseToken(text ?? (await tokenIn(flags.tokenFile)));
-    const ca = await patiently(() => pinnedAuthority(token));
+    const known = joined?.members.machines.map(({ link }) => addressOf(link, Port.members)) ?? [];
+    const others = [...(await peersOf(flags)), ...known];
+    // The token is read at each try, since somebody may renew its file meanwhile.
+    const { token, ca } = await patiently(async () => reachCluster(await readToken(), others));
     if (!flags.keepConfig) {
       // Everybody may read the package's configuration, but the cluster's can hold secrets.
       if (user !== undefined) shareWithService([configFile], user);
-      await fetchSettings(place, flags, token, ca, rollback);
+      const former = await formerSelf(place, flags);
+      const name = flags.name ?? former?.node ?? joined?.own.name ?? ownName();
+      const address = flags.address ?? former?.link;
+      await fetchSettings(
+        place,
+        { ...flags, name, ...(address && { address }) },
+        token,
+        ca,
+        rollback,
+      );
     }
     const cluster = await checkedCluster(place);
-    const join = await prepareJoin(machine, cluster, token, { ca, replaces: flags.replace });
+    const ask = await prepareJoin(machine, cluster, token, { ca, replaces: flags.replace });
     if (place.isService) {
       rememberService(rollback);
       stopService();
     }
     await machine.checkUnused();
-    await patiently(join);
+    const kept = await patiently(ask);
     say(`The cluster has admitted this machine as ${cluster.node} at ${cluster.link}.`);
-    const kept = await machine.setDataAside(systemClock.wallMs());
     if (kept !== null) say(`Its earlier data is not part of the cluster, and is now in ${kept}`);
   });
-  return start(place, flags, serve);
 }
 
-/** Runs `steps` unless the machine is a member already, and undoes them if they fail. */
-async function enrol(
+/** The configured name and address, unless they are another machine's, as those of a clone are. */
+async function formerSelf(
+  { config }: MachinePlace,
+  { address }: JoinFlags,
+): Promise<ClusterConfig | undefined> {
+  const cluster = config?.cluster;
+  if (cluster === undefined || cluster.servers.length > 0) return undefined;
+  if (address !== undefined) return (await ownLink(address)) === cluster.link ? cluster : undefined;
+  return (await systemNetwork.isOwnHost(addressOf(cluster.link, Port.link).host))
+    ? cluster
+    : undefined;
+}
+
+async function undoingOnFailure(
   place: MachinePlace,
-  { keepConfig }: EnrolFlags,
   steps: (rollback: Rollback, user: ServiceUser | undefined) => Promise<void>,
 ): Promise<void> {
-  findNatsServer();
-  if (place.machine.isMember) {
-    say(`${place.dataDir} is part of a cluster already, and stays as it is.`);
-    return;
-  }
-  // A container runs the same command at each start, which must not undo its removal.
-  if (keepConfig && place.machine.hasLeft) {
-    throw new Error(
-      `this machine has left its cluster; to join again, delete ${place.machine.path('')}`,
-    );
-  }
   mkdirSync(place.folder, { recursive: true });
   const user = place.isService ? createServiceUser(place) : undefined;
   const rollback = new Rollback();
   try {
     if (user !== undefined) await installService(place, user, rollback);
     await steps(rollback, user);
+    await shareClientAuthority(place).catch(({ message }) =>
+      say(`Warning: machines that join get no certificate of their own: ${message}`),
+    );
   } catch (error) {
     if (!rollback.isEmpty) say('A step failed; undoing the changes on this machine.');
     for (const fault of rollback.run()) say(`Could not undo a step: ${fault}`);
@@ -173,17 +272,22 @@ async function checkStopped({ dataDir, machine }: MachinePlace): Promise<void> {
 }
 
 async function fetchSettings(
-  { configFile, dataDir }: MachinePlace,
-  flags: JoinFlags,
+  place: MachinePlace,
+  flags: JoinFlags & { readonly name: string },
   { address, secret }: JoinToken,
   ca: string,
   rollback: Rollback,
 ): Promise<void> {
+  const { configFile, dataDir, folder } = place;
   const settings = await callMember(address, { ca }, 'settings', { secret });
   const link = await ownLink(flags.address, address);
   const host = link.replace(/^\[|\]?:\d+$/g, '');
-  const own = { node: flags.name ?? ownName(), link, host, dataDir };
-  for (const [file, content] of unpackSettings(settings, configFile, own)) {
+  const own = { node: flags.name, link, host, dataDir };
+  const files = [
+    ...clientAuthorityFiles(folder, settings),
+    ...unpackSettings(settings, configFile, own),
+  ];
+  for (const [file, content] of files) {
     mkdirSync(dirname(file), { recursive: true });
     if (existsSync(file) && readFileSync(file).equals(content)) continue;
     rollback.remember(file);
@@ -196,48 +300,35 @@ async function fetchSettings(
     writeForBroker(file, content);
     say(`Wrote ${file}`);
   }
+  certifyForClients(place, settings, host, flags, rollback);
 }
 
-/** Reads `[cluster]` as the node will, and checks that a log server can run here. */
-async function checkedCluster({
-  configFile,
-  dataDir,
-  machine,
-}: MachinePlace): Promise<ClusterConfig> {
-  const { cluster, storage } = await loadConfig({ file: configFile, environment: process.env });
-  if (cluster === undefined || cluster.servers.length > 0) {
-    throw new UsageError(
-      `${configFile} needs a [cluster] with name, node and link, and no servers`,
-    );
-  }
-  if (resolve(storage.dataDir!) !== dataDir) {
-    throw new UsageError(`--data-dir is ${dataDir}, but storage.dataDir is ${storage.dataDir}`);
-  }
-  await checkMachine(machine, cluster.link);
-  return cluster;
+/** The member ports of `--peers`. */
+async function peersOf({ peers = '' }: EnrolFlags): Promise<JoinToken['address'][]> {
+  const links = await Promise.all(
+    peers
+      .split(/[\s,]+/)
+      .filter(Boolean)
+      .map(one => ownLink(one)),
+  );
+  return links.map(link => addressOf(link, Port.members));
 }
 
-/** Waits for the file, since the first machine may be starting at the same time. */
-function tokenIn(file: string | undefined): Promise<string> {
+/** The file may appear later, since the first machine may be starting at the same time. */
+async function tokenIn(file: string | undefined): Promise<string> {
   if (file === undefined) throw new UsageError('expected the token, or --token-file');
-  return patiently(async () => {
-    if (existsSync(file)) return readTextFile(file);
-    throw new NotYet(`${file} does not exist`);
-  });
+  if (existsSync(file)) return readTextFile(file);
+  throw new NotYet(`${file} does not exist`);
 }
 
-/** Starts the service and follows the join. Without systemd, this process becomes the node. */
-async function start(place: MachinePlace, flags: EnrolFlags, serve: Serve): Promise<number> {
-  const { configFile, isService, machine } = place;
-  const command = isService
-    ? 'systemctl restart godwit'
-    : `godwit serve -c ${shellWord(configFile)}`;
-  if (!flags.start || !isService)
-    say(`${flags.start ? 'Next time, start' : 'Start'} it with: ${command}`);
-  if (!flags.start) return ExitCode.success;
-  if (!isService) return serve(configFile);
-  startService(new Rollback());
-  await new ClusterCaller(machine).follow();
-  say('The service godwit is running; "godwit cluster status" shows a cluster of three or more.');
-  return ExitCode.success;
+function savedToken(file: string | undefined): JoinToken | undefined {
+  return file !== undefined && existsSync(file) ? tokenOrNothing(readTextFile(file)) : undefined;
+}
+
+function tokenOrNothing(text: string): JoinToken | undefined {
+  try {
+    return parseToken(text);
+  } catch {
+    return undefined;
+  }
 }

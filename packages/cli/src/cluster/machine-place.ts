@@ -5,7 +5,13 @@ import { existsSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { type Config, loadConfig } from '@godwit/server';
-import { addressText, MachineFolder } from '@godwit/server/cluster';
+import {
+  addressText,
+  type ClusterConfig,
+  checkMachine,
+  MachineFolder,
+} from '@godwit/server/cluster';
+import { shellWord } from '../run-program.ts';
 import { isRoot } from '../service-user/service-user.ts';
 import type { Place } from '../setup/plan.ts';
 import { UsageError } from '../usage-error.ts';
@@ -23,6 +29,8 @@ export interface MachinePlace extends Place {
   /** Undefined while there is no configuration file. */
   readonly config: Config | undefined;
   readonly machine: MachineFolder;
+  /** Ends an advised command, so that it finds the same configuration. */
+  readonly configOption: string;
 }
 
 /** Without `-c`, that is the service's configuration if there is one, or else `godwit.toml` here. */
@@ -42,7 +50,15 @@ export async function findPlace(flags: PlaceFlags): Promise<MachinePlace> {
     throw new UsageError(`the service keeps its data in ${serviceData}; mount the disk there`);
   }
   const machine = new MachineFolder(dataDir);
-  return { isService, root: '/', folder, configFile, dataDir, config, machine };
+  const configOption = configOptionOf(configFile);
+  return { isService, root: '/', folder, configFile, dataDir, config, machine, configOption };
+}
+
+/** Returns ` -c FILE`, or nothing for the service's configuration. */
+export function configOptionOf(file: string | undefined): string {
+  return file === undefined || resolve(file) === serviceConfig
+    ? ''
+    : ` -c ${shellWord(resolve(file))}`;
 }
 
 /** The first label of the host name, reduced to the characters that a node's name may have. */
@@ -84,4 +100,23 @@ function onlyAddress(): string {
   if (outer.length === 1) return outer[0];
   const has = outer.length === 0 ? 'no IPv4 address' : `the addresses ${outer.join(', ')}`;
   throw new UsageError(`this machine has ${has}; say with --address where the others reach it`);
+}
+
+/** Reads `[cluster]` as the node will, and checks that a log server can run here. */
+export async function checkedCluster({
+  configFile,
+  dataDir,
+  machine,
+}: MachinePlace): Promise<ClusterConfig> {
+  const { cluster, storage } = await loadConfig({ file: configFile, environment: process.env });
+  if (cluster === undefined || cluster.servers.length > 0) {
+    throw new UsageError(
+      `${configFile} needs a [cluster] with name, node and link, and no servers`,
+    );
+  }
+  if (resolve(storage.dataDir!) !== dataDir) {
+    throw new UsageError(`--data-dir is ${dataDir}, but storage.dataDir is ${storage.dataDir}`);
+  }
+  await checkMachine(machine, cluster.link);
+  return cluster;
 }

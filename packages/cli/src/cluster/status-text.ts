@@ -1,5 +1,5 @@
 /** The status of a cluster as text for people. */
-import type { ClusterNodeStatus, ClusterStatus } from '@godwit/admin';
+import type { Alarm, ClusterNodeStatus, ClusterStatus } from '@godwit/admin';
 import { table } from '../ctl/table.ts';
 
 const roles: Readonly<Record<ClusterNodeStatus['role'], string>> = {
@@ -10,7 +10,7 @@ const roles: Readonly<Record<ClusterNodeStatus['role'], string>> = {
 };
 
 export function statusText(status: ClusterStatus): string {
-  const { name, node, nodes, servers, problems, homes, notes = [] } = status;
+  const { name, node, nodes, servers, homes, notes = [] } = status;
   const nodeRows = nodes.map(one => ({
     ...one,
     node: one.name,
@@ -34,14 +34,26 @@ export function statusText(status: ClusterStatus): string {
     table(nodeRows, ['node', 'role', 'link', 'version', 'lag', 'if it dies']),
     ...homesText(status),
     table(serverRows, ['log server', 'name', 'state', 'version', 'free', 'if it dies']),
-    problems.length === 0
-      ? 'No problems: the cluster survives the loss of any one node and any one log server.\n'
-      : table(
-          problems.map(problem => ({ problems: problem })),
-          ['problems'],
-        ),
+    problemsText(status),
     ...notes.map(note => `Note: ${note}.\n`),
   ].join('\n');
+}
+
+function problemsText({ problems, alarms }: ClusterStatus): string {
+  // A node of an older version lists only the cluster's own problems.
+  const entries = alarms?.map(entryOf) ?? problems.map(message => [message]);
+  if (entries.length === 0) {
+    return 'No problems: the cluster survives the loss of any one node and any one log server.\n';
+  }
+  return table(
+    entries.flat().map(line => ({ problems: line })),
+    ['problems'],
+  );
+}
+
+function entryOf({ severity, message, since, nextStep }: Alarm): string[] {
+  const time = since === undefined ? '' : ` since ${since.slice(0, 19)}Z`;
+  return [message, `    ${severity}${time}; next step: ${nextStep ?? 'read the log'}`];
 }
 
 function homesText({ homes, sharesToMove }: ClusterStatus): string[] {

@@ -1,23 +1,20 @@
 /** `godwit cluster`: tries out, sets up and inspects a cluster. */
 
-import type { ClusterStatus } from '@godwit/admin';
 import type { ClusterConfig } from '@godwit/server/cluster';
 import { Command } from 'commander';
 import { integer } from '../arguments/numbers.ts';
 import type { CliCommand } from '../cli-command.ts';
 import { addMachineCommands } from '../cluster/machine-commands.ts';
 import { addChanges } from '../cluster/running-cluster.ts';
-import { statusText } from '../cluster/status-text.ts';
-import { type AdminAccess, addAccessOptions } from '../ctl/admin-access.ts';
-import { AdminClient } from '../ctl/admin-client.ts';
+import { showStatus } from '../cluster/show-status.ts';
+import { addAccessOptions } from '../ctl/admin-access.ts';
 import { ExitCode } from '../exit-code.ts';
 import { withProgress } from '../progress.ts';
 import { whenStopped } from '../store/when-stopped.ts';
 import { UsageError } from '../usage-error.ts';
 
-interface Values extends AdminAccess {
+interface Values {
   readonly config: string;
-  readonly json?: boolean;
   readonly replace?: boolean;
   readonly storeDir: string;
   readonly server?: string;
@@ -47,15 +44,14 @@ export function clusterCommand(): CliCommand {
   const choose = (chosen: typeof run): void => {
     run = chosen;
   };
-  addMachineCommands(parser, choose, async file =>
-    (await import('./serve.ts')).serve({ config: file }),
-  );
+  addMachineCommands(parser, choose);
   addAccessOptions(
     action('status', 'Shows nodes and log servers; exits with 1 if there is a problem.'),
   )
+    .option('-c, --config <file>', "this machine's configuration; its key then replaces a login")
     .option('--json', 'print JSON')
     .action(values => {
-      run = () => status(values);
+      run = () => showStatus(values);
     });
   action('nats', 'Prints a configuration for a nats-server of cluster.servers.')
     .requiredOption(...config)
@@ -80,20 +76,6 @@ export function clusterCommand(): CliCommand {
     });
   addChanges(parser, choose);
   return { parser, run: () => run() };
-}
-
-async function status(values: Values): Promise<number> {
-  const api = await AdminClient.open(values);
-  try {
-    const answer = (await api.call('GET', '/cluster')) as ClusterStatus | null;
-    const alone = '; after "init" it serves alone until two more machines have joined';
-    if (answer === null)
-      throw new Error(`the server at ${api.origin} is not part of a cluster${alone}`);
-    process.stdout.write(values.json ? `${JSON.stringify(answer)}\n` : statusText(answer));
-    return answer.problems.length === 0 ? ExitCode.success : ExitCode.failure;
-  } finally {
-    await api.close();
-  }
 }
 
 async function nats({ config, storeDir, server }: Values): Promise<number> {

@@ -67,7 +67,7 @@ export function serveCommand(): CliCommand {
   return { parser, run: () => serve(parser.opts<Values>()) };
 }
 
-export async function serve(values: Values): Promise<number> {
+async function serve(values: Values): Promise<number> {
   const { host, port, config: file, set = [], dataDir, admin } = values;
   const sources: ConfigSources = {
     file,
@@ -140,7 +140,9 @@ async function start(
   const { ClusterNode, Machine } = await import('@godwit/server/cluster');
   if (cluster.servers.length > 0) return ClusterNode.start(loaded, process.stderr);
   const program = (await import('../cluster/find-nats-server.ts')).findNatsServer();
-  return Machine.start(loaded, process.stderr, { program, configFile, startAlone: startServer });
+  const configOption = (await import('../cluster/machine-place.ts')).configOptionOf(configFile);
+  const options = { program, configFile, configOption, startAlone: startServer };
+  return Machine.start(loaded, process.stderr, options);
 }
 
 /** On disposal, returns the files that a run under sudo has created to the folder's owner. */

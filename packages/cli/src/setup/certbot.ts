@@ -16,7 +16,7 @@ const homeOf = (root: string): string => join(root, 'etc/letsencrypt');
 const renewalFile = (root: string): string => join(homeOf(root), 'renewal/godwit.conf');
 
 export function orderAcmeCertificate(
-  { root, names, cert, key }: Plan,
+  { root, names, cert, key }: Pick<Plan, 'root' | 'names' | 'cert' | 'key'>,
   extraArgs: readonly string[],
   rollback: Rollback,
 ): void {

@@ -18,8 +18,8 @@ const keyOptions = ['-algorithm', 'RSA', '-pkeyopt', 'rsa_keygen_bits:2048'];
 const certificateDays = '825';
 const authorityDays = '7300';
 
-const caOf = (folder: string): string => join(folder, 'ca.pem');
-const caKeyOf = (folder: string): string => join(folder, 'ca-key.pem');
+export const caOf = (folder: string): string => join(folder, 'ca.pem');
+export const caKeyOf = (folder: string): string => join(folder, 'ca-key.pem');
 
 /** Reuses an existing authority, so that devices keep their trust. */
 export function issueOwnCertificate(request: Request, rollback: Rollback): void {
@@ -52,13 +52,17 @@ export function renewOwnCertificate({ dir, root, name = [] }: SetupFlags): void 
   const [cert, key] = ['cert', 'key'].map(part => join(folder, `broker-${part}.pem`));
   // Fails with the name of the file if this needs sudo.
   readFileSync(caKeyOf(folder));
-  const { subjectAltName = '' } = new X509Certificate(readFileSync(cert));
-  const kept = subjectAltName.matchAll(/(?:DNS|IP Address):([^,]+)/g);
-  const names = [...new Set([...kept.map(([, one]) => one), ...checkedNames(name)])];
+  const names = [...new Set([...namesOf(cert), ...checkedNames(name)])];
   signCertificate({ folder, names, cert, key });
   const until = new X509Certificate(readFileSync(cert)).validToDate.toISOString().slice(0, 10);
   say(`Renewed ${cert} until ${until}, for ${names.join(', ')}.`);
   say('A running broker loads it by itself, and devices keep their ca.pem.');
+}
+
+/** The host names and addresses that a certificate file is valid for. */
+export function namesOf(cert: string): string[] {
+  const { subjectAltName = '' } = new X509Certificate(readFileSync(cert));
+  return [...new Set(subjectAltName.matchAll(/(?:DNS|IP Address):([^,]+)/g).map(([, one]) => one))];
 }
 
 function signCertificate({ folder, names, cert, key }: Request): void {

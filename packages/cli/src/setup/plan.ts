@@ -211,7 +211,8 @@ async function choosePlace(flags: SetupFlags): Promise<Place> {
   };
 }
 
-function ownNames(reach: Reach): string[] {
+/** The names and addresses under which clients may reach this machine. */
+export function ownNames(reach: Reach): string[] {
   if (reach === 'local') return ['localhost', '127.0.0.1'];
   const addresses = Object.values(networkInterfaces())
     .flatMap(list => list ?? [])

@@ -20,12 +20,8 @@ import { Door } from './door/door.ts';
 import { LinkPort } from './door/link-port.ts';
 import { NodeHomes } from './failover/node-homes.ts';
 import type { NodeParts } from './failover/node-parts.ts';
-import {
-  type Machines,
-  NodeAlarms,
-  type NodeContext,
-  NodeCounters,
-} from './membership/node-context.ts';
+import { NodeAlarms } from './membership/node-alarms.ts';
+import { type Machines, type NodeContext, NodeCounters } from './membership/node-context.ts';
 import { type MemoryReading, NodeMemory, readProcessMemory } from './membership/node-memory.ts';
 import { NodeSettings } from './membership/node-settings.ts';
 import { Peers } from './membership/peers.ts';

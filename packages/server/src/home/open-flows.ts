@@ -59,8 +59,11 @@ export async function openFlows(
   });
 }
 
-/** The inode alone is not enough: a file that is deleted and restored often gets the same one. */
-async function dataIdOf(dataDir: string): Promise<string> {
+/**
+ * The text by which flows tell a data directory from a copy of it. The inode alone is not enough: a
+ * file that is deleted and restored often gets the same one.
+ */
+export async function dataIdOf(dataDir: string): Promise<string> {
   // A later raise of the data format replaces godwit.json, which must not look like a copy. The link
   // may exist already. Where links are impossible, flows pause after such a raise and say what to do.
   await link(join(dataDir, 'godwit.json'), join(dataDir, identityName)).catch(() => {});

@@ -32,12 +32,15 @@ const claimRetryMs = 50;
  * Data that is divided among homes stays so.
  *
  * @param replace discards the data that the cluster has; otherwise it must never have had a home
+ * @param dataId what flows know the data by. With the default they pause, as for any copy of it.
+ *   No node may have run on an earlier upload with the same value
  * @returns the bytes uploaded
  */
 export async function adoptData(
   cluster: ClusterConfig & Pick<NatsOptions, 'layout'>,
   folder: string,
   replace: boolean,
+  dataId: string = randomUUID(),
 ): Promise<number> {
   if (!existsSync(join(folder, SUPERBLOCK))) {
     throw new Error(`${folder} is not a data directory: it has no ${SUPERBLOCK}`);
@@ -55,7 +58,8 @@ export async function adoptData(
     const { faults, rooms } = await checkServers(cluster, logs);
     if (faults.length > 0) throw new ClusterRefusal(faults.join('\n'));
     await checkRoom([...sources.values()], Math.min(...Object.values(rooms)));
-    const lease = await claim(cluster, logs, (await readMarker(folder)) ?? randomUUID(), replace);
+    const clusterId = (await readMarker(folder)) ?? randomUUID();
+    const lease = await claim(cluster, logs, { clusterId, dataId }, replace);
     try {
       // The first home comes last: no node serves any of the data until its lease is released.
       const bytes = map === null ? 0 : await uploadOtherHomes(sources, map, logs, lease);
@@ -112,7 +116,7 @@ async function checkRoom(sources: readonly NodeDisk[], roomBytes: number): Promi
 async function claim(
   cluster: ClusterConfig,
   logs: NatsLogs,
-  clusterId: string,
+  { clusterId, dataId }: Record<'clusterId' | 'dataId', string>,
   replace: boolean,
 ): Promise<HomeLease> {
   const ca = readNodeCertificates(cluster)?.authorities ?? [];
@@ -120,7 +124,7 @@ async function claim(
     phase: 'adopting',
     node: '',
     link: '',
-    dataId: randomUUID(),
+    dataId,
     ca,
     hasShares: undefined,
     configuredHomes: undefined,

@@ -2,7 +2,7 @@
 import { setMaxListeners } from 'node:events';
 import type { HomeRecord } from '@godwit/storage-local/replicated';
 import type { CutRequest } from '../membership/append-gate.ts';
-import { NodeAlarms } from '../membership/node-context.ts';
+import { NodeAlarms } from '../membership/node-alarms.ts';
 import type { HomeFacts } from '../membership/placement.ts';
 import { firstHome } from '../membership/share-log.ts';
 import { CopyFolder } from './copy-folder.ts';

@@ -1,6 +1,6 @@
 /** One term of a node as a home: it takes over the data, and runs a server until the term ends. */
 
-import type { AdminHandler } from '@godwit/admin';
+import type { AdminHandler, Alarm } from '@godwit/admin';
 import { type Clock, sleep } from '@godwit/runtime';
 import type {
   CopyPosition,
@@ -61,6 +61,15 @@ export class HomeTerm implements HomeRoute {
   /** After the term: what the logs have of the files; null if a write may still change those. */
   get checkpoint(): CopyPosition | null {
     return this.#disk === null || this.#disk.isBusy ? null : this.#disk.checkpoint;
+  }
+
+  /** The first home's list of alarms. Without an admin listener, only flows raise any. */
+  get alarms(): readonly Alarm[] {
+    if (!this.#isServing) return [];
+    const nextStep = 'set admin.port, and look at the flow with "godwit ctl flows"';
+    const ofFlows = (): Alarm[] | undefined =>
+      this.server?.flows?.alarms().map(alarm => ({ name: 'flow', nextStep, ...alarm }));
+    return this.#admin?.alarms() ?? ofFlows() ?? [];
   }
 
   /** The home record with the cut of this instant. Rejects if the home has been replaced. */

@@ -74,7 +74,7 @@ export class Resizer {
       }
       await sleep(clock, stepMs, signal);
     }
-    for (const source of ['homes', 'machines', 'routing']) alarms.set(source, null);
+    for (const source of ['homes', 'machines', 'routing'] as const) alarms.set(source, null);
   }
 
   /** Carries out an operator's command. Resolves when the share map wants `count` homes. */

@@ -3,19 +3,18 @@ import { randomBytes } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { isTemporary } from '@godwit/cluster-nats';
 import { systemClock as clock } from '@godwit/runtime';
-import type { ClusterConfig } from '../../config/cluster-config.ts';
+import type { Address, ClusterConfig } from '../../config/cluster-config.ts';
 import { copyName, markerName } from '../../data/copy-marker.ts';
 import { ListenError } from '../../listeners/listen-error.ts';
 import { isLoopback } from '../../loopback.ts';
+import { type MachineNetwork, systemNetwork } from './inspect-machine.ts';
 import { authorityDigest, type JoinToken, newSecret, tokenText } from './join-token.ts';
 import { checkFormat, type MachineFolder } from './machine-folder.ts';
-import { withToken } from './member-changes.ts';
-import { callMember } from './member-port.ts';
+import { NotYet, withToken } from './member-changes.ts';
 import { addressOf, addressText, type Members, membersFormat, Port } from './members.ts';
 
 /** @throws Error if the folder or the ports rule out a log server on this machine */
@@ -27,8 +26,11 @@ export async function checkMachine(folder: MachineFolder, link: string): Promise
         'configuration sets storage.dataDir, move the data and change that key',
     );
   }
-  if (existsSync(join(dataDir, copyName, markerName))) {
-    throw new Error(`${dataDir} belongs to a node of another cluster; use an empty --data-dir`);
+  const isOwnCopy = folder.isMember || folder.isRecovering;
+  if (!isOwnCopy && existsSync(join(dataDir, copyName, markerName))) {
+    throw new Error(
+      `${dataDir} belongs to a node of another cluster; use an empty --data-dir, or run "godwit cluster reset"`,
+    );
   }
   const { host } = addressOf(link, Port.link);
   const found = await lookup(host).catch(() => null);
@@ -49,11 +51,16 @@ export async function checkMachine(folder: MachineFolder, link: string): Promise
   }
 }
 
+export interface TokenTerms {
+  readonly uses: number;
+  readonly lifetimeMs: number;
+}
+
 /** Makes the authority and the first list of machines. @returns the first token */
 export async function foundCluster(
   folder: MachineFolder,
   cluster: ClusterConfig,
-  { uses, lifetimeMs }: { readonly uses: number; readonly lifetimeMs: number },
+  terms: TokenTerms,
 ): Promise<string> {
   const { name, node, link } = cluster;
   const server = serverNameOf(node);
@@ -67,18 +74,30 @@ export async function foundCluster(
     holders: {},
     tokens: [],
   };
-  const secret = newSecret();
   await folder.begin(name);
   await folder.renew(cluster, clock.wallMs());
+  return firstToken(folder, terms, { members, server });
+}
+
+/** Issues a token on the first machine while that is stopped, and the cluster has not formed. */
+export async function firstToken(
+  folder: MachineFolder,
+  { uses, lifetimeMs }: TokenTerms,
+  { members, server }: ReturnType<MachineFolder['readMembers']> = folder.readMembers(),
+): Promise<string> {
+  const secret = newSecret();
   const terms = { usesLeft: uses, expiresAtMs: clock.wallMs() + lifetimeMs };
   await folder.saveMembers(withToken(members, secret, terms), server);
-  const authority = authorityDigest(folder.authority.cert);
-  return tokenText({ address: addressOf(link, Port.members), authority, secret });
+  const address = addressOf(members.machines[0].link, Port.members);
+  return tokenText({ address, authority: authorityDigest(folder.authority.cert), secret });
 }
 
 /** Fetches the cluster's authority. @throws Error unless it is the one that the token pins */
-export async function pinnedAuthority({ address, authority }: JoinToken): Promise<string> {
-  const { cert } = await callMember(address, {}, 'authority', {});
+export async function pinnedAuthority(
+  { address, authority }: JoinToken,
+  network: MachineNetwork = systemNetwork,
+): Promise<string> {
+  const { cert } = await network.call(address, {}, 'authority', {});
   if (authorityDigest(cert) === authority) return cert;
   throw new Error(
     `the token is not for the cluster at ${addressText(address)}, which has another authority`,
@@ -86,8 +105,28 @@ export async function pinnedAuthority({ address, authority }: JoinToken): Promis
 }
 
 /**
+ * Finds a running machine of the token's cluster: the token's issuer, or else one of `others`.
+ * @returns the token with that machine's address, and the cluster's authority
+ */
+export async function reachCluster(
+  token: JoinToken,
+  others: readonly Address[],
+  network: MachineNetwork = systemNetwork,
+): Promise<{ token: JoinToken; ca: string }> {
+  const ask = async (address: Address): ReturnType<typeof reachCluster> => ({
+    token: { ...token, address },
+    ca: await pinnedAuthority({ ...token, address }, network),
+  });
+  return ask(token.address).catch(error => {
+    if (!(error instanceof NotYet)) throw error;
+    return Promise.any(others.map(ask)).catch(() => Promise.reject(error));
+  });
+}
+
+/**
  * Prepares a join. The function that it returns asks the cluster to admit the machine, and may be
- * called again after `NotYet`.
+ * called again after `NotYet`. Only after that answer does it delete what an earlier membership
+ * has left. It resolves with the folder to which it has moved a single broker's data, or null.
  * @param ca the result of {@link pinnedAuthority}
  */
 export async function prepareJoin(
@@ -95,19 +134,20 @@ export async function prepareJoin(
   cluster: ClusterConfig,
   { address, secret }: JoinToken,
   { ca, replaces }: { readonly ca: string; readonly replaces: string | undefined },
-): Promise<() => Promise<void>> {
+  network: MachineNetwork = systemNetwork,
+): Promise<() => Promise<string | null>> {
   const { name, node, link } = cluster;
   const request = { name: node, link, server: serverNameOf(node), secret, replaces };
-  // A machine that cannot issue certificates must fail before the cluster counts on it.
-  await folder.begin(name);
-  await folder.renew(cluster, clock.wallMs());
-  await rm(folder.path(''), { recursive: true });
+  await folder.checkIssuing();
   return async () => {
-    const { members, authority } = await callMember(address, { ca }, 'join', request);
+    const { members, authority } = await network.call(address, { ca }, 'join', request);
     checkFormat(members);
+    const kept = await folder.setDataAside(clock.wallMs());
+    for (const path of folder.copies) await folder.remove(path);
     await folder.begin(name, authority);
     await folder.renew(cluster, clock.wallMs());
     await folder.saveMembers(members, request.server);
+    return kept;
   };
 }
 

@@ -9,6 +9,7 @@ import type { Clock } from '@godwit/runtime';
 import type { EngineError } from '@godwit/storage';
 import type { ClusterConfig } from '../../config/cluster-config.ts';
 import type { LoadedConfig } from '../../config/config-sources.ts';
+import { dataIdOf } from '../../home/open-flows.ts';
 import type { Log } from '../../log/log.ts';
 import { adoptData } from '../backup/adopt.ts';
 import { checkServers } from '../membership/check-servers.ts';
@@ -86,9 +87,11 @@ export class FirstBroker {
 
   async #upload(): Promise<void> {
     const { folder, cluster } = this.#parts;
+    // The cluster replaces the single broker and is no copy of it, so its flows go on.
+    const dataId = await dataIdOf(folder.dataDir);
     for (let attempt = 1; ; attempt += 1) {
       try {
-        await adoptData(folder.complete({ ...cluster, servers: [] }), folder.dataDir, true);
+        await adoptData(folder.complete({ ...cluster, servers: [] }), folder.dataDir, true, dataId);
         return;
       } catch (error) {
         if ((error as EngineError).code !== 'io' || attempt === attemptsMax) throw error;

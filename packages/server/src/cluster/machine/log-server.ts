@@ -23,6 +23,8 @@ const expected = [
   'resetting first sequence',
   'Error trying to connect to route',
 ];
+/** Other machines connect and close at once, to see whether the port is open. */
+const portCheck = /TLS (route )?handshake error: .*(EOF|reset by peer|broken pipe|closed)/;
 
 export interface LogServerOptions {
   /** The path of nats-server. */
@@ -136,7 +138,8 @@ export class LogServer {
     }
     // A server whose disk was full keeps JetStream off until its next start.
     if (/^JetStream out of .* DISABLED/.test(text)) this.#child?.kill('SIGTERM');
-    const isRoutine = level === 'INF' || expected.some(part => text.includes(part));
+    const isRoutine =
+      level === 'INF' || portCheck.test(text) || expected.some(part => text.includes(part));
     if (isRoutine) this.#options.log.debug('log server', { text });
     else if (level === 'FTL') this.#options.log.error('the log server has failed', { text });
     else if (level === 'WRN') this.#often.write('warn', 'the log server warns', { text });

@@ -2,27 +2,31 @@
  * The folder `dataDir/cluster` of a machine that runs its own log server: the list of machines, the
  * cluster's authority, the machine's certificate, and the log server's configuration and data.
  */
-import { execFile } from 'node:child_process';
-import { generateKeyPairSync, hash, X509Certificate } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
+import { hash, X509Certificate } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
-import { promisify } from 'node:util';
 import type { NatsOptions } from '@godwit/cluster-nats';
+import { systemClock } from '@godwit/runtime';
 import { NodeDisk } from '@godwit/storage-local';
 import { SUPERBLOCK } from '@godwit/storage-local/replicated';
 import { type ClusterConfig, parseAddress } from '../../config/cluster-config.ts';
 import { homeFolderPattern, identityName, mapName } from '../../data/home-folders.ts';
 import { ClusterRefusal } from '../membership/node-context.ts';
+import { type CertificateRequest, issueCertificate, newKey } from './certificates.ts';
 import { addressOf, addressText, layoutOf, type Members, membersFormat, Port } from './members.ts';
 
-const authorityDays = 36_500;
-const certificateDays = 90;
+const dayMs = 24 * 3600 * 1000;
+const authorityMs = 36_500 * dayMs;
+const certificateMs = 90 * dayMs;
 /** A certificate is renewed when it has less than this left. */
-const renewalMs = 60 * 24 * 3600 * 1000;
+const renewalMs = 60 * dayMs;
 const membersName = 'members.json';
+const clientAuthorityName = 'client-authority.json';
 const leftName = 'left';
+/** This file exists while `recover` is under way. */
+export const recoveringName = 'recovering';
 
 /** The PEM texts of the cluster's authority. Every machine has both, and signs for itself. */
 export interface Authority {
@@ -50,12 +54,30 @@ export class MachineFolder {
     return existsSync(this.path(leftName));
   }
 
+  get isRecovering(): boolean {
+    return existsSync(this.path(recoveringName));
+  }
+
+  /** The paths of the node's copies of the homes. */
+  get copies(): string[] {
+    return namesIn(this.dataDir)
+      .filter(name => /^copy(-of-home-\d+)?(\.new|\.old)?$/.test(name))
+      .map(name => join(this.dataDir, name));
+  }
+
   get pem(): Record<'ca' | 'cert' | 'key', string> {
     return { ca: this.#read('ca.pem'), cert: this.#read('node.pem'), key: this.#read('node.key') };
   }
 
   get authority(): Authority {
     return { cert: this.#read('ca.pem'), key: this.#read('ca.key') };
+  }
+
+  /** The authority of the certificates that clients see, if the machines issue those themselves. */
+  get clientAuthority(): Authority | undefined {
+    return existsSync(this.path(clientAuthorityName))
+      ? JSON.parse(this.#read(clientAuthorityName))
+      : undefined;
   }
 
   /** The password of the log servers' system account. It is the same on all machines. */
@@ -89,6 +111,10 @@ export class MachineFolder {
     return this.write(membersName, `${JSON.stringify({ server, members }, null, 2)}\n`);
   }
 
+  saveClientAuthority(authority: Authority): Promise<void> {
+    return this.write(clientAuthorityName, JSON.stringify(authority));
+  }
+
   /** Completes a `[cluster]` without `servers` from this folder. Returns any other unchanged. */
   complete(cluster: ClusterConfig): ClusterConfig & Pick<NatsOptions, 'layout'> {
     if (cluster.servers.length > 0) return cluster;
@@ -106,13 +132,29 @@ export class MachineFolder {
 
   /** Empties the folder, and stores an authority: the given one, or else a new one. */
   async begin(cluster: string, authority?: Authority): Promise<void> {
-    await rm(this.path(''), { recursive: true, force: true });
+    await this.#empty();
     await mkdir(this.path(''), { recursive: true, mode: 0o700 });
     await this.write('node.key', newKey());
     await this.write('ca.key', authority?.key ?? newKey());
-    const subject = ['-subj', `/CN=${cluster}/O=Godwit cluster`];
-    const own = ['-key', this.path('ca.key'), '-days', `${authorityDays}`, ...subject];
-    await this.write('ca.pem', authority?.cert ?? (await issue(own, 'keyUsage=keyCertSign')));
+    const cert =
+      authority?.cert ??
+      (await this.issue({
+        key: this.path('ca.key'),
+        subject: `/CN=${cluster}/O=Godwit cluster`,
+        untilMs: systemClock.wallMs() + authorityMs,
+        extensions: ['basicConstraints=critical,CA:TRUE', 'keyUsage=keyCertSign'],
+      }));
+    await this.write('ca.pem', cert);
+  }
+
+  /** @throws Error if this machine cannot issue certificates; a join must fail before it counts */
+  async checkIssuing(): Promise<void> {
+    await mkdir(this.path(''), { recursive: true, mode: 0o700 });
+    await this.write('trial.key', newKey());
+    const key = this.path('trial.key');
+    const untilMs = systemClock.wallMs() + dayMs;
+    await this.issue({ key, subject: '/CN=trial', untilMs, extensions: [] });
+    await this.remove(key);
   }
 
   /** Issues the machine's certificate if it has none that lasts. @returns whether it did */
@@ -125,12 +167,16 @@ export class MachineFolder {
       if (+validFromDate <= nowMs && nowMs < +validToDate - renewalMs) return false;
     }
     const { host } = parseAddress(link)!;
-    const signer = ['-CA', this.tls.ca, '-CAkey', this.path('ca.key')];
-    const cert = await issue(
-      ['-key', this.tls.key, ...signer, '-days', `${certificateDays}`, '-subj', `/CN=${node}`],
-      'basicConstraints=critical,CA:FALSE',
-      `subjectAltName=DNS:${node},${isIP(host) ? 'IP' : 'DNS'}:${host}`,
-    );
+    const cert = await this.issue({
+      key: this.tls.key,
+      subject: `/CN=${node}`,
+      signer: { cert: this.tls.ca, key: this.path('ca.key') },
+      untilMs: nowMs + certificateMs,
+      extensions: [
+        'basicConstraints=critical,CA:FALSE',
+        `subjectAltName=DNS:${node},${isIP(host) ? 'IP' : 'DNS'}:${host}`,
+      ],
+    });
     await this.write('node.pem', cert);
     return true;
   }
@@ -140,6 +186,11 @@ export class MachineFolder {
     await writeFile(this.path(`${name}.new`), text, { mode: 0o600, flush: true });
     await rename(this.path(`${name}.new`), this.path(name));
     await (await NodeDisk.open(this.path(''))).syncDirectory();
+  }
+
+  /** Deletes a file or a folder, if it exists. */
+  remove(path: string): Promise<void> {
+    return rm(path, { recursive: true, force: true });
   }
 
   /** @throws EngineError `locked` while a broker uses the data directory */
@@ -173,19 +224,29 @@ export class MachineFolder {
 
   /** After the machine has left: deletes the keys, the logs and the node's copies. */
   async erase(): Promise<void> {
-    const copies = (await readdir(this.dataDir)).filter(name =>
-      /^copy(-of-home-\d+)?(\.new|\.old)?$/.test(name),
-    );
-    await this.write(leftName, '');
-    const own = (await readdir(this.path(''))).filter(
-      name => ![leftName, membersName].includes(name),
-    );
-    const paths = [
-      ...copies.map(name => join(this.dataDir, name)),
-      ...own.map(name => this.path(name)),
-    ];
-    for (const path of [this.path(membersName), ...paths])
-      await rm(path, { recursive: true, force: true });
+    if (!this.hasLeft) await this.write(leftName, '');
+    for (const path of this.copies) await this.remove(path);
+    await this.#empty(leftName);
+  }
+
+  /** Deletes all traces of a cluster. A single broker's files and `before-cluster` stay. */
+  async reset(): Promise<void> {
+    if (!existsSync(this.dataDir)) return;
+    await this.checkUnused();
+    await mkdir(this.path(''), { recursive: true, mode: 0o700 });
+    await this.erase();
+    await this.remove(this.path(''));
+  }
+
+  protected issue(request: Omit<CertificateRequest, 'scratch'>): Promise<string> {
+    return issueCertificate({ ...request, scratch: this.path('issuing') });
+  }
+
+  /** The list goes first, so that no interruption leaves a member without its keys or its logs. */
+  async #empty(...kept: string[]): Promise<void> {
+    const names = namesIn(this.path('')).filter(name => ![recoveringName, ...kept].includes(name));
+    if (this.isMember) await this.remove(this.path(membersName));
+    for (const name of names.filter(one => one !== membersName)) await this.remove(this.path(name));
   }
 
   #read(name: string): string {
@@ -199,18 +260,6 @@ export function checkFormat({ format }: Members): void {
   throw new Error(`the list of machines has format ${format}, this program knows ${membersFormat}`);
 }
 
-function newKey(): string {
-  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-  return privateKey.export({ type: 'pkcs8', format: 'pem' }) as string;
-}
-
-async function issue(args: readonly string[], ...extensions: string[]): Promise<string> {
-  const all = ['req', '-x509', ...args, ...extensions.flatMap(one => ['-addext', one])];
-  try {
-    return (await promisify(execFile)('openssl', all, { timeout: 60_000 })).stdout;
-  } catch (cause) {
-    const { code, stderr } = cause as { code?: unknown; stderr?: string };
-    const why = code === 'ENOENT' ? 'it is not installed' : stderr?.trim();
-    throw new Error(`a cluster needs OpenSSL 3 to issue its certificates, but ${why}`, { cause });
-  }
+function namesIn(path: string): string[] {
+  return existsSync(path) ? readdirSync(path) : [];
 }

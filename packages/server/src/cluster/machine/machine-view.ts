@@ -1,19 +1,43 @@
 /** The list of machines, as the node on one of them needs it. */
 import { spreadReplicas } from '@godwit/cluster-nats';
 import type { ClusterConfig } from '../../config/cluster-config.ts';
+import type { Problem } from '../membership/node-alarms.ts';
 import type { Machines } from '../membership/node-context.ts';
 import type { MemberList } from './member-list.ts';
 import { staying } from './members.ts';
+import { type ClosedPorts, closedPortsText } from './port-watch.ts';
+
+/** What this machine has noticed about the others. */
+interface Findings {
+  readonly closed: readonly ClosedPorts[];
+  readonly strayVotes: readonly string[];
+}
 
 export class MachineView implements Machines {
   readonly cluster: ClusterConfig;
   readonly server: string;
   readonly #list: MemberList;
+  readonly #findings: () => Findings;
 
-  constructor(cluster: ClusterConfig, server: string, list: MemberList) {
+  constructor(cluster: ClusterConfig, server: string, list: MemberList, findings: () => Findings) {
     this.cluster = cluster;
     this.server = server;
     this.#list = list;
+    this.#findings = findings;
+  }
+
+  get problems(): Problem[] {
+    const { closed, strayVotes } = this.#findings();
+    return [
+      ...closed.map(one => ({
+        message: closedPortsText(one),
+        nextStep: `open that in the firewall; if it is open, read the log of ${one.machine.name}`,
+      })),
+      ...strayVotes.map(server => ({
+        message: `the log server ${server} still has a vote, but belongs to no machine`,
+        nextStep: 'start or join machines until three members run; the vote is then removed',
+      })),
+    ];
   }
 
   get names(): string[] {

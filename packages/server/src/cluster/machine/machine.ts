@@ -11,18 +11,23 @@ import { Log, type LogStream } from '../../log/log.ts';
 import { ClusterNode } from '../cluster-node.ts';
 import { ClusterRefusal } from '../membership/node-context.ts';
 import { FirstBroker, withoutCluster } from './first-broker.ts';
+import { inspectMachine } from './inspect-machine.ts';
 import { LogServer } from './log-server.ts';
 import { MachineFolder } from './machine-folder.ts';
+import { actionOf } from './machine-states.ts';
 import { MachineView } from './machine-view.ts';
 import { memberCalls } from './member-calls.ts';
 import { MemberList } from './member-list.ts';
 import { callMember, type MemberPort, openMemberPort } from './member-port.ts';
-import { addressOf, layoutOf, type Member, type Members, Port } from './members.ts';
+import { addressOf, layoutOf, type Member, type Members, ownMember, Port } from './members.ts';
+import { closedPortsText, PortWatch } from './port-watch.ts';
 import { ReplicaBalancer } from './replica-balancer.ts';
 
 const stepMs = 500;
 const renewalCheckMs = 60_000;
 const askAroundMs = 10_000;
+/** The other machines' ports are checked this often, and every two seconds while one is closed. */
+const portsMs = 10_000;
 /** While nothing changes, the logs are checked this rarely. */
 const calmMs = 30_000;
 
@@ -34,6 +39,8 @@ export interface MachineOptions {
   readonly program: string;
   /** The configuration file, which joining machines get. */
   readonly configFile: string | undefined;
+  /** Ends the commands that a refusal advises, such as ` -c FILE`. */
+  readonly configOption?: string | undefined;
   /** Starts the broker with which the first machine serves until three have joined. */
   startAlone(source: LoadedConfig, stream: LogStream): Promise<Running>;
 }
@@ -57,6 +64,7 @@ export class Machine {
   readonly #server: LogServer;
   readonly #first: FirstBroker;
   readonly #balancer: ReplicaBalancer;
+  readonly #ports = new PortWatch();
   readonly #stopping = new AbortController();
   #source: LoadedConfig;
   #inbox: NodeInbox = {};
@@ -72,6 +80,10 @@ export class Machine {
     stream: LogStream,
     options: MachineOptions,
   ): Promise<Machine> {
+    const { storage, cluster } = source.config;
+    const folder = new MachineFolder(storage.dataDir!);
+    const facts = await inspectMachine(folder, { configured: cluster, isStarting: true });
+    actionOf('serve', facts, { configOption: options.configOption ?? '' });
     const machine = new Machine(source, stream, options);
     try {
       await machine.#open();
@@ -87,8 +99,12 @@ export class Machine {
     const folder = new MachineFolder(source.config.storage.dataDir!);
     const { members, server } = folder.readMembers();
     const cluster = folder.complete(source.config.cluster!);
-    const own = [...members.machines, ...members.removed].find(one => one.server === server)!;
-    checkSettings(cluster, own, members);
+    const own = ownMember(members, server);
+    if (cluster.name !== members.cluster) {
+      throw new ClusterRefusal(
+        `this machine joined the cluster "${members.cluster}"; put that name back into cluster.name`,
+      );
+    }
     const logs = new NatsLogs({
       ...cluster,
       servers: [],
@@ -113,7 +129,10 @@ export class Machine {
     this.#own = own;
     this.#list = list;
     this.#logs = logs;
-    this.#view = new MachineView(cluster, server, list);
+    this.#view = new MachineView(cluster, server, list, () => ({
+      closed: this.#ports.closed,
+      strayVotes: this.#balancer.strayVotes,
+    }));
     this.#server = new LogServer({ program: options.program, folder, own, clock, log });
     const alone = { start: () => this.#startAlone(), stop: () => this.#stopAlone() };
     this.#first = new FirstBroker({ ...alone, folder, list, logs, cluster, clock, log });
@@ -162,7 +181,11 @@ export class Machine {
     await this.log.open();
     await folder.renew(this.#view.cluster, clock.wallMs());
     const parts = { ...this.#options, folder, list, own, clock, log: this.log, logs: this.#logs };
-    const calls = memberCalls({ ...parts, progress: () => this.#progress() });
+    const calls = memberCalls({
+      ...parts,
+      progress: () => this.#progress(),
+      status: () => this.#node?.status() ?? null,
+    });
     // Opening this port first keeps a second process away from the log server's files.
     this.#port = await openMemberPort(addressOf(own.link, Port.members), folder.pem, calls);
     await this.#apply(list.current);
@@ -173,6 +196,7 @@ export class Machine {
       this.#repeat('cannot form the cluster yet', stepMs, () => this.#form()),
       this.#repeat('cannot renew the certificate', renewalCheckMs, () => this.#renew()),
       this.#askAround(),
+      this.#watchPorts(),
       this.#tend(),
       this.#narrate(),
     ]);
@@ -235,6 +259,19 @@ export class Machine {
     });
   }
 
+  #watchPorts(): Promise<void> {
+    let dueMs = 0;
+    return this.#repeat('cannot check the ports of the other machines', 4 * stepMs, async () => {
+      const { machines, isFormed } = this.#list.current;
+      const isDue = this.#ports.hasFailures || clock.monotonicMs() >= dueMs;
+      if (!isDue || machines.length < spreadReplicas) return;
+      dueMs = clock.monotonicMs() + portsMs;
+      const heard = this.#node?.status().nodes.filter(({ role }) => role !== 'down') ?? [];
+      const others = machines.filter(({ server }) => server !== this.#own.server);
+      await this.#ports.check(others, isFormed, ({ name }) => heard.some(one => one.name === name));
+    });
+  }
+
   async #form(): Promise<void> {
     if (this.#isFirst && this.#list.current.machines.length >= spreadReplicas) {
       await this.#first.form();
@@ -291,6 +328,7 @@ export class Machine {
       const { home, homes } = this.#node?.status() ?? {};
       const facts = `${this.#list.current.version} ${homes?.length}`;
       const isCalm = facts === calm.facts && clock.monotonicMs() < calm.untilMs;
+      if (home !== this.#own.name) this.#balancer.strayVotes = [];
       if (home !== this.#own.name || isCalm || (await this.#balancer.tend())) return;
       calm = { facts, untilMs: clock.monotonicMs() + calmMs };
     });
@@ -311,11 +349,15 @@ export class Machine {
   async #progress(): Promise<string | null> {
     const missing = spreadReplicas - this.#list.current.machines.length;
     if (missing > 0) return `waiting for ${missing} more machine${missing > 1 ? 's' : ''}`;
-    if (this.#node !== null)
-      return this.#balancer.progress().catch(() => 'waiting for the log servers');
+    const [closed] = this.#ports.closed.map(closedPortsText);
+    if (this.#node !== null) {
+      const progress = await this.#balancer.progress().catch(() => 'waiting for the log servers');
+      return progress !== null && closed !== undefined ? `${progress}; ${closed}` : progress;
+    }
     const down = this.#logs.servers.filter(({ error }) => error !== null).map(({ url }) => url);
     return (
       this.#first.fault ??
+      closed ??
       (down.length > 0 ? `waiting for ${down.join(', ')}` : 'forming the cluster')
     );
   }
@@ -329,16 +371,4 @@ export class Machine {
       await sleep(clock, pauseMs, signal);
     }
   }
-}
-
-function checkSettings(
-  { name, node, link }: Record<'name' | 'node' | 'link', string>,
-  own: Member,
-  { cluster }: Members,
-): void {
-  if (name === cluster && node === own.name && link === own.link) return;
-  throw new ClusterRefusal(
-    `this machine joined the cluster "${cluster}" as ${own.name} at ${own.link}; put those back ` +
-      'into cluster.name, cluster.node and cluster.link, or remove the machine and join again',
-  );
 }

@@ -1,10 +1,12 @@
 /** What a machine answers at its member port. */
+import { existsSync } from 'node:fs';
+import type { ClusterStatus } from '@godwit/admin';
 import type { NatsLogs } from '@godwit/cluster-nats';
 import type { Clock } from '@godwit/runtime';
 import type { Log } from '../../log/log.ts';
 import { authorityDigest, newSecret, tokenText } from './join-token.ts';
 import type { MachineFolder } from './machine-folder.ts';
-import { admit, checkToken, type IsUp, retire, withToken } from './member-changes.ts';
+import { admit, checkToken, type IsUp, NotYet, retire, withToken } from './member-changes.ts';
 import type { MemberList } from './member-list.ts';
 import type { MemberCalls } from './member-port.ts';
 import { addressOf, type Member, type Members, Port } from './members.ts';
@@ -19,6 +21,8 @@ export interface CallParts {
   readonly clock: Clock;
   readonly log: Log;
   progress(): Promise<string | null>;
+  /** Null until the cluster has formed. */
+  status(): ClusterStatus | null;
 }
 
 export function memberCalls(parts: CallParts): MemberCalls {
@@ -28,13 +32,15 @@ export function memberCalls(parts: CallParts): MemberCalls {
   const change = (edit: (members: Members) => Members): Promise<Members> => {
     const { isFormed, machines } = list.current;
     if (isFormed || machines[0].server === own.server) return list.change(edit);
-    throw new Error(`run this on ${machines[0].name}, until three machines have joined`);
+    throw new NotYet(`${machines[0].name} must be running until three machines have joined`);
   };
   return {
     authority: async () => ({ cert: folder.authority.cert }),
     async settings({ secret }) {
-      checkToken(list.current, secret, clock.wallMs());
-      if (configFile !== undefined) return packSettings(configFile, address.host);
+      checkToken(list.current, secret, clock.wallMs(), true);
+      const { clientAuthority } = folder;
+      if (configFile !== undefined)
+        return { ...(await packSettings(configFile, address.host)), clientAuthority };
       throw new Error(`${own.name} runs without a configuration file; join with --keep-config`);
     },
     async join(request) {
@@ -45,6 +51,8 @@ export function memberCalls(parts: CallParts): MemberCalls {
     },
     members: async () => list.current,
     progress: async () => ({ progress: await parts.progress(), members: list.current }),
+    sees: async ({ name }) => ({ isSeen: existsSync(folder.path(name)) }),
+    status: async () => ({ status: parts.status() }),
     async token({ uses, lifetimeMs }) {
       const secret = newSecret();
       const terms = { usesLeft: uses, expiresAtMs: clock.wallMs() + lifetimeMs };

@@ -57,7 +57,12 @@ test('a token survives a paste with blanks, and a cut one is named as such', () 
 
 test('a dead machine is replaced under any name, and a running one is not', () => {
   const three = clusterOf('abc');
-  throws(() => admit(three, asking('c'), 0, down('c')), /another --name, or add --replace c/);
+  throws(
+    () => admit(three, asking('c', { link: 'd:1884' }), 0, down('c')),
+    /another --name, or add --replace c/,
+  );
+  throws(() => admit(three, asking('c'), 0, down('')), NotYet);
+  equal(states(admit(three, asking('c'), 0, down('c'))), 'a-1 member,b-1 member,c-2 joining');
   throws(() => admit(three, asking('d', { link: 'c:1884' }), 0, down('c')), /another --address/);
   throws(() => admit(three, asking('d', { replaces: 'c' }), 0, down('')), /c is running/);
   throws(

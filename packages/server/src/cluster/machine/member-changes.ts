@@ -23,8 +23,16 @@ export function withToken(
   return { ...members, tokens: tokens.slice(-tokensMax) };
 }
 
-/** @throws Error that says why the token admits no machine */
-export function checkToken({ tokens }: Members, secret: string, nowMs: number): IssuedToken {
+/**
+ * @param mayRepeat accepts a used-up token while a machine that it admitted is still joining
+ * @throws Error that says why the token admits no machine
+ */
+export function checkToken(
+  { tokens, machines }: Members,
+  secret: string,
+  nowMs: number,
+  mayRepeat = false,
+): IssuedToken {
   const token = tokens.find(one => one.hash === hash('sha256', secret));
   if (token === undefined) throw new Error(`the cluster does not know this token; ${newToken}`);
   if (token.expiresAtMs <= nowMs) {
@@ -32,7 +40,9 @@ export function checkToken({ tokens }: Members, secret: string, nowMs: number): 
       `the token expired at ${new Date(token.expiresAtMs).toISOString()}; ${newToken}`,
     );
   }
-  if (token.usesLeft === 0) throw new Error(`the token is used up; ${newToken}`);
+  const isRepeated =
+    mayRepeat && machines.some(one => one.token === token.hash && one.state === 'joining');
+  if (token.usesLeft === 0 && !isRepeated) throw new Error(`the token is used up; ${newToken}`);
   return token;
 }
 
@@ -42,14 +52,32 @@ export interface JoinRequest extends Pick<Member, 'name' | 'link' | 'server'> {
   readonly replaces?: string | undefined;
 }
 
-/** Adds a machine, and counts a use of its token. */
+/**
+ * Adds a machine, and counts a use of its token. A machine with the name and the address of one
+ * that is down has lost its data, or its join was interrupted; it takes the place of its old self.
+ */
 export function admit(members: Members, request: JoinRequest, nowMs: number, isUp: IsUp): Members {
-  const { name, link, server, secret, replaces } = request;
+  const { name, link, server, secret } = request;
+  const digest = hash('sha256', secret);
   // The answer to this machine's earlier request may have been lost.
-  const isKnown = members.tokens.some(one => one.hash === hash('sha256', secret));
+  const isKnown = members.tokens.some(one => one.hash === digest);
   if (isKnown && members.machines.some(one => one.server === server)) return members;
-  const token = checkToken(members, secret, nowMs);
-  const rest = replaces === undefined ? members : withoutDead(members, replaces, isUp);
+  const self = members.machines.find(one => one.name === name && one.link === link);
+  // An interrupted join has paid with a use of the token already.
+  const tokens = members.tokens.map(one =>
+    one.hash === self?.token && self.state === 'joining'
+      ? { ...one, usesLeft: one.usesLeft + 1 }
+      : one,
+  );
+  const token = checkToken({ ...members, tokens }, secret, nowMs);
+  if (self !== undefined && isUp(self)) throw new NotYet(`${name} is still running at ${link}`);
+  // After an interrupted replacement, the dead machine is gone already.
+  const isReplaced =
+    self !== undefined && members.machines.every(one => one.name !== request.replaces);
+  let rest = members;
+  for (const dead of new Set([self?.name, isReplaced ? undefined : request.replaces])) {
+    if (dead !== undefined) rest = withoutDead(rest, dead, isUp);
+  }
   const twin = rest.machines.find(one => one.name === name || one.link === link);
   if (twin !== undefined) {
     throw new Error(
@@ -65,8 +93,8 @@ export function admit(members: Members, request: JoinRequest, nowMs: number, isU
   checkQuorum(members, isUp);
   return {
     ...rest,
-    machines: [...rest.machines, { name, link, server, state: 'joining' }],
-    tokens: rest.tokens.map(one => (one === token ? { ...one, usesLeft: one.usesLeft - 1 } : one)),
+    machines: [...rest.machines, { name, link, server, state: 'joining', token: digest }],
+    tokens: tokens.map(one => (one === token ? { ...one, usesLeft: one.usesLeft - 1 } : one)),
   };
 }
 
@@ -77,7 +105,7 @@ export function retire(members: Members, name: string, isUp: IsUp): Members {
   if (staying(members).filter(one => one !== machine).length < spreadReplicas) {
     const remedy = isUp(machine)
       ? 'join another machine first'
-      : `run "godwit cluster join TOKEN --replace ${name}" on a new machine`;
+      : `run "godwit cluster join TOKEN --replace ${name}" on the machine that takes its place`;
     throw new Error(`a cluster needs three machines to survive the loss of one; ${remedy}`);
   }
   if (!isUp(machine)) return withoutDead(members, name, isUp);
@@ -104,7 +132,10 @@ export function without(members: Members, machine: Member): Members {
 function withoutDead(members: Members, name: string, isUp: IsUp): Members {
   const machine = named(members, name);
   if (!members.isFormed && machine === members.machines[0]) {
-    throw new Error(`${name} has the only copy of the data until three machines have joined`);
+    throw new Error(
+      `${name} has the only copy of the data until three machines have joined; to give up the ` +
+        'cluster, run "godwit cluster reset" on each of its machines',
+    );
   }
   if (isUp(machine)) {
     throw new Error(`${name} is running; join without --replace, then remove ${name}`);
@@ -121,7 +152,8 @@ function checkQuorum({ isFormed, machines, holders }: Members, isUp: IsUp): void
     const down = machines.filter(one => group.includes(one.server) && !isUp(one));
     if (down.length === 0 || 2 * down.length < group.length) continue;
     throw new Error(
-      `the cluster has no quorum, because ${isDownText(down)}; start one of them first`,
+      `the cluster has no quorum, because ${isDownText(down)}; start one of them first. If they ` +
+        'are lost for good, see "godwit cluster recover"',
     );
   }
 }

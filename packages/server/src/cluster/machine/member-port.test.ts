@@ -40,7 +40,12 @@ async function firstMachine(t: TestContext) {
   const list = new MemberList(members, new MemoryLogs().connect().shares, clock, async () => {});
   const log = new Log({ level: 'silent', format: 'json' }, process.stdout);
   const parts = { folder, list, own: members.machines[0], clock, log, configFile: undefined };
-  const calls = memberCalls({ ...parts, logs: { servers: [] }, progress: async () => null });
+  const calls = memberCalls({
+    ...parts,
+    logs: { servers: [] },
+    progress: async () => null,
+    status: () => null,
+  });
   const port = await openMemberPort(token.address, folder.pem, calls);
   t.after(() => port.close());
   return { folder, cluster, token, list };
@@ -58,7 +63,7 @@ test('a token pins the authority, admits a machine, and opens nothing else', { s
   await rejects(callMember(address, { ca }, 'settings', other.token), /does not know this token/);
   const bad = { name: 'B!', link: 'b:1', server: 'b', secret: token.secret };
   await rejects(callMember(address, { ca }, 'join', bad), /invalid name/);
-  const enrol = async (folder: MachineFolder, node: string, port: number): Promise<void> =>
+  const enrol = async (folder: MachineFolder, node: string, port: number): Promise<unknown> =>
     (await prepareJoin(folder, settingsOf(node, port), token, { ca, replaces: undefined }))();
   const [second, third] = [newFolder(t), newFolder(t)];
   await enrol(second, 'b', 2_000);
@@ -84,6 +89,13 @@ test('a certificate is renewed after 30 of its 90 days, and when it has expired'
   const { cert, ca } = folder.pem;
   ok(new X509Certificate(cert).verify(new X509Certificate(ca).publicKey));
   equal(new X509Certificate(cert).subjectAltName, 'DNS:a, IP Address:127.0.0.1');
+});
+
+test('certificates that were issued under a clock that was ahead are valid', { skip }, async t => {
+  const { folder } = await firstMachine(t);
+  for (const pem of [folder.pem.ca, folder.pem.cert]) {
+    equal(new X509Certificate(pem).validFromDate.getUTCFullYear(), 2000);
+  }
 });
 
 test('changes that race all count, and log servers that lost the list get it back', async () => {

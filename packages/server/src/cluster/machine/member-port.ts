@@ -6,6 +6,7 @@ import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { createServer, request } from 'node:https';
 import type { TLSSocket } from 'node:tls';
+import type { ClusterStatus } from '@godwit/admin';
 import { z } from 'zod';
 import { type Address, parseAddress } from '../../config/cluster-config.ts';
 import { portMax } from '../../config/config.ts';
@@ -29,6 +30,9 @@ export interface MemberCalls {
   join(request: JoinRequest): Promise<{ members: Members; authority: Authority }>;
   members(request: object): Promise<Members>;
   progress(request: object): Promise<{ members: Members; progress: string | null }>;
+  /** Whether the machine's folder has this file, which tells it from a clone. */
+  sees(request: { name: string }): Promise<{ isSeen: boolean }>;
+  status(request: object): Promise<{ status: ClusterStatus | null }>;
   token(request: { uses: number; lifetimeMs: number }): Promise<{ token: string }>;
   remove(request: { name: string }): Promise<Members>;
 }
@@ -47,6 +51,8 @@ const requests: Readonly<Record<keyof MemberCalls, z.ZodType>> = {
   join: z.object({ secret, name, link, server: name, replaces: z.string().optional() }),
   members: z.object({}),
   progress: z.object({}),
+  sees: z.object({ name }),
+  status: z.object({}),
   token: z.object({ uses: z.int().min(1), lifetimeMs: z.int().min(1).max(1e11) }),
   remove: z.object({ name: z.string() }),
 };

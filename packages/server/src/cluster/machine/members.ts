@@ -17,6 +17,8 @@ export interface Member {
   readonly state: 'joining' | 'member' | 'leaving';
   /** The identifier by which NATS knows the log server, even when it has forgotten the name. */
   readonly peer?: string | undefined;
+  /** While it is joining: the `hash` of the token that admitted it. */
+  readonly token?: string | undefined;
 }
 
 export interface IssuedToken {
@@ -59,6 +61,13 @@ export function layoutOf({ machines, holders }: Members): ServerLayout {
     name: server,
   }));
   return { servers, holders };
+}
+
+/** Finds the machine that has this log server, also after its removal. */
+export function ownMember({ machines, removed }: Members, server: string): Member {
+  // The list keeps only the last removed machines.
+  const forgotten = { name: server, link: '0.0.0.0:1', server, state: 'leaving' } as const;
+  return [...machines, ...removed].find(one => one.server === server) ?? forgotten;
 }
 
 /** The machines that are not leaving. */

@@ -1,7 +1,7 @@
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClusterStatus } from '@godwit/admin';
-import type { PlacedLog } from '@godwit/cluster-nats';
+import { type PlacedLog, peerOf } from '@godwit/cluster-nats';
 import { retire, without } from './member-changes.ts';
 import type { Member, Members } from './members.ts';
 import { ReplicaBalancer } from './replica-balancer.ts';
@@ -34,6 +34,7 @@ function site(names: string) {
       void Object.assign(logs[Number(home)], { isChanging: true }),
     voters: async () => Array.from(voters, name => ({ name, current: true })),
     removeVoter: async ({ name }: { name: string }) => void voters.delete(name),
+    lowerQuorum: async (_: number) => {},
   };
   const status = () =>
     ({
@@ -54,7 +55,7 @@ function site(names: string) {
       Object.assign(log, { isChanging: false, servers: list.current.holders[log.home] });
     }
   };
-  return { list, logs, voters, states, balancer, endMoves };
+  return { list, logs, voters, states, care, balancer, endMoves };
 }
 
 test('leaving machines keep their votes until their logs have moved, and go one by one', async () => {
@@ -100,5 +101,42 @@ test('no log moves while one of its servers is damaged or down', async () => {
       logs.some(({ isChanging }) => isChanging),
       state === 'up',
     );
+  }
+});
+
+test('a vote without a machine is named and removed, also when NATS has forgotten its name', async () => {
+  // nats-server's own tests state this pair.
+  equal(peerOf('nats-0'), 'S1Nunr6R');
+  for (const wasListed of [true, false]) {
+    const { list, voters, care, balancer } = site('abc');
+    if (wasListed) list.current = { ...list.current, removed: [machineOf('x', 'joining')] };
+    voters.add('unknown');
+    care.voters = async () =>
+      Array.from(voters, name => ({
+        name,
+        current: true,
+        peer: peerOf(name === 'unknown' ? 'x' : name),
+      }));
+    await balancer.tend();
+    deepEqual(balancer.strayVotes, [wasListed ? 'x' : peerOf('x')]);
+    await balancer.tend();
+    deepEqual([[...voters], balancer.strayVotes], [['a', 'b', 'c'], []]);
+  }
+});
+
+test('the quorum is lowered only if all members are up and removed machines may block it', async () => {
+  for (const [removed, down, expected] of [
+    ['xy', '', [2]],
+    ['', '', []],
+    ['xy', 'c', []],
+  ] as const) {
+    const { list, states, care, balancer } = site('abc');
+    const lowered: number[] = [];
+    list.current = { ...list.current, removed: [...removed].map(name => machineOf(name)) };
+    states.set(down, 'down');
+    care.voters = () => Promise.reject(new Error('no leader'));
+    care.lowerQuorum = async count => void lowered.push(count);
+    for (let step = 0; step < 6; step += 1) await rejects(balancer.tend(), /no leader/);
+    deepEqual(lowered, expected);
   }
 });

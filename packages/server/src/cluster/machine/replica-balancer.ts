@@ -5,7 +5,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { ClusterStatus } from '@godwit/admin';
-import { type PlacedLog, type ServerCare, spreadReplicas } from '@godwit/cluster-nats';
+import { type PlacedLog, peerOf, type ServerCare, spreadReplicas } from '@godwit/cluster-nats';
 import type { Log } from '../../log/log.ts';
 import { withMachine, without } from './member-changes.ts';
 import type { MemberList } from './member-list.ts';
@@ -14,12 +14,14 @@ import { spreadLogs } from './spread-logs.ts';
 
 /** Upper bound on the logs that are copied at a time. */
 const movesMax = 8;
+/** The log servers count as stuck when they have named no leader this many times in a row. */
+const leaderlessMax = 6;
 
 type Voter = Awaited<ReturnType<ServerCare['voters']>>[number];
 
 export interface ReplicaBalancerParts {
   readonly list: Pick<MemberList, 'current' | 'change'>;
-  readonly care: Pick<ServerCare, 'logs' | 'move' | 'voters' | 'removeVoter'>;
+  readonly care: Pick<ServerCare, 'logs' | 'move' | 'voters' | 'removeVoter' | 'lowerQuorum'>;
   readonly log: Pick<Log, 'info'>;
   status(): Pick<ClusterStatus, 'nodes' | 'servers' | 'homes' | 'sharesToMove' | 'problems'>;
   /** The number of homes that the cluster should have; null: the number that it has. */
@@ -27,7 +29,10 @@ export interface ReplicaBalancerParts {
 }
 
 export class ReplicaBalancer {
+  /** The names of the log servers that had a vote but no machine at the last step. */
+  strayVotes: readonly string[] = [];
   readonly #parts: ReplicaBalancerParts;
+  #leaderless = 0;
 
   constructor(parts: ReplicaBalancerParts) {
     this.#parts = parts;
@@ -63,8 +68,9 @@ export class ReplicaBalancer {
   async tend(): Promise<boolean> {
     const { list, care } = this.#parts;
     const { version } = list.current;
-    const voters = await care.voters();
+    const voters = await this.#voters();
     await this.#admit(voters);
+    await this.#noteStrays(voters);
     // With fewer members, no log could be created or get its third replica back.
     if (serversOf(list.current).length < spreadReplicas) return true;
     const gone = list.current.removed.map(one => voterOf(one, voters)).find(Boolean);
@@ -97,6 +103,53 @@ export class ReplicaBalancer {
     return spreadLogs(members.holders, this.#homes, servers);
   }
 
+  /**
+   * The votes of removed machines can leave the log servers without a majority, and then nobody can
+   * take those votes away. If all members are up, they are allowed to decide among themselves.
+   */
+  async #voters(): Promise<readonly Voter[]> {
+    const { list, care, log } = this.#parts;
+    try {
+      const voters = await care.voters();
+      this.#leaderless = 0;
+      return voters;
+    } catch (error) {
+      const { servers } = this.#parts.status();
+      const members = list.current.machines.filter(({ state }) => state !== 'joining');
+      const areUp = members.every(({ server }) =>
+        servers.some(({ name, state }) => name === server && state !== 'down'),
+      );
+      const isStuck = areUp && members.length > 1 && list.current.removed.length > 0;
+      this.#leaderless = isStuck ? this.#leaderless + 1 : 0;
+      if (this.#leaderless < leaderlessMax) throw error;
+      this.#leaderless = 0;
+      log.info('letting the log servers elect a leader without the removed machines');
+      await care.lowerQuorum(Math.floor(members.length / 2) + 1);
+      throw error;
+    }
+  }
+
+  /** Finds the votes without a machine, and adds those that the list has never had to `removed`. */
+  async #noteStrays(voters: readonly Voter[]): Promise<void> {
+    const { list } = this.#parts;
+    const strays = (machines: readonly Member[]): Voter[] =>
+      voters.filter(voter => machines.every(one => voterOf(one, voters) !== voter));
+    const { machines, removed } = list.current;
+    this.strayVotes = strays(machines).map(
+      voter =>
+        removed.find(one => voterOf(one, voters) === voter)?.server ?? voter.peer ?? voter.name,
+    );
+    if (strays([...machines, ...removed]).length === 0) return;
+    // The append proves that the list is the newest, so the vote is not that of a new machine.
+    await list.change(members => {
+      const [stray] = strays([...members.machines, ...members.removed]);
+      if (stray === undefined || !members.machines.every(one => voterOf(one, voters)))
+        return members;
+      const { name, peer } = stray;
+      return without(members, { name, link: '', server: name, state: 'leaving', peer });
+    });
+  }
+
   /** Makes members of the joining machines whose log server votes and whose node has started. */
   async #admit(voters: readonly Voter[]): Promise<void> {
     const { list, log } = this.#parts;
@@ -107,7 +160,7 @@ export class ReplicaBalancer {
       if (machine.state !== 'joining' || !voter?.current || !hasNode) continue;
       await list.change(members => {
         const isJoining = members.machines.some(one => isDeepStrictEqual(one, machine));
-        const member = { ...machine, state: 'member', peer: voter.peer } as const;
+        const member = { ...machine, state: 'member', peer: voter.peer, token: undefined } as const;
         return isJoining ? withMachine(members, member) : members;
       });
       log.info('a machine has joined', { node: machine.name });
@@ -169,6 +222,10 @@ function serversOf({ machines }: Members): string[] {
   return machines.filter(({ state }) => state === 'member').map(({ server }) => server);
 }
 
-function voterOf({ server, peer }: Member, voters: readonly Voter[]): Voter | undefined {
-  return voters.find(one => one.name === server || (peer !== undefined && one.peer === peer));
+/** After a restart, NATS knows a server that it has not met again only by its identifier. */
+function voterOf(
+  { server, peer = peerOf(server) }: Member,
+  voters: readonly Voter[],
+): Voter | undefined {
+  return voters.find(one => one.name === server || one.peer === peer);
 }

@@ -5,6 +5,7 @@ import { expandHome } from '@godwit/runtime/home-path';
 import { decodeText } from '@godwit/runtime/text-file';
 import { parse, stringify } from 'smol-toml';
 import { isPath } from '../../config/home-paths.ts';
+import type { Authority } from './machine-folder.ts';
 
 type Table = Record<string, unknown>;
 
@@ -25,6 +26,8 @@ export interface SharedSettings {
   readonly places: Readonly<Record<string, string>>;
   /** The contents of the files in base64, by their place relative to the configuration. */
   readonly files: Readonly<Record<string, string>>;
+  /** With this authority the joining machine issues its own certificate for clients. */
+  readonly clientAuthority?: Authority | undefined;
 }
 
 /** Adds the keys that a text lacks, by table. The user's comments and order stay where they can. */

@@ -4,6 +4,7 @@ import type { Clock } from '@godwit/runtime';
 import type { ClusterLogs, HomeLogs } from '@godwit/storage-local/replicated';
 import type { ClusterConfig } from '../../config/cluster-config.ts';
 import type { Log } from '../../log/log.ts';
+import type { NodeAlarms, Problem } from './node-alarms.ts';
 
 /** The node must not take part in the cluster until an operator has fixed the cause. */
 export class ClusterRefusal extends Error {
@@ -22,32 +23,6 @@ export class NodeCounters {
   clusterStreamsEvicted = 0;
 }
 
-/** A node's current problems by source. Each is logged when it begins and when it ends. */
-export class NodeAlarms {
-  readonly #log: Log;
-  readonly #label: string;
-  readonly #bySource = new Map<string, string>();
-
-  /** @param label put before each message */
-  constructor(log: Log, label = '') {
-    this.#label = label;
-    this.#log = log;
-  }
-
-  get all(): readonly string[] {
-    return [...this.#bySource.values()];
-  }
-
-  /** @param message null ends the alarm */
-  set(source: string, message: string | null): void {
-    const before = this.#bySource.get(source);
-    if (message === null) this.#bySource.delete(source);
-    else this.#bySource.set(source, this.#label + message);
-    if (before === undefined && message !== null) this.#log.warn(this.#label + message);
-    if (before !== undefined && message === null) this.#log.info('alarm ended', { alarm: before });
-  }
-}
-
 /** What a node needs to know of a cluster that runs its own log servers. */
 export interface Machines {
   /** The node's `[cluster]`, completed with its certificates and the port of its log server. */
@@ -58,6 +33,8 @@ export interface Machines {
   readonly names: readonly string[];
   /** The nodes that are leaving, and must not be counted on. */
   readonly leaving: readonly string[];
+  /** The closed ports and the votes without a machine that this machine knows of. */
+  readonly problems: readonly Problem[];
   /** The number of homes that the cluster should have; null: leave it as it is. */
   readonly wantedHomes: number | null;
   /** Stores that an operator has set the number of homes. */

@@ -1,5 +1,6 @@
 /** The reports that all nodes send each second, and what they say about the clocks. */
 import { randomUUID } from 'node:crypto';
+import type { Alarm } from '@godwit/admin';
 import type { Clock } from '@godwit/runtime';
 import type { Memory, ReplicaHealth } from '@godwit/storage-local/replicated';
 import { z } from 'zod';
@@ -74,6 +75,10 @@ export interface NodeReport {
   readonly leaders: readonly string[];
   readonly behind: readonly string[];
   readonly alarms: readonly string[];
+  /** The next step for each of `alarms`. Older versions do not report them. */
+  readonly nextSteps?: readonly string[] | undefined;
+  /** From the node of the first home: the alarms of all homes, without the cluster's problems. */
+  readonly homeAlarms?: readonly Alarm[] | undefined;
   readonly failedHandshakes?: readonly FailedHandshake[] | undefined;
   /** A digest for each setting that should be the same on all nodes. */
   readonly settings: Readonly<Record<string, string>>;
@@ -126,6 +131,19 @@ const reportSchema: z.ZodType<NodeReport> = z.object({
   leaders: z.array(z.string()),
   behind: z.array(z.string()),
   alarms: z.array(z.string()),
+  nextSteps: z.array(z.string()).optional(),
+  homeAlarms: z
+    .array(
+      z.object({
+        name: z.string(),
+        severity: z.enum(['warning', 'critical']),
+        message: z.string(),
+        nextStep: z.string().optional(),
+        since: z.string().optional(),
+        home: z.number().optional(),
+      }),
+    )
+    .optional(),
   failedHandshakes: z
     .array(z.object({ number: z.number(), address: z.string(), detail: z.string() }))
     .optional(),

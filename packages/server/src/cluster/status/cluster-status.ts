@@ -1,18 +1,20 @@
 /** Turns the nodes' reports into the status of the cluster: roles, lag, problems and risks. */
-import type { ClusterNodeStatus, ClusterStatus, LogServerStatus } from '@godwit/admin';
+import type { Alarm, ClusterNodeStatus, ClusterStatus, LogServerStatus } from '@godwit/admin';
 import type { HomeRecord, ServerState } from '@godwit/storage-local/replicated';
 import { type ClusterConfig, parseAddress } from '../../config/cluster-config.ts';
 import { isLoopback } from '../../loopback.ts';
+import type { Problem } from '../membership/node-alarms.ts';
 import { memoryLack } from '../membership/node-memory.ts';
 import type { NodeReport } from '../membership/peers.ts';
 import { type HomesFacts, homesStatus } from './homes-status.ts';
+import { problem } from './next-steps.ts';
 import { type HomeLogsFacts, type ReplicaStatus, replicaStatus } from './replica-status.ts';
 
 export interface StatusFacts extends HomesFacts {
   readonly cluster: Pick<ClusterConfig, 'name' | 'node' | 'trustServers'>;
   readonly record: HomeRecord | undefined;
   readonly hasQuorum: boolean;
-  /** The nodes that are leaving the cluster. */
+  /** The nodes that are leaving the cluster. Absent if the log servers are those of `cluster.servers`. */
   readonly leaving?: readonly string[] | undefined;
   /** Of the nodes that are up, this one included. A later report replaces one of the same name. */
   readonly reports: readonly NodeReport[];
@@ -42,25 +44,29 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     reports.filter(one => several !== null || one === home),
     replicas,
   );
-  const problems = [
+  const found = [
     ...(several?.problems ?? singleHomeProblems(reports, home, heirs, lackOf)),
-    ...replicas.problems,
-    ...nodes.map(({ name, role }) => role === 'down' && `node ${name} is down`),
+    ...replicas.problems.map(message => problem(message, 'replicas')),
+    ...nodes.map(({ name, role }) => role === 'down' && nodeDown(name, facts)),
     ...reports.map(
-      ({ node, isServing }) => home !== undefined && !isServing && `node ${node} serves no clients`,
+      ({ node, isServing }) =>
+        home !== undefined && !isServing && problem(`node ${node} serves no clients`, 'node'),
     ),
-    ...servers.map(
-      ({ url, state }) =>
-        state !== 'up' && state !== 'damaged' && `the log server ${url} is ${state}`,
+    ...servers.flatMap(server => serverProblems(server, cluster)),
+    ...reports.flatMap(({ node, alarms, nextSteps }) =>
+      alarms.map((alarm, at) => ({
+        ...problem(`node ${node}: ${alarm}`, 'node'),
+        ...(nextSteps && { nextStep: nextSteps[at] }),
+      })),
     ),
-    ...servers.map(({ url, state, roomBytes }) => {
-      const isUnchecked = state !== 'down' && roomBytes === null && !cluster.trustServers;
-      return isUnchecked && `no node checks the settings and the free space of ${url}`;
-    }),
-    ...reports.flatMap(({ node, alarms }) => alarms.map(alarm => `node ${node}: ${alarm}`)),
     ...reports.flatMap(report => differences(report, home ?? reports[0])),
     (record === undefined || record.phase === 'adopting') && copyTimes(reports),
-  ].filter(problem => problem !== false);
+  ].filter(one => one !== false);
+  const severity = hasQuorum ? 'warning' : 'critical';
+  const alarms = [
+    ...found.map((one): Alarm => ({ name: 'cluster', severity, ...one })),
+    ...(home?.homeAlarms ?? []),
+  ];
   const { name, node } = cluster;
   const status = {
     name,
@@ -69,10 +75,34 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     hasQuorum,
     nodes,
     servers,
-    problems,
+    problems: found.map(({ message }) => message),
+    alarms,
     notes: [...notesOf(reports), ...(facts.leaving ?? []).map(one => `node ${one} is leaving`)],
   };
   return several ? { ...status, homes: several.homes, sharesToMove: several.sharesToMove } : status;
+}
+
+function nodeDown(name: string, { leaving, hasQuorum }: StatusFacts): Problem {
+  const replace = `run "godwit cluster join TOKEN --replace ${name}" on a new machine, or "godwit cluster remove ${name}" if three others stay`;
+  const ofMachine = hasQuorum
+    ? `if it is lost, ${replace}`
+    : 'if most machines are lost for good, see "godwit cluster recover"';
+  const ifLost =
+    leaving === undefined
+      ? `if it is gone for good, run "godwit cluster forget ${name}"`
+      : ofMachine;
+  return { message: `node ${name} is down`, nextStep: `start it; ${ifLost}` };
+}
+
+function serverProblems(
+  { url, state, roomBytes }: LogServerStatus,
+  { trustServers }: StatusFacts['cluster'],
+): (Problem | false)[] {
+  const isUnchecked = state !== 'down' && roomBytes === null && !trustServers;
+  return [
+    state !== 'up' && state !== 'damaged' && problem(`the log server ${url} is ${state}`, state),
+    isUnchecked && problem(`no node checks the settings and the free space of ${url}`, 'unchecked'),
+  ];
 }
 
 function singleHomeProblems(
@@ -80,17 +110,24 @@ function singleHomeProblems(
   home: NodeReport | undefined,
   heirs: readonly string[],
   lackOf: (report: NodeReport) => string | null,
-): (string | false)[] {
+): (Problem | false)[] {
   return [
-    home === undefined && 'there is no home (active node), so no client is served',
-    home !== undefined && heirs.length === 0 && `no node could take over from ${home.node}`,
+    home === undefined && problem('there is no home (active node), so no client is served', 'home'),
+    home !== undefined &&
+      heirs.length === 0 &&
+      problem(`no node could take over from ${home.node}`, 'standby'),
     ...reports.map(
       ({ node, role, canTakeOver }) =>
-        role === 'door' && !canTakeOver && `node ${node} has no up-to-date copy of the data yet`,
+        role === 'door' &&
+        !canTakeOver &&
+        problem(`node ${node} has no up-to-date copy of the data yet`, 'copy'),
     ),
     ...reports.map(report => {
       const lack = report.role === 'door' ? lackOf(report) : null;
-      return lack !== null && `node ${report.node} has too little memory to take over: ${lack}`;
+      return (
+        lack !== null &&
+        problem(`node ${report.node} has too little memory to take over: ${lack}`, 'memory')
+      );
     }),
   ];
 }
@@ -170,20 +207,26 @@ function serverStatuses(
   });
 }
 
-function differences(report: NodeReport, reference: NodeReport): string[] {
+function differences(report: NodeReport, reference: NodeReport): Problem[] {
   const where = `differs between nodes ${reference.node} and ${report.node}`;
   const settings = Object.keys({ ...reference.settings, ...report.settings }).flatMap(key => {
     const [digest, ...path] = (report.settings[key] ?? '').split(' ');
     if (digest === reference.settings[key]?.split(' ')[0]) return [];
-    return [path.length === 0 ? `${key} ${where}` : `the file ${path.join(' ')} (${key}) ${where}`];
+    const what = path.length === 0 ? key : `the file ${path.join(' ')} (${key})`;
+    return problem(`${what} ${where}`, 'settings');
   });
-  return report.version === reference.version ? settings : [`the version ${where}`, ...settings];
+  return report.version === reference.version
+    ? settings
+    : [problem(`the version ${where}`, 'version'), ...settings];
 }
 
 /** A standby writes after the home, so the latest time does not show the most complete copy. */
-function copyTimes(reports: readonly NodeReport[]): string | false {
+function copyTimes(reports: readonly NodeReport[]): Problem | false {
   const times = reports.flatMap(({ node, copyUpdatedAtMs: ms }) =>
     ms === null ? [] : `${node} at ${new Date(ms).toISOString()}`,
   );
-  return times.length > 0 && `the copies of the data were last written on ${times.join(', on ')}`;
+  return (
+    times.length > 0 &&
+    problem(`the copies of the data were last written on ${times.join(', on ')}`, 'data')
+  );
 }

@@ -2,8 +2,10 @@
 import type { ClusterHomeStatus, ClusterNodeStatus } from '@godwit/admin';
 import { plannedMoves, type ShareMap, sharesOf } from '@godwit/broker';
 import type { HomeRecord, Memory } from '@godwit/storage-local/replicated';
+import type { Problem } from '../membership/node-alarms.ts';
 import { memoryLack } from '../membership/node-memory.ts';
 import type { HomeReport, NodeReport } from '../membership/peers.ts';
+import { problem } from './next-steps.ts';
 
 export interface HomesFacts {
   readonly map: ShareMap;
@@ -18,7 +20,7 @@ interface HomesStatus {
   readonly sharesToMove: number;
   /** For each node that is up, by name. */
   readonly nodes: ReadonlyMap<string, Pick<ClusterNodeStatus, 'lagRecords' | 'ifItDies'>>;
-  readonly problems: readonly string[];
+  readonly problems: readonly Problem[];
 }
 
 /** Returns null for a cluster with one home. */
@@ -28,7 +30,7 @@ export function homesStatus(facts: HomesFacts, reports: readonly NodeReport[]): 
   const byKey = Map.groupBy(reports.flatMap(homesOf), ({ key }) => key);
   const records = facts.homes.map(({ record }) => record);
   const lags = new Map<string, number>();
-  const problems: string[] = [];
+  const problems: Problem[] = [];
   const homes = facts.homes.map(({ name, key, record }): ClusterHomeStatus => {
     const all = byKey.get(key) ?? [];
     const holder = all.find(({ node, state }) => state === 'running' && node === record?.node);
@@ -38,16 +40,20 @@ export function homesStatus(facts: HomesFacts, reports: readonly NodeReport[]): 
       .map(({ node }) => node);
     const isServing = record?.phase === 'serving';
     const state = holder === undefined ? 'down' : isServing ? 'serving' : 'recovering';
-    if (state !== 'serving') problems.push(`home ${name} is ${state}, so its clients wait`);
-    else if (standbys.length === 0) problems.push(`no node could take over home ${name}`);
+    if (state !== 'serving')
+      problems.push(problem(`home ${name} is ${state}, so its clients wait`, 'home'));
+    else if (standbys.length === 0)
+      problems.push(problem(`no node could take over home ${name}`, 'standby'));
     for (const copy of all.filter(one => one !== holder)) {
       const { node, position } = copy;
       lags.set(node, (lags.get(node) ?? 0) + Math.max(0, (holder?.position ?? 0) - position));
       const lack = lackOf(copy);
       if (lack !== null)
-        problems.push(`node ${node} has too little memory for home ${name}: ${lack}`);
+        problems.push(
+          problem(`node ${node} has too little memory for home ${name}: ${lack}`, 'memory'),
+        );
       if (copy.state === 'ready') continue;
-      problems.push(`node ${node} has no up-to-date copy of home ${name} yet`);
+      problems.push(problem(`node ${node} has no up-to-date copy of home ${name} yet`, 'copy'));
     }
     const isLeaving = map.leaving.includes(name);
     const shares = sharesOf(map, name).length;

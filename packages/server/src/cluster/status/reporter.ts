@@ -1,6 +1,6 @@
 /** Checks this node and its log servers, tells the other nodes, and knows the cluster's status. */
 
-import type { ClusterStatus } from '@godwit/admin';
+import { type Alarm, AlarmTimes, type ClusterStatus } from '@godwit/admin';
 import { sleep } from '@godwit/runtime';
 import { NEWEST_FORMAT } from '@godwit/storage-local';
 import { isLoopback } from '../../loopback.ts';
@@ -9,18 +9,24 @@ import { clockFault } from '../failover/join-cluster.ts';
 import type { NodeHomes } from '../failover/node-homes.ts';
 import type { NodeParts } from '../failover/node-parts.ts';
 import { checkServers } from '../membership/check-servers.ts';
+import type { AlarmSource } from '../membership/node-alarms.ts';
 import type { NodeReport } from '../membership/peers.ts';
 import { clusterStatus } from './cluster-status.ts';
 import { settingsDigest } from './settings-digest.ts';
 
 const reportMs = 1_000;
 const settingsMs = 5_000;
+/** A report goes to all nodes each second, so it carries only this many alarms of the homes. */
+const homeAlarmsMax = 50;
+const messageLengthMax = 1_000;
 const expiryAlarmMs = 14 * 24 * 3600 * 1000;
 
 export class Reporter {
   readonly #parts: NodeParts;
   readonly #homes: NodeHomes;
   readonly #version = version();
+  readonly #times = new AlarmTimes();
+  #homeAlarms: readonly Alarm[] = [];
   #rooms: NodeReport['rooms'] = {};
   #settings: NodeReport['settings'] = {};
 
@@ -48,7 +54,7 @@ export class Reporter {
   status(): ClusterStatus {
     const { cluster, peers, logs } = this.#parts;
     const { watch } = this.#homes.first.parts;
-    return clusterStatus({
+    const status = clusterStatus({
       cluster,
       record: watch.seen?.record,
       hasQuorum: watch.hasQuorum,
@@ -62,6 +68,7 @@ export class Reporter {
         record: parts.watch.seen?.record,
       })),
     });
+    return { ...status, alarms: this.#times.stamp(status.alarms!, peers.wallMs()) };
   }
 
   stats(): Readonly<Record<string, number>> {
@@ -96,18 +103,33 @@ export class Reporter {
     peers.compareClocks();
     alarms.set('clock', clockFault(peers.clockLeads()));
     const { certificates } = linkPort;
-    this.#warnOfExpiry(`the certificate ${cluster.cert}`, certificates?.expiresAtMs);
-    this.#warnOfExpiry(`the authority of ${cluster.cert}`, certificates?.authorityExpiresAtMs);
+    this.#warnOfExpiry(
+      'certificateExpiry',
+      `the certificate ${cluster.cert}`,
+      certificates?.expiresAtMs,
+    );
+    this.#warnOfExpiry(
+      'authorityExpiry',
+      `the authority of ${cluster.cert}`,
+      certificates?.authorityExpiresAtMs,
+    );
+    this.#homeAlarms = (this.#homes.first.failover.term?.alarms ?? [])
+      .filter(({ name }) => name !== 'cluster')
+      .sort((a, b) => a.severity.localeCompare(b.severity))
+      .slice(0, homeAlarmsMax)
+      .map(alarm => ({ ...alarm, message: alarm.message.slice(0, messageLengthMax) }));
+    // Looking at the problems each second gives them their times, also while nobody asks.
+    this.status();
     const report = this.#report();
     logs.announce(JSON.stringify(report));
     const refusals = this.#homes.first.failover.term?.server?.broker.refusals;
     this.#parts.door.failedHandshakes.collect([...peers.reports, report], refusals);
   }
 
-  #warnOfExpiry(subject: string, atMs: number | undefined): void {
+  #warnOfExpiry(source: AlarmSource, subject: string, atMs: number | undefined): void {
     const { alarms, peers } = this.#parts;
     const isNear = atMs !== undefined && atMs - peers.wallMs() < expiryAlarmMs;
-    alarms.set(subject, isNear ? `${subject} expires at ${new Date(atMs).toISOString()}` : null);
+    alarms.set(source, isNear ? `${subject} expires at ${new Date(atMs).toISOString()}` : null);
   }
 
   async #checkServers(): Promise<void> {
@@ -125,6 +147,14 @@ export class Reporter {
     const { role, terms, holdings, first, all } = this.#homes;
     const { folder } = first.parts;
     const copies = holdings.homes.filter(({ state }) => state !== 'running');
+    const problems = [
+      ...alarms.all,
+      ...all.flatMap(({ parts }) => parts.alarms.all),
+      ...(this.#parts.machines?.problems ?? []),
+      ...door.front.faults
+        .values()
+        .map(message => ({ message, nextStep: 'correct the file, and reload' })),
+    ];
     return {
       node: cluster.node,
       instance: peers.instance,
@@ -145,11 +175,9 @@ export class Reporter {
       rooms: this.#rooms,
       leaders: [...new Set(terms.flatMap(term => term.replicas.leaders))],
       behind: [...new Set(terms.flatMap(term => term.replicas.behind))],
-      alarms: [
-        ...alarms.all,
-        ...all.flatMap(({ parts }) => parts.alarms.all),
-        ...door.front.faults.values(),
-      ],
+      alarms: problems.map(({ message }) => message),
+      nextSteps: problems.map(({ nextStep }) => nextStep),
+      homeAlarms: this.#homeAlarms,
       failedHandshakes: door.failedHandshakes.latest,
       settings: this.#settings,
     };

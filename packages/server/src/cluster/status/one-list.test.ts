@@ -1,0 +1,30 @@
+import { deepEqual, match, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { TestCluster } from '../../testing/test-cluster.ts';
+
+test('every node lists the problems of the cluster and the alarms of its homes, as the API does', async () => {
+  await using cluster = await TestCluster.start();
+  const [door, dead] = cluster.doors;
+  const listAt = (name: string) => cluster.node(name).status().alarms!;
+  await cluster.api('PATCH', '/limits', { queueMessagesMax: 1 });
+  (await cluster.connect(door, 'reader', { isStored: true, filter: 'news' })).destroy();
+  const writer = await cluster.connect(door, 'writer');
+  for (let count = 0; count < 5; count += 1) writer.publish('news', 'text');
+  const find = (name: string, text: RegExp) => listAt(name).find(one => text.test(one.message));
+  const [isFull, isDown] = [/queue.*in the last minute/i, new RegExp(`^node ${dead} is down`)];
+  await cluster.until(() => find(door, isFull));
+  ok(
+    !cluster
+      .node(door)
+      .status()
+      .problems.some(one => isFull.test(one)),
+  );
+  await cluster.kill(dead);
+  await cluster.until(() => find(door, isDown) && find(cluster.home, isDown));
+  const [down, full] = [find(door, isDown)!, find(door, isFull)!];
+  match(down.nextStep!, new RegExp(`godwit cluster forget ${dead}`));
+  ok(full.nextStep && full.since! < down.since!);
+  await cluster.pass(3_000);
+  deepEqual([find(door, isDown), find(door, isFull)], [down, full]);
+  deepEqual((await cluster.api('GET', '/alarms')).items, listAt(cluster.home));
+});
