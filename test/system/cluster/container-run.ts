@@ -2,9 +2,16 @@
  * Runs the commands of a chart's pods or a Compose file's services on a test site, with their
  * variables and files. Folders stand in for volumes. A program for `runIsolated`.
  */
-import { equal, match } from 'node:assert/strict';
+import { doesNotMatch, equal, match } from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { appendFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { connectAsync } from 'mqtt';
 import { launcher, type Machine, Service } from './machine.ts';
@@ -128,6 +135,15 @@ async function recreate(machines: readonly Machine[]): Promise<void> {
   equal(JSON.parse(status).nodes.length, 3);
 }
 
+/** The first container comes back with an empty volume. It must join, and found no second cluster. */
+async function emptyFirstVolume(): Promise<void> {
+  await a.node.stop('SIGTERM');
+  rmSync(localize(a, '/var/lib/godwit'), { recursive: true });
+  await recreate([a]);
+  await until('it has joined again', () => a.node.output.includes('this machine has joined'));
+  doesNotMatch(a.node.output, /is the first machine/);
+}
+
 try {
   const { setup, balancer, serverProbe, access } = deployment;
   writeFiles();
@@ -137,6 +153,7 @@ try {
   await exec('sh', '-c', `echo secret | godwit ctl add-user ada ${access}`);
   // The third machine keeps running, so it has to find the new addresses of the others.
   await recreate([a, b]);
+  if (deployment.machines[0].server === undefined) await emptyFirstVolume();
   const login = { username: 'ada', password: 'secret', reconnectPeriod: 0 };
   await until('the user connects', () =>
     connectAsync(`mqtt://${balancer ? balancerHost : b.host}`, login, false),

@@ -6,13 +6,15 @@ import type { ClusterStatus } from '@godwit/admin';
 import { launcher, Machine, type Service } from './machine.ts';
 import { type Site, until } from './site.ts';
 
-const manual = ['cluster.md', 'cluster-operation.md']
+const manual = ['cluster.md', 'cluster-operation.md', 'cluster-recovery.md']
   .map(page => readFileSync(new URL(`../../../docs/operate/${page}`, import.meta.url), 'utf8'))
   .join('\n');
 
 export class Fleet {
   /** The machines that belong to the cluster. */
   members: Machine[] = [];
+  /** The `godwit.js` that the next commands run. */
+  program: string = launcher;
   readonly #folder: string;
   readonly #all: Machine[] = [];
   #lastNumber = 20;
@@ -35,7 +37,7 @@ export class Fleet {
   /** Starts `godwit` in the machine's folder, under the machine's host name. */
   start(machine: Machine, ...args: string[]): Service {
     const script = 'hostname "$1" && cd "$2" && shift 2 && exec "$@"';
-    const godwit = [process.execPath, '--conditions=godwit-source', launcher, ...args];
+    const godwit = [process.execPath, '--conditions=godwit-source', this.program, ...args];
     const own = ['unshare', '--uts', 'sh', '-c', script, 'sh', machine.name, machine.folder];
     const service = machine.service(...own, ...godwit);
     service.start();

@@ -16,7 +16,7 @@ export function guideBlocks(page: string, language: string): string[] {
 }
 
 function balancerBlocks(language: string): string[] {
-  return guideBlocks('cluster', language).map(block =>
+  return guideBlocks('cluster-balancers', language).map(block =>
     block.replaceAll('10.0.0.254', balancerHost).replaceAll('10.0.0.', '192.0.2.1'),
   );
 }

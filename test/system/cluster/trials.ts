@@ -12,6 +12,7 @@ import { homesTrials } from './trials/homes-trials.ts';
 import { logServerTrials } from './trials/log-server-trials.ts';
 import { machineTrials } from './trials/machine-trials.ts';
 import { maintenanceTrials } from './trials/maintenance-trials.ts';
+import { operatorTrials } from './trials/operator-trials.ts';
 import { presenceTrials } from './trials/presence-trials.ts';
 import { setupTrials } from './trials/setup-trials.ts';
 import { streamTrials } from './trials/stream-trials.ts';
@@ -30,6 +31,7 @@ export const trials: Trials = {
   ...balancerTrials,
   ...maintenanceTrials,
   ...machineTrials,
+  ...operatorTrials,
   ...streamTrials,
 };
 export const trialProgram: string = import.meta.filename;
@@ -40,6 +42,7 @@ if (import.meta.main) {
   const isLong =
     name.endsWith('0-kills') ||
     name.startsWith('six-machines') ||
+    name in operatorTrials ||
     process.env.OUTAGE_SECONDS !== undefined;
   const aborted = new Promise((_, reject) => {
     if (!isLong) systemClock.after(600_000, () => reject(new Error('the trial hangs')));

@@ -1,7 +1,10 @@
 /**
  * Upgrades a cluster from an older version to this one and rolls it back, under load.
  *
- *     npm run trials:upgrade -- REVISION | CHECKOUT
+ *     npm run trials:upgrade -- REVISION | CHECKOUT [trial…]
+ *
+ * `rolling-restart` has log servers of its own. `machines-upgrade` needs a version with
+ * `godwit cluster init`.
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -19,10 +22,13 @@ function installRevision(revision: string): string {
   });
 }
 
-const [source] = process.argv.slice(2);
+const [source, ...names] = process.argv.slice(2);
 if (source === undefined)
   throw new Error('name a git revision, or a checkout after its npm install');
 const isCheckout = existsSync(join(source, 'package.json'));
 process.env.PREVIOUS_CHECKOUT = isCheckout ? resolve(source) : installRevision(source);
-process.exitCode =
-  (await runIsolated(trialProgram, ['rolling-restart'], text => process.stdout.write(text))) ?? 1;
+for (const name of names.length > 0 ? names : ['rolling-restart', 'machines-upgrade']) {
+  const code = await runIsolated(trialProgram, [name], text => process.stdout.write(text));
+  console.log(`${code === 0 ? 'passed' : 'FAILED'}: ${name}`);
+  if (code !== 0) process.exitCode = 1;
+}

@@ -4,16 +4,16 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import { argon2Hash } from '@godwit/auth';
 import { Fleet, printed } from '../fleet.ts';
 import { busiestServer, type ServerWork } from '../log-server-load.ts';
-import { token as adminToken, type Machine } from '../machine.ts';
+import { token as adminToken, launcher, type Machine } from '../machine.ts';
 import { NumberedLoad } from '../numbered-load.ts';
 import { renewCertificate } from '../renewal.ts';
 import { clientOf, type Site, until } from '../site.ts';
 import { type Trials, within } from '../trial.ts';
 
-const login = { username: 'ada', password: 'a password' };
-const joined = /this machine has joined the cluster/;
+export const login = { username: 'ada', password: 'a password' };
+export const joined: RegExp = /this machine has joined the cluster/;
 
-interface Running {
+export interface Running {
   readonly fleet: Fleet;
   readonly load: NumberedLoad;
   /** Adds a machine with the token of `init`, and waits until its logs and shares have moved. */
@@ -100,7 +100,7 @@ async function leave({ fleet }: Running, machine: Machine): Promise<void> {
   fleet.members = fleet.members.filter(one => one !== machine);
 }
 
-async function expectNoLoss({ fleet, load }: Running): Promise<void> {
+export async function expectNoLoss({ fleet, load }: Running): Promise<void> {
   await fleet.healthy();
   await load.flows();
   await load.stop();
@@ -126,9 +126,14 @@ async function restart({ fleet, load }: Running, machine: Machine): Promise<void
   await load.flows();
 }
 
-function trial(run: (running: Running) => Promise<void>): (site: Site) => Promise<void> {
+/** @param program the `godwit.js` that forms the cluster */
+export function trial(
+  run: (running: Running) => Promise<void>,
+  program: string = launcher,
+): (site: Site) => Promise<void> {
   return async site => {
     const fleet = new Fleet(site);
+    fleet.program = program;
     try {
       await run(await form(fleet));
     } catch (error) {

@@ -42,7 +42,7 @@ async function alone(machine: Machine, folder: string, use: () => Promise<void>)
 /** Runs the manual's `openssl` commands: a new authority, and a certificate for each machine. */
 function certifyByManual(...machines: Machine[]): void {
   const manual = readFileSync(
-    new URL('../../../../docs/operate/cluster.md', import.meta.url),
+    new URL('../../../../docs/operate/cluster-own-nats.md', import.meta.url),
     'utf8',
   );
   const [, authority, node] = /^(key=.*\n.*\n)([^`]+)/m.exec(manual)!;
