@@ -13,6 +13,9 @@ import { type Trials, within } from '../trial.ts';
 export const login = { username: 'ada', password: 'a password' };
 export const joined: RegExp = /this machine has joined the cluster/;
 
+/** Version 0.2.0 pauses its flows when a cluster forms, so only this version gets one. */
+const flow = '[[flows]]\nname = "echo"\nfrom = "in"\nto = "out"\n';
+
 export interface Running {
   readonly fleet: Fleet;
   readonly load: NumberedLoad;
@@ -38,7 +41,7 @@ storage.dataDir = "data"
 host = "0.0.0.0"
 port = 9090
 tokens = [{ name = "test", file = "token", scopes = ["metrics", "read", "write"] }]
-`,
+${fleet.program === launcher ? flow : ''}`,
   );
   const broker = fleet.start(first, 'serve', '-c', 'godwit.toml');
   const client = await until('the broker runs', () => clientOf(first, login));
@@ -71,12 +74,22 @@ async function form(fleet: Fleet): Promise<Running> {
   await client.subscribeAsync('from');
   equal(await retained, 'the single broker');
   await client.endAsync();
+  if (fleet.program === launcher) await expectFlow(third);
   const join = async (name: string): Promise<Machine> => {
     const machine = await fleet.add(name);
     await within(60, `${name} joined`, fleet.enrol(machine, command, joined));
     return machine;
   };
   return { fleet, load, join };
+}
+
+async function expectFlow(machine: Machine): Promise<void> {
+  const client = await clientOf(machine, login);
+  const topics: string[] = [];
+  await client.on('message', topic => topics.push(topic)).subscribeAsync('out', { qos: 1 });
+  await client.publishAsync('in', 'through the flow', { qos: 1 });
+  await until('the flow goes on', () => topics.includes('out'));
+  await client.endAsync();
 }
 
 /** Cuts a machine's power, and gives its place to a new machine. */

@@ -158,6 +158,11 @@ export const operatorTrials: Trials = {
       await fleet.enrol(machine, command, machine === third ? joined : /waiting for 1 more/);
     }
     await fleet.healthy();
+    await statusShows(fleet, third, /^1 .*all flows are paused/s);
+    const access = ['--token-file', first.path('token')];
+    match(await fleet.run(first, 'ctl', 'status', ...access), /all flows are paused/);
+    match(await fleet.run(first, 'ctl', 'flows', 'continue', ...access), /^0 /);
+    await statusShows(fleet, third, /^0 /);
     equal(await load.readQueue(), load.sent);
     console.log(`all ${load.sent} acknowledged messages were in the survivor's copies`);
 

@@ -52,8 +52,10 @@ test('a survivor goes on with the homes that it has copies of', { skip }, async 
   const sessionsOf = (copy: string): Promise<string[]> =>
     withEngine(join(folder.dataDir, copy), async engine => {
       await engine.start();
-      const records = await Array.fromAsync(readArchive(engine));
-      return records.flatMap(one => (one.kind === 'session' ? one.clientId : []));
+      const ids: string[] = [];
+      for await (const one of readArchive(engine))
+        if (one.kind === 'session') ids.push(one.clientId);
+      return ids;
     });
   const lost = await sessionsOf('copy-of-home-1');
   rmSync(join(folder.dataDir, 'copy-of-home-1'), { recursive: true });
