@@ -42,4 +42,12 @@ export const failedOnce: readonly FailedOnce[] = [
   { seed: 813, steps: 200, homes: 3 },
   // A home did not start on a full disk, because another home had joined while it was down.
   { seed: 1589, steps: 200, homes: 3 },
+  // After a jump of the calendar, a delayed message that had changed homes was due a year late.
+  { seed: 14, steps: 200, switches: undefined },
+  // A device stayed online for ever, because its share had moved without any stored data.
+  { seed: 105, steps: 200, switches: undefined },
+  // On a full disk, a broker with a stream did not stop.
+  { seed: 114, steps: 200, switches: undefined },
+  // A QoS 0 message from another home overtook one that waited behind a will.
+  { seed: 135, steps: 200, switches: undefined },
 ];

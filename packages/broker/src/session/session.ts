@@ -318,6 +318,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
       if (!this.#wills.hasSpareRoom(message.size)) return Outcome.slowClient;
       const outcome = this.queue.take(message, 0, retain, identifiers, groupFilter);
       this.#wills.extend();
+      this.#wills.topics.add(message.topic);
       return outcome;
     }
     if (outlet.isFull) return Outcome.slowClient;
@@ -344,7 +345,9 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   /** Whether a will of the message's publisher, or on its topic, may still be in the queue. */
   #mustFollowWill({ publisher, topic }: Message): boolean {
     const { queuedWills } = this.context.sessions;
-    return this.#hasQueuedWills() && queuedWills.hasSince(this.#wills!.since, publisher, topic);
+    if (!this.#hasQueuedWills()) return false;
+    const { since, topics } = this.#wills!;
+    return topics.has(topic) || queuedWills.hasSince(since, publisher, topic);
   }
 
   /** Whether QoS 0 is queued now: while offline, and then until it would overtake nothing. */

@@ -35,6 +35,11 @@ export class WillBacklog {
   readonly #queue: SessionQueue;
   /** The queue's `added` after the last message of the backlog. */
   #end = 0;
+  /**
+   * The topics of the QoS 0 messages that wait in the backlog. Later messages on them must wait too,
+   * also those from another home, which name no publisher.
+   */
+  readonly topics: Set<string> = new Set();
 
   constructor(queue: SessionQueue, since: number) {
     this.#queue = queue;

@@ -23,6 +23,7 @@ export function presence(plant: Plant): Feature {
     const client = new PlantClient({ clientId: `visitor${visits}`, isLasting: false });
     const stream = world.dial(client.role.clientId);
     if (stream === null) return;
+    world.trace.add(`${client.role.clientId} comes`);
     client.connect(stream);
     client.send({
       ...{ type: PacketType.publish, topic: `$hello/${visits}`, payload: Buffer.from('here') },

@@ -48,6 +48,8 @@ export interface LifeOptions {
   readonly fault: Fault;
   /** Makes the broker one of several homes. It gets the process's own clock. */
   readonly mesh?: (clock: Clock) => MeshOptions | undefined;
+  /** Called when the data is read and its deadlines run, some time before clients may connect. */
+  readonly onRecovered?: () => void;
   readonly onReady: () => void;
   /** Called when the disk has failed. The broker must have stopped by then. */
   readonly onFailure: () => void;
@@ -199,6 +201,7 @@ export class Life {
         // A home that is not the first waits for the first one's settings, which come over a link.
         onRecovered: async () => {
           this.acceptsPeers = true;
+if (!this.#isOver) this.#options.onRecovered?.();
         },
       },
       standIns: {

@@ -114,11 +114,11 @@ export class Machine {
       random: new SeededRandom(nextSeed()),
       disk: this.disk,
       engine: { limits: engineLimits, syncIntervalMs: this.#options.syncIntervalMs },
-      onReady: () => {
-        this.trace('ready');
+      onRecovered: () => {
         this.#hasData = true;
         model.ready(isHomeOf);
       },
+      onReady: () => this.trace('ready'),
       onFailure: () => this.#failed(life),
       onRefused: error => {
         // A failing disk may keep the broker from starting; a full disk only the first time.

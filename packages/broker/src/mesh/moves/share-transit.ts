@@ -23,7 +23,7 @@ interface Copy {
 
 export interface TransitHandlers {
   publishWill(will: PendingWill): void;
-  /** This home has got more sessions and retained messages. */
+  /** This home has got more shares, with their sessions and retained messages. */
   onGained(): void;
 }
 
@@ -37,6 +37,8 @@ export class ShareTransit {
   readonly #table: PeerTable;
   readonly #handlers: TransitHandlers;
   #current: { readonly move: ShareMove; readonly copy: Copy } | null = null;
+  /** For each share, whether it was this home's in the last map; null until the data is recovered. */
+  #owned: readonly boolean[] | null = null;
 
   constructor(
     table: PeerTable,
@@ -72,8 +74,21 @@ export class ShareTransit {
     this.#current = { move: this.moveOf(move.id), copy };
   }
 
-  /** Keeps or deletes this home's copy if the new map has ended the move. */
   onMap(): void {
+    const before = this.#owned;
+    this.#owned = this.#ownedNow();
+    this.#endMove();
+    // Shares without sessions or retained messages move without a copy, but their clients come too.
+    if (before?.some((was, share) => !was && this.#owned![share])) this.#handlers.onGained();
+  }
+
+  #ownedNow(): boolean[] {
+    const { map, settings } = this.#table;
+    return Array.from(map.owners, owner => map.homes[owner] === settings.self);
+  }
+
+  /** Keeps or deletes this home's copy if the new map has ended the move. */
+  #endMove(): void {
     const { map, settings } = this.#table;
     if (this.#current === null || this.#current.move.id === map.move?.id) return;
     const { move, copy } = this.#current;
@@ -81,10 +96,7 @@ export class ShareTransit {
     const isOurs = map.homes[map.owners[move.shares[0]]] === settings.self;
     if (isOurs) this.#table.records.remove(noteOf(move));
     else this.#discard(copy, [noteOf(move)]);
-    if (isOurs && copy instanceof ShareImport) {
-      copy.activate();
-      this.#handlers.onGained();
-    }
+    if (isOurs && copy instanceof ShareImport) copy.activate();
   }
 
   /**
@@ -95,6 +107,7 @@ export class ShareTransit {
   findLeftovers(): () => void {
     const table = this.#table;
     const { sessions, retained, clock } = table.context;
+    this.#owned = this.#ownedNow();
     const notes = table.records.names(notePrefix);
     const noted = new Set(notes.flatMap(note => note.split('/')[2].split(',').map(Number)));
     const foreign = [...sessions.values()].filter(({ clientId }) => !table.owns(clientId));
