@@ -201,7 +201,7 @@ export class Life {
         // A home that is not the first waits for the first one's settings, which come over a link.
         onRecovered: async () => {
           this.acceptsPeers = true;
-if (!this.#isOver) this.#options.onRecovered?.();
+          if (!this.#isOver) this.#options.onRecovered?.();
         },
       },
       standIns: {
