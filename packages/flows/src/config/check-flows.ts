@@ -144,7 +144,8 @@ function* flowFaults(flow: FlowSettings, settings: FlowsSettings): Generator<Flo
   yield* optionFaults(flow, remoteOf(settings, flow.to));
   for (const key of ['to', 'each', 'when', 'payload', 'key', 'changed'] as const) {
     try {
-      const { shape } = new Rule({ to: '', each: flow.each && '[]', [key]: flow[key] }, null);
+      const alone = { to: '', each: flow.each && '[]', decode: flow.decode, [key]: flow[key] };
+      const { shape } = new Rule(alone, null);
       const fault = key === 'to' ? endFault(flow.to, shape, 'target', settings) : null;
       if (fault !== null) yield { path: [key], message: fault };
     } catch (error) {

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
 import { type Fields, protobufBytes } from '@godwit/testkit/sparkplug';
 import fc from 'fast-check';
-import { checkProtoFiles, tryDecoding } from '../index.ts';
+import { checkFlows, checkProtoFiles, tryDecoding } from '../index.ts';
 import { formatJson } from '../rules/exact-json.ts';
 import { openProtobuf } from './protobuf-decoder.ts';
 
@@ -180,6 +180,7 @@ test('a rule decodes a field of bytes as another type of its files', async () =>
   );
   match((await decoding('payload.body.protobuf(topic)'))!, /^dead: .*no message a$/);
   const flow = { name: 'f', from: '#', to: 'out', decode: 'protobuf', ...uplink } as const;
+  deepEqual(checkFlows({ flows: [{ ...flow, payload: 'payload.body.protobuf("Position")' }] }), []);
   const [fault] = await checkProtoFiles({
     flows: [{ ...flow, when: 'raw.protobuf("Positon") != 1' }],
   });

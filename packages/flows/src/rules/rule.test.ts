@@ -173,6 +173,11 @@ describe('the functions of a rule', () => {
       'm a=0,b=-1,c=0,d=0i,e=1i,f=0i 0',
     ],
     ['lineProtocol("m", {}, payload, 0)', '{"time":1,"time_":2}', 'm time__=1,time_=2 0'],
+    [
+      'cel.bind(n, int(payload), lineProtocol("m", {}, {"a": n > 0 ? n : 0, "b": n > 0 ? [1][0] : 0}, 0))',
+      '0',
+      'm a=0i,b=0i 0',
+    ],
     ['payload.map(item, item + 1)', '[1]', '[2]'],
     [
       'lineProtocol("a b,", {"t": payload.t, "e": "", "a": 1}, payload.f.with({"n": qos}), time)',

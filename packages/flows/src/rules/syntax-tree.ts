@@ -78,8 +78,8 @@ export function matchDefaultsToFields(nodes: readonly ASTNode[]): void {
 
 /** Whether the value comes from the payload, and no function has converted it. */
 function isFieldNumber(node: ASTNode): boolean {
-  if (node.op === 'id') return !['qos', 'index'].includes(node.args);
-  if (accessors.includes(node.op)) return true;
+  if (node.op === 'id') return ['payload', 'item'].includes(node.args);
+  if (accessors.includes(node.op)) return isFieldNumber(childrenOf(node)[0]);
   const keepsType = ['', 'round', 'coalesce', 'orValue', 'double'].includes(calledName(node));
   return (
     keepsType &&
