@@ -66,12 +66,13 @@ export class PublishSteps {
   #reject(
     connection: Connection,
     message: Message,
-    { reasonCode, reasonString, substitute, disconnectsMqtt3 }: Rejection,
+    { reasonCode, reasonString, text, substitute, disconnectsMqtt3 }: Rejection,
     packetId: number,
   ): void | Promise<void> {
     if (disconnectsMqtt3 && !connection.withProperties) {
       if (substitute !== null) this.#publisher.publish(substitute);
       allowResend(connection, message, packetId);
+      connection.context.refusals.note(connection.client, { cause: 'schema', detail: text });
       connection.disconnect(reasonCode);
       return undefined;
     }

@@ -27,7 +27,7 @@ export class Rejection {
   readonly text: string;
   /** A message to publish in place of a client's refused one; null for none. */
   readonly substitute: MessageInit | null;
-  /** An MQTT 3 client, whose acknowledgements cannot refuse, is disconnected instead. */
+  /** A schema asks to disconnect an MQTT 3 client, because its acknowledgements cannot refuse. */
   readonly disconnectsMqtt3: boolean;
 
   constructor(

@@ -96,7 +96,7 @@ test('MQTT 3 is acknowledged once the rejected copy is durable, and stays connec
 });
 
 test('with `disconnect`, MQTT 3 loses its connection each time, and MQTT 5 is told as before', async () => {
-  const { client, watcher, device } = await checked(digits({ onMismatch: 'disconnect' }));
+  const { broker, client, watcher, device } = await checked(digits({ onMismatch: 'disconnect' }));
   for (const qos of [0, 1, 2, 2] as const) {
     const old = client(4);
     await old.connect({ clientId: 'old', cleanStart: false });
@@ -104,6 +104,8 @@ test('with `disconnect`, MQTT 3 loses its connection each time, and MQTT 5 is to
     await old.expectClosed();
     deepEqual(await linesAt(watcher), ['$rejected/site/a hot reason=no number $clientid=old']);
   }
+  const causes = broker.refusals.list().map(({ kind, cause }) => `${kind} ${cause}`);
+  deepEqual(causes.sort(), ['disconnect schema', 'publish schema']);
   equal(await published(device, 'site/a', 'hot'), invalid);
   equal(await published(device, 'site/a', '1'), 0);
 });
