@@ -275,7 +275,7 @@ export class StoredQueue implements SessionQueue {
     const { context, outbound } = this.#session;
     entry.readMessage();
     const delivery = new StoredDelivery(number, at, place);
-    if (message.expiresAtMs !== 0 && message.isExpired(context.clock.wallMs())) {
+    if (message.expiresAtMs !== 0 && message.isExpiredInQueue(context.clock.wallMs())) {
       context.metrics.messagesDroppedExpired += 1;
       this.#session.recordDrop('expired', message.topic);
       this.release(delivery);

@@ -253,6 +253,14 @@ export class Message implements PublishParts {
   }
 
   /**
+   * Like {@link isExpired}, for a message that waits for a subscriber. The expiry of an offline
+   * presence record only ends its retention: dropping it would leave the subscriber with "online".
+   */
+  isExpiredInQueue(wallMs: number): boolean {
+    return this.isExpired(wallMs) && !this.topic.startsWith('$presence/');
+  }
+
+  /**
    * The Message Expiry Interval to send: the received interval minus the time spent waiting, and
    * never more than was received. The message must have an expiry. [MQTT-3.3.2-6]
    */

@@ -132,6 +132,21 @@ suite('presence', () => {
     deepEqual(await changesAt(await watch(world)), []);
   });
 
+  test('a subscriber that is away for longer than keepSeconds still learns that a client left', async () => {
+    const world = testBroker({ presence: { keepSeconds: 2 } });
+    const session = {
+      clientId: 'w',
+      cleanStart: false,
+      properties: { sessionExpiryInterval: 600 },
+    };
+    const before = await world.connected(session);
+    await subscribe(before, '$presence/a', { qos: 1 });
+    before.send(bye);
+    (await world.connected({ clientId: 'a' })).send(bye);
+    await world.clock.advance(60_000);
+    deepEqual(await changesAt(await world.connected(session)), ['a on', 'a normal']);
+  });
+
   test('odd identifiers are encoded, and those that make too long a topic are counted', async () => {
     const world = testBroker({ presence: {}, limits: { topicLevelsMax: 4 }, engine: undefined });
     for (const clientId of ['a+#%/b', 'c\r', 'a/b/c/d', 'admin/ada/1'])

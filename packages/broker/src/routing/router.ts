@@ -233,7 +233,7 @@ export class Router {
    */
   redeliver(message: Message, groupFilter: string, from: Receiver | null, wallMs: number): void {
     const metrics = this.#metrics;
-    if (message.isExpired(wallMs)) {
+    if (message.isExpiredInQueue(wallMs)) {
       metrics.messagesDroppedExpired += 1;
       this.onSharedDrop?.('expired', groupFilter.split('/')[1], message.topic);
       return;

@@ -97,7 +97,7 @@ export class MemoryQueue implements SessionQueue {
     while (waiting.length > 0 && outbound.hasRoom && !outlet.isFull) {
       const delivery = waiting.shift()!;
       const { message, qos, retain, identifiers, groupFilter } = delivery;
-      if (message.isExpired(wallMs)) {
+      if (message.isExpiredInQueue(wallMs)) {
         context.metrics.messagesDroppedExpired += 1;
         session.recordDrop('expired', message.topic);
         continue;

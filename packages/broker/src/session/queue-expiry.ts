@@ -52,8 +52,8 @@ export class QueueExpiry extends Deadline {
         this.expect(clock.wallMs() + connectedMs);
         return;
       }
-      if (!oldest.isExpired(clock.wallMs())) {
-        if (oldest.expiresAtMs !== 0) this.expect(oldest.expiresAtMs);
+      if (!oldest.isExpiredInQueue(clock.wallMs())) {
+        if (oldest.expiresAtMs > clock.wallMs()) this.expect(oldest.expiresAtMs);
         return;
       }
       queue.dropOldest();

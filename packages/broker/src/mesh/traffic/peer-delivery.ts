@@ -184,7 +184,7 @@ export class PeerDelivery {
     message.account = envelope.keep ?? 0;
     durability?.acceptor.begin(message);
     // An expiry of 0 reaches connected subscribers on one broker, so a short hop does not count.
-    if (ageMs < 1000 || !message.isExpired(clock.wallMs())) {
+    if (ageMs < 1000 || !message.isExpiredInQueue(clock.wallMs())) {
       if (envelope.plain) this.#offerPlain(message, route);
       if (envelope !== plainOnly) this.#offerGroups(from, message, route, envelope);
     } else if (envelope.except === undefined) metrics.messagesDroppedExpired += 1;
