@@ -1,40 +1,49 @@
 /**
- * A queue of jobs, shared by workers: each job goes to one of them, and is acknowledged once it is
- * done. Jobs of one customer stay in order.
+ * Two workers share the jobs of a work queue. A job is done when its handler returns, and comes again
+ * if the handler throws. The broker runs in this program; a server gets the queue from `[[queues]]`.
  *
- *     npm run node examples/work-queue.ts [mqtt://127.0.0.1:1883]
+ *     npm run node examples/work-queue.ts
  */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createBroker } from '@godwit/broker/node';
+import { type Job, json, workQueue } from '@godwit/client';
 import { connect } from '@godwit/client/node';
+import { openEngine } from '@godwit/storage-local';
 
-const url = process.argv[2] ?? 'mqtt://127.0.0.1:1883';
-const jobs = Array.from({ length: 20 }, (_, number) => ({ customer: number % 3, number }));
+const folder = mkdtempSync(join(tmpdir(), 'work-queue-'));
+process.once('exit', () => rmSync(folder, { recursive: true }));
+await using broker = await createBroker({
+  engine: await openEngine(folder),
+  queues: [{ name: 'jobs', filter: 'jobs/#', qos0Workers: 'refuse' }],
+});
+
+const count = 20;
 const done = new Map<number, string>();
 const all = Promise.withResolvers<void>();
 
 async function startWorker(name: string): Promise<AsyncDisposable> {
-  const client = await connect(url, { receiveMaximum: 5 });
-  const queue = await client.subscribe('jobs/#', { qos: 1, share: 'workers' });
-  const working = queue.each(
-    job => {
-      const { number } = job.json<{ number: number }>();
-      done.set(number, name);
-      if (done.size === jobs.length) all.resolve();
-    },
-    { concurrency: 4, keyBy: job => job.topic, onError: () => 'nack' },
-  );
+  const client = await connect('mqtt://inside', { transport: broker.transport });
+  const handle = ({ value, attempt }: Job<number>): void => {
+    if (value === 7 && attempt === 1) throw new Error('the mail server is busy');
+    done.set(value, name);
+    if (done.size === count) all.resolve();
+  };
+  const worker = await workQueue(client, 'jobs', handle, { codec: json<number>(), concurrency: 4 });
   return {
     async [Symbol.asyncDispose]() {
+      await worker.stop();
       await client.close();
-      await working;
     },
   };
 }
 
 await using _first = await startWorker('first');
 await using _second = await startWorker('second');
-await using boss = await connect(url);
-for (const job of jobs) {
-  await boss.publish(`jobs/customer-${job.customer}`, JSON.stringify(job), { qos: 1 });
+await using boss = await connect('mqtt://inside', { transport: broker.transport });
+for (let number = 0; number < count; number += 1) {
+  await boss.publish('jobs/mail', JSON.stringify(number), { qos: 1 });
 }
 await all.promise;
 console.log(`${done.size} jobs done by ${new Set(done.values()).size} workers`);

@@ -188,6 +188,7 @@ export type {
   StoredMessage,
   StreamInfo,
   Streams,
+  WaitingJob,
 } from './streams/stream-types.ts';
 export { packetFields, shownUsername } from './trace/packet-text.ts';
 export type { ObservedConnection, TracedPacket } from './trace/trace-types.ts';

@@ -18,7 +18,7 @@ export { RequestError, ResponseError } from './request/request-error.ts';
 export { Requester, type RequesterOptions } from './request/requester.ts';
 export { type Responder, type RespondFunction, type RespondInit, respond, } from './request/responder.ts';
 export type { ServerSettings } from './server-settings.ts';
-export { type ReadStreamOptions, readStream, type StreamEntry, type StreamReader, type StreamStart, } from './streams/read-stream.ts';
+export { type PlacedEntry, type PlacedReader, type ReadStreamOptions, readStream, type StreamEntry, type StreamReader, type StreamStart, } from './streams/read-stream.ts';
 export { type Job, type QueueWorker, type WorkQueueOptions, workQueue, } from './streams/work-queue.ts';
 export { fromDotted, toDotted } from './topic/dotted.ts';
 export { InvalidPayloadError } from './topic/invalid-payload-error.ts';
@@ -288,15 +288,18 @@ export declare class Message implements Readonly<PublishInit> {
 }
 
 // message/receipt.d.ts
+import type { AcknowledgementPacket } from '@godwit/protocol/client';
 export declare const abandoned = 256;
 export interface Holder {
     readonly isIdle: boolean;
+    readonly isUnordered?: boolean;
 }
 export declare class Receipt {
     #private;
     readonly packetId: number;
     readonly qos: 1 | 2;
     reasonCode: number;
+    properties: AcknowledgementPacket['properties'];
     hasSlot: boolean;
     isSent: boolean;
     isDoubtful: boolean;
@@ -606,9 +609,14 @@ import { type Codec } from '../codec/codec.ts';
 import type { Message } from '../message/message.ts';
 export type StreamStart = 'earliest' | 'latest' | `-${number}${'s' | 'm' | 'h' | 'd'}` | Date | {
     readonly offset: number;
+}
+ | {
+    readonly position: string;
 };
 export interface ReadStreamOptions<T> extends CallOptions {
     from?: StreamStart;
+    until?: 'now';
+    lastValues?: boolean;
     filter?: string;
     codec?: Codec<T>;
 }
@@ -618,18 +626,25 @@ export interface StreamEntry<T> {
     readonly offset: number;
     readonly time: Date;
     readonly skipped: number;
+    readonly isReset?: boolean;
+    readonly position?: string;
     readonly message: Message;
 }
 export interface StreamReader<T> extends AsyncIterable<StreamEntry<T>>, AsyncDisposable {
+    readonly position?: string;
+    readonly skipped?: number;
+    readonly isReset?: boolean;
     unsubscribe(options?: CallOptions): Promise<void>;
 }
-export declare function readStream<T = Uint8Array>(client: Client, name: string, { from, filter, codec, ...call }?: ReadStreamOptions<T>): Promise<StreamReader<T>>;
+export type PlacedEntry<T> = Required<StreamEntry<T>>;
+export type PlacedReader<T> = AsyncIterable<PlacedEntry<T>> & Required<StreamReader<T>>;
+export declare function readStream<T = Uint8Array>(client: Client, name: string, options?: ReadStreamOptions<T>): Promise<PlacedReader<T>>;
 
 // streams/work-queue.d.ts
 import type { Awaitable, CallOptions } from '../call-options.ts';
 import type { Client } from '../client.ts';
 import { type Codec } from '../codec/codec.ts';
-import type { Message } from '../message/message.ts';
+import { type Message } from '../message/message.ts';
 export interface Job<T> {
     readonly topic: string;
     readonly value: T;

@@ -205,15 +205,18 @@ export declare class Message implements Readonly<PublishInit> {
 }
 
 // message/receipt.d.ts
+import type { AcknowledgementPacket } from '@godwit/protocol/client';
 export declare const abandoned = 256;
 export interface Holder {
     readonly isIdle: boolean;
+    readonly isUnordered?: boolean;
 }
 export declare class Receipt {
     #private;
     readonly packetId: number;
     readonly qos: 1 | 2;
     reasonCode: number;
+    properties: AcknowledgementPacket['properties'];
     hasSlot: boolean;
     isSent: boolean;
     isDoubtful: boolean;

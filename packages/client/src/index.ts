@@ -63,6 +63,8 @@ export {
 } from './request/responder.ts';
 export type { ServerSettings } from './server-settings.ts';
 export {
+  type PlacedEntry,
+  type PlacedReader,
   type ReadStreamOptions,
   readStream,
   type StreamEntry,

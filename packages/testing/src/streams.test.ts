@@ -1,6 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { json, readStream, type StreamEntry, text, workQueue } from '@godwit/client';
+import {
+  json,
+  type ReadStreamOptions,
+  readStream,
+  type StreamEntry,
+  text,
+  workQueue,
+} from '@godwit/client';
 import { createTestBroker } from './test-broker.ts';
 
 const streams = [{ name: 'readings', filter: 'site/#', keepSeconds: 600 }];
@@ -88,5 +95,138 @@ test('a worker that stops finishes the jobs that it has, and fails none', async 
   await stopped;
   await broker.advance(100);
   const [{ counts, waitingMessages, workers }] = broker.queues.list();
-  assert.deepEqual([counts.done, counts.failed, waitingMessages, workers], [16, 0, 4, 0]);
+  assert.deepEqual([counts.done, counts.failed, waitingMessages, workers], [1, 0, 19, 0]);
+});
+
+test('a living handler keeps its job up to workSecondsMax, and holds up no other job', async () => {
+  const slow = {
+    name: 'slow',
+    filter: 'slow/#',
+    ackSeconds: 4,
+    workSecondsMax: 30,
+    attemptsMax: 1,
+  };
+  await using broker = await createTestBroker({ queues: [...queues, slow] });
+  await using client = await broker.connect();
+  const never = new Promise(() => {});
+  await workQueue(client, 'slow', ({ topic }) => topic === 'slow/long' && never, {
+    concurrency: 2,
+  });
+  await workQueue(client, 'jobs', () => {});
+  broker.publish('slow/long', '');
+  for (let i = 0; i < 5; i += 1)
+    for (const topic of ['slow/short', 'jobs/a']) broker.publish(topic, '');
+  await broker.advance(100);
+  assert.deepEqual(
+    broker.queues.list().map(({ counts }) => counts.done),
+    [5, 5],
+  );
+  await broker.advance(29_000);
+  assert.equal(broker.queues.list()[1].counts.failed, 0);
+  await broker.advance(2000);
+  assert.equal(
+    (await broker.queues.deadLetters('slow')).items[0].reason,
+    'not finished within 30 s',
+  );
+});
+
+test("a dead letter has the handler's error, in any script", async () => {
+  await using broker = await createTestBroker({ queues });
+  await using client = await broker.connect();
+  await workQueue(client, 'jobs', () => Promise.reject(new Error('Größe\n\0 \ud800太大')));
+  broker.publish('jobs/a', '');
+  await broker.advance(4000);
+  const { items } = await broker.queues.deadLetters('jobs');
+  assert.equal(items[0].reason, 'refused by the worker: Größe   太大');
+});
+
+test('jobs that an ended subscription has not read lose no attempt', async () => {
+  await using broker = await createTestBroker({ queues });
+  await using client = await broker.connect();
+  const subscription = await client.subscribe('$queue/jobs', { qos: 1 });
+  for (let i = 0; i < 3; i += 1) broker.publish('jobs/a', '');
+  await broker.advance(100);
+  await subscription.unsubscribe();
+  await broker.advance(100);
+  const [{ counts, waitingMessages, inflightMessages }] = broker.queues.list();
+  assert.deepEqual([counts.failed, waitingMessages, inflightMessages], [0, 3, 0]);
+});
+
+for (const from of [undefined, 'latest', '-1s', { offset: 2 }] as const) {
+  test(`a reader from ${JSON.stringify(from)} misses nothing in a break before its first entry`, async () => {
+    await using broker = await createTestBroker({ streams });
+    await using client = await broker.connect({ clientId: 'reader' });
+    broker.publish('site/a', 'before');
+    await broker.advance(2000);
+    const entries = (await readStream(client, 'readings', { from, codec: text() }))[
+      Symbol.asyncIterator
+    ]();
+    broker.disconnect('reader', { reasonCode: 0x8b });
+    broker.publish('site/a', 'meanwhile');
+    await broker.advance(10_000);
+    broker.publish('site/a', 'after');
+    assert.deepEqual(await take(entries, 2), ['meanwhile', 'after']);
+  });
+}
+
+for (const isAway of [false, true]) {
+  test(`a reader that is ${isAway ? 'away' : 'connected'} is told of a stream made anew`, async () => {
+    await using broker = await createTestBroker({ streams });
+    await using client = await broker.connect({ clientId: 'reader' });
+    const entries = (await readStream(client, 'readings', { codec: text() }))[
+      Symbol.asyncIterator
+    ]();
+    for (const value of ['1', '2']) broker.publish('site/a', value);
+    await take(entries, 2);
+    await broker.advance(1000);
+    if (isAway) broker.disconnect('reader', { reasonCode: 0x8b });
+    await broker.streams.configure({ queues });
+    await broker.streams.remove('readings');
+    await broker.streams.configure({ streams });
+    for (const value of ['a', 'b', 'c']) broker.publish('site/a', value);
+    await broker.advance(10_000);
+    const { value, offset, isReset } = (await entries.next()).value;
+    assert.deepEqual([value, offset, isReset], ['a', 1, true]);
+    assert.deepEqual(await take(entries, 2), ['b', 'c']);
+  });
+}
+
+test('a program reads up to now, the last values, and on from a position', async () => {
+  await using broker = await createTestBroker({ streams });
+  await using client = await broker.connect();
+  let position = '';
+  const read = async (options: ReadStreamOptions<string>): Promise<string[]> => {
+    const reader = await readStream(client, 'readings', {
+      until: 'now',
+      codec: text(),
+      ...options,
+    });
+    const values: string[] = [];
+    for await (const { value, skipped, isReset } of reader)
+      values.push(skipped || isReset ? '?' : value);
+    ({ position } = reader);
+    return values;
+  };
+  assert.deepEqual(await read({ from: 'earliest' }), []);
+  const userProperties = [
+    ['offset', '9'],
+    ['reset', '9'],
+    ['skipped', '9'],
+  ] as const;
+  for (const value of ['a1', 'b1', 'a2', 'c1', 'c2']) {
+    await client.publish(`site/${value[0]}`, value, { qos: 1, userProperties });
+  }
+  assert.deepEqual(await read({ lastValues: true }), ['b1', 'a2', 'c2']);
+  assert.deepEqual(await read({ from: 'earliest', filter: 'site/a' }), ['a1', 'a2']);
+  assert.deepEqual(await read({ from: { position } }), ['c1', 'c2']);
+  assert.deepEqual(await read({ from: { position } }), []);
+});
+
+test('a reader up to now ends and counts its gap, even if retention has deleted everything', async () => {
+  await using broker = await createTestBroker({ streams: [{ ...streams[0], keepSeconds: 1 }] });
+  await using client = await broker.connect();
+  for (const value of ['1', '2']) broker.publish('site/a', value);
+  await broker.advance(5000);
+  const reader = await readStream(client, 'readings', { from: { offset: 1 }, until: 'now' });
+  assert.deepEqual([(await reader[Symbol.asyncIterator]().next()).done, reader.skipped], [true, 2]);
 });

@@ -72,7 +72,8 @@ export const streamRoutes: readonly Route[] = [
   route({
     method: 'get',
     path: '/streams/{name}/messages',
-    summary: 'Reads messages of a stream. A request scans at most 64 MiB.',
+    summary:
+      'Reads messages of a stream. A request scans at most 64 MiB; a single topic is found by an index.',
     scope: 'read',
     query: z.strictObject({
       filter: topic.optional().describe('A topic filter; all messages by default.'),

@@ -78,6 +78,16 @@ function queueAlarms(queue: QueueInfo): Alarm[] {
       `the queue ${name} stands still until its oldest job is finished; check that a worker may receive that job`,
     );
   }
+  if (queue.isFailing) {
+    messages.push(
+      `all recent jobs of the queue ${name} have failed; see "godwit ctl jobs ${name}"`,
+    );
+  }
+  if (queue.hasQos0Worker) {
+    messages.push(
+      `a worker takes jobs of the queue ${name} with QoS 0, which deletes them unconfirmed; use QoS 1, and set qos0Workers = "refuse"`,
+    );
+  }
   if (bytesMax !== null && bytes >= 0.8 * bytesMax) {
     messages.push(`the queue ${name} is ${Math.floor((100 * bytes) / bytesMax)}% full`);
   }

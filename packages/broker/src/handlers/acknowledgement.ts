@@ -13,16 +13,17 @@ export function onAcknowledgement(
   const { bytes, bodyStart, end } = reader;
   let packetId = 0;
   let reasonCode = 0;
+  let properties: AcknowledgementPacket['properties'];
   if (end - bodyStart === 2) packetId = (bytes[bodyStart] << 8) | bytes[bodyStart + 1];
   // The codec decodes the long form, and rejects a packet identifier of 0.
   if (packetId === 0) {
     const packet = decodePacket(bytes, reader.header, bodyStart, end, version);
-    ({ packetId, reasonCode } = packet as AcknowledgementPacket);
+    ({ packetId, reasonCode, properties } = packet as AcknowledgementPacket);
   }
   const session = connection.session!;
   switch (type) {
     case PacketType.puback:
-      onPuback(session, packetId, reasonCode);
+      onPuback(session, packetId, reasonCode, properties);
       break;
     case PacketType.pubrec:
       onPubrec(session, packetId, reasonCode);

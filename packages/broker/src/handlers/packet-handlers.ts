@@ -98,6 +98,7 @@ function onOpenPacket(
       return onUnsubscribe(context, connection);
     case PacketType.pingreq:
       onPing(connection);
+      connection.session?.feeds?.pinged();
       return undefined;
     case PacketType.disconnect:
       onDisconnect(connection);

@@ -10,6 +10,7 @@ import {
   ReasonCode,
   type SubscribePacket,
   type SubscriptionRequest,
+  type UserProperty,
 } from '@godwit/protocol';
 import type { Connection } from '../connection/connection.ts';
 import { Phase } from '../connection/phase.ts';
@@ -81,6 +82,8 @@ interface Answers {
   readonly reasonCodes: number[];
   /** Null for a filter that was refused. */
   readonly granted: (Granted | null)[];
+  /** Why a filter of a stream or a work queue was refused. */
+  reasonString?: string | undefined;
 }
 
 export function onSubscribe(
@@ -103,9 +106,9 @@ export function onSubscribe(
   const identifier = packet.properties?.subscriptionIdentifiers?.[0] ?? 0;
   const answers: Answers = { reasonCodes: [], granted: [] };
   const { homes } = context;
-  const start = packet.properties?.userProperties?.find(([name]) => name === 'stream-offset')?.[1];
+  const userProperties = packet.properties?.userProperties ?? [];
   const kept = (requests: readonly Request[]): readonly Request[] =>
-    rewritten(context, connection, requests, start);
+    rewritten(context, connection, requests, userProperties);
   const answer = (): void => confirm(context, connection, packetId, answers);
   const run = (): void | Promise<void> =>
     inParts(
@@ -140,18 +143,18 @@ async function answerInMesh(
   }
 }
 
-/** @param start the place at which the client asks to read streams */
+/** @param userProperties those of the SUBSCRIBE, which streams and work queues read */
 function rewritten(
   context: SubscribeContext,
   { mountPoint }: Connection,
   requests: readonly SubscriptionRequest[],
-  start: string | undefined,
+  userProperties: readonly UserProperty[],
 ): readonly Request[] {
   const { topicRules, feeds } = context;
   if (topicRules === null && mountPoint === '' && !feeds?.isInUse) return requests;
   return requests.map(request => ({
     ...request,
-    ...mounted(context, mountPoint, rewriteFilter(topicRules, request.filter), start),
+    ...mounted(context, mountPoint, rewriteFilter(topicRules, request.filter), userProperties),
   }));
 }
 
@@ -159,9 +162,9 @@ function mounted(
   { feeds }: SubscribeContext,
   mountPoint: string,
   filter: string,
-  start?: string,
+  userProperties: readonly UserProperty[] = [],
 ): Pick<Request, 'filter' | 'feed'> {
-  const feed = feeds?.request(filter, mountPoint, start);
+  const feed = feeds?.request(filter, mountPoint, userProperties);
   return feed ? { filter: feed.filter, feed } : { filter: mountFilter(mountPoint, filter) };
 }
 
@@ -258,7 +261,8 @@ function decide(
   return Promise.all(asked).then(async codes => {
     const refused = codes.find(code => code >= 0x80);
     if (refused !== undefined) return refused;
-    return (await feed.prepare()) ? Math.min(1, ...codes) : ReasonCode.topicFilterInvalid;
+    const qos = Math.min(1, ...codes);
+    return (await feed.prepare(qos)) ? qos : ReasonCode.topicFilterInvalid;
   });
 }
 
@@ -329,6 +333,7 @@ function subscribe(
     for (const [i, code] of final.entries()) {
       if (code < 0x80) continue;
       const { feed, filter } = requests[i];
+      answers.reasonString ??= feed?.refusal;
       const cause = feed && code === ReasonCode.topicFilterInvalid ? 'stream' : causeOf(code);
       refusals.add('subscribe', cause, connection.client, filter);
     }
@@ -397,12 +402,24 @@ function confirm(
   context: SubscribeContext,
   connection: Connection,
   packetId: number,
-  { reasonCodes, granted }: Answers,
+  { reasonCodes, granted, reasonString }: Answers,
 ): void {
   const { session } = connection;
   // The client and its session may have gone while the hook was running.
   if (session === null || session.outlet !== connection) return;
-  connection.send({ type: PacketType.suback, packetId, reasonCodes });
+  const userProperties = granted.flatMap(one => one?.request.feed?.granted() ?? []);
+  // [MQTT-3.1.2-29]
+  const saysMore =
+    connection.withProperties &&
+    connection.wantsProblemInformation &&
+    (reasonString !== undefined || userProperties.length > 0);
+  const properties = { ...(reasonString && { reasonString }), userProperties };
+  connection.send({
+    type: PacketType.suback,
+    packetId,
+    reasonCodes,
+    ...(saysMore && { properties }),
+  });
   if (session.outlet !== connection) return;
   for (const one of granted) if (one !== null) sendStored(context, session, one);
 }

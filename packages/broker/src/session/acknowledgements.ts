@@ -1,10 +1,20 @@
 /** Applies a client's acknowledgements to the messages that its session has in flight. */
-import { OutboundState, PacketType, ReasonCode } from '@godwit/protocol';
+import {
+  type AcknowledgementPacket,
+  OutboundState,
+  PacketType,
+  ReasonCode,
+} from '@godwit/protocol';
 import type { Delivery, StoredDelivery } from './delivery.ts';
 import type { Session } from './session.ts';
 
 /** Ends the delivery of a QoS 1 message. */
-export function onPuback(session: Session, packetId: number, reasonCode = 0): void {
+export function onPuback(
+  session: Session,
+  packetId: number,
+  reasonCode = 0,
+  properties?: AcknowledgementPacket['properties'],
+): void {
   const { outbound, durable } = session;
   const delivery = outbound.messageOf(packetId);
   if (!outbound.acknowledge(packetId)) return;
@@ -15,7 +25,7 @@ export function onPuback(session: Session, packetId: number, reasonCode = 0): vo
   }
   if (session.feeds !== null) {
     const key = durable === null ? packetId : (delivery as StoredDelivery).number;
-    session.feeds.acknowledged(key, reasonCode);
+    session.feeds.acknowledged(key, reasonCode, properties);
   }
   session.advance();
 }

@@ -7,6 +7,8 @@ import type { RefusedClient } from '../refusals/refusal-log.ts';
 
 export interface Outlet {
   readonly client?: RefusedClient;
+  /** Why the connection has ended, once it has. */
+  readonly reasonCode?: number;
   /** The client speaks MQTT 5.0. */
   readonly withProperties: boolean;
   /** The client's Maximum Packet Size. */

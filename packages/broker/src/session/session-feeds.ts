@@ -2,7 +2,7 @@
  * The subscriptions of one session to streams and work queues. The router brings them nothing: each
  * has a feed, which fetches messages and hands the session only those that fit its window.
  */
-import type { QoS } from '@godwit/protocol';
+import type { AcknowledgementPacket, QoS } from '@godwit/protocol';
 import type { Message } from '../message/message.ts';
 import { publishHeader } from '../message/publish-header.ts';
 import type { Subscription } from '../routing/subscription.ts';
@@ -17,6 +17,9 @@ export const feedsPerSessionMax = 16;
 /** Reported in place of a PUBACK's reason code for a job that the session's queue has dropped. */
 export const neverAnswered = -1;
 
+/** Gets the reason code and the properties of a job's PUBACK. */
+type OnAnswer = (reasonCode: number, properties?: AcknowledgementPacket['properties']) => void;
+
 export interface Feed {
   /** The filters that the client must be allowed to subscribe to. */
   readonly permissionFilters: readonly string[];
@@ -26,8 +29,10 @@ export interface Feed {
   readonly newestState: string;
   /** Sends as many messages as the session takes now. The session has an outlet. */
   advance(): void;
-  /** The session's connection has ended. */
-  detach(): void;
+  /** The client has sent PINGREQ. */
+  pinged?(): void;
+  /** The session's connection has ended. @param reasonCode that of its DISCONNECT, if known */
+  detach(reasonCode?: number): void;
   /** The subscription has ended. The feed calls {@link SessionFeeds.forget} when it is finished. */
   close(): void;
 }
@@ -48,7 +53,7 @@ export class SessionFeeds {
   /** All feeds, including those of ended subscriptions that still expect answers. */
   readonly #all = new Set<Feed>();
   /** Callbacks of unanswered jobs: by delivery number in a stored session, else by packet identifier. */
-  readonly #answers = new Map<number, (reasonCode: number) => void>();
+  readonly #answers = new Map<number, OnAnswer>();
 
   constructor(session: FeedsOwner) {
     this.#session = session;
@@ -56,6 +61,10 @@ export class SessionFeeds {
 
   get size(): number {
     return this.#bySubscription.size;
+  }
+
+  get unansweredJobs(): number {
+    return this.#answers.size;
   }
 
   /** Whether a message of `qos` would be sent at once, or as soon as it is durable. */
@@ -107,11 +116,7 @@ export class SessionFeeds {
   }
 
   /** Sends a job with QoS 1, for which {@link takes} must hold. `onAnswer` gets PUBACK's code. */
-  sendJob(
-    message: Message,
-    identifiers: Uint8Array | null,
-    onAnswer: (reasonCode: number) => void,
-  ): Outcome {
+  sendJob(message: Message, identifiers: Uint8Array | null, onAnswer: OnAnswer): Outcome {
     const { durable, queue, outbound, outlet } = this.#session;
     if (durable !== null) {
       const number = queue.added;
@@ -129,10 +134,10 @@ export class SessionFeeds {
   }
 
   /** @param key the delivery's number in a stored session, else its packet identifier */
-  acknowledged(key: number, reasonCode: number): void {
+  acknowledged(key: number, ...answer: Parameters<OnAnswer>): void {
     const onAnswer = this.#answers.get(key);
     this.#answers.delete(key);
-    onAnswer?.(reasonCode);
+    onAnswer?.(...answer);
   }
 
   advance(): void {
@@ -142,8 +147,12 @@ export class SessionFeeds {
     for (const feed of this.#all) if (this.#session.outlet !== null) feed.advance();
   }
 
-  detach(): void {
-    for (const feed of this.#all) feed.detach();
+  pinged(): void {
+    for (const feed of this.#all) feed.pinged?.();
+  }
+
+  detach(reasonCode?: number): void {
+    for (const feed of this.#all) feed.detach(reasonCode);
   }
 
   /** Ends all feeds of a session that has ended. */

@@ -84,7 +84,7 @@ export class SessionTable {
   disconnected(session: Session, outlet: Outlet, discardWill: boolean): void {
     if (session.outlet !== outlet) return;
     session.outlet = null;
-    session.feeds?.detach();
+    session.feeds?.detach(outlet.reasonCode);
     if (discardWill) session.will?.discard();
     const { will, expirySeconds } = session;
     if (expirySeconds === 0) {

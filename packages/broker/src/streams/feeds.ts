@@ -1,5 +1,5 @@
 /** The subscriptions of one home's clients to streams and work queues: their checks and their feeds. */
-import { parseTopicFilter } from '@godwit/protocol';
+import { parseTopicFilter, type UserProperty } from '@godwit/protocol';
 import type { Random } from '@godwit/runtime';
 import type { Durability } from '../durable/durability.ts';
 import { isFeedTopic } from '../routing/reserved-topic.ts';
@@ -11,10 +11,10 @@ import type { SteadyClock } from '../time/steady-clock.ts';
 import { type FeedFilter, parseFeedFilter } from './feed-filter.ts';
 import { PageSource } from './page-source.ts';
 import { QueueFeed, type QueueFeedHost } from './queue-feed.ts';
-import { parseStart, type Start } from './start.ts';
-import type { Position, StorePort } from './store-port.ts';
+import type { StorePort } from './store-port.ts';
 import { StreamFeed, type StreamFeedHost, type StreamState, wholeStream } from './stream-feed.ts';
-import type { StreamDefinitions } from './stream-options.ts';
+import { type QueueOptions, queueSettings, type StreamDefinitions } from './stream-options.ts';
+import { locate, streamWish } from './stream-wish.ts';
 import { WorkerLink } from './worker-link.ts';
 
 /** The pause after a failed call to the stream store. */
@@ -33,8 +33,12 @@ export interface FeedRequest {
   readonly filter: string;
   /** The filters that the client must be allowed to subscribe to. */
   readonly permissionFilters: readonly string[];
-  /** Finds the start. @returns false for an unknown name, a bad start or a wrong FILTER */
-  prepare(): Promise<boolean>;
+  /** Why {@link prepare} has returned false. */
+  refusal?: string;
+  /** Finds the start. @returns false if the subscription is refused */
+  prepare(qos: number): Promise<boolean>;
+  /** The user properties for SUBACK, after {@link open}. */
+  granted(): UserProperty[];
   /** Gives the subscription its feed, which sends nothing before {@link begin}. */
   open(subscription: Subscription<Session>): void;
   begin(): void;
@@ -67,23 +71,27 @@ export class Feeds implements FeedSource<Session>, StreamFeedHost, QueueFeedHost
     return this.definitions.streams?.find(({ name }) => name === stream)?.filter;
   }
 
-  filterOf(queue: string): string | undefined {
-    return this.definitions.queues?.find(({ name }) => name === queue)?.filter;
+  queueOf(queue: string): QueueOptions | undefined {
+    return this.definitions.queues?.find(({ name }) => name === queue);
   }
 
   /**
-   * @param start the packet's user property `stream-offset`
+   * @param properties the user properties of the SUBSCRIBE
    * @returns null for an ordinary filter, and while there is no stream or queue
    */
-  request(filter: string, mountPoint: string, start: string | undefined): FeedRequest | null {
+  request(
+    filter: string,
+    mountPoint: string,
+    properties: readonly UserProperty[],
+  ): FeedRequest | null {
     if (!this.isInUse || !filter.startsWith('$')) return null;
     const parsed = parseTopicFilter(filter);
     if (parsed === null || !isFeedTopic(parsed.filter)) return null;
     const wanted = parseFeedFilter(filter, mountPoint);
     // A shared subscription would be granted and stay silent.
-    if (wanted === null) return refused(filter, filter);
-    if (wanted.kind === 'queue') return this.#queueRequest(wanted, mountPoint);
-    return this.#streamRequest(wanted, mountPoint, wanted.start ?? start);
+    if (wanted === null) return refused(filter, filter, 'streams and queues cannot be shared');
+    if (wanted.kind === 'queue') return this.#queueRequest(wanted, mountPoint, properties);
+    return this.#streamRequest(wanted, mountPoint, properties);
   }
 
   restore(session: Session, subscription: Subscription, state: string): void {
@@ -93,7 +101,7 @@ export class Feeds implements FeedSource<Session>, StreamFeedHost, QueueFeedHost
     session.feeds.add(
       subscription,
       kind === 'queue'
-        ? new QueueFeed(this, name, own)
+        ? new QueueFeed(this, name, own, JSON.parse(state))
         : new StreamFeed(this, name, own, JSON.parse(state)),
     );
   }
@@ -140,50 +148,99 @@ export class Feeds implements FeedSource<Session>, StreamFeedHost, QueueFeedHost
     this.#isStopped = true;
   }
 
-  #queueRequest({ name, start, topics, filter }: FeedFilter, mountPoint: string): FeedRequest {
-    const own = this.filterOf(name);
-    const isWhole = own?.startsWith(mountPoint) && (topics ?? own) === own;
-    if (own === undefined || !isWhole || start !== undefined) return refused(filter, filter);
+  #queueRequest(
+    { name, start, topics, filter }: FeedFilter,
+    mountPoint: string,
+    properties: readonly UserProperty[],
+  ): FeedRequest {
+    const options = this.queueOf(name);
+    if (!options?.filter.startsWith(mountPoint))
+      return refused(filter, filter, 'there is no such queue');
+    const { filter: own, ackSeconds, inflightMax, qos0Workers } = queueSettings(options);
+    if ((topics ?? own) !== own || start !== undefined) {
+      return refused(filter, filter, 'a queue takes no start, and no filter but its own');
+    }
+    const stated = properties.find(([key]) => key === 'queue-concurrency')?.[1];
+    if (stated !== undefined && !/^[1-9]\d{0,4}$/.test(stated)) {
+      return refused(filter, filter, 'queue-concurrency must be a whole number from 1 to 99999');
+    }
+    const state = { concurrency: stated === undefined ? undefined : Number(stated) };
     let feed: QueueFeed | undefined;
     return {
       filter,
       permissionFilters: [filter, own],
-      prepare: async () => true,
-      open: subscription => {
-        feed = this.#feedOf(subscription, '') as QueueFeed;
-        feed.subscribed();
+      async prepare(qos) {
+        if (qos > 0 || qos0Workers === 'allow') return true;
+        this.refusal = 'this queue refuses workers with QoS 0; subscribe with QoS 1';
+        return false;
       },
+      open: subscription => {
+        feed = this.#feedOf(subscription, '{}') as QueueFeed;
+        feed.subscribed(state);
+      },
+      granted: () =>
+        stated === undefined
+          ? []
+          : [
+              ['queue-ack-seconds', `${ackSeconds}`],
+              ['queue-inflight-max', `${inflightMax}`],
+            ],
       begin: () => feed?.begin(),
     };
   }
 
-  #streamRequest(wanted: FeedFilter, mountPoint: string, start: string | undefined): FeedRequest {
+  #streamRequest(
+    wanted: FeedFilter,
+    mountPoint: string,
+    properties: readonly UserProperty[],
+  ): FeedRequest {
     const { name, filter } = wanted;
+    const { clock } = this.#context;
+    const head = `$stream/${name}`;
     const own = this.streamFilterOf(name);
-    const place = parseStart(start ?? 'latest', this.#context.clock.calendarMs());
+    const wish = streamWish(wanted.start, properties, clock.calendarMs());
     const topics = wanted.topics ?? wholeStream(own ?? '#', mountPoint);
-    const isValid = own !== undefined && place !== null && parseTopicFilter(topics)?.share === null;
-    if (!isValid) {
+    if (typeof wish === 'string') {
       // The log shows the refused filter, so it keeps a bad start.
-      const isBadStart = place === null && wanted.start !== undefined;
-      return refused(isBadStart ? `$stream/${name}@${start}` : filter, `$stream/${name}`);
+      return refused(wanted.start === undefined ? filter : `${head}@${wanted.start}`, head, wish);
     }
+    if (own === undefined) return refused(filter, head, 'there is no such stream');
+    if (parseTopicFilter(topics)?.share !== null)
+      return refused(filter, head, 'FILTER is not valid');
     let state: StreamState;
+    let newest: number | undefined;
+    let passed = 0;
     let feed: StreamFeed | undefined;
-    return {
+    const request: FeedRequest = {
       filter,
-      permissionFilters: [`$stream/${name}`, topics],
+      permissionFilters: [head, topics],
       prepare: async () => {
+        const {
+          end,
+          skipped = 0,
+          ...position
+        } = await locate(this.#port, name, wish, clock.calendarMs());
+        if (end === undefined && (wish.until ?? wish.lastValues) !== undefined) {
+          request.refusal = 'the end of the stream cannot be found now; try again';
+          return false;
+        }
+        const [offset, lastValuesUpTo] = [wish.until, wish.lastValues].map(one =>
+          one === undefined ? one : one === 'now' ? end : Math.min(one, end!),
+        );
+        const until = offset === undefined ? undefined : { offset, topic: mountPoint + head };
         const follows = wanted.topics === undefined && { mountPoint };
-        state = { topics, start, ...follows, ...(await this.#positionOf(name, place)) };
+        state = { topics, start: wish.start, ...follows, ...position, until, lastValuesUpTo };
+        [newest, passed] = [end, skipped];
         return true;
       },
       open: subscription => {
         feed = this.#feedOf(subscription, JSON.stringify(state)) as StreamFeed;
-        feed.subscribed(state);
+        feed.subscribed(state, passed);
       },
+      granted: () => [feed!.positionProperty, ['stream-end', `${newest ?? ''}`]],
       begin: () => feed?.begin(),
     };
+    return request;
   }
 
   #feedOf(subscription: Subscription<Session>, state: string): unknown {
@@ -191,27 +248,20 @@ export class Feeds implements FeedSource<Session>, StreamFeedHost, QueueFeedHost
     if (!session.feeds?.of(subscription)) this.restore(session, subscription, state);
     return session.feeds!.of(subscription);
   }
-
-  async #positionOf(name: string, start: Start): Promise<Position> {
-    const since = (timeMs: number): Position => ({
-      streamId: 0,
-      after: 0,
-      fromMs: Math.max(1, timeMs),
-    });
-    if (start === 'earliest') return since(0);
-    if (start === 'latest') {
-      // While the stream store is away, the present time has to stand for its newest message.
-      const now = since(this.#context.clock.calendarMs());
-      return await this.#port.latest(name).catch(() => now);
-    }
-    if ('timeMs' in start) return since(start.timeMs);
-    return { streamId: 0, after: Math.max(0, start.offset - 1), fromMs: 0 };
-  }
 }
 
 /** A client without permission is not told whether the name exists. */
-function refused(filter: string, asked: string): FeedRequest {
+function refused(filter: string, asked: string, reason: string): FeedRequest {
   const nothing = (): void => {};
-  const prepare = async (): Promise<boolean> => false;
-  return { filter, permissionFilters: [asked], prepare, open: nothing, begin: nothing };
+  return {
+    filter,
+    permissionFilters: [asked],
+    async prepare() {
+      this.refusal = reason;
+      return false;
+    },
+    granted: () => [],
+    open: nothing,
+    begin: nothing,
+  };
 }

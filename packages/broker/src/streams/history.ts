@@ -51,7 +51,7 @@ export async function history(
   query: HistoryQuery,
 ): Promise<HistoryPage> {
   const span = await spanOf(stream, clock, query);
-  return await pageOf({ reader: stream.reader, clock, span }, query);
+  return await pageOf({ reader: stream.reader, index: stream.index, clock, span }, query);
 }
 
 export async function replay(

@@ -3,11 +3,12 @@
  * them. Their times fall only where the calendar has jumped, so a time is found by binary search.
  */
 import type { QueueReader, ReaderOwner } from '../reader/queue-reader.ts';
-import { jumpMinMs } from '../time/steady-clock.ts';
+import { jumpMinMs, type SteadyClock } from '../time/steady-clock.ts';
 import { OldestTime } from './oldest-time.ts';
-import type { Page, Position } from './store-port.ts';
+import type { Located, Page, Position } from './store-port.ts';
 import type { StreamOptions } from './stream-options.ts';
 import type { StreamInfo } from './stream-types.ts';
+import { TopicIndex } from './topic-index.ts';
 import { Wakeup } from './wakeup.ts';
 
 /** Upper bounds on a page. Each connected subscriber holds one page. */
@@ -26,11 +27,15 @@ export class KeptStream implements ReaderOwner {
   options: StreamOptions | null = null;
   /** Wakes the reads that wait for a new message. */
   readonly arrivals: Wakeup = new Wakeup();
+  readonly index: TopicIndex;
+  readonly #clock: SteadyClock;
   readonly #id: number;
   readonly #oldest: OldestTime;
   #newestMs = 0;
 
-  constructor(name: string, reader: QueueReader) {
+  constructor(name: string, reader: QueueReader, clock: SteadyClock) {
+    this.#clock = clock;
+    this.index = new TopicIndex(reader, clock);
     this.name = name;
     this.reader = reader;
     this.#id = idOf(reader);
@@ -52,8 +57,33 @@ export class KeptStream implements ReaderOwner {
     return this.#newestMs;
   }
 
-  get latest(): Position {
-    return { streamId: this.#id, after: this.reader.lastNumber, fromMs: 0 };
+  /** Turns a position into an exact one of this stream; by default the one after the newest message. */
+  async locate(wanted?: Position): Promise<Located> {
+    const end = this.reader.lastNumber;
+    const streamId = this.#id;
+    // A time in the future has no offset yet.
+    if (wanted && wanted.fromMs > this.#clock.calendarMs()) return { ...wanted, end };
+    let after = wanted?.after ?? end;
+    const isReset = wanted !== undefined && (await this.#isLost(wanted));
+    if (isReset) {
+      // All messages that a restored stream has got since are later than the reader's last one.
+      const isSame = wanted.streamId === streamId || wanted.streamId === 0;
+      after = (await this.seek(isSame && wanted.atMs ? wanted.atMs + 1 : 0)) - 1;
+    } else if (wanted?.fromMs) after = (await this.seek(wanted.fromMs)) - 1;
+    const isKept = after > this.reader.doneUpTo;
+    const atMs = (isKept ? await this.timeOf(after) : null) ?? (isReset ? 0 : wanted?.atMs);
+    // No page would tell a reader of an empty stream what it has missed.
+    const skipped = this.reader.doneUpTo >= end ? Math.max(0, end - after) : 0;
+    return { streamId, after: after + skipped, fromMs: 0, atMs, end, isReset, skipped };
+  }
+
+  /** Whether a position is one of an earlier stream, or of messages that a restore has undone. */
+  async #isLost({ streamId, after, fromMs, atMs }: Position): Promise<boolean> {
+    if (streamId !== 0 && streamId !== this.#id) return true;
+    // A bare offset may lie in the future.
+    if (fromMs !== 0 || (streamId === 0 && !atMs)) return false;
+    if (after > this.reader.lastNumber) return true;
+    return !!atMs && after > this.reader.doneUpTo && ((await this.timeOf(after)) ?? 0) > atMs;
   }
 
   /** The time of a message, or of the oldest one if it is deleted; null beyond the newest. */
@@ -145,17 +175,21 @@ export class KeptStream implements ReaderOwner {
     };
   }
 
-  async #page({ streamId, after, fromMs }: Position): Promise<Page | null> {
+  async #page({ streamId, after, fromMs, lastValuesUpTo = 0 }: Position): Promise<Page | null> {
     const isKnown = streamId === 0 || streamId === this.#id;
     const isExact = isKnown && fromMs === 0;
     const { lastNumber } = this.reader;
     // A reader of an earlier stream of this name begins with the oldest message.
     const passed = isExact ? after : (await this.seek(isKnown ? fromMs : 0)) - 1;
     if (!isExact && passed >= lastNumber) return null;
-    const batch = await this.reader.peek(passed, pageMessagesMax, pageBytesMax);
+    const wantsLast = isKnown && passed < lastValuesUpTo;
+    const [first, count] = wantsLast
+      ? await this.index.nextLastValues(passed, lastValuesUpTo, pageMessagesMax)
+      : [passed + 1, pageMessagesMax];
+    const batch = await this.reader.peek(first - 1, count, pageBytesMax);
     if (batch === null) return null;
     const { bytes, ends, timesMs, numbers } = batch;
-    const skipped = isExact ? numbers[0] - 1 - after : 0;
+    const skipped = isExact ? Math.max(0, numbers[0] - 1 - Math.max(after, lastValuesUpTo)) : 0;
     const filter = this.options?.filter;
     return { streamId: this.#id, filter, first: numbers[0], skipped, bytes, ends, timesMs };
   }

@@ -2,7 +2,7 @@
 import type { UserProperty } from '@godwit/protocol';
 import type { Message } from '../message/message.ts';
 import type { Page, Position, StorePort } from './store-port.ts';
-import { viewAt, withProperties } from './stored-packet.ts';
+import { mayHaveGapProperty, viewAt, withProperties } from './stored-packet.ts';
 
 /** A page whose messages are built once for all its subscribers. */
 export class SharedPage {
@@ -14,15 +14,23 @@ export class SharedPage {
     this.#messages = new Array(page.ends.length);
   }
 
-  /** @param skipped the messages that retention has taken from this subscriber */
-  message(i: number, skipped: number): Message {
-    if (skipped > 0) return this.#build(i, [['skipped', `${skipped}`]]);
-    this.#messages[i] ??= this.#build(i, []);
+  /**
+   * @param skipped the messages that retention has taken from this subscriber
+   * @param isReset the subscriber's position was lost before this message
+   */
+  message(i: number, skipped: number, isReset: boolean): Message {
+    if (skipped > 0 || isReset) return this.#build(i, skipped, isReset);
+    this.#messages[i] ??= this.#build(i, 0, false);
     return this.#messages[i];
   }
 
-  #build(i: number, added: UserProperty[]): Message {
+  #build(i: number, skipped: number, isReset: boolean): Message {
     const { page } = this;
+    const added: UserProperty[] = [];
+    // A publisher's property of either name must never be the last of that name.
+    const overrides = mayHaveGapProperty(viewAt(page, i));
+    if (isReset || overrides) added.push(['reset', `${isReset ? page.streamId : 0}`]);
+    if (skipped > 0 || overrides) added.push(['skipped', `${skipped}`]);
     added.push(['ts', `${page.timesMs[i]}000`], ['offset', `${page.first + i}`]);
     return withProperties(viewAt(page, i), added, null);
   }
@@ -48,7 +56,7 @@ export class PageSource {
   /** Never rejects. Null: there is nothing yet, and the caller asks again. */
   fetch(name: string, position: Position): Promise<SharedPage | null> {
     if (this.#isPaused) return new Promise(() => {});
-    const key = `${name}/${position.streamId}/${position.after}/${position.fromMs}`;
+    const key = `${name}/${position.streamId}/${position.after}/${position.fromMs}/${position.lastValuesUpTo}`;
     let fetched = this.#fetches.get(key);
     if (fetched === undefined) {
       fetched = this.#port

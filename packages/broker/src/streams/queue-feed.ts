@@ -1,15 +1,39 @@
 /** One subscription to a work queue. It sends the worker its jobs, and the stream store their results. */
-import { PacketType, publishFrameSize, reasonCodeName, topicMatchesFilter } from '@godwit/protocol';
+import {
+  type AcknowledgementPacket,
+  PacketType,
+  publishFrameSize,
+  ReasonCode,
+  reasonCodeName,
+  topicMatchesFilter,
+} from '@godwit/protocol';
 import type { Message } from '../message/message.ts';
 import type { Subscription } from '../routing/subscription.ts';
 import { Outcome } from '../session/outcome.ts';
 import type { Session } from '../session/session.ts';
 import { type Feed, neverAnswered } from '../session/session-feeds.ts';
-import type { Attempt, Offer, Result, WorkerEvent } from './store-port.ts';
+import type { Attempt, Join, Offer, Result } from './store-port.ts';
 import { viewOf, withProperties } from './stored-packet.ts';
+import type { QueueOptions } from './stream-options.ts';
 import type { LinkedWorker, WorkerLink } from './worker-link.ts';
 
 const tooLarge = { failure: "the job exceeds the worker's Maximum Packet Size" };
+/** Upper bound on the characters that are kept of a worker's Reason String. */
+const reasonLengthMax = 1000;
+/** The reason codes with which a worker or the broker ends a connection on purpose. */
+const orderlyEnds: readonly (number | undefined)[] = [
+  ReasonCode.normalDisconnection,
+  ReasonCode.serverShuttingDown,
+  ReasonCode.serverBusy,
+  ReasonCode.useAnotherServer,
+  ReasonCode.serverMoved,
+];
+
+/** What a subscription's record keeps of its feed. */
+export interface QueueState {
+  /** The jobs that the worker runs at once, if it has said so. */
+  readonly concurrency?: number | undefined;
+}
 
 /** Whether the worker may take one job; null until the hook has answered. */
 interface Question {
@@ -21,13 +45,14 @@ export interface QueueFeedHost {
   readonly link: WorkerLink;
   /** The definitions have changed, and the clients' permissions are not all checked yet. */
   readonly isChanging: boolean;
-  /** The filter of a queue; undefined if there is no such queue. */
-  filterOf(queue: string): string | undefined;
+  /** Undefined if there is no such queue. */
+  queueOf(name: string): QueueOptions | undefined;
 }
 
 export class QueueFeed implements Feed, LinkedWorker {
-  readonly state = '{}';
-  readonly newestState = '{}';
+  #state: QueueState;
+  /** The window that the stream store knows. */
+  #toldWindow = 0;
   readonly #host: QueueFeedHost;
   readonly #queue: string;
   readonly #subscription: Subscription<Session>;
@@ -42,19 +67,35 @@ export class QueueFeed implements Feed, LinkedWorker {
   /** The subscription has ended. The worker gets no more jobs, but may answer those that it has. */
   #isClosed = false;
 
-  constructor(host: QueueFeedHost, queue: string, subscription: Subscription<Session>) {
+  constructor(
+    host: QueueFeedHost,
+    queue: string,
+    subscription: Subscription<Session>,
+    state: QueueState,
+  ) {
+    this.#state = state;
     this.#host = host;
     this.#queue = queue;
     this.#subscription = subscription;
   }
 
+  get state(): string {
+    return JSON.stringify(this.#state);
+  }
+
+  get newestState(): string {
+    return this.state;
+  }
+
   get permissionFilters(): readonly string[] {
-    const filter = this.#host.filterOf(this.#queue);
+    const filter = this.#host.queueOf(this.#queue)?.filter;
     return [`$queue/${this.#queue}`, ...(filter === undefined ? [] : [filter])];
   }
 
   /** Pauses until {@link begin}. */
-  subscribed(): void {
+  subscribed(state: QueueState): void {
+    this.#state = state;
+    this.#toldWindow = -1;
     this.#waitsForSuback = true;
   }
 
@@ -63,16 +104,15 @@ export class QueueFeed implements Feed, LinkedWorker {
     this.#subscription.receiver.pump();
   }
 
-  joining(): WorkerEvent {
+  joining(): Join {
     this.#unsent = [];
-    const window = this.#isClosed ? 0 : this.#subscription.receiver.inflightMax;
-    return {
-      kind: 'join',
-      worker: this.#worker,
-      queue: this.#queue,
-      window,
-      load: this.#sent.size,
-    };
+    return this.#join();
+  }
+
+  pinged(): void {
+    if (this.#worker === 0 || this.#sent.size === 0 || this.#state.concurrency === undefined)
+      return;
+    this.#host.link.tell({ ...this.#join(), isAlive: true });
   }
 
   offered(offer: Offer): void {
@@ -82,7 +122,8 @@ export class QueueFeed implements Feed, LinkedWorker {
   }
 
   retry(): void {
-    if (this.#unsent.length > 0) this.#subscription.receiver.pump();
+    if (this.#unsent.length > 0 || this.#window !== this.#toldWindow)
+      this.#subscription.receiver.pump();
   }
 
   advance(): void {
@@ -91,6 +132,9 @@ export class QueueFeed implements Feed, LinkedWorker {
     if (this.#worker === 0) {
       this.#worker = link.add(this);
       link.tell(this.joining());
+    } else if (this.#window !== this.#toldWindow) link.tell(this.#join());
+    if (this.#toldWindow === 0) {
+      for (const offer of this.#unsent.splice(0)) this.#answer(offer, 'returned');
     }
     const { receiver: session, qos } = this.#subscription;
     while (this.#unsent.length > 0 && session.feeds!.takes(qos)) {
@@ -100,11 +144,13 @@ export class QueueFeed implements Feed, LinkedWorker {
     }
   }
 
-  detach(): void {
+  detach(reasonCode?: number): void {
     const { link } = this.#host;
     if (link.workers.delete(this.#worker)) {
       const sent = Array.from(this.#sent, ({ number }) => number);
-      link.tell({ kind: 'leave', worker: this.#worker, sent });
+      const isOrderly = this.#isClosed || orderlyEnds.includes(reasonCode);
+      const hasOtherJobs = this.#subscription.receiver.feeds!.unansweredJobs > sent.length;
+      link.tell({ kind: 'leave', worker: this.#worker, sent, isOrderly, hasOtherJobs });
     }
     this.#worker = 0;
     this.#unsent = [];
@@ -122,6 +168,27 @@ export class QueueFeed implements Feed, LinkedWorker {
     }
   }
 
+  /** Upper bound on the worker's unanswered jobs. A stored subscription may predate `qos0Workers`. */
+  get #window(): number {
+    const { receiver: session, qos } = this.#subscription;
+    const isRefused = qos === 0 && this.#host.queueOf(this.#queue)?.qos0Workers === 'refuse';
+    if (this.#isClosed || isRefused) return 0;
+    return Math.min(session.inflightMax, this.#state.concurrency ?? session.inflightMax);
+  }
+
+  #join(): Join {
+    this.#toldWindow = this.#window;
+    return {
+      kind: 'join',
+      worker: this.#worker,
+      queue: this.#queue,
+      window: this.#toldWindow,
+      load: this.#sent.size,
+      isConcurrent: this.#state.concurrency !== undefined,
+      isQos0: this.#subscription.qos === 0,
+    };
+  }
+
   /** @returns false if the job has to wait for room in the session's queue or on the disk */
   #send(offer: Offer): boolean {
     const { packet, expirySeconds, worker, queueId, number } = offer;
@@ -135,7 +202,8 @@ export class QueueFeed implements Feed, LinkedWorker {
     if (mayTake === null) return false;
     let outcome = mayTake ? this.#obstacle(message) : Outcome.unauthorized;
     if (outcome === Outcome.accepted) {
-      const onAnswer = (code: number): void => this.#answer(attempt, resultOf(code));
+      const onAnswer = (code: number, properties?: AcknowledgementPacket['properties']): void =>
+        this.#answer(attempt, resultOf(code, properties));
       // The job counts as sent first, because sending can end the connection.
       this.#sent.add(attempt);
       outcome =
@@ -158,7 +226,7 @@ export class QueueFeed implements Feed, LinkedWorker {
    * @returns null while the answer is pending
    */
   #mayTake(offer: Offer, topic: string): boolean | null {
-    const filter = this.#host.filterOf(this.#queue);
+    const filter = this.#host.queueOf(this.#queue)?.filter;
     if (filter !== undefined && topicMatchesFilter(topic, filter)) return true;
     if (this.#question?.offer === offer) return this.#question.answer;
     const { receiver: session, qos } = this.#subscription;
@@ -199,8 +267,15 @@ export class QueueFeed implements Feed, LinkedWorker {
   }
 }
 
-function resultOf(reasonCode: number): Result {
+function resultOf(reasonCode: number, properties: AcknowledgementPacket['properties']): Result {
   if (reasonCode === neverAnswered) return { failure: "the worker's session dropped the job" };
   if (reasonCode < 0x80) return 'done';
-  return { failure: `refused by the worker: ${reasonCodeName(reasonCode, PacketType.puback)}` };
+  const { reasonString, userProperties = [] } = properties ?? {};
+  if (userProperties.some(([name, value]) => name === 'job' && value === 'returned')) {
+    return 'returned';
+  }
+  const reason =
+    reasonString?.slice(0, reasonLengthMax).toWellFormed() ||
+    reasonCodeName(reasonCode, PacketType.puback);
+  return { failure: `refused by the worker: ${reason}` };
 }

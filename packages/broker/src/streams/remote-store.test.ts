@@ -50,7 +50,7 @@ test('the jobs of a lost home return, and a success outlasts a crash of the stre
   world.crash('1');
   await world.clock.advance(2500);
   const [job] = await fedAt(b);
-  assert.equal(job.attempt, '2');
+  assert.equal(job.attempt, '1');
   world.crash('0');
   answer(b, job);
   await world.heal();

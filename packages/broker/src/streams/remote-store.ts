@@ -2,7 +2,7 @@
 import type { MeshHome } from '../mesh/mesh-home.ts';
 import { readParcel, writeParcel } from '../mesh/wire/frames.ts';
 import type { Mesh } from '../shares/mesh-types.ts';
-import type { Offer, Page, Position, StorePort } from './store-port.ts';
+import type { Located, Offer, Page, StorePort } from './store-port.ts';
 
 const service = '$streams';
 /** A subscriber waits this long for SUBACK at most, if the stream store is silent. */
@@ -19,7 +19,10 @@ export function remoteStore(mesh: Mesh, home: string): StorePort {
   const ask = async <Head>(call: Call, timeoutMs?: number): Promise<[Head, Uint8Array[]]> =>
     readParcel<Head>(await mesh.ask(home, service, writeParcel(call), timeoutMs));
   return {
-    latest: async name => (await ask<Position>(['latest', name], latestTimeoutMs))[0],
+    latest: async (name, wanted) =>
+      (
+        await ask<Located>(wanted ? ['latest', name, wanted] : ['latest', name], latestTimeoutMs)
+      )[0],
     async read(name, position) {
       const [head, blocks] = await ask<PageHead | null>(['read', name, position]);
       if (head === null) return null;
@@ -47,7 +50,7 @@ export function serveStore(mesh: MeshHome, portFor: (home: string) => StorePort)
     const port = portFor(from);
     switch (call[0]) {
       case 'latest':
-        return writeParcel(await port.latest(call[1]));
+        return writeParcel(await port.latest(call[1], call[2]));
       case 'read':
         return pageParcel(await port.read(call[1], call[2]));
       case 'report':

@@ -1,16 +1,23 @@
 /** Walks through a reader's messages for an operator, in bounded steps that leave turns to clients. */
-import { parseTopicFilter } from '@godwit/protocol';
+import { isValidTopicName, parseTopicFilter } from '@godwit/protocol';
 import type { Clock } from '@godwit/runtime';
 import type { QueueReader } from '../reader/queue-reader.ts';
 import type { ReadBatch } from '../reader/reader.ts';
 import { matches, messageAt, viewAt } from './stored-packet.ts';
 import type { HistoryPage, HistoryQuery, StoredMessage } from './stream-types.ts';
+import type { TopicIndex } from './topic-index.ts';
 
 const mib = 1024 * 1024;
 /** Upper bound on the bytes that one scan reads. */
 const scannedBytesMax = 64 * mib;
 /** A page ends once its payloads have this size. */
 const pageBytesMax = 8 * mib;
+/** Upper bound on the messages that one scan looks up in the index. */
+const lookupsMax = 65_536;
+/** Upper bound on the bytes that the lookups of one scan may read from the disk. */
+const lookedUpBytesMax = 1024 * mib;
+/** A topic with a message every this many offsets, or closer, is quicker to scan than to look up. */
+const denseGap = 32;
 const stepMessagesMax = 4096;
 const stepBytesMax = mib / 4;
 
@@ -24,15 +31,71 @@ export interface Scan {
   /** The scan skips messages whose topic matches none of these filters; null skips none. */
   readonly filters: readonly string[] | null;
   readonly isBackward?: boolean;
+  /** Spares the scan of a single topic the other topics' messages. */
+  readonly index?: TopicIndex;
+  /** How many messages the visitor wants at most. */
+  readonly limit?: number;
 }
+
+type Visit = (batch: ReadBatch, i: number) => boolean;
 
 /**
  * Visits messages until `visit` returns false or the scan has read its share.
  * @returns the span that is left; null if none is
  */
-export async function scan(
+export async function scan(source: Scan, visit: Visit): Promise<Span | null> {
+  const { index, filters, reader, isBackward = false, limit = lookupsMax } = source;
+  if (index === undefined || filters?.length !== 1 || !isValidTopicName(filters[0])) {
+    return await readAll(source, visit);
+  }
+  await index.prepare();
+  let [first, last] = [source.span[0], Math.min(source.span[1], reader.lastNumber)];
+  first = Math.max(first, reader.doneUpTo + 1);
+  const start = isBackward ? last : first;
+  if (start < index.first || start > index.last) return await readAll(source, visit);
+  const [low, high] = [Math.max(first, index.first), Math.min(last, index.last)];
+  const count = Math.min(Math.max(1, limit), lookupsMax);
+  const offsets = index.offsetsOf(filters[0], low, high, isBackward, count);
+  const { waitingBytes, waitingMessages } = reader.stats;
+  let bytes = 0;
+  let goesOn = true;
+  for (let k = 0; k < offsets.length && goesOn; ) {
+    // Messages that lie close together are read at once.
+    let end = k + 1;
+    while (
+      end < offsets.length &&
+      end - k < 64 &&
+      Math.abs(offsets[end] - offsets[end - 1]) <= denseGap
+    )
+      end += 1;
+    const from = Math.min(offsets[k], offsets[end - 1]);
+    const length = Math.abs(offsets[end - 1] - offsets[k]) + 1;
+    const near = length > 1 ? await reader.peek(from - 1, length, stepBytesMax) : null;
+    for (; k < end && goesOn; k += 1) {
+      const offset = offsets[k];
+      const isNear = near !== null && near.numbers[offset - near.numbers[0]] === offset;
+      const batch = isNear ? near : await index.read(offset);
+      const i = batch === null ? -1 : offset - batch.numbers[0];
+      if (isBackward) last = offset - 1;
+      else first = offset + 1;
+      // Retention may have deleted the message meanwhile.
+      if (batch === null || i < 0) continue;
+      // A message is read with its whole chunk, of about 1 MiB.
+      const gap = Math.abs(offset - (offsets[k - 1] ?? offset - 1));
+      bytes += Math.min(mib, (gap * waitingBytes) / waitingMessages);
+      goesOn = visit(batch, i) && bytes < lookedUpBytesMax;
+      if (k % 256 === 255) await new Promise<void>(go => source.clock.defer(go));
+    }
+  }
+  if (goesOn && offsets.length < count)
+    [first, last] = isBackward ? [first, low - 1] : [high + 1, last];
+  return first > last ? null : [first, last];
+}
+
+/** Like {@link scan}, but it reads every message of the span. */
+async function readAll(
   { reader, clock, span, filters, isBackward = false }: Scan,
-  visit: (batch: ReadBatch, i: number) => boolean,
+  visit: Visit,
 ): Promise<Span | null> {
   const wanted = filters?.map(filter => Buffer.from(filter));
   let [first, last] = [span[0], Math.min(span[1], reader.lastNumber)];
@@ -64,8 +127,9 @@ export async function scan(
 
 /** One page of the messages in a span. */
 export async function pageOf(
-  source: Pick<Scan, 'reader' | 'clock' | 'span'>,
+  source: Pick<Scan, 'reader' | 'clock' | 'span' | 'index'>,
   { filter, order, limit = 100 }: HistoryQuery,
+  isShown: (offset: number) => boolean = () => true,
 ): Promise<HistoryPage> {
   if (filter !== undefined && parseTopicFilter(filter)?.share !== null) {
     throw new RangeError(`filter: ${JSON.stringify(filter)} is shared or is not a topic filter`);
@@ -73,11 +137,15 @@ export async function pageOf(
   const items: StoredMessage[] = [];
   const filters = filter === undefined ? null : [filter];
   let bytes = 0;
-  const left = await scan({ ...source, filters, isBackward: order === 'newest' }, (batch, i) => {
-    items.push(messageAt(batch, i));
-    bytes += batch.ends[i] - (batch.ends[i - 1] ?? 0);
-    return items.length < limit && bytes < pageBytesMax;
-  });
+  const left = await scan(
+    { ...source, filters, limit, isBackward: order === 'newest' },
+    (batch, i) => {
+      if (!isShown(batch.numbers[i])) return true;
+      items.push(messageAt(batch, i));
+      bytes += batch.ends[i] - (batch.ends[i - 1] ?? 0);
+      return items.length < limit && bytes < pageBytesMax;
+    },
+  );
   return { items, next: left?.join('.') ?? null };
 }
 

@@ -33,7 +33,13 @@ export async function series(
   const fields = new Set<string>();
   let field = query.field || null;
   let messages = 0;
-  const source = { reader: stream.reader, clock, span: [first, last] as const, filters: [topic] };
+  const source = {
+    reader: stream.reader,
+    index: stream.index,
+    clock,
+    span: [first, last] as const,
+    filters: [topic],
+  };
   const left = await scan(source, (batch, i) => {
     const { bytes, payloadStart, payloadEnd } = viewAt(batch, i);
     messages += 1;

@@ -12,6 +12,20 @@ export interface Position {
   readonly after: number;
   /** If not 0, the reader has yet to find the first message of this time or later. */
   readonly fromMs: number;
+  /** The time of the message at `after`, by which a later message at that offset is told from it. */
+  readonly atMs?: number | undefined;
+  /** Up to this offset, the reader wants only the last message of each topic. */
+  readonly lastValuesUpTo?: number | undefined;
+}
+
+/** A position that the stream store has checked. An older version gives its newest position instead. */
+export interface Located extends Position {
+  /** The offset of the newest message. An older version sends none. */
+  readonly end?: number;
+  /** Retention has deleted all messages, and this many of them came after the wanted position. */
+  readonly skipped?: number;
+  /** The wanted position is not in this stream, which was restored or made anew. */
+  readonly isReset?: boolean;
 }
 
 /** Consecutive messages of a stream. */
@@ -47,22 +61,47 @@ export interface Offer extends Attempt {
 }
 
 /**
- * `withheld`: the worker may not receive the job. `returned`: it was never sent. Neither counts as
+ * `withheld`: the worker may not receive the job. `returned`: it was never begun. Neither counts as
  * an attempt.
  */
 export type Result = 'done' | 'withheld' | 'returned' | { readonly failure: string };
 
+export interface Join {
+  readonly kind: 'join';
+  readonly worker: number;
+  readonly queue: string;
+  readonly window: number;
+  /** The unanswered jobs of earlier links. */
+  readonly load: number;
+  /** The worker has stated its concurrency, so it begins each job on arrival. */
+  readonly isConcurrent?: boolean;
+  /** The worker has just shown a sign of life. */
+  readonly isAlive?: boolean;
+  readonly isQos0?: boolean;
+}
+
+/** A worker's connection has ended. */
+export interface Leave {
+  readonly kind: 'leave';
+  readonly worker: number;
+  /** The unanswered jobs that the worker has seen. */
+  readonly sent: readonly number[];
+  /** The worker or the broker ended the connection on purpose. */
+  readonly isOrderly?: boolean;
+  /** The connection also had unanswered jobs of another queue. */
+  readonly hasOtherJobs?: boolean;
+}
+
+/** A `join` also changes a worker that has joined before. Older versions ignore the optional fields. */
 export type WorkerEvent =
-  /** A worker begins, or changes its window. `load` counts unanswered jobs of earlier links. */
-  | { kind: 'join'; worker: number; queue: string; window: number; load: number }
-  /** A worker's connection has ended. Of its unanswered jobs, only those in `sent` have failed. */
-  | { kind: 'leave'; worker: number; sent: readonly number[] }
+  | Join
+  | Leave
   | ({ kind: 'answer'; queue: string; result: Result } & Attempt);
 
 /** All calls reject while the stream store cannot be reached, or does not have the stream. */
 export interface StorePort {
-  /** The position after the newest message. */
-  latest(name: string): Promise<Position>;
+  /** Checks and resolves the `wanted` position; by default the one after the newest message. */
+  latest(name: string, wanted?: Position): Promise<Located>;
   /** Waits for the messages after a position. Null if none came for some seconds. */
   read(name: string, position: Position): Promise<Page | null>;
   report(report: ReaderReport): Promise<void>;

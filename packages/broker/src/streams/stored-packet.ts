@@ -52,6 +52,23 @@ export function mayHaveUserProperties({
   return false;
 }
 
+/** The starts of the user properties that the broker adds only to some messages of a stream. */
+const gapProperties = ['\x26\0\x07skipped', '\x26\0\x05reset'].map(text =>
+  Buffer.from(text, 'latin1'),
+);
+
+/** False if the packet certainly has no user property `skipped` or `reset` of its own. */
+export function mayHaveGapProperty({
+  bytes,
+  propertiesStart,
+  propertiesEnd,
+}: PublishView): boolean {
+  const length = propertiesEnd - propertiesStart;
+  if (length === 0) return false;
+  const properties = Buffer.from(bytes.buffer, bytes.byteOffset + propertiesStart, length);
+  return gapProperties.some(start => properties.includes(start));
+}
+
 /** The packet's Message Expiry Interval in seconds; null if it has none. */
 export function expirySecondsOf({ bytes, messageExpiryAt: at }: PublishView): number | null {
   return at < 0 ? null : new DataView(bytes.buffer, bytes.byteOffset).getUint32(at);

@@ -2,9 +2,11 @@
  * One subscription to a stream. Old and live messages come the same way, page by page, so there is
  * no seam between them. A slow client only falls behind.
  */
-import type { PublishView, QoS } from '@godwit/protocol';
+import type { PublishView, QoS, UserProperty } from '@godwit/protocol';
 import { Work } from '../load/turns.ts';
+import { encodeMessage } from '../message/encode-message.ts';
 import { Message } from '../message/message.ts';
+import { publishHeader } from '../message/publish-header.ts';
 import type { Subscription } from '../routing/subscription.ts';
 import { hasControlCharacter } from '../routing/topic-text.ts';
 import { Outcome } from '../session/outcome.ts';
@@ -12,6 +14,7 @@ import type { Session } from '../session/session.ts';
 import type { Feed } from '../session/session-feeds.ts';
 import type { PageSource, SharedPage } from './page-source.ts';
 import { placeProperties } from './place-properties.ts';
+import { positionText } from './start.ts';
 import type { Position } from './store-port.ts';
 import { matches, mayHaveUserProperties, viewAt } from './stored-packet.ts';
 
@@ -29,6 +32,10 @@ export interface StreamState extends Position {
   readonly mountPoint?: string | undefined;
   /** The start that the client has named last. */
   readonly start?: string | undefined;
+  /** The reader's position was lost, and no message has told it so yet. */
+  readonly isReset?: boolean | undefined;
+  /** The offset at which the feed ends, and the topic of the message that says so. */
+  readonly until?: { readonly offset: number; readonly topic: string } | undefined;
 }
 
 export interface StreamFeedHost {
@@ -62,6 +69,10 @@ export class StreamFeed implements Feed {
   #streamId: number;
   #after: number;
   #fromMs: number;
+  #atMs: number;
+  #isReset: boolean;
+  /** The present connection has been told that the feed has ended. */
+  #hasEnded = false;
   #page: SharedPage | null = null;
   /** How many unread messages retention has deleted. The next message carries this count. */
   #skipped = 0;
@@ -86,6 +97,8 @@ export class StreamFeed implements Feed {
     this.#streamId = state.streamId;
     this.#after = state.after;
     this.#fromMs = state.fromMs;
+    this.#atMs = state.atMs ?? 0;
+    this.#isReset = state.isReset === true;
   }
 
   get permissionFilters(): readonly string[] {
@@ -107,23 +120,41 @@ export class StreamFeed implements Feed {
     return JSON.stringify({ ...this.stored, ...this.position });
   }
 
-  get position(): Position {
-    return { streamId: this.#streamId, after: this.#after, fromMs: this.#fromMs };
+  get position(): Position & Pick<StreamState, 'isReset'> {
+    const { lastValuesUpTo = 0 } = this.stored;
+    return {
+      streamId: this.#streamId,
+      after: this.#after,
+      fromMs: this.#fromMs,
+      atMs: this.#atMs,
+      isReset: this.#isReset,
+      lastValuesUpTo: this.#after < lastValuesUpTo ? lastValuesUpTo : undefined,
+    };
+  }
+
+  /** The position for SUBACK. It lies before any deleted messages that the reader has yet to hear of. */
+  get positionProperty(): UserProperty {
+    return [
+      'stream-position',
+      positionText({ ...this.position, after: this.#after - this.#skipped }),
+    ];
   }
 
   /**
    * Applies a SUBSCRIBE, and pauses until {@link begin}. A start moves the reader, unless a resumed
    * session only repeats it: most clients send their subscriptions again after each reconnect.
+   * @param skipped the deleted messages that `wanted` has passed
    */
-  subscribed(wanted: StreamState): void {
-    const { start, topics, mountPoint } = wanted;
+  subscribed(wanted: StreamState, skipped: number): void {
+    const { start, topics, mountPoint, until } = wanted;
     const isRepeated = this.#isInherited && start === this.stored.start;
     this.#isInherited = false;
+    this.#hasEnded = false;
     this.#waitsFor = 'suback';
     this.#topics = Buffer.from(topics);
     this.#filter = undefined;
     if (start === undefined || isRepeated) {
-      this.stored = { ...this.stored, topics, mountPoint };
+      this.stored = { ...this.stored, topics, mountPoint, until };
       return;
     }
     this.stored = wanted;
@@ -131,7 +162,9 @@ export class StreamFeed implements Feed {
     this.#streamId = wanted.streamId;
     this.#after = wanted.after;
     this.#fromMs = wanted.fromMs;
-    this.#skipped = 0;
+    this.#atMs = wanted.atMs ?? 0;
+    this.#isReset = wanted.isReset === true;
+    this.#skipped = skipped;
     this.#dropPage();
   }
 
@@ -145,6 +178,10 @@ export class StreamFeed implements Feed {
     this.#host.reading.add(this);
     if (!this.#followFilter()) return;
     for (let steps = 0; this.#waitsFor === null && session.feeds!.takes(qos); ) {
+      if (this.#isAtEnd) {
+        this.#sendEnd();
+        return;
+      }
       if (this.#page === null) {
         this.#fetchPage();
         return;
@@ -164,6 +201,7 @@ export class StreamFeed implements Feed {
 
   detach(): void {
     this.#isInherited = true;
+    this.#hasEnded = false;
     this.#waitsFor = null;
     this.#dropPage();
     if (this.#host.reading.delete(this)) this.#host.save(this);
@@ -174,6 +212,29 @@ export class StreamFeed implements Feed {
     this.#dropPage();
     this.#host.reading.delete(this);
     this.subscription.receiver.feeds!.forget(this);
+  }
+
+  get #isAtEnd(): boolean {
+    const { until } = this.stored;
+    return until !== undefined && (this.#after >= until.offset || this.#fromMs !== 0);
+  }
+
+  /** Tells the client, after all messages, that it has reached the end that it asked for. */
+  #sendEnd(): void {
+    const { receiver: session, identifiers } = this.subscription;
+    if (this.#hasEnded || !session.feeds!.takes(0)) return;
+    const { topic, offset } = this.stored.until!;
+    const userProperties: UserProperty[] = [
+      ['reset', `${this.#isReset ? this.#streamId : 0}`],
+      ['skipped', `${this.#skipped}`],
+      ['stream-end', `${offset}`],
+    ];
+    const end = encodeMessage(
+      { topic, payload: new Uint8Array(), qos: 0, retain: false, properties: { userProperties } },
+      '',
+    );
+    this.#hasEnded = true;
+    session.outlet!.publish(end, publishHeader(0, false, false), 0, identifiers);
   }
 
   /** Takes over a changed filter of the stream. @returns false if that has to wait */
@@ -200,6 +261,7 @@ export class StreamFeed implements Feed {
     if (isWanted && !this.#send(shared, i, view, qos)) return 0;
     // Sending can end the connection, which drops the page.
     this.#after = page.first + i;
+    this.#atMs = page.timesMs[i];
     if (i + 1 === page.ends.length) this.#page = null;
     return isWanted ? 1 : 1 / 8;
   }
@@ -212,8 +274,8 @@ export class StreamFeed implements Feed {
     const retain = retainAsPublished && view.retain;
     // The quick way puts `ts` and `offset` first, where a publisher's own would override them.
     const isSimple = view.messageExpiryAt < 0 && !mayHaveUserProperties(view);
-    const isPlain = this.#skipped === 0 && isSimple && feeds.forgets(qos);
-    const message = isPlain ? passing : shared.message(i, this.#skipped);
+    const isPlain = this.#skipped === 0 && !this.#isReset && isSimple && feeds.forgets(qos);
+    const message = isPlain ? passing : shared.message(i, this.#skipped, this.#isReset);
     if (isPlain) {
       passing.setStored(view);
       passing.forget();
@@ -226,8 +288,10 @@ export class StreamFeed implements Feed {
       outcome = feeds.sendOnce(message, qos, retain, properties);
     } else if (session.queue.length > 0 && !session.hasRoomFor(message.size)) return false;
     else outcome = session.takeFed(message, qos, retain, subscription);
-    if (outcome === Outcome.accepted) this.#skipped = 0;
-    else if (outcome === Outcome.tooLarge || outcome === Outcome.unauthorized) {
+    if (outcome === Outcome.accepted) {
+      this.#skipped = 0;
+      this.#isReset = false;
+    } else if (outcome === Outcome.tooLarge || outcome === Outcome.unauthorized) {
       session.dropped(message, outcome);
     } else return false;
     return true;
@@ -243,6 +307,7 @@ export class StreamFeed implements Feed {
       this.#page = shared;
       if (shared !== null) {
         const { streamId, first, skipped } = shared.page;
+        if (this.#streamId !== 0 && this.#streamId !== streamId) this.#startAnew();
         this.#streamId = streamId;
         this.#after = first - 1;
         this.#fromMs = 0;
@@ -250,6 +315,18 @@ export class StreamFeed implements Feed {
       }
       this.subscription.receiver.pump();
     });
+  }
+
+  /** The stream was made anew, so the offsets that the subscription named mean nothing in it. */
+  #startAnew(): void {
+    const { until } = this.stored;
+    this.#isReset = true;
+    this.#atMs = 0;
+    this.stored = {
+      ...this.stored,
+      lastValuesUpTo: undefined,
+      until: until && { ...until, offset: 0 },
+    };
   }
 
   #dropPage(): void {

@@ -44,6 +44,10 @@ export interface QueueOptions {
   readonly inflightMax?: number | undefined;
   /** An attempt fails if its worker has not answered in this time. Default: 60. */
   readonly ackSeconds?: number | undefined;
+  /** A worker that shows signs of life keeps its job beyond `ackSeconds`, up to this time. Default: 3600. */
+  readonly workSecondsMax?: number | undefined;
+  /** A job that is sent with QoS 0 is deleted at once. `refuse` admits no such worker. Default: `allow`. */
+  readonly qos0Workers?: 'allow' | 'refuse' | undefined;
   /** After this many failed attempts a job becomes a dead letter. Default: 5. */
   readonly attemptsMax?: number | undefined;
   /** Upper bound on the waiting jobs, in bytes. Default: 1 GiB. */
@@ -73,12 +77,25 @@ export const queueKeys: Keys<QueueOptions> = {
     default: 60,
     help: 'An attempt fails if its worker has not answered in this time.',
   },
+  workSecondsMax: {
+    type: integer(1, 604_800),
+    default: 3600,
+    help: 'A worker that shows signs of life, as `workQueue` does, keeps its job beyond `ackSeconds`, up to this time.',
+  },
+  qos0Workers: {
+    type: oneOf(['allow', 'refuse']),
+    default: 'allow',
+    help: 'A job that is sent with QoS 0 is deleted at once. `refuse` admits no worker with QoS 0.',
+  },
   attemptsMax: {
     type: integer(1, 1_000_000),
     default: 5,
     help: 'After this many failed attempts a job becomes a dead letter.',
   },
-  bytesMax: { ...bytesMax, help: 'Upper bound on the waiting jobs on the disk.' },
+  bytesMax: {
+    ...bytesMax,
+    help: 'Upper bound on the waiting jobs on the disk. Dead letters beyond their first 8 MiB count too.',
+  },
   whenFull: {
     type: oneOf(['refuse', 'drop-oldest']),
     default: 'refuse',

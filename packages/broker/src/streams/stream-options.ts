@@ -19,6 +19,8 @@ type ShownSettings = { [Key in Exclude<keyof QueueSettings, 'name'>]: QueueSetti
 export const queueDefaults: Omit<QueueSettings, 'name' | 'filter'> = {
   inflightMax: queueKeys.inflightMax.default!,
   ackSeconds: queueKeys.ackSeconds.default!,
+  workSecondsMax: queueKeys.workSecondsMax.default!,
+  qos0Workers: queueKeys.qos0Workers.default!,
   attemptsMax: queueKeys.attemptsMax.default!,
   bytesMax: queueKeys.bytesMax.default!,
   whenFull: queueKeys.whenFull.default!,

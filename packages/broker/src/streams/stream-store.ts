@@ -1,13 +1,14 @@
 /** The streams and work queues on the home that stores them. It serves the subscribers of all homes. */
+import type { Random } from '@godwit/runtime';
 import type { ReaderTable } from '../reader/reader-table.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
-import { deadBytesMax } from './dead-letters.ts';
+import { freeDeadBytes } from './jobs/dead-letters.ts';
+import { WorkQueue } from './jobs/work-queue.ts';
+import { WorkerTable } from './jobs/worker-table.ts';
 import { KeptStream } from './kept-stream.ts';
 import type { ReaderReport, StorePort } from './store-port.ts';
 import { queueDefaults, queueSettings, type StreamDefinitions } from './stream-options.ts';
 import type { StreamInfo } from './stream-types.ts';
-import { WorkQueue } from './work-queue.ts';
-import { WorkerTable } from './worker-table.ts';
 
 /** Calls that wait for messages are answered this often, so that no request between homes times out. */
 const wakeSeconds = 5;
@@ -19,6 +20,7 @@ export class StreamStore {
   readonly streams: Map<string, KeptStream> = new Map();
   readonly queues: Map<string, WorkQueue> = new Map();
   readonly #clock: SteadyClock;
+  readonly #random: Random;
   readonly #readers: ReaderTable;
   readonly #workers = new WorkerTable(this.queues);
   readonly #reports = new Map<string, { report: ReaderReport; second: number }>();
@@ -26,7 +28,8 @@ export class StreamStore {
   #isRetaining = false;
   #isStopped = false;
 
-  constructor(clock: SteadyClock, readers: ReaderTable) {
+  constructor(clock: SteadyClock, random: Random, readers: ReaderTable) {
+    this.#random = random;
     this.#clock = clock;
     this.#readers = readers;
   }
@@ -41,7 +44,7 @@ export class StreamStore {
       const { bytesMax = queueDefaults.bytesMax } = options ?? {};
       const wanted = options === null ? unbounded : { filters: [options.filter], bytesMax };
       const reader = await readers.open('stream', name, wanted);
-      const stream = this.streams.get(name) ?? new KeptStream(name, reader);
+      const stream = this.streams.get(name) ?? new KeptStream(name, reader, this.#clock);
       if (!this.streams.has(name)) await stream.restore();
       stream.options = options;
       this.streams.set(name, stream);
@@ -50,10 +53,15 @@ export class StreamStore {
       const options = queues.find(one => one.name === name);
       const settings = options === undefined ? null : queueSettings(options);
       const wanted = settings === null ? unbounded : { ...settings, filters: [settings.filter] };
-      const deadReader = await readers.open('dead', name, { filters: [], bytesMax: deadBytesMax });
+      // In a queue that refuses, dead letters take room from new jobs, and none is ever deleted.
+      const bytesMax =
+        settings?.whenFull === 'drop-oldest'
+          ? Math.max(freeDeadBytes, settings.bytesMax)
+          : unbounded.bytesMax;
+      const deadReader = await readers.open('dead', name, { filters: [], bytesMax });
       const reader = await readers.open('queue', name, wanted);
       const workers = () => this.#workers.of(name);
-      const parts = { name, reader, deadReader, clock: this.#clock, workers };
+      const parts = { name, reader, deadReader, clock: this.#clock, random: this.#random, workers };
       const queue = this.queues.get(name) ?? new WorkQueue(parts);
       this.queues.set(name, queue);
       if (this.#isStopped) return;
@@ -66,6 +74,7 @@ export class StreamStore {
   async remove(kind: 'stream' | 'queue', name: string): Promise<void> {
     if (kind === 'stream') {
       this.streams.get(name)?.arrivals.wake();
+      this.streams.get(name)?.index.stop();
       this.streams.delete(name);
     } else {
       this.queues.get(name)?.stop();
@@ -78,7 +87,7 @@ export class StreamStore {
   /** The calls of the subscribers of `home`. */
   portFor(home: string): StorePort {
     return {
-      latest: async name => this.#active(name).latest,
+      latest: async (name, wanted) => this.#active(name).locate(wanted),
       read: async (name, position) => this.#active(name).read(position),
       report: async report => void this.#reports.set(home, { report, second: this.#second }),
       tell: async (link, isFirst, events) => this.#running().tell(home, link, isFirst, events),
@@ -102,7 +111,8 @@ export class StreamStore {
     for (const [home, { second }] of this.#reports) {
       if (this.#second - second > reportSeconds) this.#reports.delete(home);
     }
-    for (const queue of this.queues.values()) queue.dispatch();
+    for (const queue of this.queues.values()) queue.tick();
+    for (const { index } of this.streams.values()) index.tick();
     if (this.#second % wakeSeconds === 0) this.#wake();
     // The engine reports a failed read, and the broker stops.
     if (!this.#isRetaining) this.#retain().catch(() => {});
@@ -116,6 +126,7 @@ export class StreamStore {
   stop(): void {
     this.#isStopped = true;
     for (const queue of this.queues.values()) queue.stop();
+    for (const { index } of this.streams.values()) index.stop();
     this.#wake();
   }
 

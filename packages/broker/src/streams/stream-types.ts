@@ -132,19 +132,25 @@ export interface QueueInfo {
   readonly filter: string | null;
   readonly inflightMax: number | null;
   readonly ackSeconds: number | null;
+  readonly workSecondsMax?: number | null;
+  readonly qos0Workers?: 'allow' | 'refuse' | null;
   readonly attemptsMax: number | null;
   readonly bytesMax: number | null;
   readonly whenFull: 'refuse' | 'drop-oldest' | null;
   /** Jobs that are neither done nor dead, including those that a worker has. */
   readonly waitingMessages: number;
   readonly inflightMessages: number;
-  /** The bytes that count against `bytesMax`: all jobs from the oldest waiting one on. */
+  /** The bytes that count against `bytesMax`: all jobs from the oldest waiting one on, and dead letters beyond 8 MiB. */
   readonly bytes: number;
   /** When the oldest waiting job arrived, as of the last second; null if none waits. */
   readonly oldestAtMs: number | null;
   readonly workers: number;
   /** The queue has run 10,000 jobs ahead of its oldest unfinished job, and waits for that job. */
   readonly isBlocked?: boolean;
+  /** All recent jobs have failed, so none is given up until a job succeeds. */
+  readonly isFailing?: boolean;
+  /** A worker with QoS 0 has taken jobs in the last ten minutes. */
+  readonly hasQos0Worker?: boolean;
   readonly deadLetters: number;
   /** Since the broker started. `dropped` jobs and `deadDropped` dead letters were lost at a bound. */
   readonly counts: Readonly<
@@ -160,20 +166,40 @@ export interface DeadLetter extends StoredMessage {
   readonly arrivedAtMs: number;
 }
 
-/** All calls with a name reject with RangeError if there is no such queue. */
+/** A job that is neither done nor dead. Its `offset` is its number in the queue. */
+export interface WaitingJob extends StoredMessage {
+  /** `sent`: a worker has it. `paused`: it waits for its next attempt. */
+  readonly state: 'ready' | 'sent' | 'paused';
+  /** Its failed attempts since the broker started. */
+  readonly attempts: number;
+  /** Why its last attempt failed; null if none has. */
+  readonly reason: string | null;
+}
+
+/**
+ * All calls with a name reject with RangeError if there is no such queue. With an `offset`, a call
+ * applies to that job or dead letter alone, and returns 0 if there is none.
+ */
 export interface Queues {
   list(): QueueInfo[];
+  /** The oldest first. */
+  jobs(
+    name: string,
+    query?: Pick<HistoryQuery, 'limit' | 'cursor'>,
+  ): Promise<HistoryPage<WaitingJob>>;
+  /** Ends the pause of a job that waits for its next attempt. @returns 1, or 0 if it is not paused */
+  retryJob(name: string, offset: number): Promise<number>;
   /** The newest first. */
   deadLetters(
     name: string,
     query?: Pick<HistoryQuery, 'limit' | 'cursor'>,
   ): Promise<HistoryPage<DeadLetter>>;
   /** Queues the dead letters again, as far as there is room. @returns their number */
-  retry(name: string): Promise<number>;
+  retry(name: string, offset?: number): Promise<number>;
   /** Deletes all waiting jobs. @returns their number */
-  purge(name: string): Promise<number>;
+  purge(name: string, offset?: number): Promise<number>;
   /** @returns the number of deleted dead letters */
-  clearDeadLetters(name: string): Promise<number>;
+  clearDeadLetters(name: string, offset?: number): Promise<number>;
   /** Deletes a queue that is gone, with its jobs and dead letters. */
   remove(name: string): Promise<void>;
 }

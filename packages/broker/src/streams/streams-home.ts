@@ -47,7 +47,7 @@ export class StreamsHome {
     reauthorize: () => Promise<unknown>,
   ) {
     const { streams, queues, streamsHome = '0' } = options;
-    const streamStore = new StreamStore(context.clock, readers);
+    const streamStore = new StreamStore(context.clock, context.random, readers);
     this.#context = context;
     this.#mesh = mesh;
     this.#streamStore = streamStore;
@@ -179,9 +179,14 @@ export class StreamsHome {
     return {
       list: () => Array.from(streamStore.queues.values(), queue => queue.info()),
       deadLetters: async (name, query = {}) => named(name).dead.page(query),
-      retry: name => this.#durably(() => named(name).dead.retry()),
-      purge: name => this.#durably(() => named(name).purge()),
-      clearDeadLetters: name => this.#durably(() => named(name).dead.clear()),
+      jobs: async (name, query = {}) => named(name).jobs(query),
+      retryJob: async (name, offset) => named(name).retryJob(offset),
+      retry: (name, offset) => this.#durably(() => named(name).retryDead(offset)),
+      purge: (name, offset) =>
+        this.#durably(() =>
+          offset === undefined ? named(name).purge() : named(name).delete(offset),
+        ),
+      clearDeadLetters: (name, offset) => this.#durably(() => named(name).dead.clear(offset)),
       remove: name => this.#inTurn(async () => this.#remove('queue', name, named(name).settings)),
     };
   }

@@ -41,6 +41,53 @@ for (const protocolVersion of [3, 4, 5] as const) {
   }
 }
 
+for (const added of [0, 1, 4]) {
+  test(`a position that a restore has undone is reported, with ${added} messages since`, async () => {
+    const options = { streams: [{ name: 'log', filter: 'log/#' }] };
+    const world = await durableWorld(options, true);
+    const add = async (to: typeof world, texts: string[]): Promise<void> => {
+      for (const text of texts) to.broker.publish('log/a', text, { qos: 1 });
+      await to.settle();
+      await to.clock.advance(1000);
+    };
+    await add(world, ['kept']);
+    const first = await world.connected();
+    first.send({
+      type: PacketType.subscribe,
+      packetId: 1,
+      subscriptions: [
+        {
+          filter: '$stream/log',
+          qos: 1,
+          noLocal: false,
+          retainAsPublished: false,
+          retainHandling: 0,
+        },
+      ],
+    });
+    const { properties } = await first.expect(PacketType.suback);
+    const [streamId, offset] = properties!.userProperties![0][1].split(':');
+    assert.equal(offset, '1');
+    // The reader has had two more messages, which the backup lacks.
+    const position = `${streamId}:3:${world.clock.wallMs()}`;
+    const restored = await world.crash(5000);
+    const texts = numbers(added);
+    await add(restored, texts);
+    const client = await restored.connected();
+    await asked(client, '$stream/log', { properties: [['stream-position', position]] });
+    await add(restored, ['live']);
+    const got = await fedAt(client);
+    assert.deepEqual(
+      got.map(one => one.text),
+      [...texts, 'live'],
+    );
+    assert.deepEqual(
+      got.map(one => one.reset),
+      [streamId, ...texts.map(() => undefined)],
+    );
+  });
+}
+
 test('a message keeps its topic and properties, gains ts and offset, and loses its expiry', async () => {
   const world = await start();
   const userProperties = [['unit', '°C']] as const;

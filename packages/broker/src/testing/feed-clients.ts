@@ -4,7 +4,8 @@ import type { RawClient } from '@godwit/testkit';
 import { arrivedAt, textOf } from './test-broker.ts';
 
 /** A received message. Its user properties are among its fields. */
-export interface Fed extends Partial<Record<'offset' | 'ts' | 'skipped' | 'attempt', string>> {
+export interface Fed
+  extends Partial<Record<'offset' | 'ts' | 'skipped' | 'reset' | 'attempt', string>> {
   readonly text: string;
   readonly packet: PublishPacket;
 }
@@ -13,10 +14,15 @@ export interface Fed extends Partial<Record<'offset' | 'ts' | 'skipped' | 'attem
 export async function asked(
   client: RawClient,
   filter: string,
-  { qos = 1, start }: { qos?: QoS; start?: string } = {},
+  {
+    qos = 1,
+    start,
+    properties = [],
+  }: { qos?: QoS; start?: string; properties?: UserProperty[] } = {},
 ): Promise<number> {
   const options = { qos, noLocal: false, retainAsPublished: false, retainHandling: 0 } as const;
-  const userProperties: UserProperty[] = start === undefined ? [] : [['stream-offset', start]];
+  const userProperties: UserProperty[] =
+    start === undefined ? properties : [['stream-offset', start]];
   const subscriptions = [{ filter, ...options }];
   client.send({
     type: PacketType.subscribe,

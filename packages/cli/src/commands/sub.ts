@@ -85,6 +85,11 @@ async function subscribe(values: Values, clock: Clock): Promise<number> {
       `${JSON.stringify(wrong)} is not a topic filter; + stands for a whole level, and # for the last levels, as in -t 'house/+/lamp/#'`,
     );
   }
+  if (filters.some(isQueue) && (values.filterOut !== undefined || values.retainedOnly)) {
+    throw new UsageError(
+      '-T and --retained-only would finish jobs without showing them; "godwit ctl jobs" lists jobs without taking them',
+    );
+  }
   const format = formatterOf(values, clock);
   const decodes = (values.decode ?? values.proto ?? values.type) !== undefined;
   const decoding = decodes ? await (await import('./sub-decoding.ts')).decodingOf(values) : null;
@@ -146,8 +151,15 @@ async function receive(
   });
   // Further subscriptions would stay in a stored session, and a later run would print their messages.
   if (values.disableCleanSession !== true) await decoding?.prepare?.(client, filters);
-  const { qos, retainAsPublished } = values;
-  const userProperties = values.property?.subscribe.userProperties;
+  const { retainAsPublished } = values;
+  let { qos } = values;
+  let userProperties = values.property?.subscribe.userProperties;
+  if (filters.some(isQueue)) {
+    // A job that is sent with QoS 0 is gone, whether it is shown or not.
+    qos ||= 1;
+    if (client.protocolVersion === 5)
+      userProperties = [...(userProperties ?? []), ['queue-concurrency', '1']];
+  }
   const subscription =
     filters.length === 0
       ? undefined
@@ -163,6 +175,10 @@ async function receive(
   const printing = subscription === undefined ? client.closed : printAll(subscription, printer);
   const failure = await Promise.race([printing, enough.promise]);
   if (failure !== undefined) throw failure;
+}
+
+function isQueue(filter: string): boolean {
+  return filter.startsWith('$queue/');
 }
 
 async function printAll(messages: AsyncIterable<Message>, printer: Printer): Promise<undefined> {

@@ -64,6 +64,19 @@ export const streamCommands: readonly CtlCommand[] = [
     }),
   }),
   {
+    usage: 'jobs <queue>',
+    summary: 'lists the waiting jobs of a queue without taking them, the oldest first',
+    options: [option('--limit <count>', 'jobs at most; 100 by default')],
+    run: (api, [name], values) =>
+      printJobs(api, `/queues/${encodeURIComponent(name)}/jobs`, values, ['state']),
+  },
+  {
+    usage: 'job <queue> <number> [action]',
+    summary: 'shows one job of a queue; the actions are retry and delete',
+    options: [option('--dead', 'the dead letter with this number instead')],
+    run: actOnJob,
+  },
+  {
     usage: 'queue-purge <name>',
     summary: 'deletes the waiting jobs of a queue',
     options: [option('--dead', 'its dead letters instead')],
@@ -86,22 +99,56 @@ export async function actOnQueue(
   else print(answer);
 }
 
-export async function printDeadJobs(
+async function actOnJob(
   api: AdminClient,
-  name: string,
+  [name, offset, action]: readonly string[],
   values: CtlValues,
 ): Promise<void> {
-  const path = `/queues/${encodeURIComponent(name)}/dead-letters`;
+  const [list, noun] =
+    values.dead === undefined ? ['jobs', 'job'] : ['dead-letters', 'dead letter'];
+  if (!/^[1-9]\d{0,14}$/.test(offset)) {
+    throw new UsageError(
+      `the number is '${offset}'; expected one from "godwit ctl jobs" or "godwit ctl dead"`,
+    );
+  }
+  const path = `${list}/${offset}`;
+  if (action === 'retry')
+    return await actOnQueue(api, name, ['POST', `${path}/retry`, `${noun}s retried`], values);
+  if (action === 'delete')
+    return await actOnQueue(api, name, ['DELETE', path, `${noun}s deleted`], values);
+  if (action !== undefined)
+    throw new UsageError(`the action is '${action}'; expected retry or delete`);
+  const { items } = (await api.call('GET', `/queues/${encodeURIComponent(name)}/${list}`, {
+    offset,
+  })) as { items: Row[] };
+  if (items.length === 0) throw new Error(`the queue ${name} has no ${noun} ${offset}`);
+  print(items[0]);
+}
+
+export function printDeadJobs(api: AdminClient, name: string, values: CtlValues): Promise<void> {
+  return printJobs(api, `/queues/${encodeURIComponent(name)}/dead-letters`, values, []);
+}
+
+async function printJobs(
+  api: AdminClient,
+  path: string,
+  values: CtlValues,
+  more: readonly string[],
+): Promise<void> {
   const answer = (await api.call('GET', path, { limit: String(values.limit ?? 100) })) as {
     items: Row[];
   };
   const rows = answer.items.map(item => ({
     ...item,
+    number: item.offset,
     time: timeOf(item.atMs),
     payload: String(item.payload).replace(/^(.{59}).{2,}$/su, '$1…'),
   }));
   if (values.json !== undefined) print(answer);
-  else process.stdout.write(table(rows, ['time', 'topic', 'attempts', 'reason', 'payload']));
+  else
+    process.stdout.write(
+      table(rows, ['number', 'time', 'topic', ...more, 'attempts', 'reason', 'payload']),
+    );
 }
 
 /** Feeds a flow from a stream, page by page, and waits whenever the flow is full. */

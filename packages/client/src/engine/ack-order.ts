@@ -44,8 +44,9 @@ export class AckOrder {
   advance(forced: number = 0): void {
     for (let left = forced; this.#ready > 0; left -= 1) {
       const first = this.#queue.peek()!;
-      if (!first.isAnswered && left <= 0 && !holderOf(first)?.isIdle) {
-        if (holderOf(first)) this.#timer ??= this.#clock.after(ackDelayMsMax, () => this.#onLate());
+      const holder = holderOf(first);
+      if (!first.isAnswered && left <= 0 && !holder?.isIdle && !holder?.isUnordered) {
+        if (holder) this.#timer ??= this.#clock.after(ackDelayMsMax, () => this.#onLate());
         return;
       }
       this.#queue.shift();

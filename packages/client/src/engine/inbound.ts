@@ -191,9 +191,15 @@ export class Inbound {
     this.#acknowledge(receipt, reasonCode);
   }
 
-  #acknowledge({ qos, packetId }: Receipt, reasonCode: number): void {
-    const type = qos === 1 ? packetType.puback : packetType.pubrec;
-    this.#session.connection?.send({ type, packetId, reasonCode });
+  #acknowledge(receipt: Receipt, reasonCode: number): void {
+    const { connection } = this.#session;
+    const type = receipt.qos === 1 ? packetType.puback : packetType.pubrec;
+    const packet = { type, packetId: receipt.packetId, reasonCode } as const;
+    const { properties } = receipt.inner ?? receipt;
+    // [MQTT-3.4.2-2] Properties are left out of a packet that would be too large with them.
+    if (!(reasonCode && properties && connection?.send({ ...packet, properties }))) {
+      connection?.send(packet);
+    }
   }
 
   #forget(receipt: Receipt): void {

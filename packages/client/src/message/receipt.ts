@@ -1,5 +1,7 @@
 /** The pending acknowledgement of one message. Each subscription that got it answers once. */
 
+import type { AcknowledgementPacket } from '@godwit/protocol/client';
+
 /** Stands in for a reason code: send no acknowledgement. It outranks every real code. */
 export const abandoned = 0x100;
 
@@ -7,6 +9,8 @@ export const abandoned = 0x100;
 export interface Holder {
   /** Whether nobody reads here. Later acknowledgements then do not wait for the message. */
   readonly isIdle: boolean;
+  /** Whether its messages are jobs that finish in any order, so that no acknowledgement waits for them. */
+  readonly isUnordered?: boolean;
 }
 
 export class Receipt {
@@ -14,6 +18,8 @@ export class Receipt {
   declare readonly qos: 1 | 2;
   /** The highest reason code among the answers. */
   reasonCode = 0;
+  /** Sent with a refusal. */
+  properties: AcknowledgementPacket['properties'] = undefined;
   /** Whether the message counts against the Receive Maximum of the current connection. */
   hasSlot = false;
   /** Whether PUBACK or PUBREC has been sent. */

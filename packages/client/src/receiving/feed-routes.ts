@@ -2,13 +2,47 @@
  * A client's subscriptions to `$stream/NAME[@START][/FILTER]` and `$queue/NAME[/FILTER]`. Their
  * messages arrive under their own topics, without the prefix.
  */
-import type { PublishPacket, SubscriptionRequest } from '@godwit/protocol/client';
+import type { PublishPacket, SubscribePacket, SubscriptionRequest } from '@godwit/protocol/client';
+import type { UserProperties } from '../call-options.ts';
 import { RouteTree } from './route-tree.ts';
 
 interface FeedRoute {
   readonly request: SubscriptionRequest;
   /** The Subscription Identifier. */
   readonly id: number;
+  readonly packet?: SubscribePacket;
+}
+
+/** A reader's place: the stream's identifier, and the offset and time of the last message. */
+export type Position = readonly [streamId: number, offset: number, timeMs: number];
+
+/** The values of the user properties with this name. */
+export function valuesOf(properties: UserProperties | undefined, wanted: string): string[] {
+  return properties?.filter(([name]) => name === wanted).map(([, value]) => value) ?? [];
+}
+
+/** The last value of a numeric property, which is the broker's if it adds one; 0 if there is none. */
+export function lastNumber(properties: UserProperties, wanted: string): number {
+  return Number(properties.findLast(([name]) => name === wanted)?.[1]) || 0;
+}
+
+export function parsePosition(text: string): Position {
+  const [streamId = 0, offset = 0, timeMs = 0] = text.split(':').map(Number);
+  return [streamId, offset, timeMs];
+}
+
+/** The position after a message of a stream. @param streamId that of the position before it */
+export function positionAfter(properties: UserProperties, streamId: number): Position {
+  return [
+    lastNumber(properties, 'reset') || streamId,
+    lastNumber(properties, 'offset'),
+    lastNumber(properties, 'ts') / 1000,
+  ];
+}
+
+/** The START of a filter that continues after a position. A position without an offset is a time. */
+export function startAfter([streamId, offset, timeMs]: Position): string {
+  return streamId || offset ? `offset:${offset + 1}` : `${timeMs}000`;
 }
 
 const feedForm = /^(\$(stream|queue)\/[^/@]+)(?:@[^/]*)?(?:\/(.*))?$/s;
@@ -25,20 +59,22 @@ export function looksFed({ properties }: PublishPacket): boolean {
 }
 
 export class FeedRoutes<Route extends FeedRoute> {
-  /** For each route, the offset of its last message, if it has had one from a stream. */
-  readonly #offsets: Map<Route, string | undefined> = new Map();
+  /** For each route, its position in a stream, once that is known. */
+  readonly #positions: Map<Route, Position | undefined> = new Map();
+  /** For each route to a stream, the newest offset when it was first granted. */
+  readonly #ends: WeakMap<Route, string> = new WeakMap();
   readonly #tree: RouteTree<Route> = new RouteTree();
 
   /** Ignores a route with an ordinary filter. */
   add(route: Route): void {
     const parts = feedForm.exec(route.request.filter);
     if (!parts) return;
-    this.#offsets.set(route, undefined);
+    this.#positions.set(route, undefined);
     this.#tree.add(parts[3] ?? '#', route);
   }
 
   delete(route: Route): void {
-    if (!this.#offsets.delete(route)) return;
+    if (!this.#positions.delete(route)) return;
     this.#tree.delete(feedForm.exec(route.request.filter)![3] ?? '#', route);
   }
 
@@ -47,10 +83,11 @@ export class FeedRoutes<Route extends FeedRoute> {
    * @param all the client's routes by their filters as written
    */
   find({ topic, properties }: PublishPacket, all: RouteTree<Route>): Route[] | undefined {
-    if (this.#offsets.size === 0) return undefined;
+    if (this.#positions.size === 0) return undefined;
     const ids = properties?.subscriptionIdentifiers;
-    const [name, value] = properties?.userProperties?.at(-1) ?? [];
-    let routes = [...this.#offsets.keys()].filter(route => ids?.includes(route.id));
+    const { userProperties = [] } = properties ?? {};
+    const name = userProperties.at(-1)?.[0];
+    let routes = [...this.#positions.keys()].filter(route => ids?.includes(route.id));
     if (routes.length === 0) {
       // An earlier process chose the identifier, or MQTT 3.x has none. The last property tells more.
       const prefix = name === 'offset' ? '$stream/' : name === 'attempt' ? '$queue/' : '';
@@ -58,16 +95,56 @@ export class FeedRoutes<Route extends FeedRoute> {
       if (isOrdinary || (ids && !prefix)) return undefined;
       routes = this.#tree.match(topic).filter(({ request }) => request.filter.startsWith(prefix));
     }
-    if (name === 'offset') for (const route of routes) this.#offsets.set(route, value);
+    for (const route of name === 'offset' ? routes : []) {
+      this.#positions.set(
+        route,
+        positionAfter(userProperties, this.#positions.get(route)?.[0] ?? 0),
+      );
+    }
     return routes.length > 0 ? routes : undefined;
   }
 
-  /** The request that renews a subscription. A stream continues after its last message. */
+  /** Learns positions from a SUBACK, which has one for each granted stream, in order. */
+  onGranted(routes: readonly Route[], properties: UserProperties): void {
+    const streams = routes.filter(route => isStream(route) && this.#positions.has(route));
+    for (const [at, text] of valuesOf(properties, 'stream-position').entries()) {
+      const route = streams[at];
+      if (!route) return;
+      // The broker reports a lost position with the next message. Until then that position stays.
+      const [asked = text] = valuesOf(route.packet?.properties?.userProperties, 'stream-position');
+      const [streamId, offset, timeMs] = this.#positions.get(route) ?? parsePosition(asked);
+      this.#positions.set(route, [streamId || (offset && parsePosition(text)[0]), offset, timeMs]);
+      if (!this.#ends.has(route)) this.#ends.set(route, valuesOf(properties, 'stream-end')[at]);
+    }
+  }
+
+  /** The request that renews a subscription. A stream continues after its position. */
   renewal(route: Route): SubscriptionRequest {
     const { request } = route;
-    const offset = Number(this.#offsets.get(route));
-    const [, head, kind, topics] = feedForm.exec(request.filter) ?? [];
-    if (!offset || kind !== 'stream') return request;
-    return { ...request, filter: `${head}@offset:${offset + 1}${topics ? `/${topics}` : ''}` };
+    const position = this.#positions.get(route);
+    if (!position || !isStream(route)) return request;
+    const [, head, , topics] = feedForm.exec(request.filter)!;
+    return { ...request, filter: `${head}@${startAfter(position)}${topics ? `/${topics}` : ''}` };
   }
+
+  /** Adds the routes' positions to their SUBSCRIBE, and keeps `now` at what it first meant. */
+  renewalPacket(packet: SubscribePacket, routes: readonly Route[]): SubscribePacket {
+    const placed = routes.filter(route => isStream(route) && this.#positions.get(route));
+    if (placed.length === 0 || !packet.properties || !this.#ends.has(placed[0])) return packet;
+    const end = this.#ends.get(placed[0]);
+    const userProperties = [
+      ...(packet.properties.userProperties ?? [])
+        .filter(([name]) => name !== 'stream-position')
+        .map(
+          ([name, value]) =>
+            [name, (name.startsWith('stream-') && value === 'now' && end) || value] as const,
+        ),
+      ...placed.map(route => ['stream-position', this.#positions.get(route)!.join(':')] as const),
+    ];
+    return { ...packet, properties: { ...packet.properties, userProperties } };
+  }
+}
+
+function isStream({ request }: FeedRoute): boolean {
+  return request.filter.startsWith('$stream/');
 }

@@ -5,7 +5,13 @@
  */
 
 import type { QoS } from '@godwit/protocol/client';
-import type { Awaitable, CallOptions, EachOptions, SubscribeInit } from '../call-options.ts';
+import type {
+  Awaitable,
+  CallOptions,
+  EachOptions,
+  SubscribeInit,
+  UserProperties,
+} from '../call-options.ts';
 import type { Session } from '../engine/session.ts';
 import type { MqttError } from '../errors.ts';
 import { Fifo } from '../fifo.ts';
@@ -43,7 +49,10 @@ export class Inbox implements Subscription, Holder {
   isInHandler = false;
   /** Decides when a draining client stops this subscription. */
   role: 'consumer' | 'responder' | 'requester' = 'consumer';
-  readonly #session: Session;
+  isUnordered = false;
+  /** The user properties of the latest SUBACK. */
+  grantedProperties: UserProperties = [];
+  readonly session: Session;
   readonly #options: SubscribeInit;
   readonly #owner: InboxOwner;
   readonly #consumers: Set<Consumer> = new Set();
@@ -60,7 +69,7 @@ export class Inbox implements Subscription, Holder {
   #unsubscribed: Promise<void> | undefined;
 
   constructor(session: Session, options: SubscribeInit, owner: InboxOwner) {
-    this.#session = session;
+    this.session = session;
     this.#options = options;
     this.#owner = owner;
   }
@@ -114,7 +123,7 @@ export class Inbox implements Subscription, Holder {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.race([this.unsubscribe().catch(() => {}), this.#session.offline?.promise]);
+    await Promise.race([this.unsubscribe().catch(() => {}), this.session.offline?.promise]);
   }
 
   attach(consumer: Consumer): void {
@@ -127,7 +136,7 @@ export class Inbox implements Subscription, Holder {
     this.#onPausedChange?.();
     if (!this.isIdle) return;
     if (this.isLeaving) this.release();
-    this.#session.onIdle?.();
+    this.session.onIdle?.();
   }
 
   /** Whether a handler is running or, with `countsLoops`, a loop has an unanswered message. */
@@ -153,7 +162,7 @@ export class Inbox implements Subscription, Holder {
       this.#readers.shift()!.resolve(message);
     } else if (message.qos === 0 && this.#mustDrop(message)) {
       this.dropped += 1;
-      this.#session.stats.droppedQoS0 += 1;
+      this.session.stats.droppedQoS0 += 1;
     } else {
       this.#count(message, 1);
       this.#messages.push(message);
@@ -189,7 +198,7 @@ export class Inbox implements Subscription, Holder {
    */
   pause(onChange: () => void = () => {}): void {
     this.#onPausedChange = onChange;
-    this.#session.setBacklog(this, false);
+    this.session.setBacklog(this, false);
   }
 
   /** Ends every pending read of `reader`. */
@@ -210,7 +219,7 @@ export class Inbox implements Subscription, Holder {
       // The server has already forgotten this message.
       message.ack();
       this.dropped += 1;
-      this.#session.stats.droppedUnread += 1;
+      this.session.stats.droppedUnread += 1;
     }
     this.#messages.unshift(unread.filter(message => message.qos === 0 || !message.answered));
   }
@@ -228,7 +237,7 @@ export class Inbox implements Subscription, Holder {
   leave(): void {
     this.isLeaving = true;
     this.#messages.unshift(this.#messages.drain().filter(message => message.qos > 0));
-    this.#session.setBacklog(this, false);
+    this.session.setBacklog(this, false);
     if (this.isIdle) this.release();
     else this.end();
   }
@@ -236,7 +245,7 @@ export class Inbox implements Subscription, Holder {
   /** Ends reading. Unread and future messages go back to the owner. */
   release(): void {
     this.isReleased = true;
-    this.#session.setBacklog(this, false);
+    this.session.setBacklog(this, false);
     this.#owner.onReleased();
     const unread = this.#messages.drain();
     this.end();
@@ -249,7 +258,7 @@ export class Inbox implements Subscription, Holder {
   }
 
   #warnOfFullWindow(): void {
-    if (this.#messages.size - this.#qos0Messages < this.#session.receiveWindow / 2) return;
+    if (this.#messages.size - this.#qos0Messages < this.session.receiveWindow / 2) return;
     warnOnce(
       `nobody reads the subscription to ${[...this.granted.keys()].join(', ')} any more, and its messages fill receiveMaximum, which stops all subscriptions; read on, or unsubscribe`,
     );
@@ -280,7 +289,7 @@ export class Inbox implements Subscription, Holder {
     this.#qos0Messages += sign;
     this.#qos0Bytes += sign * message.payload.length;
     if (this.#options.whenFull === 'pause' && !this.#onPausedChange) {
-      this.#session.setBacklog(this, this.#qos0Messages > 0 && this.#isFull(0));
+      this.session.setBacklog(this, this.#qos0Messages > 0 && this.#isFull(0));
     }
   }
 

@@ -238,7 +238,9 @@ export class Subscriptions {
     // Another subscription has the message too, and its answer counts.
     else if (receipt.copies > 0) message.ack();
     else if (isFeed(routes) || (message.retain && !request.retainAsPublished)) {
-      // The server keeps streams and retained messages, and gives a refused job to another worker.
+      // The server keeps streams and retained messages. A returned job loses no attempt.
+      if (request.filter.startsWith('$queue/'))
+        receipt.properties = { userProperties: [['job', 'returned']] };
       message.nack(implementationSpecificError);
     } else if (inbox.isKeptByServer) {
       this.#unclaimed.add({ message, filters: routes.map(route => route.request.filter) });
@@ -267,7 +269,7 @@ export class Subscriptions {
     for (const route of routes) route.isRenewing = true;
     return {
       packet: {
-        ...routes[0].packet,
+        ...this.#routes.feeds.renewalPacket(routes[0].packet, routes),
         packetId: 0,
         subscriptions: routes.map(route => this.#joined(route, this.#routes.feeds.renewal(route))),
       },
@@ -281,6 +283,12 @@ export class Subscriptions {
   }
 
   #onAnswered(routes: readonly Route[], { reasonCodes, properties }: Answered): void {
+    const { userProperties = [] } = properties ?? {};
+    routes[0].inbox.grantedProperties = userProperties;
+    this.#routes.feeds.onGranted(
+      routes.filter((_, at) => reasonCodes[at] < 0x80),
+      userProperties,
+    );
     for (const [at, route] of routes.entries()) {
       const code = reasonCodes[at];
       route.isRenewing = false;

@@ -1,11 +1,20 @@
 /** Works on the jobs of a Godwit broker's queue. */
 import { checkInteger } from '@godwit/protocol/client';
+import * as packetType from '@godwit/protocol/packet-types';
+import type { Timer } from '@godwit/runtime';
 import type { Awaitable, CallOptions } from '../call-options.ts';
 import type { Client } from '../client.ts';
 import { bytes, type Codec } from '../codec/codec.ts';
-import type { Message } from '../message/message.ts';
+import { type Message, receiptOf } from '../message/message.ts';
+import { lastNumber } from '../receiving/feed-routes.ts';
 import { Inbox } from '../receiving/inbox.ts';
-import { checkedName, lastProperty } from './feed-names.ts';
+import { warnOnce } from '../unknown-names.ts';
+import { checkedName } from './feed-names.ts';
+
+/** Upper bound on the time between two signs of life while a handler runs. */
+const signOfLifeMsMax = 5000;
+/** Upper bound on the characters of an error that are sent to the broker. */
+const reasonLengthMax = 500;
 
 export interface Job<T> {
   readonly topic: string;
@@ -19,7 +28,7 @@ export interface Job<T> {
 export interface WorkQueueOptions<T> extends CallOptions {
   /** Decodes `value`. A payload that it refuses fails the attempt. Default: the bytes as they are. */
   codec?: Codec<T>;
-  /** Jobs handled at the same time. The queue's `inflightMax` bounds it. Default: 1. */
+  /** Jobs handled at the same time; the broker sends no more. The queue's `inflightMax` bounds it. Default: 1. */
   concurrency?: number;
   /** Gets the exception of the handler or the codec. The job is refused in any case. */
   onError?(error: unknown, message: Message): void;
@@ -34,8 +43,9 @@ export interface QueueWorker extends AsyncDisposable {
 
 /**
  * Calls `handle` for each job. The job is done when the call returns. If it throws, the broker
- * offers the job again later, and makes a dead letter of it after the last attempt. Disposing of
- * the worker refuses the jobs that it has not begun.
+ * offers the job again later, and after the last attempt makes a dead letter of it, with the error's
+ * message. A running call keeps its job up to the queue's `workSecondsMax`, unless it blocks the
+ * event loop for `ackSeconds`. Disposing of the worker returns the jobs that it has not begun.
  *
  * ```ts
  * const worker = await workQueue(client, 'mail', job => send(job.value), { codec: json<Mail>() });
@@ -47,17 +57,35 @@ export async function workQueue<T = Uint8Array>(
   client: Client,
   name: string,
   handle: (job: Job<T>) => Awaitable<unknown>,
-  { codec = bytes() as Codec<T>, concurrency, onError, ...call }: WorkQueueOptions<T> = {},
+  { codec = bytes() as Codec<T>, concurrency = 1, onError, ...call }: WorkQueueOptions<T> = {},
 ): Promise<QueueWorker> {
   const filter = `$queue/${checkedName(client, name)}`;
-  if (concurrency !== undefined) checkInteger('concurrency', concurrency, 1, 65_535);
-  const subscription = await client.subscribe(filter, { qos: 1, ...call });
+  checkInteger('concurrency', concurrency, 1, 65_535);
+  const userProperties = [['queue-concurrency', `${concurrency}`]] as const;
+  const subscription = await client.subscribe(filter, { qos: 1, userProperties, ...call });
+  const inbox = subscription instanceof Inbox ? subscription : undefined;
+  const inflightMax = lastNumber(inbox?.grantedProperties ?? [], 'queue-inflight-max');
+  if (inflightMax > 0 && inflightMax < concurrency) {
+    warnOnce(
+      `the queue ${name} gives a worker at most ${inflightMax} jobs; raise its inflightMax for a concurrency of ${concurrency}`,
+    );
+  }
+  if (inbox) inbox.isUnordered = true;
+  let running = 0;
+  let stopSigns: (() => void) | undefined;
   const work = async (message: Message): Promise<void> => {
     const { topic, payload } = message;
-    const attempt = lastProperty(message, 'attempt');
-    await handle({ topic, value: codec.decode(payload), attempt, message });
+    const attempt = lastNumber(message.userProperties, 'attempt');
+    if (running++ === 0 && inbox) stopSigns = showSignsOfLife(inbox);
+    try {
+      await handle({ topic, value: codec.decode(payload), attempt, message });
+    } finally {
+      if (--running === 0) stopSigns?.();
+    }
   };
   const refuse = (error: unknown, message: Message): 'nack' => {
+    const receipt = receiptOf(message);
+    if (receipt) receipt.properties = { reasonString: reasonOf(error) };
     onError?.(error, message);
     return 'nack';
   };
@@ -70,10 +98,10 @@ export async function workQueue<T = Uint8Array>(
   return {
     closed,
     async stop(options) {
-      // Ending the subscription at once would refuse the waiting jobs, and cost each an attempt.
-      if (subscription instanceof Inbox) {
+      // An older broker sends jobs ahead, and would count an attempt for each one that is returned.
+      if (inbox) {
         await client.unsubscribe(filter, options);
-        subscription.end();
+        inbox.end();
         await closed;
       }
       await subscription.unsubscribe(options);
@@ -81,4 +109,33 @@ export async function workQueue<T = Uint8Array>(
     },
     [Symbol.asyncDispose]: () => subscription[Symbol.asyncDispose](),
   };
+}
+
+/** Sends PINGREQ often enough that the broker leaves the worker its jobs. @returns a function that stops it */
+function showSignsOfLife(inbox: Inbox): () => void {
+  const { session } = inbox;
+  let timer: Timer;
+  const wait = (): void => {
+    const ackMs = 1000 * lastNumber(inbox.grantedProperties, 'queue-ack-seconds');
+    timer = session.clock.after(
+      Math.min(signOfLifeMsMax, Math.floor(ackMs / 4) || Infinity),
+      () => {
+        if (session.ended) return;
+        session.connection?.send({ type: packetType.pingreq });
+        wait();
+      },
+    );
+  };
+  wait();
+  return () => timer.cancel();
+}
+
+/** An error as text that every server accepts in a Reason String. [MQTT-1.5.4-1] [MQTT-1.5.4-2] */
+function reasonOf(error: unknown): string {
+  const { message, code } = Object(error);
+  // Node's error for a refused connection to several addresses has only a code.
+  const text = [message, code, error].find(one => typeof one === 'string' && one !== '') ?? '';
+  return text
+    .slice(0, reasonLengthMax)
+    .replace(/[\p{Cc}\p{Cs}\p{Noncharacter_Code_Point}]+/gu, ' ');
 }

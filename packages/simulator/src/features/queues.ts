@@ -14,6 +14,7 @@ import type { Settings } from '../world/home-config.ts';
 import { expectAlarm } from './alarms.ts';
 
 const bounds = { inflightMax: 4, ackSeconds: 2, attemptsMax: 3 };
+const isBad = (number: number): boolean => number % 10 === 0;
 
 export class Queues implements Feature {
   readonly actions: readonly Action[];
@@ -22,6 +23,8 @@ export class Queues implements Feature {
   readonly #program: Program;
   /** The jobs that a worker has answered with success. */
   readonly #done = new Set<number>();
+  /** The jobs that a worker has failed on purpose. */
+  readonly #refused = new Set<number>();
 
   constructor(plant: Plant) {
     this.#plant = plant;
@@ -55,15 +58,22 @@ export class Queues implements Feature {
     const plant = this.#plant;
     const { world } = plant;
     const { queues } = world.first!.server.broker;
-    const [{ waitingMessages }] = queues.list();
-    if (waitingMessages > 0) return [`stalled: ${waitingMessages} jobs still wait`];
+    const [{ waitingMessages, isFailing, counts }] = queues.list();
+    // Jobs that always fail look like an outage if no other job follows them.
+    const held = isFailing ? (await world.run(queues.jobs('jobs', { limit: 1000 }))).items : [];
+    const bad = held.map(({ payload }) => plant.readingOf(payload).number).filter(isBad);
+    if (waitingMessages > bad.length) return [`stalled: ${waitingMessages} jobs still wait`];
     const { items } = await world.run(
       queues.deadLetters('jobs', { limit: Number.POSITIVE_INFINITY }),
     );
-    const ended = new Set(this.#done);
+    const ended = new Set([...this.#done, ...bad]);
+    if (counts.deadDropped + counts.dropped > 0) world.fail('a queue with room has deleted jobs');
     for (const { payload, reason, atMs } of items) {
       const { number, lastsUntilMs } = plant.readingOf(payload);
       ended.add(number);
+      if (reason.startsWith('refused') && !this.#refused.has(number)) {
+        world.fail(`blamed wrongly: job ${number} died as refused, but no worker refused it`);
+      }
       if (reason.includes('expired') && lastsUntilMs > world.clock.wallMs()) {
         world.fail(`expired early: job ${number}, on ${new Date(atMs).toISOString()}`);
       }
@@ -78,6 +88,10 @@ export class Queues implements Feature {
     const { queues } = world.first!.server.broker;
     this.end();
     if (queues.list()[0].deadLetters > 0) await expectAlarm(world, /queue jobs .*dead/);
+    if (queues.list()[0].isFailing) {
+      await expectAlarm(world, /jobs of the queue jobs have failed/);
+      await world.run(queues.purge('jobs'));
+    }
     await world.run(queues.clearDeadLetters('jobs'));
   }
 
@@ -87,7 +101,9 @@ export class Queues implements Feature {
 
   /** Every tenth job always fails, and others sometimes. */
   #fails(number: number): boolean {
-    return number % 10 === 0 || (!this.#plant.isCalm && this.#plant.random.chance(0.1));
+    const fails = isBad(number) || (!this.#plant.isCalm && this.#plant.random.chance(0.1));
+    if (fails) this.#refused.add(number);
+    return fails;
   }
 
   #workMs(): number {

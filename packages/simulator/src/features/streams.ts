@@ -35,9 +35,13 @@ export class Streams implements Feature {
     this.#addRaw(this.#reader('reader-stored', true));
     this.#addRaw(this.#reader('reader-counting', false));
     const reader = this.#reader('reader-program', false);
+    let position: string | undefined;
     this.#program = new Program(plant, reader.clientId, async client => {
-      const entries = await readStream(client, 'readings', { from: { offset: reader.offset + 1 } });
-      for await (const { offset, message } of entries) {
+      const from = position === undefined ? 'earliest' : { position };
+      for await (const entry of await readStream(client, 'readings', { from })) {
+        const { offset, message, isReset, skipped } = entry;
+        if (isReset || skipped > 0) plant.world.fail(`false gap: reported at offset ${offset}`);
+        ({ position } = entry);
         this.#read(reader, offset, {
           payload: message.payload,
           properties: { userProperties: [...message.userProperties] },

@@ -6,6 +6,7 @@ import type {
   QueueInfo as Queue,
   Series,
   StreamInfo as Stream,
+  WaitingJob,
 } from '@godwit/broker';
 import { fromBase64 } from '../format/payload.ts';
 import type { Query } from '../format/query.ts';
@@ -14,6 +15,8 @@ import { request } from './request.ts';
 
 export type { Queue, Series, StoredMessage, Stream };
 export type Backlog = Stream | Queue;
+export type Job = StoredMessage<WaitingJob>;
+export type JobList = 'jobs' | 'dead-letters';
 export type DeadJob = StoredMessage<DeadLetter>;
 
 export function bytesOf({ payload, encoding }: StoredMessage): Uint8Array {
@@ -73,6 +76,12 @@ export const streamsApi = {
       query,
       signal,
     }),
+  jobs: (name: string, query: Query, signal: AbortSignal) =>
+    request<HistoryPage<Job>>('GET', `${queue(name)}/jobs`, { query, signal }),
+  retryJob: (name: string, list: JobList, offset: number) =>
+    request<unknown>('POST', `${queue(name)}/${list}/${offset}/retry`),
+  deleteJob: (name: string, list: JobList, offset: number) =>
+    request<unknown>('DELETE', `${queue(name)}/${list}/${offset}`),
   act: (name: string, action: 'retry' | 'purge') =>
     request<unknown>('POST', `${queue(name)}/${action}`),
   deleteDeadJobs: (name: string) => request<unknown>('DELETE', `${queue(name)}/dead-letters`),

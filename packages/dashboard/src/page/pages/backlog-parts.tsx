@@ -36,9 +36,15 @@ const specs: Readonly<Record<Kind, readonly SettingSpec[]>> = {
     filter,
     { key: 'attemptsMax', label: 'Attempts for each job' },
     { key: 'ackSeconds', label: 'Seconds for each attempt' },
+    { key: 'workSecondsMax', label: 'Seconds for a worker that shows signs of life' },
     { key: 'inflightMax', label: 'Jobs at once for each worker' },
     { ...bytesMax, placeholder: gibibytes(queueKeys.bytesMax.default!) },
     { key: 'whenFull', label: 'If the queue is full' },
+    {
+      key: 'qos0Workers',
+      label: 'Workers with QoS 0',
+      hint: 'With QoS 0, a job is deleted as soon as it is sent.',
+    },
   ]),
 };
 
@@ -90,7 +96,12 @@ export function BacklogForm({ kind, backlog }: Props) {
     saves.value += 1;
   };
   return (
-    <SettingDraft key={saves.value} kind={kind} name={backlog?.name ?? null}>
+    <SettingDraft
+      key={saves.value}
+      kind={kind}
+      name={backlog?.name ?? null}
+      blank={kind === 'queues' ? { qos0Workers: 'refuse' } : {}}
+    >
       {draft => (
         <SideForm
           title={draft.isNew ? `Add a ${singular(kind)}` : 'Settings'}

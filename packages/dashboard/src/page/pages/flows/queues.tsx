@@ -1,6 +1,13 @@
-/** The list of work queues, and the page of one queue with its dead letters. */
+/** The list of work queues, and the page of one queue with its jobs and dead letters. */
 import { useSignal } from '@preact/signals';
-import { bytesOf, type DeadJob, type Queue, streamsApi } from '../../api/streams.ts';
+import {
+  bytesOf,
+  type DeadJob,
+  type Job,
+  type JobList,
+  type Queue,
+  streamsApi,
+} from '../../api/streams.ts';
 import { longPayload, shortPayload } from '../../format/payload.ts';
 import { fullTime } from '../../format/times.ts';
 import { count, counted } from '../../format/units.ts';
@@ -90,13 +97,14 @@ export function QueuePage() {
             </p>
           )}
           {queue.state === 'active' && <DeadLetters queue={queue} />}
+          {queue.waitingMessages > 0 && <WaitingJobs name={queue.name} />}
         </>
       )}
     </BacklogPage>
   );
 }
 
-const deadColumns: readonly SimpleColumn<DeadJob>[] = [
+const jobColumns: readonly SimpleColumn<DeadJob | Job>[] = [
   { title: 'Time', isMinor: true, cell: ({ atMs }) => fullTime(atMs) },
   {
     title: 'Job',
@@ -112,6 +120,79 @@ const deadColumns: readonly SimpleColumn<DeadJob>[] = [
   { title: 'Attempts', isNumber: true, isMinor: true, cell: ({ attempts }) => count(attempts) },
   { title: 'Reason', cell: ({ reason }) => <span class="words">{reason}</span> },
 ];
+
+function actionsColumn(
+  name: string,
+  list: JobList,
+  reload: () => unknown,
+): SimpleColumn<DeadJob | Job> {
+  return {
+    title: 'Actions',
+    cell: job => (
+      <div class="actions">
+        {(!('state' in job) || job.state === 'paused') && (
+          <ActionButton
+            label="Retry"
+            done="The job is tried again"
+            run={() => streamsApi.retryJob(name, list, job.offset).then(reload)}
+          />
+        )}
+        <ActionButton
+          label="Discard"
+          done="The job is discarded"
+          warning="This discards this one job."
+          run={() => streamsApi.deleteJob(name, list, job.offset).then(reload)}
+        />
+      </div>
+    ),
+  };
+}
+
+const states = { ready: 'Waiting', sent: 'With a worker', paused: 'Paused' } as const;
+
+function WaitingJobs({ name }: { readonly name: string }) {
+  const cursor = useSignal('');
+  const query = { limit: lettersOfPage, cursor: cursor.value };
+  const list = useResource(
+    `jobs ${cursor.value}`,
+    signal => streamsApi.jobs(name, query, signal),
+    refreshMs,
+  );
+  const turn = (to: string): void => {
+    cursor.value = to;
+  };
+  const state: SimpleColumn<Job> = { title: 'State', cell: job => states[job.state] };
+  const next = list.data?.next;
+  return (
+    <section>
+      <div class="section-head">
+        <h2>Unfinished jobs</h2>
+      </div>
+      <Listed list={list} none="No jobs are waiting here.">
+        {items => (
+          <SimpleTable
+            label="Unfinished jobs"
+            columns={[...jobColumns, state, actionsColumn(name, 'jobs', list.reload)]}
+            rows={items}
+            keyOf={({ offset }) => offset}
+          />
+        )}
+      </Listed>
+      <div class="actions attribute">
+        {cursor.value !== '' && (
+          <button type="button" onClick={() => turn('')}>
+            First jobs
+          </button>
+        )}
+        {next && (
+          <button type="button" onClick={() => turn(next)}>
+            Later jobs
+          </button>
+        )}
+      </div>
+    </section>
+  );
+}
 
 function DeadLetters({ queue: { name, deadLetters } }: { readonly queue: Queue }) {
   const cursor = useSignal('');
@@ -150,7 +231,7 @@ function DeadLetters({ queue: { name, deadLetters } }: { readonly queue: Queue }
         {items => (
           <SimpleTable
             label="Dead letters"
-            columns={deadColumns}
+            columns={[...jobColumns, actionsColumn(name, 'dead-letters', list.reload)]}
             rows={items}
             keyOf={({ offset }) => offset}
           />

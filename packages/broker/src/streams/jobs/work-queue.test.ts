@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ConnectPacket, PacketType, ReasonCode } from '@godwit/protocol';
 import type { RawClient } from '@godwit/testkit';
-import type { BrokerOptions } from '../options/broker-options.ts';
-import { type DurableWorld, durableWorld } from '../testing/durable-world.ts';
-import { answer, asked, fedAt } from '../testing/feed-clients.ts';
-import { numbers, published, textsAt } from '../testing/mesh-clients.ts';
-import type { QueueOptions } from './stream-options.ts';
+import type { BrokerOptions } from '../../options/broker-options.ts';
+import { type DurableWorld, durableWorld } from '../../testing/durable-world.ts';
+import { answer, asked, fedAt } from '../../testing/feed-clients.ts';
+import { numbers, published, textsAt } from '../../testing/mesh-clients.ts';
+import type { QueueOptions } from '../stream-options.ts';
 
 const refused = ReasonCode.unspecifiedError;
 

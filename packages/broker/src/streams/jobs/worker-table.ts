@@ -2,9 +2,10 @@
  * The workers of all homes, as the stream store sees them. Each home tells it what its workers did, and
  * pulls their jobs. When a home's link ends, its workers count as lost.
  */
-import type { Offer, WorkerEvent } from './store-port.ts';
-import { Wakeup } from './wakeup.ts';
-import type { Worker, WorkQueue } from './work-queue.ts';
+import type { Join, Leave, Offer, WorkerEvent } from '../store-port.ts';
+import { Wakeup } from '../wakeup.ts';
+import type { WorkQueue } from './work-queue.ts';
+import type { Worker } from './worker.ts';
 
 /** A home that has not pulled for this many seconds is lost. */
 const silentSecondsMax = 15;
@@ -46,11 +47,16 @@ export class WorkerTable {
     for (const event of events) {
       const worker = home.workers.get(event.worker);
       if (event.kind === 'answer') {
-        if (worker !== undefined) worker.load -= 1;
+        if (worker !== undefined) [worker.load, worker.isStalled] = [worker.load - 1, false];
         this.#queues.get(event.queue)?.answered(worker, event, event.result);
-      } else if (event.kind === 'leave') this.#leave(home, event.worker, new Set(event.sent));
+      } else if (event.kind === 'leave') this.#leave(home, event.worker, event);
       else if (worker === undefined) this.#join(home, event);
-      else worker.window = event.window;
+      else {
+        worker.window = event.window;
+        worker.isConcurrent = event.isConcurrent === true;
+        worker.isQos0 = event.isQos0 === true;
+        if (event.isAlive) this.#queues.get(event.queue)?.heardFrom(worker);
+      }
     }
     for (const queue of this.#queues.values()) queue.dispatch();
   }
@@ -87,7 +93,7 @@ export class WorkerTable {
     return home;
   }
 
-  #join(home: Home, event: WorkerEvent & { kind: 'join' }): void {
+  #join(home: Home, event: Join): void {
     const { worker: number, queue, window, load } = event;
     const peers = this.#byQueue.get(queue) ?? new Set();
     const worker: Worker = {
@@ -95,6 +101,9 @@ export class WorkerTable {
       queue,
       window,
       load,
+      isConcurrent: event.isConcurrent === true,
+      isQos0: event.isQos0 === true,
+      isStalled: false,
       jobs: new Set(),
       send(offer) {
         peers.delete(worker);
@@ -107,15 +116,15 @@ export class WorkerTable {
     this.#byQueue.set(queue, peers.add(worker));
   }
 
-  /** @param sent the jobs that the worker has seen; null if that is not known */
-  #leave(home: Home, number: number, sent: ReadonlySet<number> | null): void {
+  /** @param leave null if the worker's home is lost */
+  #leave(home: Home, number: number, leave: Leave | null): void {
     const worker = home.workers.get(number);
     if (worker === undefined) return;
     const peers = this.#byQueue.get(worker.queue)!;
     home.workers.delete(number);
     peers.delete(worker);
     if (peers.size === 0) this.#byQueue.delete(worker.queue);
-    this.#queues.get(worker.queue)?.lost(worker, sent);
+    this.#queues.get(worker.queue)?.lost(worker, leave);
   }
 
   #drop(name: string): void {

@@ -3,9 +3,10 @@
  * read are finished, and the reader's mark stores their ranges.
  */
 import type { Timer } from '@godwit/runtime';
-import type { OutboundProgress } from '../format/progress-mark.ts';
-import type { QueueReader } from '../reader/queue-reader.ts';
-import { expirySecondsOf, packetAt, viewAt } from './stored-packet.ts';
+import type { OutboundProgress } from '../../format/progress-mark.ts';
+import type { QueueReader } from '../../reader/queue-reader.ts';
+import { expirySecondsOf, packetAt, viewAt } from '../stored-packet.ts';
+import { countOf, isInRanges, rangesAbove, withNumber } from './ranges.ts';
 
 /** Upper bound on the jobs from the oldest open one to the newest read, so that the mark fits. */
 const spanMax = 10_000;
@@ -20,6 +21,17 @@ export interface Job<Worker = unknown> {
   /** Null once the job was sent; a retry reads it again. */
   packet: Uint8Array | null;
   failures: number;
+  /** Why the last attempt failed. */
+  reason: string | null;
+  /** How often a worker crashed while it had this job. */
+  crashes: number;
+  /** How often a worker stopped on purpose while this was its oldest job. */
+  stops: number;
+  /** The places of its first and its latest attempt among all attempts of the queue. */
+  firstTurn: number;
+  turn: number;
+  /** When the worker began the running attempt, in monotonic time. */
+  begunAtMs: number;
   /** The worker of the running attempt; null between attempts. */
   holder: Worker | null;
   /** The worker of the last failed attempt. */
@@ -35,7 +47,7 @@ export class OpenJobs<Worker> {
   /** In the order of their numbers. */
   readonly #jobs = new Map<number, Job<Worker>>();
   #readUpTo: number;
-  /** Ranges above `#readUpTo` that an earlier run has finished. */
+  /** Ranges above `#readUpTo` that an earlier run has finished, or an operator has deleted. */
   #ahead: OutboundProgress['done'];
 
   constructor(reader: QueueReader) {
@@ -46,8 +58,7 @@ export class OpenJobs<Worker> {
 
   /** The number of unfinished jobs, whether or not they were read. */
   get waiting(): number {
-    const finished = this.#ahead.reduce((sum, [from, to]) => sum + to - from + 1, 0);
-    return this.#jobs.size + this.#reader.lastNumber - this.#readUpTo - finished;
+    return this.#jobs.size + this.#reader.lastNumber - this.#readUpTo - countOf(this.#ahead);
   }
 
   /** Whether {@link read} has anything to do. */
@@ -65,6 +76,17 @@ export class OpenJobs<Worker> {
     return this.#jobs.get(number);
   }
 
+  isWaiting(number: number): boolean {
+    if (number <= this.#readUpTo) return this.#jobs.has(number);
+    return number <= this.#reader.lastNumber && !isInRanges(this.#ahead, number);
+  }
+
+  /** Finishes a waiting job that has not been read yet. */
+  skip(number: number): void {
+    this.#ahead = withNumber(this.#ahead, number);
+    this.#reader.progressed();
+  }
+
   values(): Iterable<Job<Worker>> {
     return this.#jobs.values();
   }
@@ -78,8 +100,7 @@ export class OpenJobs<Worker> {
     if (batch === null) this.#passTo(reader.lastNumber);
     else {
       for (const [i, number] of batch.numbers.entries()) {
-        const isFinished = this.#ahead.some(([from, to]) => number >= from && number <= to);
-        if (number <= this.#readUpTo || isFinished) continue;
+        if (number <= this.#readUpTo || isInRanges(this.#ahead, number)) continue;
         const seconds = expirySecondsOf(viewAt(batch, i));
         const arrivedAtMs = batch.timesMs[i];
         const expiresAtMs =
@@ -132,10 +153,7 @@ export class OpenJobs<Worker> {
   #passTo(number: number): void {
     if (number <= this.#readUpTo) return;
     this.#readUpTo = number;
-    if (this.#ahead.length === 0) return;
-    this.#ahead = this.#ahead
-      .filter(([, to]) => to > number)
-      .map(([from, to]) => [Math.max(from, number + 1), to]);
+    if (this.#ahead.length > 0) this.#ahead = rangesAbove(this.#ahead, number);
   }
 
   #release(): void {
@@ -156,6 +174,12 @@ function newJob<Worker>(
     expiresAtMs,
     packet,
     failures: 0,
+    reason: null,
+    crashes: 0,
+    stops: 0,
+    firstTurn: 0,
+    turn: 0,
+    begunAtMs: 0,
     holder: null,
     failedAt: null,
     withheld: null,

@@ -1,0 +1,42 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SeededRandom } from '@godwit/testkit';
+import { durableWorld } from '../testing/durable-world.ts';
+
+test("the index finds a topic's messages in any range and order, while retention deletes", async () => {
+  const world = await durableWorld(
+    { streams: [{ name: 's', filter: 't/#', bytesMax: 20_000 }] },
+    true,
+  );
+  const random = new SeededRandom(1);
+  const { streams } = world.broker;
+  const topics: string[] = [];
+  for (let round = 0; round < 6; round += 1) {
+    for (let i = 0; i < 300; i += 1) {
+      topics.push(random.chance(0.6) ? 't/busy' : `t/ä${random.uint32() % 30}`);
+      world.broker.publish(topics.at(-1)!, '1', { qos: 1 });
+    }
+    await world.settle();
+    const [{ firstOffset }] = streams.list();
+    for (const filter of ['t/busy', 't/ä7', 't/none']) {
+      const [from, to] = [random.uint32() % topics.length, topics.length - (random.uint32() % 50)];
+      const expected = topics
+        .map((_, i) => i + 1)
+        .filter(at => topics[at - 1] === filter && at >= Math.max(from, firstOffset) && at <= to);
+      for (const order of ['oldest', 'newest'] as const) {
+        const query = { filter, order, limit: 40, from: `offset:${from}`, to: `offset:${to}` };
+        const found: number[] = [];
+        for (let cursor: string | null | undefined; cursor !== null; ) {
+          const [page] = await Promise.all([
+            streams.history('s', { ...query, cursor }),
+            world.settle(),
+          ]);
+          found.push(...page.items.map(({ offset }) => offset));
+          cursor = page.next;
+        }
+        assert.deepEqual(found, order === 'oldest' ? expected : expected.toReversed());
+      }
+    }
+  }
+  assert.ok(streams.list()[0].firstOffset > 1);
+});
