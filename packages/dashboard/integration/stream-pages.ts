@@ -77,14 +77,16 @@ async function queue({ signedIn, mqttUrl }: Shared): Promise<void> {
   await page.getByRole('link', { name: 'jobs' }).click();
 
   await worker.publish('jobs/late', 'never taken', { qos: 1 });
+  await page.getByRole('group', { name: 'Unfinished jobs' }).getByText('jobs/late').waitFor();
   await visitor.confirm('Discard jobs');
   await page.getByText('The jobs are discarded').waitFor();
   const jobs: string[] = [];
   const subscription = await worker.subscribe('$queue/jobs', { qos: 1, ack: 'manual' });
   void subscription.each(async job => (jobs.push(job.text()) === 1 ? job.nack(0x80) : job.ack()));
   await worker.publish('jobs/paint', '{"colour":"<b>red</b>"}', { qos: 1 });
-  await page.getByText('jobs/paint').click();
-  await page.getByText('"colour": "<b>red</b>"').waitFor();
+  const letters = page.getByRole('group', { name: 'Dead letters' });
+  await letters.getByText('jobs/paint').click();
+  await letters.getByText('"colour": "<b>red</b>"').waitFor();
   deepEqual(await visitor.barriers(), []);
   await click(page, 'Retry all');
   await until(() => jobs.length === 2);

@@ -209,17 +209,12 @@ export class Feeds implements FeedSource<Session>, StreamFeedHost, QueueFeedHost
       return refused(filter, head, 'FILTER is not valid');
     let state: StreamState;
     let newest: number | undefined;
-    let passed = 0;
     let feed: StreamFeed | undefined;
     const request: FeedRequest = {
       filter,
       permissionFilters: [head, topics],
       prepare: async () => {
-        const {
-          end,
-          skipped = 0,
-          ...position
-        } = await locate(this.#port, name, wish, clock.calendarMs());
+        const { end, ...position } = await locate(this.#port, name, wish, clock.calendarMs());
         if (end === undefined && (wish.until ?? wish.lastValues) !== undefined) {
           request.refusal = 'the end of the stream cannot be found now; try again';
           return false;
@@ -230,12 +225,12 @@ export class Feeds implements FeedSource<Session>, StreamFeedHost, QueueFeedHost
         const until = offset === undefined ? undefined : { offset, topic: mountPoint + head };
         const follows = wanted.topics === undefined && { mountPoint };
         state = { topics, start: wish.start, ...follows, ...position, until, lastValuesUpTo };
-        [newest, passed] = [end, skipped];
+        newest = end;
         return true;
       },
       open: subscription => {
         feed = this.#feedOf(subscription, JSON.stringify(state)) as StreamFeed;
-        feed.subscribed(state, passed);
+        feed.subscribed(state);
       },
       granted: () => [feed!.positionProperty, ['stream-end', `${newest ?? ''}`]],
       begin: () => feed?.begin(),

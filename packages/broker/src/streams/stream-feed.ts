@@ -34,6 +34,8 @@ export interface StreamState extends Position {
   readonly start?: string | undefined;
   /** The reader's position was lost, and no message has told it so yet. */
   readonly isReset?: boolean | undefined;
+  /** The deleted messages that the reader has passed, and has not been told of yet. */
+  readonly skipped?: number | undefined;
   /** The offset at which the feed ends, and the topic of the message that says so. */
   readonly until?: { readonly offset: number; readonly topic: string } | undefined;
 }
@@ -75,7 +77,7 @@ export class StreamFeed implements Feed {
   #hasEnded = false;
   #page: SharedPage | null = null;
   /** How many unread messages retention has deleted. The next message carries this count. */
-  #skipped = 0;
+  #skipped: number;
   /** Identifies the fetch whose page is wanted; null while none is. */
   #fetch: object | null = null;
   /** The feed waits for SUBACK, or for its next turn. */
@@ -99,6 +101,7 @@ export class StreamFeed implements Feed {
     this.#fromMs = state.fromMs;
     this.#atMs = state.atMs ?? 0;
     this.#isReset = state.isReset === true;
+    this.#skipped = state.skipped ?? 0;
   }
 
   get permissionFilters(): readonly string[] {
@@ -120,7 +123,7 @@ export class StreamFeed implements Feed {
     return JSON.stringify({ ...this.stored, ...this.position });
   }
 
-  get position(): Position & Pick<StreamState, 'isReset'> {
+  get position(): Position & Pick<StreamState, 'isReset' | 'skipped'> {
     const { lastValuesUpTo = 0 } = this.stored;
     return {
       streamId: this.#streamId,
@@ -128,6 +131,7 @@ export class StreamFeed implements Feed {
       fromMs: this.#fromMs,
       atMs: this.#atMs,
       isReset: this.#isReset,
+      skipped: this.#skipped,
       lastValuesUpTo: this.#after < lastValuesUpTo ? lastValuesUpTo : undefined,
     };
   }
@@ -143,9 +147,8 @@ export class StreamFeed implements Feed {
   /**
    * Applies a SUBSCRIBE, and pauses until {@link begin}. A start moves the reader, unless a resumed
    * session only repeats it: most clients send their subscriptions again after each reconnect.
-   * @param skipped the deleted messages that `wanted` has passed
    */
-  subscribed(wanted: StreamState, skipped: number): void {
+  subscribed(wanted: StreamState): void {
     const { start, topics, mountPoint, until } = wanted;
     const isRepeated = this.#isInherited && start === this.stored.start;
     this.#isInherited = false;
@@ -164,7 +167,7 @@ export class StreamFeed implements Feed {
     this.#fromMs = wanted.fromMs;
     this.#atMs = wanted.atMs ?? 0;
     this.#isReset = wanted.isReset === true;
-    this.#skipped = skipped;
+    this.#skipped = wanted.skipped ?? 0;
     this.#dropPage();
   }
 

@@ -99,6 +99,20 @@ test('the jobs behind a hung one go to another worker, and lose no attempt', asy
   assert.deepEqual([jobs.sort(), await fedAt(hung)], [['0/2', '1/1', '2/1'], []]);
 });
 
+test('only the job that freezes concurrent workers dies', async () => {
+  const world = await start({ ackSeconds: 10, attemptsMax: 1 }, numbers(3));
+  let client = await worker(world, 'first', 3);
+  for (let second = 0; second < 60; second += 1) {
+    const jobs = await fedAt(client);
+    if (jobs.some(({ text }) => text === '1')) client = await worker(world, `w${second}`, 3);
+    else for (const job of jobs) answer(client, job);
+    await world.settle();
+    await world.clock.advance(1000);
+  }
+  assert.deepEqual(textsOf(await settled(world, world.broker.queues.deadLetters('jobs'))), ['1']);
+  assert.equal(info(world).counts.done, 2);
+});
+
 test('no job dies while all fail; after a success, the bad one does', async () => {
   const world = await start({ attemptsMax: 2 }, numbers(8));
   const client = await worker(world, 'a');

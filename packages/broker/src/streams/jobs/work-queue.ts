@@ -121,6 +121,7 @@ export class WorkQueue implements ReaderOwner {
 
   /** A concurrent worker has shown a sign of life, which gives its jobs more time. */
   heardFrom(worker: Worker): void {
+    worker.isStalled = false;
     for (const job of worker.jobs) this.#setDeadline(job);
   }
 
@@ -311,9 +312,13 @@ export class WorkQueue implements ReaderOwner {
     job.timer?.cancel();
     job.timer = clock.after(Math.max(0, Math.min(leftMs, ackSeconds * 1000)), () => {
       const worker = job.holder!;
-      const isBehindHung = worker.isStalled && !worker.isConcurrent && job.failedAt !== worker;
+      const isBehindHung = worker.isStalled && job.failedAt !== worker && !isLast;
+      // Any of a silent concurrent worker's jobs may have frozen it, as in a crash.
+      const hasOthers = worker.jobs.size > 1 || worker.isStalled;
+      const isShared = worker.isConcurrent && hasOthers && !isLast && !isSuspect(job);
+      if (isShared) job.crashes += 1;
       worker.isStalled = true;
-      if (isBehindHung) this.#takeBack(job);
+      if (isBehindHung || isShared) this.#takeBack(job);
       else if (isLast) this.#fail(job, `not finished within ${workSecondsMax} s`);
       else this.#fail(job, `no answer within ${ackSeconds} s`);
     });

@@ -14,7 +14,7 @@ export interface Worker {
   /** It begins each job on arrival. Any other worker is taken to work on its oldest job only. */
   isConcurrent: boolean;
   isQos0: boolean;
-  /** One of its jobs has timed out, and it has answered none since. */
+  /** One of its jobs has timed out, and it has shown no sign of life since. */
   isStalled: boolean;
   /** The jobs whose running attempt is with this worker, oldest first. */
   readonly jobs: Set<Job<Worker>>;
@@ -34,10 +34,12 @@ export function firstJobOf({ jobs }: Worker): Job<Worker> | undefined {
 
 /** The worker that is kept free for a suspect job: the one that has the fewest jobs to finish. */
 export function soonestIdle(workers: Iterable<Worker>, inflightMax: number): Worker | null {
+  const rankOf = ({ jobs, isStalled }: Worker): number =>
+    jobs.size + (isStalled ? inflightMax + 1 : 0);
   let best: Worker | null = null;
   for (const worker of workers) {
     const hasSlot = worker.load - worker.jobs.size < Math.min(worker.window, inflightMax);
-    if (hasSlot && (best === null || worker.jobs.size < best.jobs.size)) best = worker;
+    if (hasSlot && (best === null || rankOf(worker) < rankOf(best))) best = worker;
   }
   return best;
 }
@@ -67,7 +69,6 @@ export function chooseWorker(
     else if (rank < bestRank) [best, bestRank] = [worker, rank];
     if (bestRank === 0) break;
   }
-  // A stalled worker that is not concurrent would begin the job only after its hung one.
-  const isHung = typeof best === 'object' && best.isStalled && !best.isConcurrent;
+  const isHung = typeof best === 'object' && best.isStalled;
   return isHung && hasHealthy ? 'busy' : best;
 }
