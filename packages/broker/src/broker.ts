@@ -5,9 +5,10 @@
 
 import type { ByteStream } from '@godwit/transport';
 import { type Ban, type BanKind, type BanRequest, banMatcher } from './admission/bans.ts';
-import { Entrance, type EntranceOptions } from './admission/entrance.ts';
+import { Entrance, type EntranceOptions, type PublishDecided } from './admission/entrance.ts';
 import type { AttributeChanges, Attributes } from './attributes/attributes.ts';
 import { ClientControl } from './control/client-control.ts';
+import { type DryRun, dryRun } from './control/dry-run.ts';
 import { packetHandlers } from './handlers/packet-handlers.ts';
 import { checkHooks } from './hooks/check-hooks.ts';
 import type { ClientInfo } from './hooks/hook-types.ts';
@@ -67,6 +68,8 @@ export class Broker {
   readonly features: Readonly<Features>;
   /** Read-only views of sessions, subscriptions and retained messages. */
   readonly inspector: Inspector;
+  /** Says how the broker would treat a client's request, without changing anything. */
+  readonly dryRun: DryRun;
   /** Shows the packets of connections. */
   readonly tracer: Tracer;
   /** This broker's place among other homes; undefined without `BrokerOptions.mesh`. */
@@ -129,6 +132,7 @@ export class Broker {
     this.queues = streams.queues;
     context.feeds = streams.feeds;
     this.#lifecycle = new Lifecycle(context, this.#connections, this.#readers, streams, home);
+    this.dryRun = dryRun(context, this.#readers);
     this.tracer = this.#connections.tracer;
     this.inspector = new Inspector({
       context,
@@ -204,13 +208,20 @@ export class Broker {
 
   /**
    * Creates an entrance with its own limits. Use one for each listener.
+   *
+   * @param onPublishDecided called for each PUBLISH. `authorizePublish` is then asked about every
+   *   message, which is slow: use it for people, not for devices.
    * @returns a function that serves a client, like {@link accept}
    * @throws RangeError if a limit is not a positive integer
    */
-  entrance(options: EntranceOptions): (stream: ByteStream, node?: string) => void {
+  entrance(
+    options: EntranceOptions,
+    onPublishDecided?: PublishDecided,
+  ): (stream: ByteStream, node?: string) => void {
     checkListenerOptions(options);
     if (options.access) checkHooks(options.access, 'access');
     const entrance = this.#newEntrance(options);
+    entrance.onPublishDecided = onPublishDecided;
     return (stream, node) => this.#accept(stream, entrance, node);
   }
 
@@ -359,7 +370,7 @@ export class Broker {
   /**
    * Bans a client identifier, user name, address or network, and disconnects matching clients with
    * 0x98. From then on they are refused with 0x8A before authentication (`connectsRefusedBanned`).
-   * With an engine, bans survive a restart.
+   * Their wills are discarded. With an engine, bans survive a restart.
    *
    * @param isStored false keeps the ban in memory only, like those of `BrokerOptions.bans`
    * @returns the number of disconnected clients, once the ban is stored
@@ -405,8 +416,8 @@ export class Broker {
   /**
    * Asks the access hooks again about connected clients. Call it after the rules have changed. A
    * client that is no longer welcome, or loses a subscription or its will, is disconnected with
-   * 0x87. Cached permissions to publish are cleared. Offline clients are checked when they
-   * reconnect.
+   * 0x87. The will of a client that is no longer welcome is discarded. Cached permissions to publish
+   * are cleared. Offline clients are checked when they reconnect.
    *
    * @param isMeant selects the clients to check; default: all
    * @returns the number of disconnected clients, once all hooks have answered
@@ -425,6 +436,16 @@ export class Broker {
     if (this.mesh?.serves(clientId) === false || !this.#clients.endSession(clientId)) return false;
     this.#context.presence?.forgetClient(clientId);
     return true;
+  }
+
+  /** Ends the sessions that these users own, like {@link endSession}. Call it for removed users. */
+  endSessionsOf(usernames: ReadonlySet<string>): void {
+    for (const clientId of this.#clients.sessionsOf(usernames)) this.endSession(clientId);
+  }
+
+  /** Discards the wills of the selected clients, also the delayed wills of clients that have left. */
+  discardWills(isMeant: (client: ClientInfo) => boolean): void {
+    this.#clients.discardWills(isMeant);
   }
 
   /** Removes the presence records of a user's offline clients soon. Call it for a removed user. */

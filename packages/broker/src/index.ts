@@ -1,6 +1,6 @@
 export { type Ban, type BanKind, type BanRequest, banKinds } from './admission/bans.ts';
 export type { ConnectRules } from './admission/connect-rules.ts';
-export type { EntranceOptions } from './admission/entrance.ts';
+export type { EntranceOptions, PublishDecided } from './admission/entrance.ts';
 export { customerOf } from './admission/ip-network.ts';
 export { readArchive } from './archive/archive-reader.ts';
 export type {
@@ -24,6 +24,7 @@ export {
 } from './attributes/attributes.ts';
 export { Broker } from './broker.ts';
 export { type PublishRatePolicy, publishRatePolicies } from './connection/inbound-rate.ts';
+export type { DryRun } from './control/dry-run.ts';
 export { homeOwner, homesFormat, settingsFormat } from './format/session-record.ts';
 export type {
   AuthChallenge,
@@ -112,7 +113,7 @@ export {
   refusalKinds,
 } from './refusals/refusal-log.ts';
 export { mountPointFault } from './routing/mount-point.ts';
-export { isReserved } from './routing/reserved-topic.ts';
+export { isReserved, takesMessages } from './routing/reserved-topic.ts';
 export { type SharedStrategyName, sharedStrategyNames } from './routing/shared-strategy.ts';
 export {
   type StampField,

@@ -1,6 +1,7 @@
 /** The limits, access hooks and connection count of one listener. */
 
 import type { Clock } from '@godwit/runtime';
+import type { ClientInfo, PublishRequest } from '../hooks/hook-types.ts';
 import type { AccessHooks } from '../hooks/hooks.ts';
 import { mountPointFault } from '../routing/mount-point.ts';
 import type { AckLevel } from '../settings/ack-level.ts';
@@ -25,6 +26,13 @@ export interface EntranceOptions extends ConnectRules {
    */
   readonly access?: AccessHooks | undefined;
 }
+
+/** Gets the answer of `authorizePublish` for one PUBLISH. It must not throw. */
+export type PublishDecided = (
+  client: ClientInfo,
+  message: PublishRequest & { readonly payloadBytes: number },
+  isAllowed: boolean,
+) => void;
 
 /** The broker's settings, for options that an entrance leaves out. */
 export interface EntranceDefaults {
@@ -53,6 +61,7 @@ export class Entrance {
   readonly access: AccessHooks;
   /** `access` is the listener's own, not the broker's. */
   readonly hasOwnAccess: boolean;
+  onPublishDecided: PublishDecided | undefined;
   readonly connectionsMax: number;
   /** Null if the connection rate is unlimited. */
   readonly rate: TokenBucket | null;
@@ -74,6 +83,7 @@ export class Entrance {
     this.ack = options.ack ?? defaults.ack;
     this.access = options.access ?? defaults.access;
     this.hasOwnAccess = options.access !== undefined;
+    this.onPublishDecided = undefined;
     this.connectionsMax = connectionsMax;
     this.rate = bucketOf(connectsPerSecond ?? 0, defaults.burstMs, clock.monotonicMs());
     this.connections = 0;

@@ -62,7 +62,7 @@ export class MountedConnection extends Connection {
  * A listener's mount point for one client; null if an attribute is unusable. As in access rules, a
  * value comes from the certificate, the vouched attributes or the object `identity.attributes`.
  */
-function mountPointOf(mountPoint: string, client: ClientInfo): string | null {
+export function mountPointOf(mountPoint: string, client: ClientInfo): string | null {
   const { attributes } = (client.identity ?? {}) as { attributes?: Record<string, unknown> };
   return filledMountPoint(mountPoint, name =>
     name === 'commonName'

@@ -125,8 +125,27 @@ export class ClientControl {
     }
   }
 
+  discardWills(isMeant: (client: ClientInfo) => boolean): void {
+    for (const { will } of this.#context.sessions.values()) {
+      if (will === null) continue;
+      // A will that was restored after a restart knows its user only as its owner.
+      const { client, owner } = will;
+      if (isMeant({ ...client, username: owner ?? client.username })) will.discard();
+    }
+  }
+
+  /** The client identifiers of the sessions that these users own. */
+  sessionsOf(usernames: ReadonlySet<string>): string[] {
+    const found: string[] = [];
+    for (const { clientId, owner } of this.#context.sessions.values()) {
+      if (owner !== null && usernames.has(owner)) found.push(clientId);
+    }
+    return found;
+  }
+
   /** @returns the number of disconnected clients */
   #disconnectAll(isBanned: (client: ClientInfo) => boolean): number {
+    this.discardWills(isBanned);
     let ended = 0;
     for (const connection of this.#connections) {
       if (!isBanned(connection.client)) continue;

@@ -21,10 +21,11 @@ import type { PermissionContext } from '../permissions/permission-context.ts';
 import {
   applyReadPermissions,
   askReadPermissions,
+  permissionFiltersOf,
   type ReadPermissions,
 } from '../permissions/read-permissions.ts';
 import { losesSubscriptions } from '../permissions/reauthorize.ts';
-import { hasVariables } from '../routing/mount-point.ts';
+import { hasVariables, isBelow } from '../routing/mount-point.ts';
 import { quotedTopic } from '../routing/topic-text.ts';
 import type { SchemaChecks } from '../schemas/schema-checks.ts';
 import type { Session } from '../session/session.ts';
@@ -48,6 +49,8 @@ export class ConnectChecks {
   readonly owner: string | null;
   /** The will was refused, and the client connects without it. */
   dropsWill = false;
+  /** The client asked to resume a session that was made for another tenant or user, and gets a new one. */
+  hasMoved = false;
   readonly #context: ChecksContext;
   readonly #connection: Connection;
   readonly #packet: ConnectPacket;
@@ -85,6 +88,8 @@ export class ConnectChecks {
 
   /** Updates the client's attributes if those of its session changed while the hooks were asked. */
   refreshAttributes(session: Session): void {
+    // The operator's attributes may be the cause of the move, so the new session inherits them.
+    if (this.hasMoved) return;
     const stored = this.#attributesOf(session);
     if (stored === this.#storedAttributes) return;
     this.#setAttributes(stored);
@@ -164,7 +169,7 @@ export class ConnectChecks {
   }
 
   #prepareCleanStart(next: Next): Awaitable<void> {
-    const old = this.#packet.cleanStart ? this.#ownSession() : undefined;
+    const old = this.#packet.cleanStart || this.hasMoved ? this.#ownSession() : undefined;
     const prepared = old && this.#context.durability?.prepareCleanStart(old);
     if (prepared === undefined) return next();
     return this.#proceed<boolean>(prepared, isPrepared =>
@@ -188,8 +193,30 @@ export class ConnectChecks {
     const asked = askReadPermissions(this.#context, this.#connection, this.#sessionToResume());
     return this.#proceed<ReadPermissions>(asked, permissions => {
       this.#permissions = permissions;
+      this.hasMoved = this.#isForAnotherIdentity(permissions);
+      if (this.hasMoved) return this.#prepareCleanStart(() => this.#askWelcome(next));
       return isPending(asked) ? this.#askWelcome(next) : next();
     });
+  }
+
+  /**
+   * Whether the session to resume has subscriptions that fit only the client's former identity. Most
+   * devices subscribe only when Session Present is 0, so resuming would leave them deaf.
+   */
+  #isForAnotherIdentity({ verdicts }: ReadPermissions): boolean {
+    const session = this.#sessionToResume();
+    if (session === undefined) return false;
+    const { mountPoint, client } = this.#connection;
+    if (mountPoint !== '') {
+      for (const subscription of session.subscriptions.values()) {
+        if (!permissionFiltersOf(subscription).every(one => isBelow(mountPoint, one))) return true;
+      }
+    }
+    if (verdicts.values().every(isAllowed => isAllowed)) return false;
+    if (session.owner !== null && session.owner !== this.owner) return true;
+    return Array.from(this.#storedAttributes?.values() ?? []).some(
+      ({ path, value, source }) => source === 'identity' && client.attributes?.get(path) !== value,
+    );
   }
 
   #await<T>(asked: Awaitable<T>, next: (answer: T) => Awaitable<void>): Awaitable<void> {

@@ -301,7 +301,8 @@ export class ConnectHandler {
       connection.refuse(refusal);
       return;
     }
-    const { session, isResumed } = this.#session(connection, packet, expirySeconds);
+    const isClean = packet.cleanStart || checks.hasMoved;
+    const { session, isResumed } = this.#session(connection, isClean, expirySeconds);
     connection.session = session;
     checks.refreshAttributes(session);
     attributes.set(session, connection.client.attributes);
@@ -405,7 +406,7 @@ export class ConnectHandler {
   /** Resumes or creates the session, and ends its previous connection. [MQTT-3.1.4-3] */
   #session(
     connection: Connection,
-    packet: ConnectPacket,
+    isClean: boolean,
     expirySeconds: number,
   ): { session: Session; isResumed: boolean } {
     const { sessions, metrics, durability } = this.#context;
@@ -418,7 +419,7 @@ export class ConnectHandler {
       current.outlet.disconnect(ReasonCode.sessionTakenOver);
     }
     const stored = sessions.get(clientId);
-    if (stored !== undefined && !packet.cleanStart) {
+    if (stored !== undefined && !isClean) {
       sessions.resumed(stored);
       this.#onResumed(stored);
       return { session: stored, isResumed: true };

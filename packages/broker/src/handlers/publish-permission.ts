@@ -118,6 +118,11 @@ export class PublishPermission {
     packetId: number,
     refusal: Refusal | null,
   ): void | Promise<void> {
+    connection.ticket.entrance.onPublishDecided?.(
+      hookClient(connection.client),
+      { ...publishRequest(message), payloadBytes: message.payloadSize },
+      refusal === null,
+    );
     if (refusal === null) {
       this.#context.router.refresh(route);
       return this.#steps.run(connection, message, route, packetId);
@@ -131,6 +136,7 @@ export class PublishPermission {
 
 /** Lets the client repeat this topic, QoS and RETAIN flag without asking the hook again. */
 function cachePermission(connection: Connection, { qos, retain }: Message, route: Route): void {
+  if (connection.ticket.entrance.onPublishDecided !== undefined) return;
   connection.allowedRoute = route;
   connection.allowedHeader = publishHeader(qos, retain, false);
 }

@@ -15,50 +15,44 @@ import {
 import type { Connection } from '../connection/connection.ts';
 import { Phase } from '../connection/phase.ts';
 import type { Durability } from '../durable/durability.ts';
-import { isPending, subackCode } from '../hooks/answers.ts';
 import { hookClient } from '../hooks/hook-arguments.ts';
 import type { HookRunner } from '../hooks/hook-runner.ts';
-import type { SubscribeAnswer } from '../hooks/hook-types.ts';
 import type { AsyncHooks } from '../hooks/hooks.ts';
 import { type Turns, Work } from '../load/turns.ts';
 import type { Metrics } from '../metrics/metrics.ts';
 import { causeOf } from '../refusals/causes.ts';
 import type { Retained } from '../retained/retained.ts';
-import { mountFilter } from '../routing/mount-point.ts';
 import type { OtherHomes, RemoteWalk } from '../routing/other-homes.ts';
-import type { Router } from '../routing/router.ts';
 import { splitFilter } from '../routing/split-filter.ts';
 import type { Subscription, SubscriptionOptions } from '../routing/subscription.ts';
 import { autoSubscriptions, rewriteFilter, type TopicRules } from '../routing/topic-rules.ts';
 import { retainedWalk } from '../session/retained-feed.ts';
 import type { Session } from '../session/session.ts';
 import { feedsPerSessionMax } from '../session/session-feeds.ts';
-import type { Features } from '../settings/features.ts';
-import type { Limits } from '../settings/limits.ts';
-import type { FeedRequest, Feeds } from '../streams/feeds.ts';
 import { decode, invalidFilter, requireRoom } from './filter-packets.ts';
 import { inParts } from './in-parts.ts';
+import {
+  type Authorize,
+  type DecisionContext,
+  decideSubscription,
+  type FilterMeaning,
+  filterRefusal,
+  meaningOf,
+} from './subscribe-decision.ts';
 
-export interface SubscribeContext {
-  readonly limits: Limits;
-  readonly features: Features;
+export interface SubscribeContext extends DecisionContext {
   readonly metrics: Metrics;
   readonly hooks: AsyncHooks;
   readonly hookRunner: HookRunner;
   readonly turns: Turns;
-  readonly router: Router;
   readonly topicRules: TopicRules | null;
   readonly retained: Retained;
   readonly homes: OtherHomes | null;
   readonly durability: Durability | null;
-  readonly feeds: Feeds | null;
 }
 
 /** A filter as the broker keeps it: rewritten and mounted. */
-interface Request extends SubscriptionRequest {
-  /** Present if the filter names a stream or a work queue. */
-  readonly feed?: FeedRequest;
-}
+type Request = SubscriptionRequest & FilterMeaning;
 
 /** The reason code for a hook that times out. */
 const noAnswer = ReasonCode.implementationSpecificError;
@@ -154,18 +148,8 @@ function rewritten(
   if (topicRules === null && mountPoint === '' && !feeds?.isInUse) return requests;
   return requests.map(request => ({
     ...request,
-    ...mounted(context, mountPoint, rewriteFilter(topicRules, request.filter), userProperties),
+    ...meaningOf(context, mountPoint, rewriteFilter(topicRules, request.filter), userProperties),
   }));
-}
-
-function mounted(
-  { feeds }: SubscribeContext,
-  mountPoint: string,
-  filter: string,
-  userProperties: readonly UserProperty[] = [],
-): Pick<Request, 'filter' | 'feed'> {
-  const feed = feeds?.request(filter, mountPoint, userProperties);
-  return feed ? { filter: feed.filter, feed } : { filter: mountFilter(mountPoint, filter) };
 }
 
 /** Gives a client that has just connected the automatic subscriptions that its session lacks. */
@@ -178,7 +162,7 @@ export function autoSubscribe(
   const options = { noLocal: false, retainAsPublished: false, retainHandling: 0 } as const;
   const missing = autoSubscriptions(context.topicRules!, connection.client)
     .map(({ filter, qos }) => ({
-      ...mounted(context, connection.mountPoint, filter),
+      ...meaningOf(context, connection.mountPoint, filter),
       qos,
       ...options,
     }))
@@ -207,8 +191,9 @@ function handle(
   context.turns.add(requests.length * Work.subscribe);
   // Validate all filters before calling a hook, because an invalid one may end the connection.
   const refusals = requests.map(({ filter }) => refusal(context, connection, filter));
+  const authorize = authorizerOf(context, connection);
   const verdicts = requests.map(
-    (request, i) => refusals[i] ?? decide(context, connection, request),
+    (request, i) => refusals[i] ?? decideSubscription(context, request, request.qos, authorize),
   );
   if (verdicts.some(verdict => typeof verdict !== 'number')) {
     const asked = verdicts.map(verdict => Promise.resolve(verdict));
@@ -229,62 +214,25 @@ function refusal(
   connection: Connection,
   filter: string,
 ): number | undefined {
-  const parsed = parseTopicFilter(filter);
-  if (parsed === null) return invalidFilter(connection, filter);
-  if (context.router.isPrivate(parsed.filter)) return ReasonCode.notAuthorized;
-  const { limits, features, metrics } = context;
-  if (parsed.share !== null && !features.sharedSubscriptions) {
-    return ReasonCode.sharedSubscriptionsNotSupported;
-  }
-  if (parsed.hasWildcard && !features.wildcardSubscriptions) {
-    return ReasonCode.wildcardSubscriptionsNotSupported;
-  }
-  const isTooLong = Buffer.byteLength(filter) > limits.filterBytesMax;
-  const levelsMax = limits.topicLevelsMax;
-  const isTooDeep = filter.length >= levelsMax && parsed.filter.split('/').length > levelsMax;
-  if (!isTooLong && !isTooDeep) return undefined;
-  metrics.subscriptionsRefused += 1;
-  return ReasonCode.topicFilterInvalid;
+  const code = filterRefusal(context, filter);
+  if (code !== ReasonCode.topicFilterInvalid) return code;
+  if (parseTopicFilter(filter) === null) return invalidFilter(connection, filter);
+  context.metrics.subscriptionsRefused += 1;
+  return code;
 }
 
-/** @returns the granted QoS, or the reason code of a refusal */
-function decide(
-  context: SubscribeContext,
+/** The hook `authorizeSubscribe` of a connection, with its time limit; undefined without one. */
+function authorizerOf(
+  { hookRunner }: SubscribeContext,
   connection: Connection,
-  request: Request,
-): number | Promise<number> {
-  const { feed } = request;
-  if (feed === undefined) return ask(context, connection, request);
-  const asked = feed.permissionFilters.map(async filter =>
-    ask(context, connection, { ...request, filter }),
-  );
-  return Promise.all(asked).then(async codes => {
-    const refused = codes.find(code => code >= 0x80);
-    if (refused !== undefined) return refused;
-    const qos = Math.min(1, ...codes);
-    return (await feed.prepare(qos)) ? qos : ReasonCode.topicFilterInvalid;
-  });
-}
-
-/** Authorizes a filter. @returns the granted QoS, or the reason code of a refusal */
-function ask(
-  context: SubscribeContext,
-  connection: Connection,
-  { filter, qos }: SubscriptionRequest,
-): number | Promise<number> {
+): Authorize | undefined {
   const { access } = connection;
-  // A client may request any QoS, but gets at most `maximumQoS`. [MQTT-3.2.2-10]
-  const granted = Math.min(qos, context.limits.maximumQoS) as QoS;
-  if (access.authorizeSubscribe === undefined) return granted;
-  const code = (answer: SubscribeAnswer): number => subackCode(answer, granted);
-  try {
-    const asked = access.authorizeSubscribe(hookClient(connection.client), { filter, qos });
-    const answer = context.hookRunner.withinTime(asked, noAnswer);
-    return isPending(answer) ? answer.then(code) : code(answer);
-  } catch (error) {
-    // Reject instead of throwing, so that the pending answers for other filters are handled too.
-    return Promise.reject(error);
-  }
+  if (access.authorizeSubscribe === undefined) return undefined;
+  return request =>
+    hookRunner.withinTime(
+      access.authorizeSubscribe!(hookClient(connection.client), request),
+      noAnswer,
+    );
 }
 
 /** Subscribes to the filters in order, and collects the results for one SUBACK. [MQTT-3.8.4-5] */

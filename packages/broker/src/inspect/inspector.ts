@@ -2,6 +2,7 @@
  * Read-only views of a running broker's sessions, subscriptions and retained messages. The
  * inspector keeps no state and costs nothing while it is not used.
  */
+
 import type { EngineHealth } from '@godwit/storage';
 import type { StoredBans } from '../admission/bans.ts';
 import { Attributes } from '../attributes/attributes.ts';
@@ -10,6 +11,7 @@ import { connectionOf } from '../connection/connection.ts';
 import { hookClient } from '../hooks/hook-arguments.ts';
 import type { ClientInfo, PublishRequest } from '../hooks/hook-types.ts';
 import type { BrokerPhase } from '../lifecycle/lifecycle.ts';
+import { permissionFiltersOf } from '../permissions/read-permissions.ts';
 import { type GroupInfo, groupInfo, type MemberInfo, membersOf } from './group-info.ts';
 import type { InspectContext } from './inspect-context.ts';
 import { type RetainedInfo, type RetainedLevel, retainedInfo } from './retained-info.ts';
@@ -94,6 +96,17 @@ export class Inspector {
   /** A connected client as hooks see it; undefined if it is not connected. */
   client(clientId: string): ClientInfo | undefined {
     return connectionOf(this.#context.sessions.get(clientId))?.client;
+  }
+
+  /** The mount point of a connected client, '' for none; undefined if it is not connected. */
+  mountPoint(clientId: string): string | undefined {
+    return connectionOf(this.#context.sessions.get(clientId))?.mountPoint;
+  }
+
+  /** For each subscription of a client, the filters that the client must be allowed to subscribe to. */
+  permissionFilters(clientId: string): Map<string, readonly string[]> {
+    const subscriptions = this.#context.sessions.get(clientId)?.subscriptions.values() ?? [];
+    return new Map(Array.from(subscriptions, one => [one.filter, permissionFiltersOf(one)]));
   }
 
   /** Yields the connected clients that the broker's own hooks decide about, as those see them. */

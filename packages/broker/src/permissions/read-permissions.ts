@@ -23,6 +23,11 @@ export interface ReadPermissions {
 
 const unrestricted: ReadPermissions = { filter: null, verdicts: new Map() };
 
+/** The filters that a client must be allowed to subscribe to, for it to keep a subscription. */
+export function permissionFiltersOf(subscription: Subscription<Session>): readonly string[] {
+  return subscription.receiver.feeds?.of(subscription)?.permissionFilters ?? [subscription.filter];
+}
+
 /** Rejects if a hook fails. Answers directly if all hooks do. */
 export function askReadPermissions(
   context: PermissionContext,
@@ -53,8 +58,7 @@ export function askReadPermissions(
     if (access.authorizeSubscribe !== undefined && session !== undefined) {
       for (const subscription of Array.from(session.subscriptions.values())) {
         const { qos } = subscription;
-        const feed = session.feeds?.of(subscription);
-        for (const asked of feed?.permissionFilters ?? [subscription.filter]) {
+        for (const asked of permissionFiltersOf(subscription)) {
           collect(access.authorizeSubscribe(client, { filter: asked, qos }), answer => {
             const isAllowed = subackCode(answer, qos) < 0x80;
             verdicts.set(subscription, isAllowed && verdicts.get(subscription) !== false);

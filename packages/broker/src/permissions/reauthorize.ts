@@ -28,7 +28,10 @@ export function keepsAll(context: PermissionContext, connection: Connection): Aw
     return whenAnswered(answer, isWelcome => isWelcome || isWelcome === undefined);
   });
   return whenAnswered(welcome, isWelcome => {
-    if (!isWelcome) return false;
+    if (!isWelcome) {
+      discardWill(context, connection);
+      return false;
+    }
     if (connection.phase !== Phase.open) return true;
     const will = keepsWill(context, connection);
     return whenAnswered(losesSubscriptions(context, connection), isLost =>
@@ -48,7 +51,10 @@ export function losesSubscriptions(
 ): Awaitable<boolean> {
   const { session, client } = connection;
   if (session === null) return false;
-  if (connection instanceof MountedConnection && connection.hasMoved) return true;
+  if (connection instanceof MountedConnection && connection.hasMoved) {
+    discardWill(context, connection);
+    return true;
+  }
   connection.allowedRoute = null;
   const question = {};
   newestQuestions.set(connection, question);
@@ -65,6 +71,13 @@ export function losesSubscriptions(
     }),
   );
   return whenAnswered(kept, isKept => !isKept);
+}
+
+/** A client that may no longer publish has no will. */
+function discardWill({ hookRunner }: PermissionContext, connection: Connection): void {
+  const { session } = connection;
+  // A stopping broker answers no to everything, and the will has to stay on record.
+  if (session?.outlet === connection && !hookRunner.isStopped) session.will?.discard();
 }
 
 /** Whether a delayed will may still be published, some time after its client left. */

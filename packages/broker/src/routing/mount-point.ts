@@ -4,6 +4,7 @@
  * for an attribute of the client.
  */
 import { isValidTopicName, parseTopicFilter } from '@godwit/protocol';
+import { isFeedTopic } from './reserved-topic.ts';
 
 type TopicTest = (topic: string) => boolean;
 
@@ -41,6 +42,11 @@ export function mountFilter(mountPoint: string, filter: string): string {
   const parsed = mountPoint === '' ? null : parseTopicFilter(filter);
   if (parsed === null) return filter;
   return filter.slice(0, -parsed.filter.length) + mountPoint + parsed.filter;
+}
+
+/** Whether a mounted filter lies below a mount point. The names of streams and queues are not mounted. */
+export function isBelow(mountPoint: string, filter: string): boolean {
+  return isFeedTopic(filter) || (parseTopicFilter(filter)?.filter ?? filter).startsWith(mountPoint);
 }
 
 /**

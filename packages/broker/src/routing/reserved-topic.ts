@@ -14,6 +14,11 @@ export function isFeedTopic(topic: string): boolean {
   return feedPrefixes.some(prefix => topic.startsWith(prefix));
 }
 
+/** Whether a subscription takes messages away from other subscribers, instead of reading copies. */
+export function takesMessages(filter: string): boolean {
+  return filter.startsWith('$share/') || filter.startsWith('$queue/');
+}
+
 /** Whether `topic` is closed to all publishing clients, regardless of their permissions. */
 export function isReserved(topic: string): boolean {
   if (!topic.startsWith('$SYS')) return false;
