@@ -160,7 +160,7 @@ describe('HTTP', () => {
 
   test("a publisher's text never becomes a header or another path", async () => {
     await using hook = await startWebhook();
-    const text = '../a?b\r\nX-Own: 1';
+    const text = 'x/a?b\r\nX-Own: 1';
     const properties = {
       contentType: text,
       userProperties: [['X-Own', text]] as [string, string][],
@@ -168,13 +168,15 @@ describe('HTTP', () => {
     const placeOf = (value: string): string => `/device/${kindOf('http')!.escape!(value)}`;
     await using target = await openTarget({ ...hook, url: `${hook.url}?k=v` }, '/device/{}');
     const large = JSON.stringify('x'.repeat(200_000));
+    const above = ['/%2e%2E/a', '/.%2e', '/a\\..\\..', '/..;/a', '/%252e%252e/a', placeOf('../a')];
     const refusals = await target.append(
       recordOf(placeOf(text), 1, large, { topic: text, properties }),
       recordOf(placeOf('..'), 2),
+      ...above.map((place, at) => recordOf(place, 3 + at)),
     );
-    assert.deepEqual([refusals.length, hook.requests.length], [1, 1]);
+    assert.deepEqual([refusals.length, hook.requests.length], [1 + above.length, 1]);
     const [{ path, headers, body }] = hook.requests;
-    assert.equal(path, '/v1/device/..%2Fa%3Fb%0D%0AX-Own%3A%201?k=v');
+    assert.equal(path, '/v1/device/x%2Fa%3Fb%0D%0AX-Own%3A%201?k=v');
     assert.deepEqual(
       [headers['x-own'], headers['content-type'], body],
       [undefined, 'application/json', large],

@@ -69,11 +69,23 @@ export function openHttpTarget(remote: RemoteConfig, place: string, flow: FlowCo
 
 /** Why a record cannot be sent at all; null if it can. */
 function whyUnfit({ place, payload }: FlowRecord, batch: string): string | null {
-  if (/^[^?]*\/\.\.?(\/|\?|$)/.test(place)) return 'the path contains the segment "." or ".."';
+  if (hasDotSegment(place)) return 'the path contains the segment "." or ".."';
   if (batch === 'none') return null;
   const text = textOf(payload);
   if (batch === 'lines') return text === null ? 'the payload is not text' : null;
   return parseJson(text ?? '') === undefined ? 'the payload is not JSON' : null;
+}
+
+/**
+ * Whether a path could lead out of the remote's URL. Servers differ in what they decode first, and
+ * some take a backslash for a slash, or end a segment at a semicolon.
+ */
+function hasDotSegment(place: string): boolean {
+  const [path] = place.split('?', 1);
+  const decoded = path.replace(/%(?:25)*(2e|2f|3b|5c)/gi, (_, code) =>
+    decodeURIComponent(`%${code}`),
+  );
+  return /[/\\]\.\.?([/\\;]|$)/.test(decoded);
 }
 
 /** The credentials and the configured headers. Of two names that differ only in case, the later wins. */
