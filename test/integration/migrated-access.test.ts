@@ -97,6 +97,9 @@ suite('a migrated Mosquitto', {
     execFileSync('openssl', ['rehash', dirname(write('authorities/ca.crt', ca))]);
     write('authorities/unhashed.crt', other.ca);
     execFileSync('mosquitto_passwd', ['-b', write('passwd', ''), 'ada', 'engine']);
+    const line = readFileSync(join(folder, 'passwd'), 'utf8').trim();
+    write('odd-passwd', `my users\nbob:plain\n${line}:the boss\n`);
+    write('odd-acl', `user ada # boss\ntopic #\nuser ada\ntopic home/a\ntopic dev/%u\n`);
   });
   after(() => rmSync(folder, { recursive: true }));
 

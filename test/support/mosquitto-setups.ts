@@ -34,6 +34,12 @@ export const mosquittoSetups: Readonly<Record<string, MosquittoSetup>> = {
       socket_domain ipv4
       protocol websockets`,
   },
+  'files with lines that Mosquitto skips or takes literally': {
+    schemes: ['mqtt'],
+    conf: `listener PORT0 127.0.0.1
+      password_file @/odd-passwd
+      acl_file @/odd-acl`,
+  },
   'one listener open, one with passwords': {
     schemes: ['mqtt', 'mqtt'],
     conf: `per_listener_settings true

@@ -138,18 +138,18 @@ function httpServer(options: HandlerOptions): {
   const events = new EventStreams(system);
   const view = new View(system, options.home);
   const { process, stats } = view;
-  const mqtt = new MqttEndpoint(system, access);
+  const auditLog = new AuditLog(system);
+  const mqtt = new MqttEndpoint(system, access, auditLog);
   const credentials = options.watchCredentials?.((newTokens, newUsers, proxy) => {
     access.replaceCredentials(newTokens, newUsers);
     access.trust(proxy);
     // Streams outlive the check of their credentials, so their readers have to connect again.
     events.close();
-    mqtt.close();
+    mqtt.revokeAll();
   });
   const pager = new Pager(system.clock);
-  const running = [events, pager, mqtt, view, ...(credentials ? [credentials] : [])];
+  const running = [events, pager, mqtt, view, auditLog, ...(credentials ? [credentials] : [])];
   if (system.publishesAlarms) running.push(new AlarmPublisher(system, () => view.alarms()));
-  const auditLog = new AuditLog(system);
   const parts = { system, access, auditLog, events, pager, process, stats, view, pages };
   // The routes and their framework take longer to load than the broker, so the first request does it.
   let listener: Promise<RequestListener> | undefined;

@@ -1,7 +1,8 @@
 /** The interface through which the admin listener reaches the server around the broker. */
 
-import type { Broker, Hooks } from '@godwit/broker';
+import type { Broker, ConnectRequest, Hooks } from '@godwit/broker';
 import type { Clock } from '@godwit/runtime';
+import type { AuditChange, AuditStreams } from './audit-entry.ts';
 import type { CertificateInfo } from './certificates.ts';
 import type { ClusterView } from './cluster-view.ts';
 import type { Configuration } from './configuration.ts';
@@ -9,6 +10,7 @@ import type { Explanation, Question } from './explanation.ts';
 import type { FlowControl } from './flow-control.ts';
 import type { SettingStore } from './setting-store.ts';
 import type { SharedTable } from './shared-table.ts';
+import type { UserRights } from './user-rights.ts';
 
 /** The broker hooks that report client activity. */
 export type Observer = Pick<Hooks, 'onConnect' | 'onDisconnect' | 'onSubscribe' | 'onUnsubscribe'>;
@@ -26,10 +28,19 @@ export interface UserDirectory {
    * @throws RangeError for an invalid name or field
    */
   put(name: string, change: UserChange, check?: (exists: boolean) => void): Promise<boolean>;
-  /** Adds or replaces users with ready hashes. One invalid user refuses all. */
-  putAll?(users: readonly (UserChange & { readonly name: string })[]): Promise<void>;
-  /** Resolves with false if the user does not exist. */
-  remove(name: string): Promise<boolean>;
+  /**
+   * Adds or replaces users with ready hashes. One invalid user refuses all.
+   * @param onPlanned called just before the users are stored, when no other change runs
+   */
+  putAll?(
+    users: readonly (UserChange & { readonly name: string })[],
+    onPlanned?: (changedNames: readonly string[]) => void,
+  ): Promise<void>;
+  /**
+   * Resolves with false if the user does not exist.
+   * @param check called if the user exists, when no other change runs; may throw
+   */
+  remove(name: string, check?: () => void): Promise<boolean>;
 }
 
 export interface UserInfo {
@@ -94,6 +105,8 @@ export interface AdminSystem {
   rules(): readonly AccessRule[] | null;
   /** Reports the answer that a client would get now. */
   explain(question: Question): Promise<Explanation>;
+  /** The rules that are about a client whose user name counts as verified. */
+  rightsOf?: ((client: ConnectRequest) => Promise<UserRights>) | undefined;
   /** Messages about problems that the operator must fix, such as an unreadable certificate. */
   faults(): readonly string[];
   /** The certificates that the listeners use. */
@@ -110,6 +123,12 @@ export interface AdminSystem {
   serverStats(): Readonly<Record<string, number>>;
   /** @returns a function that removes `observer` */
   observe(observer: Observer): () => void;
+  /** Where the audit log is kept; null without a data directory, and until it is open. */
+  readonly auditStreams?: AuditStreams | null;
+  /** Sets the one listener for the changes that reloaded files bring; null removes it. */
+  onFileChanges?:
+    | ((listener: ((changes: readonly AuditChange[]) => void) | null) => void)
+    | undefined;
   /** Writes an audit record to the log. */
   audit(message: string, fields: Readonly<Record<string, unknown>>): void;
 }

@@ -12,6 +12,7 @@ export type {
   StoredAnswer,
 } from './answers.ts';
 export { View as AdminView } from './app/view.ts';
+export type { AuditChange, AuditEntry } from './audit-entry.ts';
 export { type CertificateInfo, certificateAlarms } from './certificates.ts';
 export type {
   ClusterControl,
@@ -33,7 +34,6 @@ export {
 export type { FlowControl, FlowInfo } from './flow-control.ts';
 export { HomeAdmin } from './homes/home-admin.ts';
 export type { AdminToken } from './http/access.ts';
-export type { AuditEntry } from './http/audit-log.ts';
 export type { AdminUser } from './http/logins.ts';
 export type { FieldIssue } from './http/problem.ts';
 export type { Scope } from './http/scope.ts';
@@ -49,3 +49,4 @@ export type {
 export { AlarmTimes } from './stats/alarm-times.ts';
 export type { LimitUse } from './stats/limit-uses.ts';
 export type { Sample } from './stats/sampler.ts';
+export type { UserRight, UserRights } from './user-rights.ts';

@@ -58,8 +58,14 @@ export interface SettingStore {
   /**
    * Checks all changes together, then stores them and puts them into force. Rejects with an error
    * that has `status` (400, 409 or 412) if it refuses them; nothing is changed then.
+   *
+   * @param onChecked called just before the changes are stored, when no other change runs
    */
-  change(changes: readonly SettingChange[], isDryRun: boolean): Promise<readonly SettingOutcome[]>;
+  change(
+    changes: readonly SettingChange[],
+    isDryRun: boolean,
+    onChecked?: () => void,
+  ): Promise<readonly SettingOutcome[]>;
   /** What the clients of this home would lose by valid changes. */
   impactOf(changes: readonly SettingChange[]): Promise<RuleImpact>;
   /** Checks a flow as {@link change} does, and returns a function that tries it on a message. */

@@ -6,11 +6,12 @@ export {
   type AclSubject,
   aclRule,
 } from './acl/acl-rule.ts';
-export { type AclRefusal, Authorizer } from './acl/authorizer.ts';
+export { type AclRefusal, Authorizer, type RuleSets } from './acl/authorizer.ts';
 export type { AclDecision, ClientAcl } from './acl/client-acl.ts';
 export { covers, overlaps } from './acl/filter-relations.ts';
-export { Identity, type IdentityOptions, identityOf } from './acl/identity.ts';
+export { Identity, type IdentityOptions, identityOf, type Revision } from './acl/identity.ts';
 export { parseMosquittoAcl } from './acl/mosquitto-acl.ts';
+export { RuleIndex } from './acl/rule-index.ts';
 export {
   CertificateAuthenticator,
   type CertificateName,
@@ -49,6 +50,11 @@ export {
   UserStore,
   type UserTable,
 } from './password/user-store.ts';
+export {
+  type StoredUserLink,
+  whyStoredUserRefuses,
+  withStoredUser,
+} from './password/with-stored-user.ts';
 export {
   type ScramCredential,
   type ScramCredentialOptions,

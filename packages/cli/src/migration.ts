@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { inspectStore, type MigrationReport } from '@godwit/server/data';
 
 /** The files of a data directory with one home and no flows. */
-const plainData = /^(godwit\.json|lock.*|(accept|state)-\d+\.log|lost\+found)$/;
+const plainData = /^(godwit\.json|lock.*|(accept|state|audit|audit-other)-\d+\.log|lost\+found)$/;
 const usersShownMax = 5;
 
 /**

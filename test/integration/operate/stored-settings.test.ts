@@ -77,7 +77,10 @@ test('apply stores a file, export prints it, and both survive a restore on threa
     await site.ctl('apply', less, '--prune', '--dry-run'),
     /^removed rule-sets\/meters$.*disconnected: 1\n {2}m1: subscribe copy\/#, publish site\/m1\/a\n1 change not stored/ms,
   );
+  const empty = site.write('empty.toml', '# nothing\n');
+  await rejects(site.ctl('apply', empty, '--prune'), /has no settings/);
   equal((await site.items('/settings')).length, 3);
+  match(await site.ctl('apply', empty, '--prune', '--allow-empty'), /3 changes stored/);
 });
 
 test('a device is added and revoked in one step, beside the read-only users of a file', async () => {
@@ -126,7 +129,7 @@ test('the file wins against a stored flow, which keeps its messages while it can
     site.api('/api/v1/flows/f', 'PUT', { ...flow, to: 'lake:../x' }),
     /relative folder/,
   );
-  await rejects(site.api('/api/v1/rule-sets/r', 'PUT', { rules: [] }), /need acl.store = true/);
+  await rejects(site.api('/api/v1/rule-sets/r', 'PUT', { rules: [] }), /need acl.store = \\"users/);
   await site.api('/api/v1/flows/f', 'PUT', flow);
   await site.api('/api/v1/flows/f/pause', 'POST');
   const client = await site.connect('c');

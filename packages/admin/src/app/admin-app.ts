@@ -4,9 +4,10 @@ import { getRequestListener } from '@hono/node-server';
 import { Hono } from 'hono';
 import type { z } from 'zod';
 import type { AdminSystem } from '../admin-system.ts';
+import { type AuditChange, changesNote } from '../audit-entry.ts';
 import { HomeRequest } from '../homes/home-request.ts';
 import { mergedRoute } from '../homes/merged-routes.ts';
-import { addressOf, type Caller } from '../http/access.ts';
+import { type Caller, senderOf } from '../http/access.ts';
 import type { AdminApp, AppParts, Call } from '../http/app-parts.ts';
 import type { EventSource } from '../http/events.ts';
 import { addPages } from '../http/pages.ts';
@@ -58,7 +59,7 @@ function adminApp(parts: Parts): AdminApp {
     const caller = access.admit(call.env.incoming, 'read');
     const query = checked(traceQuery, call.req.query(), 'query') as TraceQuery;
     const source = await traceEvents(system, query, filter => view.events(filter));
-    record(parts, call, caller, 200, { ...query });
+    void record(parts, call, caller, 200, { ...query }, false);
     return stream(call, source);
   });
   for (const route of apiRoutes) {
@@ -104,7 +105,7 @@ function addHealth(app: AdminApp, { broker, cluster, isListening }: AdminSystem,
 
 /** What may change something is on record, whoever did it and however it went. */
 async function audited(parts: Parts, route: Route, call: Call, caller: Caller): Promise<Response> {
-  const details: Record<string, unknown> = { ...call.req.query() };
+  const { [changesNote]: _, ...details }: Record<string, unknown> = call.req.query();
   let isAudited = true;
   let status = 500;
   try {
@@ -120,7 +121,10 @@ async function audited(parts: Parts, route: Route, call: Call, caller: Caller): 
     if (error instanceof Problem) status = error.status;
     throw error;
   } finally {
-    if (isAudited) record(parts, call, caller, status, details);
+    const isChange = status < 400 && route.scope.startsWith('write') && route.path !== '/messages';
+    const stored = isAudited && record(parts, call, caller, status, details, isChange);
+    // A change that was confirmed is on record after a crash, too.
+    if (isChange) await stored;
   }
 }
 
@@ -129,10 +133,15 @@ function record(
   call: Call,
   { name: who }: Caller,
   status: number,
-  details: Readonly<Record<string, unknown>>,
-): void {
-  const { method, path } = call.req;
-  auditLog.add({ who, address: addressOf(call.env.incoming), method, path, status, details });
+  { [changesNote]: changes, ...details }: Readonly<Record<string, unknown>>,
+  isChange: boolean,
+): Promise<void> {
+  const { method } = call.req;
+  const path = call.req.path.replace(/[^/]+/g, one =>
+    spelledOut.test(one) ? encodeURIComponent(nameIn(one)) : one,
+  );
+  const entry = { who, ...senderOf(call.env.incoming), method, path, status, details };
+  return auditLog.add({ ...entry, changes: changes as AuditChange[] | undefined }, isChange);
 }
 
 async function answer(
@@ -168,11 +177,21 @@ async function run(parts: Parts, route: Route, input: RouteInput): Promise<unkno
   return { ...(answer as object), missingHomes };
 }
 
-/** URLs cannot have the segments `.` and `..`, so these names follow an `@` that is not encoded. */
+/**
+ * A name in a path can be spelled out after an `@` that is not encoded. URLs cannot have the segments
+ * `.` and `..`, which become `@.` and `@..`. Proxies decode `%2F`, so any name can be `@name=BASE64URL`.
+ */
+const spelledOut = /^@(\.\.?|name=[\w-]+)$/;
+
+function nameIn(segment: string): string {
+  const [, base64] = segment.split('=');
+  return base64 === undefined ? segment.slice(1) : Buffer.from(base64, 'base64url').toString();
+}
+
 function paramsOf({ req }: Call): Record<string, string> {
   const segments = new URL(req.url).pathname.split('/');
   const nameOf = (value: string): string =>
-    /^@\.\.?$/.test(value) && segments.includes(value) ? value.slice(1) : value;
+    spelledOut.test(value) && segments.includes(value) ? nameIn(value) : value;
   return Object.fromEntries(
     Object.entries<string>(req.param()).map(([key, value]) => [key, nameOf(value)]),
   );

@@ -23,7 +23,8 @@ Changes with a login's cookie must come from the listener's own pages, so a prox
 \`clientIdPrefix\` of \`GET /me\`. Subscribing needs \`read\`; publishing and shared subscriptions need
 \`write\`.
 
-Percent-encode names in a path. URLs drop the names \`.\` and \`..\`, so write them as \`@.\` and \`@..\`.
+Percent-encode names in a path. URLs drop the names \`.\` and \`..\`, so write them as \`@.\` and \`@..\`. Behind a proxy
+that decodes \`%2F\`, write a name as \`@name=\` followed by its UTF-8 bytes in base64url.
 
 Lists come in pages. With \`offset\`, each page walks the list from its start. To read a long list, ask
 with \`cursor=start\`, then repeat the request with each answer's \`cursor\` until that is null. A cursor

@@ -16,6 +16,7 @@ test('every route is merged, unless the first home knows the whole answer', () =
     'get /remotes',
     'get /users',
     'get /users/{name}',
+    'get /users/{name}/rights',
     'get /rule-sets',
     'get /rule-sets/{name}',
     'get /rules',

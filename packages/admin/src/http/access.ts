@@ -33,6 +33,10 @@ export interface Caller {
 }
 
 const local = /^(localhost|127\.\d+\.\d+\.\d+|\[::1\])$/;
+const loopback = /^((::ffff:)?127\.|::1$)/;
+/** Upper bound on the remembered origins of callers. One more replaces the oldest. */
+const pageOriginsMax = 1024;
+const crossOrigin = 'cross-origin request: Origin must match Host';
 
 export class Access {
   readonly logins: Logins;
@@ -40,6 +44,8 @@ export class Access {
   #proxy: ProxySignIn | undefined;
   readonly #clock: Clock;
   readonly #rate: RateWindow;
+  /** Each caller's name with the origin at which it has the dashboard open, as JSON. */
+  readonly #pageOrigins = new Set<string>();
 
   /** @param tokens without tokens and users, every local caller has full access */
   constructor(tokens: readonly AdminToken[], logins: Logins, perSecondMax: number, clock: Clock) {
@@ -61,17 +67,48 @@ export class Access {
 
   /** @throws Problem if the request is not allowed */
   admit(request: IncomingMessage, permission: Permission): Caller {
-    const address = addressOf(request);
+    const address = this.clientAddress(request);
     if (permission === 'none') {
       this.#rate.count(address);
       return { name: address, scopes: [], login: null };
     }
     const caller = this.#caller(request, address);
     this.#rate.count(caller.name);
+    this.#rememberPage(request, caller);
     if (permission !== 'known' && !scopesFor(permission).some(one => caller.scopes.includes(one))) {
       throw new Problem(403, `${caller.name} lacks the scope ${permission}`);
     }
     return caller;
+  }
+
+  /**
+   * Like {@link admit} for a WebSocket. Browsers let every page ask for one, and send their cookies
+   * along. A page cannot add a header there, so its earlier requests have to vouch for its origin.
+   */
+  admitWebSocket(request: IncomingMessage): Caller {
+    const { origin } = request.headers;
+    if (origin === undefined || isSameOrigin(request)) return this.admit(request, 'known');
+    const hasPage = this.#pageOrigins.values().some(key => JSON.parse(key)[1] === origin);
+    const caller = hasPage ? this.admit(request, 'known') : undefined;
+    if (caller && this.#pageOrigins.has(JSON.stringify([caller.name, origin]))) return caller;
+    throw new Problem(403, crossOrigin);
+  }
+
+  /** The address under which a request is counted: behind a local or listed proxy, that of its client. */
+  clientAddress(request: IncomingMessage): string {
+    const { address, claimedAddress } = senderOf(request);
+    const isProxy = loopback.test(address) || this.#proxy?.has(address);
+    return (isProxy && claimedAddress) || address;
+  }
+
+  #rememberPage(request: IncomingMessage, { name }: Caller): void {
+    const origin = pageOriginOf(request);
+    if (origin === undefined) return;
+    const key = JSON.stringify([name, origin]);
+    this.#pageOrigins.delete(key);
+    this.#pageOrigins.add(key);
+    const [oldest] = this.#pageOrigins;
+    if (this.#pageOrigins.size > pageOriginsMax) this.#pageOrigins.delete(oldest);
   }
 
   #caller(request: IncomingMessage, address: string): Caller {
@@ -122,8 +159,13 @@ export class Access {
   }
 }
 
-export function addressOf({ socket }: IncomingMessage): string {
-  return socket.remoteAddress ?? '';
+/** The address of a request's connection, and the one that a proxy's header names, if any. */
+export function senderOf({ socket, headers }: IncomingMessage): {
+  readonly address: string;
+  readonly claimedAddress?: string;
+} {
+  const claimedAddress = claimedRemoteAddress(headers);
+  return { address: socket.remoteAddress ?? '', ...(claimedAddress && { claimedAddress }) };
 }
 
 /** Includes the port: cookies ignore ports, so servers on one host would overwrite their logins. */
@@ -132,15 +174,32 @@ export function cookieName({ socket }: IncomingMessage): string {
 }
 
 /** Whether the browser's headers show that the request came from this server's own page. */
-export function isSameOrigin({ headers }: IncomingMessage): boolean {
-  const { origin = '', host } = headers;
-  return URL.canParse(origin) && new URL(origin).host === host;
+export function isSameOrigin(request: IncomingMessage): boolean {
+  const { origin = '', host } = request.headers;
+  return (
+    URL.canParse(origin) && (new URL(origin).host === host || origin === pageOriginOf(request))
+  );
+}
+
+/**
+ * The origin that the dashboard names in a header of its own, because many proxies change `Host` or
+ * drop its port. A page of another origin cannot send that header without the consent of CORS, which
+ * this server never gives.
+ */
+function pageOriginOf({ headers }: IncomingMessage): string | undefined {
+  const {
+    'godwit-origin': named,
+    origin = named,
+    'sec-fetch-site': site = 'same-origin',
+  } = headers;
+  const isOwn = typeof named === 'string' && named.length <= 512 && named === origin;
+  return isOwn && site === 'same-origin' ? named : undefined;
 }
 
 /** @throws Problem for a mutating request that may be a cross-site forgery */
 function requireOwnPage(request: IncomingMessage): void {
   if (request.method === 'GET' || isSameOrigin(request)) return;
-  throw new Problem(403, 'cross-origin request: Origin must match Host');
+  throw new Problem(403, crossOrigin);
 }
 
 /** The login cookies, this port's first. Another node of the cluster may have another port. */

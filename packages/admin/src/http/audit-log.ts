@@ -1,45 +1,127 @@
 /**
- * Records who did what through the admin listener, and the outcome. Entries go to the log, and the
- * most recent ones are also kept in memory.
+ * Records who did what, and the outcome. Entries go to the log, and the most recent ones are kept in
+ * the data directory. Changes have a shelf of their own, so that a flood of failed sign-ins, of
+ * refused requests or of messages cannot push them out.
  */
+import { Serializer } from '@godwit/runtime';
 import type { AdminSystem } from '../admin-system.ts';
+import type { AuditChange, AuditEntry } from '../audit-entry.ts';
+import { AuditShelf } from './audit-shelf.ts';
 
-const entriesMax = 1_000;
-
-export interface AuditEntry {
-  /** The time, such as `2026-01-31T12:00:00.000Z`. */
-  readonly time: string;
-  /** The token's or user's name, or the address of a caller that needs no credentials. */
-  readonly who: string;
-  readonly address: string;
-  readonly method: string;
-  readonly path: string;
-  /** The HTTP status of the response. */
-  readonly status: number;
-  /** The subject of the request. Never contains a secret. */
-  readonly details: Readonly<Record<string, unknown>>;
-}
+const mebibyte = 1024 * 1024;
+/** A list of changes above this size continues in another entry. */
+const changesBytesMax = mebibyte / 4;
+/** Details above this size are left out. */
+const detailsBytesMax = mebibyte / 4;
+/** A request waits this long for its entry to be stored, so that a stalled disk blocks nobody. */
+const waitMs = 2000;
 
 export class AuditLog {
   readonly #system: AdminSystem;
-  /** The oldest first. */
-  readonly #entries: AuditEntry[];
+  readonly #changes = new AuditShelf('audit', 16 * mebibyte);
+  readonly #others = new AuditShelf('audit-other', 4 * mebibyte);
+  readonly #turns = new Serializer();
+  /** The write that waits for its turn; null if none waits. */
+  #nextWrite: Promise<void> | null = null;
+  #lastNumber = 0;
+  #isRead = false;
+  #isFailing = false;
 
   constructor(system: AdminSystem) {
     this.#system = system;
-    this.#entries = [];
+    system.onFileChanges?.(changes => {
+      if (changes.length === 0) return;
+      const entry = { who: '(file)', address: '', method: 'RELOAD', path: '', status: 200 };
+      void this.add({ ...entry, details: {}, changes }, true);
+    });
   }
 
-  add(entry: Omit<AuditEntry, 'time'>): void {
+  /**
+   * @param isChange the request has changed something that lasts
+   * @returns resolves when the entry is stored, when storing has failed, or after two seconds
+   */
+  add(given: Omit<AuditEntry, 'time'>, isChange = false): Promise<void> {
     const time = new Date(this.#system.clock.wallMs()).toISOString();
-    const { details, ...fields } = entry;
-    this.#system.audit('admin', { ...fields, ...details });
-    this.#entries.push({ time, ...entry });
-    if (this.#entries.length > entriesMax) this.#entries.shift();
+    const { details: all, changes = [], ...fields } = given;
+    this.#system.audit('admin', { ...fields, ...all });
+    const details = sizeOf(all) > detailsBytesMax ? { isTooLarge: true } : all;
+    const shelf = isChange ? this.#changes : this.#others;
+    for (const [at, part] of partsOf(changes).entries()) {
+      this.#lastNumber += 1;
+      const entry = { time, ...fields, details: at === 0 ? details : { part: at + 1 } };
+      shelf.add(this.#lastNumber, part.length === 0 ? entry : { ...entry, changes: part });
+    }
+    return this.stored();
   }
 
   /** The newest first. */
-  *entries(): Generator<AuditEntry, void, undefined> {
-    for (let at = this.#entries.length - 1; at >= 0; at -= 1) yield this.#entries[at];
+  async entries(): Promise<AuditEntry[]> {
+    if (!this.#isRead) await this.stored();
+    return [...this.#changes.entries, ...this.#others.entries]
+      .sort((a, b) => b.number - a.number)
+      .map(({ entry }) => entry);
   }
+
+  /** Resolves when all entries are stored, when storing has failed, or after two seconds. */
+  stored(): Promise<void> {
+    if (!this.#system.auditStreams) return Promise.resolve();
+    this.#nextWrite ??= this.#turns.run(() => {
+      this.#nextWrite = null;
+      return this.#write();
+    });
+    const written = this.#nextWrite;
+    return new Promise(resolve => {
+      const timer = this.#system.clock.after(waitMs, resolve);
+      void written.then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+  }
+
+  close(): void {
+    this.#system.onFileChanges?.(null);
+  }
+
+  async #write(): Promise<void> {
+    try {
+      if (!this.#isRead) await this.#read();
+      await this.#changes.store();
+      await this.#others.store();
+      this.#isFailing = false;
+    } catch (error) {
+      if (!this.#isFailing)
+        this.#system.audit('the audit log cannot be stored', { error: `${error}` });
+      this.#isFailing = true;
+    }
+  }
+
+  async #read(): Promise<void> {
+    const streams = this.#system.auditStreams!;
+    const [changes, others] = [await this.#changes.read(streams), await this.#others.read(streams)];
+    const shift = Math.max(changes.at(-1)?.number ?? 0, others.at(-1)?.number ?? 0);
+    this.#changes.prepend(changes, shift);
+    this.#others.prepend(others, shift);
+    this.#lastNumber += shift;
+    this.#isRead = true;
+  }
+}
+
+/** Cuts a list of changes into at least one part. */
+function partsOf(changes: readonly AuditChange[]): AuditChange[][] {
+  const parts: AuditChange[][] = [[]];
+  let bytes = 0;
+  for (const change of changes) {
+    if (bytes > changesBytesMax) {
+      parts.push([]);
+      bytes = 0;
+    }
+    parts.at(-1)!.push(change);
+    bytes += sizeOf(change);
+  }
+  return parts;
+}
+
+function sizeOf(value: object): number {
+  return Buffer.byteLength(JSON.stringify(value));
 }

@@ -36,7 +36,12 @@ export class EventStreams {
       },
       { highWaterMark: waitingMax },
     );
-    const headers = { 'content-type': 'text/event-stream', 'cache-control': 'no-store' };
+    const headers = {
+      'content-type': 'text/event-stream',
+      'cache-control': 'no-store',
+      // nginx would hold the events back until its buffer is full.
+      'x-accel-buffering': 'no',
+    };
     return new Response(stream, { headers });
   }
 

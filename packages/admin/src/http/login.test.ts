@@ -101,6 +101,13 @@ suite('signing in', () => {
     equal((await ask('', '/api/v1/login', login, 'http://evil.example')).status, 403);
   });
 
+  test('stays open to others at the address of somebody who keeps mistyping', async t => {
+    const { call, cookieOf } = await world(t);
+    for (let n = 0; n < 70; n += 1)
+      await call('/api/v1/login', post({ username: 'ben', password: 'wrong' }));
+    await cookieOf('anna');
+  });
+
   test('is over after its time', async t => {
     const { ask, cookieOf } = await world(t, { loginSeconds: 0 });
     equal((await ask(await cookieOf('anna'), '/api/v1/me')).status, 401);
@@ -131,9 +138,16 @@ suite('MQTT for who is signed in', () => {
     ben.send({
       type: PacketType.subscribe,
       packetId: 1,
-      subscriptions: ['a/#', '$share/g/a'].map(filter => ({ filter, qos: 1, ...options })),
+      subscriptions: ['a/#', '$share/g/a', '$queue/q'].map(filter => ({
+        filter,
+        qos: 1,
+        ...options,
+      })),
     });
-    await ben.expect({ type: PacketType.suback, reasonCodes: [1, ReasonCode.notAuthorized] });
+    await ben.expect({
+      type: PacketType.suback,
+      reasonCodes: [1, ReasonCode.notAuthorized, ReasonCode.notAuthorized],
+    });
     broker.publish('a/b', 'text');
     await ben.expect({ type: PacketType.publish, topic: 'a/b' });
     const payload = new Uint8Array(0);
@@ -142,6 +156,29 @@ suite('MQTT for who is signed in', () => {
     await ben.expect({ type: PacketType.puback, reasonCode: ReasonCode.notAuthorized });
     equal((await ask(cookie, '/api/v1/logout', { method: 'POST' })).status, 204);
     await ben.expectClosed();
+  });
+
+  test('trusts an origin behind a proxy only for the person whose page has named it', async t => {
+    const all = await world(t);
+    const origin = 'https://proxy.example:8443';
+    const [anna, ben] = [await all.cookieOf('anna'), await all.cookieOf('ben')];
+    const publish = async (headers: object): Promise<number> => {
+      const init = post({ topic: 'x' });
+      return (
+        await all.ask(
+          anna,
+          '/api/v1/messages',
+          { ...init, headers: { ...init.headers, ...headers } },
+          origin,
+        )
+      ).status;
+    };
+    equal(await publish({ 'godwit-origin': 'https://other.example' }), 403);
+    equal(await publish({ 'godwit-origin': origin, 'sec-fetch-site': 'same-site' }), 403);
+    match(await connect(all, anna, origin).then(String, String), /403/);
+    equal(await publish({ 'godwit-origin': origin }), 200);
+    match(await connect(all, ben, origin).then(String, String), /403/);
+    (await connect(all, anna, origin)).stream.destroy();
   });
 
   test('lets nobody take over the session of a device, nor pages of others in', async t => {

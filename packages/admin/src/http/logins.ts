@@ -27,9 +27,12 @@ const loginsMax = 256;
 const secretBytes = 32;
 const windowSeconds = 60;
 /**
- * Failed attempts per minute. The limit by name is higher, so a stranger cannot lock a user out.
+ * Failed attempts per minute. Many people may share the address of a proxy or an office, so one
+ * person's typos count first against that name at that address. The limit by name is the highest, so
+ * that a stranger cannot lock a user out.
  */
-const attemptsOfAddressMax = 10;
+const attemptsOfPersonMax = 10;
+const attemptsOfAddressMax = 50;
 const attemptsOfNameMax = 60;
 const unknownName = '(unknown)';
 
@@ -39,6 +42,7 @@ export class Logins {
   readonly #clock: Clock;
   /** Open logins by the hash of their secret, oldest first. */
   readonly #open: Map<string, Login>;
+  readonly #byPerson: RateWindow;
   readonly #byAddress: RateWindow;
   readonly #byName: RateWindow;
 
@@ -48,6 +52,7 @@ export class Logins {
     this.#clock = clock;
     this.#open = new Map();
     const window = { seconds: windowSeconds, what: 'attempts to sign in', clock };
+    this.#byPerson = new RateWindow({ ...window, countMax: attemptsOfPersonMax });
     this.#byAddress = new RateWindow({ ...window, countMax: attemptsOfAddressMax });
     this.#byName = new RateWindow({ ...window, countMax: attemptsOfNameMax });
   }
@@ -79,6 +84,9 @@ export class Logins {
     password: string,
     address: string,
   ): Promise<{ readonly login: Login; readonly secret: string }> {
+    const person = `${address} ${name}`;
+    this.#byAddress.check(address);
+    this.#byPerson.count(person);
     this.#byAddress.count(address);
     this.#byName.count(this.shownName(name));
     const user = this.#users.get(name);
@@ -90,6 +98,7 @@ export class Logins {
     if (user === undefined || !isRight || user !== this.#users.get(name)) {
       throw new Problem(401, 'name or password is wrong');
     }
+    this.#byPerson.takeBack(person);
     this.#byAddress.takeBack(address);
     this.#byName.takeBack(name);
     const secret = Buffer.from(systemRandom.bytes(secretBytes)).toString('base64url');

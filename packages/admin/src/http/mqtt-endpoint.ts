@@ -1,11 +1,17 @@
 /** MQTT over WebSocket for signed-in users. The login supplies their identity and scopes. */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { type AccessHooks, adminClientPrefix, type ConnectRequest } from '@godwit/broker';
+import {
+  type AccessHooks,
+  adminClientPrefix,
+  type ConnectRequest,
+  takesMessages,
+} from '@godwit/broker';
 import { ReasonCode } from '@godwit/protocol';
 import { acceptWebSocket, refuseUpgrade } from '@godwit/transport/node';
 import type { AdminSystem } from '../admin-system.ts';
-import { type Access, type Caller, isSameOrigin } from './access.ts';
+import { type Access, type Caller, senderOf } from './access.ts';
+import type { AuditLog } from './audit-log.ts';
 import { Problem } from './problem.ts';
 import { apiPrefix } from './route.ts';
 
@@ -19,12 +25,15 @@ export function clientIdPrefix(name: string): string {
 export class MqttEndpoint {
   readonly #system: AdminSystem;
   readonly #access: Access;
-  readonly #open: Set<Duplex>;
+  readonly #auditLog: AuditLog;
+  /** The open sockets, each with the function that revokes its access. */
+  readonly #open: Map<Duplex, () => void>;
 
-  constructor(system: AdminSystem, access: Access) {
+  constructor(system: AdminSystem, access: Access, auditLog: AuditLog) {
+    this.#auditLog = auditLog;
     this.#system = system;
     this.#access = access;
-    this.#open = new Set();
+    this.#open = new Map();
   }
 
   /** Accepts or refuses a WebSocket upgrade request. */
@@ -36,46 +45,62 @@ export class MqttEndpoint {
       refuseUpgrade(socket, error instanceof Problem ? error.status : 500);
       return;
     }
-    const end = (): void => void socket.destroy();
-    this.#open.add(socket);
+    const clientIds = new Set<string>();
+    const end = (): void => {
+      // A caller whose login has ended may no longer publish, so it has no will.
+      this.#system.broker.discardWills(({ clientId }) => clientIds.has(clientId));
+      socket.destroy();
+    };
+    this.#open.set(socket, end);
     caller.login?.onEnd.add(end);
     socket.once('close', () => {
       this.#open.delete(socket);
       caller.login?.onEnd.delete(end);
     });
-    const welcome = this.#system.broker.entrance({ access: accessOf(caller) });
+    const sender = { who: caller.name, ...senderOf(request), method: 'PUBLISH', path };
+    const welcome = this.#system.broker.entrance(
+      { access: accessOf(caller, clientIds) },
+      (_, details, isAllowed) =>
+        void this.#auditLog.add({
+          ...sender,
+          status: isAllowed ? 200 : 403,
+          details: { ...details },
+        }),
+    );
     await acceptWebSocket({ request, socket, head }, welcome);
   }
 
+  /** Ends all connections without their wills, because their credentials may be gone. */
+  revokeAll(): void {
+    for (const end of this.#open.values()) end();
+  }
+
   close(): void {
-    for (const socket of this.#open) socket.destroy();
+    for (const socket of this.#open.keys()) socket.destroy();
   }
 
   #admit(request: IncomingMessage): Caller {
     if (request.url?.split('?', 1)[0] !== path) throw new Problem(404, `expected ${path}`);
-    // Browsers let every page ask for a WebSocket, and send their cookies along.
-    if (request.headers.origin !== undefined && !isSameOrigin(request)) {
-      throw new Problem(403, 'cross-origin request: Origin must match Host');
-    }
-    return this.#access.admit(request, 'known');
+    return this.#access.admitWebSocket(request);
   }
 }
 
-function accessOf({ name, scopes, expiresAtMs }: Caller): AccessHooks {
+/** @param clientIds gets the identifier of the client */
+function accessOf({ name, scopes, expiresAtMs }: Caller, clientIds: Set<string>): AccessHooks {
   const mayRead = scopes.includes('read');
   const mayWrite = scopes.includes('write');
   const prefix = clientIdPrefix(name);
   return {
     authenticate({ clientId }: ConnectRequest) {
       if (clientId.startsWith(prefix)) {
+        clientIds.add(clientId);
         return { reasonCode: ReasonCode.success, username: name, expiresAtMs };
       }
       const reasonString = `expected a client identifier that begins with ${prefix}`;
       return { reasonCode: ReasonCode.clientIdentifierNotValid, reasonString };
     },
     authorizePublish: () => mayWrite,
-    // A member of a shared subscription takes messages away from the others.
-    authorizeSubscribe: (_, { filter }) => mayRead && (mayWrite || !filter.startsWith('$share/')),
+    authorizeSubscribe: (_, { filter }) => mayRead && (mayWrite || !takesMessages(filter)),
     isStillWelcome: ({ clientId }) => clientId.startsWith(prefix),
   };
 }

@@ -25,6 +25,11 @@ export class ProxySignIn {
     this.#proxies = new Networks(options.addresses);
   }
 
+  /** Whether an address belongs to a listed proxy. */
+  has(address: string): boolean {
+    return this.#proxies.has(address);
+  }
+
   /**
    * The person whom a listed proxy names; null for any other request.
    * @throws Problem if the header is ambiguous, or the person has no scope

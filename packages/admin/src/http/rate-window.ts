@@ -44,6 +44,12 @@ export class RateWindow {
     throw new Problem(429, `at most ${countMax} ${what} in ${seconds} s`, waitSeconds);
   }
 
+  /** Like {@link count}, but an attempt within the limit is not counted. */
+  check(name: string): void {
+    this.count(name);
+    this.takeBack(name);
+  }
+
   /** Undoes the last count of `name`, for an attempt that succeeded. */
   takeBack(name: string): void {
     const key = this.#counts.has(name) ? name : others;

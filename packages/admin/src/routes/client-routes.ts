@@ -1,6 +1,7 @@
 /** Routes that inspect clients, disconnect them and end their sessions. */
 import { type Attributes, sessionOrders } from '@godwit/broker';
 import { z } from 'zod';
+import { noteChanges } from '../audit-entry.ts';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
 import { done } from './done.ts';
@@ -238,7 +239,11 @@ export const clientRoutes: readonly Route[] = [
     answer: knownAttributes,
     async run({ params, body, note }, { broker }) {
       note({ paths: Object.keys(body) });
-      return described(await done(broker.setAttributes(params.clientId, body)));
+      const name = params.clientId;
+      const before = broker.inspector.attributes(name)?.toObject() ?? null;
+      const changed = await done(broker.setAttributes(name, body));
+      noteChanges(note, [{ kind: 'attributes', name, before, after: changed?.toObject() ?? null }]);
+      return described(changed);
     },
   }),
   route({

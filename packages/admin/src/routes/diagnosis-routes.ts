@@ -9,6 +9,7 @@ import {
   trafficCounters,
 } from '@godwit/broker';
 import { z } from 'zod';
+import { noteChanges } from '../audit-entry.ts';
 import { certificateState, certificateStates } from '../certificates.ts';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
@@ -110,6 +111,8 @@ export const diagnosisRoutes: readonly Route[] = [
       const { broker } = system;
       const { stored, ...body } = input.body;
       input.note(input.body);
+      const before =
+        broker.clientLimits.find(one => one.kind === body.kind && one.value === body.value) ?? null;
       const hasLimits = clientLimitNames.some(key => key in body);
       if (stored) {
         const change = { ...settingOf(body), document: hasLimits ? body : null };
@@ -124,6 +127,8 @@ export const diagnosisRoutes: readonly Route[] = [
       } catch (error) {
         throw error instanceof RangeError ? new Problem(400, error.message) : error;
       }
+      if (!stored)
+        noteChanges(input.note, [{ ...settingOf(body), before, after: hasLimits ? body : null }]);
     },
   }),
   route({

@@ -1,7 +1,7 @@
 /** Routes to sign in, sign out and get the current user. */
 import { serialize } from 'hono/utils/cookie';
 import { z } from 'zod';
-import { addressOf, type Caller, cookieName, isSameOrigin } from '../http/access.ts';
+import { type Caller, cookieName, isSameOrigin } from '../http/access.ts';
 import { clientIdPrefix } from '../http/mqtt-endpoint.ts';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
@@ -44,7 +44,11 @@ export const loginRoutes: readonly Route[] = [
       }
       const { username, password } = body;
       note({ user: access.logins.shownName(username) });
-      const { login, secret } = await access.logins.begin(username, password, addressOf(request));
+      const { login, secret } = await access.logins.begin(
+        username,
+        password,
+        access.clientAddress(request),
+      );
       const maxAge = Math.ceil((login.expiresAtMs - system.clock.wallMs()) / 1000);
       // Only the page's origin shows whether a proxy in front of us terminates TLS.
       const secure = origin?.startsWith('https:') ?? false;

@@ -190,6 +190,7 @@ export const messageRoutes: readonly Route[] = [
       }
       const bytes =
         payload === undefined ? Buffer.from(payloadBase64 ?? '', 'base64') : Buffer.from(payload);
+      note({ payloadBytes: bytes.length });
       if (retain && !broker.features.retain) throw new Problem(409, 'retain is switched off');
       const topic = checkedTopic(body.topic);
       const mismatch = broker.schemaRefusal(topic, bytes, retain);

@@ -79,7 +79,8 @@ export const serverRoutes: readonly Route[] = [
   route({
     method: 'get',
     path: '/audit',
-    summary: 'What was changed through this API, and who looked at packets, the newest first.',
+    summary:
+      'Changes with their values before and after, publishes, sign-ins and traces, the newest first.',
     scope: 'read',
     query: z.strictObject(pageQuery),
     answer: pageOf(
@@ -87,13 +88,27 @@ export const serverRoutes: readonly Route[] = [
         time: z.iso.datetime(),
         who: z.string().describe('A token, a user, or the address of who needs neither.'),
         address: z.string(),
-        method: z.string(),
+        claimedAddress: z.string().optional().describe('What a proxy’s header says; not verified.'),
+        method: z.string().describe('Or `PUBLISH` over MQTT, or `RELOAD` for changed files.'),
         path: z.string(),
         status: z.int(),
         details: z.record(z.string(), z.unknown()),
+        changes: z
+          .array(
+            z.object({
+              kind: z.string(),
+              name: z.string(),
+              before: z.unknown(),
+              after: z.unknown(),
+            }),
+          )
+          .optional()
+          .describe('`before` is null for what was added, and `after` for what was removed.'),
       }),
     ),
-    run: ({ query }, _system, { auditLog, pager }) =>
-      pager.page({ name: 'audit', items: () => [...auditLog.entries()] }, query),
+    async run({ query }, _system, { auditLog, pager }) {
+      const entries = await auditLog.entries();
+      return pager.page({ name: 'audit', items: () => entries }, query);
+    },
   }),
 ];

@@ -33,6 +33,8 @@ export interface AclRule extends AclSubject {
   readonly actions: readonly AclAction[];
   /** Topic filters, which may contain the placeholders `%u`, `%c` and `${attribute}`. */
   readonly topics: readonly string[];
+  /** The topics have no placeholders: `%u` stands for itself, as in Mosquitto's `topic` lines. */
+  readonly isLiteral?: true;
   /** The highest QoS that an allow rule grants. */
   readonly qosMax: QoS;
   /** Restricts the rule to messages with this RETAIN flag; undefined: all messages. */

@@ -6,7 +6,7 @@ import type { ClientInfo } from '@godwit/broker';
 import type { AclRule } from './acl-rule.ts';
 import { ClientAcl } from './client-acl.ts';
 import { type Identity, identityOf } from './identity.ts';
-import { type ClientFacts, RuleIndex } from './rule-index.ts';
+import { type ClientFacts, RuleIndex, RuleOrigin } from './rule-index.ts';
 import { entryOf } from './rule-tree.ts';
 
 export type Groups = ReadonlyMap<string, ReadonlySet<string>>;
@@ -23,6 +23,8 @@ export interface AclOptions {
   readonly isMosquitto?: boolean;
   /** The rules bind only the clients whose identity has this source. Default: all clients. */
   readonly source?: string | undefined;
+  /** Allow everything that no rule denies. Default: false. */
+  readonly isOpen?: boolean;
 }
 
 export class Acl {
@@ -38,7 +40,7 @@ export class Acl {
     this.#options = options;
     this.isMosquitto = isMosquitto;
     this.#rules = stages.flat();
-    this.#stages = stages.map(rules => new RuleIndex(rules));
+    this.#stages = stages.map(rules => new RuleIndex(rules, RuleOrigin.file));
     for (const [group, members] of groups) {
       for (const member of members) entryOf(this.#groupsByUser, member, () => []).push(group);
     }
@@ -58,19 +60,43 @@ export class Acl {
   /** Whether the rules bind this client; see {@link AclOptions.source}. */
   binds(client: ClientInfo): boolean {
     const { source } = this.#options;
-    return source === undefined || identityOf(client)?.source === source;
+    return source === undefined || (identityOf(client)?.isFrom(source) ?? false);
   }
 
-  /** Selects the rules for one client. The client's own rules join the first stage. */
-  of(client: ClientInfo): ClientAcl {
+  /** Selects the rules for one client. The rule sets and the client's own rules join the first stage. */
+  of(client: ClientInfo, ruleSets?: RuleIndex): ClientAcl {
     const { isMosquitto } = this;
     // Variables are filled in later, and must not follow changes to the caller's object.
     const known = { ...client };
+    const identity = identityOf(known);
+    const facts = this.#factsOf(known);
+    const [username] = facts.user;
+    const skipsPatterns = isMosquitto && /[+#]/.test(known.clientId + (username ?? ''));
+    const stages = this.#stages
+      .slice(0, skipsPatterns ? 1 : undefined)
+      .map(index => index.about(facts));
+    const own = [...(identity?.rules ?? []), ...(identity?.denies ?? [])];
+    const added = [
+      ...(ruleSets?.about(facts) ?? []),
+      ...(own.length > 0 ? new RuleIndex(own, RuleOrigin.client).about(facts) : []),
+    ];
+    stages[0]?.push(...added);
+    const options = { isMosquitto, added, isOpen: this.#options.isOpen ?? false };
+    return new ClientAcl(stages, name => variableOf(name, known, username, identity), options);
+  }
+
+  /** Whether any rule of `index` is about this client. */
+  isAbout(index: RuleIndex, client: ClientInfo): boolean {
+    return index.about(this.#factsOf(client)).length > 0;
+  }
+
+  #factsOf(known: ClientInfo): ClientFacts {
+    const { isMosquitto } = this;
     const { clientId, peerCertificate, remoteAddress, claimedAddress } = known;
     const identity = identityOf(known);
     const username = identity?.isAnonymous && !isMosquitto ? undefined : known.username;
     const user = listOf(username);
-    const facts: ClientFacts = {
+    return {
       user,
       clientId: [clientId],
       commonName: listOf(peerCertificate?.commonName),
@@ -82,14 +108,6 @@ export class Acl {
       addresses: [remoteAddress.replace(/^::ffff:(?=\d+\.)/i, ''), ...listOf(claimedAddress)],
       attribute: name => attributeOf(known, identity, name),
     };
-    const skipsPatterns = isMosquitto && /[+#]/.test(clientId + (username ?? ''));
-    const stages = this.#stages
-      .slice(0, skipsPatterns ? 1 : undefined)
-      .map(index => index.about(facts));
-    if (identity?.rules !== undefined) {
-      stages[0]?.push(...new RuleIndex(identity.rules, this.#rules.length).about(facts));
-    }
-    return new ClientAcl(stages, name => variableOf(name, known, username, identity), isMosquitto);
   }
 }
 

@@ -15,12 +15,23 @@ import { Acl } from './acl.ts';
 import type { AclAction, AclRule } from './acl-rule.ts';
 import { ClientAcl } from './client-acl.ts';
 import { identityOf } from './identity.ts';
+import type { RuleIndex } from './rule-index.ts';
 
 /**
  * Used when the server has no rules: clients with their own rules follow those, and other clients
  * may do everything.
  */
 const ownRulesOnly = new Acl({ stages: [[]] });
+
+/** For a client that only its own deny rules restrict. */
+const allButDenied = new Acl({ stages: [[]], isOpen: true });
+
+/** The stored rule sets, which join the server's rules. */
+export interface RuleSets {
+  readonly index: RuleIndex;
+  /** They apply only to the clients whose identity has this source. Default: all clients. */
+  readonly source?: string | undefined;
+}
 
 const revoked = new ClientAcl([], () => undefined);
 
@@ -49,6 +60,7 @@ export interface AclRefusal {
 export class Authorizer {
   /** The server's rules; null if it has none and only clients' own rules apply. */
   #acl: Acl | null;
+  #ruleSets: RuleSets | undefined;
   #clients: WeakMap<ClientInfo, Resolved>;
   readonly #onRefusal: ((refusal: AclRefusal) => void) | undefined;
 
@@ -59,14 +71,26 @@ export class Authorizer {
   }
 
   /** Replaces the rules. Call `Broker.reauthorize` to apply them to connected clients. */
-  replace(acl: Acl | null): void {
+  replace(acl: Acl | null, ruleSets?: RuleSets): void {
+    this.#ruleSets = ruleSets;
     this.#acl = acl;
     this.#clients = new WeakMap();
   }
 
   /** The rules of the server; null where there are none. */
   get rules(): readonly AclRule[] | null {
-    return this.#acl?.rules ?? null;
+    if (this.#acl === null) return null;
+    return this.#ruleSets ? [...this.#acl.rules, ...this.#ruleSets.index.rules] : this.#acl.rules;
+  }
+
+  /** Whether the server has rules. */
+  get hasRules(): boolean {
+    return this.#acl !== null;
+  }
+
+  /** Whether any rule of `index` would be about this client. */
+  isAbout(index: RuleIndex, client: ClientInfo): boolean {
+    return (this.#acl ?? ownRulesOnly).isAbout(index, client);
   }
 
   /** Whether the rules go by a user name that nobody has checked, as Mosquitto's do. */
@@ -87,8 +111,16 @@ export class Authorizer {
 
   /** Like {@link of}, but caches nothing. */
   resolve(client: ClientInfo): ClientAcl | null {
-    if (this.#acl?.binds(client)) return this.#acl.of(client);
-    return identityOf(client)?.rules === undefined ? null : ownRulesOnly.of(client);
+    const identity = identityOf(client);
+    if (this.#acl?.binds(client)) {
+      const { index, source } = this.#ruleSets ?? {};
+      return this.#acl.of(
+        client,
+        source === undefined || identity?.isFrom(source) ? index : undefined,
+      );
+    }
+    if (identity?.rules !== undefined) return ownRulesOnly.of(client);
+    return identity?.denies?.length ? allButDenied.of(client) : null;
   }
 
   get hooks(): Required<
@@ -124,10 +156,17 @@ export class Authorizer {
     return false;
   }
 
-  #receiveFilter(client: ClientInfo, acl: ClientAcl): (topic: string) => boolean {
+  #receiveFilter(client: ClientInfo, first: ClientAcl): (topic: string) => boolean {
     const reported: string[] = [];
+    let acl: ClientAcl | null = first;
+    let clients = this.#clients;
     return topic => {
-      if (acl.receive(topic)) return true;
+      // Rule sets change in place, and nothing reauthorizes the session of a client that is offline.
+      if (clients !== this.#clients) {
+        clients = this.#clients;
+        acl = this.of(client);
+      }
+      if (acl === null || acl.receive(topic)) return true;
       if (reported.length < reportedTopicsMax && !reported.includes(topic)) {
         reported.push(topic);
         const { rule } = acl.receiveDecision(topic);

@@ -7,7 +7,7 @@ import type { PublishRequest } from '@godwit/broker';
 import { parseTopicFilter, type QoS } from '@godwit/protocol';
 import { type AclAction, type AclRule, placeholders } from './acl-rule.ts';
 import { covers, isTopicFilter, type Levels, overlaps } from './filter-relations.ts';
-import type { RuleGroup } from './rule-index.ts';
+import { byRank, type RuleGroup } from './rule-index.ts';
 import type { RuleFilter, Values } from './rule-tree.ts';
 
 export interface AclDecision {
@@ -20,6 +20,15 @@ export interface AclDecision {
 
 /** The rules of one list that are about the client. */
 type Stage = readonly RuleGroup[];
+
+export interface ClientAclOptions {
+  /** Decide as Mosquitto does; see `AclOptions.isMosquitto`. */
+  readonly isMosquitto?: boolean;
+  /** The part of the first stage that comes from rule sets and from the client's own rules. */
+  readonly added?: Stage;
+  /** Allow everything that no rule denies. */
+  readonly isOpen?: boolean;
+}
 
 const unrestricted: AclDecision = { isAllowed: true, rule: null, qosMax: 2 };
 const nobody: AclDecision = { isAllowed: false, rule: null, qosMax: 0 };
@@ -34,6 +43,8 @@ export class ClientAcl {
   readonly #stages: readonly Stage[];
   readonly #values: Values;
   readonly #isMosquitto: boolean;
+  readonly #added: Stage;
+  readonly #isOpen: boolean;
   /** The client has so few filters that trying them all is faster than searching the trees. */
   readonly #hasFewFilters: boolean;
   /** The filters with variables that the client has used lately, filled in. */
@@ -42,12 +53,14 @@ export class ClientAcl {
   readonly #received: Map<string, boolean>;
 
   /** @param stages lists of the rules that apply to this client */
-  constructor(stages: readonly Stage[], values: Values, isMosquitto = false) {
+  constructor(stages: readonly Stage[], values: Values, options: ClientAclOptions = {}) {
     this.#stages = stages;
     this.#values = values;
-    this.#isMosquitto = isMosquitto;
+    this.#isMosquitto = options.isMosquitto ?? false;
+    this.#added = options.added ?? [];
+    this.#isOpen = options.isOpen ?? false;
     let count = 0;
-    for (const stage of stages) for (const { filters } of stage) count += filters.length;
+    for (const stage of stages) for (const { filters } of stage) count += filters.size;
     this.#hasFewFilters = count <= fewFiltersMax;
     this.#published = new Map();
     this.#received = new Map();
@@ -88,8 +101,28 @@ export class ClientAcl {
       const rule =
         rules.find(({ isDeny }) => isDeny) ?? rules.sort((a, b) => b.qosMax - a.qosMax)[0];
       if (rule !== undefined) return decisionOf(rule);
+      if (this.#isMosquitto && this.#isForOtherKind(levels, isShared)) return nobody;
     }
-    return this.#isMosquitto ? unrestricted : nobody;
+    return this.#isMosquitto || this.#isOpen ? unrestricted : nobody;
+  }
+
+  /** The rules that are about this client, each with its topics as they stand for this client. */
+  rules(): { readonly rule: AclRule; readonly topics: readonly string[] }[] {
+    return this.#stages.flatMap(stage => {
+      const filters = stage.flatMap(group => [...group.filters]).sort(byRank);
+      return Array.from(
+        Map.groupBy(filters, one => one.rule),
+        ([rule, own]) => ({
+          rule,
+          topics: own.flatMap(one => (one.levels ?? this.#filled(one))?.join('/') ?? []),
+        }),
+      );
+    });
+  }
+
+  /** Whether the client may do everything that no rule denies. */
+  get isOpen(): boolean {
+    return this.#isOpen;
   }
 
   /** Whether deliveries to this client must be checked with {@link receive}. */
@@ -119,10 +152,35 @@ export class ClientAcl {
       const rules = this.#matching(stage, 'receive', levels);
       const denying = rules.find(({ isDeny }) => isDeny);
       if (denying !== undefined) return decisionOf(denying);
-      if (rules.length > 0) return { isAllowed: true, rule: rules[0], qosMax: 2 };
+      const rule = rules[0] ?? (this.#isMosquitto ? this.#addedRightToRead(levels) : undefined);
+      if (rule !== undefined) return { isAllowed: true, rule, qosMax: 2 };
       mustBeAllowed ||= stage.some(({ isDeny, trees }) => !isDeny && trees.receive !== undefined);
     }
     return mustBeAllowed ? nobody : unrestricted;
+  }
+
+  /**
+   * Beside a Mosquitto file, a client receives only what it may read. A right to subscribe from a rule
+   * set or from the client's own rules counts as such a right, unless those rules limit receiving.
+   */
+  #addedRightToRead(levels: Levels): AclRule | undefined {
+    const allowing = this.#added.filter(({ isDeny }) => !isDeny);
+    if (allowing.some(({ trees }) => trees.receive !== undefined)) return undefined;
+    return this.#matching(allowing, 'subscribe', levels)[0];
+  }
+
+  /**
+   * Whether a filter touches a right that is only for shared subscriptions, or only for the others.
+   * A Mosquitto file grants every subscription, which must not lift that limit.
+   */
+  #isForOtherKind(levels: Levels, isShared: boolean): boolean {
+    return this.#added.some(group =>
+      group.filters.values().some(filter => {
+        if (group.isDeny || filter.rule.shared !== !isShared) return false;
+        const filled = filter.levels ?? this.#cachedFilled(filter);
+        return filled !== null && overlaps(filled, levels);
+      }),
+    );
   }
 
   #publish(levels: Levels, qos: QoS, retain: boolean): AclDecision {
@@ -135,7 +193,7 @@ export class ClientAcl {
       }
       if (allowing !== undefined) return decisionOf(allowing);
     }
-    return nobody;
+    return this.#isOpen ? unrestricted : nobody;
   }
 
   /** The rules that allow all of `levels` or deny any part of it, by rank. */
@@ -149,11 +207,11 @@ export class ClientAcl {
         if (isMatch && filter.rule.actions.includes(action)) matches.push(filter);
       }
     }
-    if (matches.length > 1) matches.sort((a, b) => a.rank - b.rank);
+    if (matches.length > 1) matches.sort(byRank);
     return matches.map(({ rule }) => rule);
   }
 
-  #candidates(group: RuleGroup, action: AclAction, levels: Levels): readonly RuleFilter[] {
+  #candidates(group: RuleGroup, action: AclAction, levels: Levels): Iterable<RuleFilter> {
     if (this.#hasFewFilters) return group.filters;
     const found: RuleFilter[] = [];
     group.trees[action]?.search({

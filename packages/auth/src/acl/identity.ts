@@ -20,9 +20,17 @@ export interface IdentityOptions {
    * Returns the record of a user whose rights may change: a new object after each change, and null
    * while the user is revoked. Its rules take the place of `rules`.
    */
-  readonly revision?: (() => Pick<IdentityOptions, 'rules'> | null) | undefined;
+  readonly revision?: (() => Revision | null) | undefined;
   /** Whether the client would still be accepted now. Default: always true. */
   readonly stillHolds?: () => boolean;
+}
+
+/** The rights of a user at one time. */
+export interface Revision extends Pick<IdentityOptions, 'rules'> {
+  /** Deny rules that take rights away, without confining the client to what rules allow. */
+  readonly denies?: readonly AclRule[] | undefined;
+  /** A second source that the client counts as coming from, such as `store`. */
+  readonly alsoFrom?: string | undefined;
 }
 
 export class Identity {
@@ -51,6 +59,16 @@ export class Identity {
 
   get rules(): readonly AclRule[] | undefined {
     return this.revision === undefined ? this.#rules : this.revision()?.rules;
+  }
+
+  /** See {@link Revision.denies}. */
+  get denies(): readonly AclRule[] | undefined {
+    return this.revision?.()?.denies;
+  }
+
+  /** Whether `source` has identified the client, or has given it its rights. */
+  isFrom(source: string): boolean {
+    return this.source === source || this.revision?.()?.alsoFrom === source;
   }
 }
 

@@ -1,4 +1,4 @@
-import { deepEqual, doesNotThrow, equal, throws } from 'node:assert/strict';
+import { deepEqual, equal, throws } from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { request } from '../testing/requests.ts';
 import { parseMosquittoAcl } from './mosquitto-acl.ts';
@@ -47,25 +47,32 @@ suite('acl_file of Mosquitto', () => {
     deepEqual(parseMosquittoAcl('acl', saved).rules, acl.rules);
   });
 
-  test('a number in a user name is not a comment', () => {
-    doesNotThrow(() => parseMosquittoAcl('acl', 'user pump #2\ntopic a\nuser pump #B7'));
-    throws(() => parseMosquittoAcl('acl', 'user pump #2 #old'), /acl:1: has a comment/);
+  test('reads doubtful lines as Mosquitto does, and names them', () => {
+    const lines: number[] = [];
+    const file = 'user pump #2\nuser pump #B7\nuser pump #2 #old\nuser ada # boss\ntopic own/%u';
+    const doubtful = parseMosquittoAcl('acl', file, ({ line }) => lines.push(line));
+    deepEqual(lines, [3, 4, 5]);
+    const may = (username: string, topic: string): boolean =>
+      doubtful.of({ ...request(), username }).publish(topic, 0, false).isAllowed;
+    deepEqual(
+      [may('ada # boss', 'own/%u'), may('ada', 'own/%u'), may('ada', 'own/ada')],
+      [true, false, false],
+    );
   });
 
-  test('a misspelled access and a trailing comment are errors', () => {
+  test('a misspelled access and a comment behind a topic are errors', () => {
     throws(() => parseMosquittoAcl('acl', 'topic denny x'), /acl:1: expected topic/);
-    throws(() => parseMosquittoAcl('acl', 'user ada # boss'), /acl:1: has a comment/);
+    throws(() => parseMosquittoAcl('acl', 'topic read a # old'), /acl:1: has a comment/);
   });
 
   test('names each line that it does not understand', () => {
-    const faulty = 'usr ada\ntopic\ntopic read a/#/b\nuser\ntopic own/%u\n';
+    const faulty = 'usr ada\ntopic\ntopic read a/#/b\nuser\n';
     throws(() => parseMosquittoAcl('acl', faulty), {
       message: [
         'acl:1: expected user, topic or pattern, with what belongs to it',
         'acl:2: expected topic [read|write|readwrite|deny] and a topic filter',
         'acl:3: expected topic [read|write|readwrite|deny] and a topic filter',
         'acl:4: expected user, topic or pattern, with what belongs to it',
-        'acl:5: has a variable; expected pattern instead of topic',
       ].join('\n'),
     });
   });

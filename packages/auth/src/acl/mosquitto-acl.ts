@@ -16,9 +16,14 @@ const access: Readonly<Record<string, readonly AclAction[]>> = {
 
 /**
  * @param file its name, for errors
- * @throws FileFaultError
+ * @param onDoubt gets each line that Mosquitto reads otherwise than its author may have meant
+ * @throws FileFaultError for the lines that Mosquitto refuses too
  */
-export function parseMosquittoAcl(file: string, text: string): Acl {
+export function parseMosquittoAcl(
+  file: string,
+  text: string,
+  onDoubt: (doubt: LineFault) => void = () => {},
+): Acl {
   const topics: AclRule[] = [];
   const patterns: AclRule[] = [];
   const faults: LineFault[] = [];
@@ -27,23 +32,31 @@ export function parseMosquittoAcl(file: string, text: string): Acl {
     const line = index + 1;
     const [keyword, rest] = halves(raw.trim());
     if (keyword === '' || keyword.startsWith('#')) continue;
-    // A number such as the one in `user pump #2` is part of the name.
-    if (/\s#\s/.test(rest) || (keyword === 'user' && /\s#(?!\S*\d)/.test(rest))) {
+    if (keyword === 'user' && rest !== '') {
+      user = rest;
+      // A number such as the one in `user pump #2` is meant as part of the name.
+      if (/\s#(\s|(?!\S*\d))/.test(rest)) {
+        const message = `has no comment: its rules are for the user ${JSON.stringify(rest)}`;
+        onDoubt({ line, message });
+      }
+    } else if (/\s#\s/.test(rest)) {
       faults.push({
         line,
         message: 'has a comment behind its value; move it to a line of its own',
       });
-    } else if (keyword === 'user' && rest !== '') user = rest;
-    else if (keyword === 'topic' || keyword === 'pattern') {
+    } else if (keyword === 'topic' || keyword === 'pattern') {
       const rule = ruleOf(rest, `${file}:${line}`);
       if (rule === null) {
         const message = `expected ${keyword} [read|write|readwrite|deny] and a topic filter`;
         faults.push({ line, message });
-      } else if (keyword === 'topic' && placeholders(rule.topics[0], '') !== rule.topics[0]) {
-        faults.push({ line, message: 'has a variable; expected pattern instead of topic' });
       } else if (keyword === 'pattern') patterns.push(rule);
-      // Lines before the first `user` line apply to anonymous clients.
-      else topics.push(user === null ? { ...rule, anonymous: true } : { ...rule, user: [user] });
+      else {
+        const hasVariable = placeholders(rule.topics[0], '') !== rule.topics[0];
+        if (hasVariable) onDoubt({ line, message: 'has a variable, which only pattern fills in' });
+        // Lines before the first `user` line apply to anonymous clients.
+        const subject = user === null ? { anonymous: true } : { user: [user] };
+        topics.push({ ...rule, ...subject, ...(hasVariable && { isLiteral: true }) });
+      }
     } else
       faults.push({ line, message: 'expected user, topic or pattern, with what belongs to it' });
   }

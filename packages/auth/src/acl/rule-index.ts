@@ -1,6 +1,7 @@
 /**
  * A list of rules, grouped by the clients that they are about and indexed by those clients' names.
- * Each rule is kept once; a client holds only references to its groups.
+ * Each rule is kept once; a client holds only references to its groups. Adding or removing a rule set
+ * costs the same however many others there are.
  */
 import { BlockList, isIPv4, isIPv6 } from 'node:net';
 import { type AclAction, type AclRule, placeholders } from './acl-rule.ts';
@@ -17,14 +18,28 @@ export interface ClientFacts
   attribute(name: string): string | undefined;
 }
 
+interface IndexedRule {
+  readonly rule: AclRule;
+  readonly filters: readonly RuleFilter[];
+}
+
+/** Where rules come from, in the order in which they are reported when several decide alike. */
+export const RuleOrigin = { file: 0, ruleSet: 1, client: 2 } as const;
+type RuleOrigin = (typeof RuleOrigin)[keyof typeof RuleOrigin];
+
+/** More than the rules of any one list. */
+const ranksPerOrigin = 2 ** 24;
+
 /** Rules with the same conditions that either all allow or all deny. */
 export class RuleGroup {
   readonly isDeny: boolean;
   /** An action has a tree if a rule names the action, even a rule without topics. */
   readonly trees: Partial<Record<AclAction, RuleTree>> = {};
   /** The filters of all actions. */
-  readonly filters: RuleFilter[] = [];
+  readonly filters: Set<RuleFilter> = new Set();
   readonly #conditions: AclRule;
+  /** For each action, the number of rules that name it. */
+  readonly #counts: Record<AclAction, number> = { publish: 0, subscribe: 0, receive: 0 };
   #networks: BlockList | undefined;
 
   constructor(first: AclRule) {
@@ -32,15 +47,25 @@ export class RuleGroup {
     this.#conditions = first;
   }
 
-  add(rule: AclRule, rank: number): void {
-    const filters = rule.topics.map(topic => {
-      const levels = placeholders(topic, '') === topic ? topic.split('/') : null;
-      return { topic, levels, rule, rank };
-    });
-    for (const filter of filters) this.filters.push(filter);
-    for (const action of rule.actions) {
+  get isEmpty(): boolean {
+    return Object.values(this.#counts).every(count => count === 0);
+  }
+
+  add({ rule, filters }: IndexedRule): void {
+    for (const filter of filters) this.filters.add(filter);
+    for (const action of new Set(rule.actions)) {
+      this.#counts[action] += 1;
       this.trees[action] ??= new RuleTree();
       for (const filter of filters) this.trees[action].add(filter);
+    }
+  }
+
+  remove({ rule, filters }: IndexedRule): void {
+    for (const filter of filters) this.filters.delete(filter);
+    for (const action of new Set(rule.actions)) {
+      for (const filter of filters) this.trees[action]!.remove(filter);
+      this.#counts[action] -= 1;
+      if (this.#counts[action] === 0) this.trees[action] = undefined;
     }
   }
 
@@ -68,19 +93,43 @@ export class RuleGroup {
 
 export class RuleIndex {
   /** By one of the group's conditions, as `user ada`; '' has the groups without a usable one. */
-  readonly #groups = new Map<string, RuleGroup[]>();
+  readonly #groups = new Map<string, Set<RuleGroup>>();
+  readonly #byConditions = new Map<string, RuleGroup>();
+  /** The rules by the name of their rule set. */
+  readonly #sets = new Map<string, readonly IndexedRule[]>();
+  readonly #origin: RuleOrigin;
   readonly #attributeNames = new Set<string>();
   readonly #prefixLengths = new Set<number>();
 
-  /** @param firstRank rank of the first rule; rules that name a user rank before all others */
-  constructor(rules: readonly AclRule[], firstRank = 0) {
-    const byConditions = new Map<string, RuleGroup>();
-    for (const [at, rule] of rules.entries()) {
-      const { isDeny, anonymous, attributes, address } = rule;
-      const conditions = [isDeny, anonymous, attributes, address, nameKeys.map(key => rule[key])];
-      const group = entryOf(byConditions, JSON.stringify(conditions), () => this.#newGroup(rule));
-      group.add(rule, firstRank + at - (rule.user === undefined ? 0 : rules.length));
+  constructor(rules: readonly AclRule[] = [], origin: RuleOrigin = RuleOrigin.ruleSet) {
+    this.#origin = origin;
+    this.set('', rules);
+  }
+
+  /** All rules, by the name of their rule set. */
+  get rules(): readonly AclRule[] {
+    return [...this.#sets.keys()].sort().flatMap(name => this.rulesOf(name));
+  }
+
+  /** The names of the rule sets that have rules. */
+  names(): Iterable<string> {
+    return this.#sets.keys();
+  }
+
+  rulesOf(setName: string): readonly AclRule[] {
+    return this.#sets.get(setName)?.map(({ rule }) => rule) ?? [];
+  }
+
+  /** Replaces the rules of one rule set. Resolve the clients' permissions again afterwards. */
+  set(setName: string, rules: readonly AclRule[]): void {
+    const old = this.#sets.get(setName) ?? [];
+    const added = rules.map((rule, at) => this.#indexed(rule, at, setName));
+    for (const one of added) {
+      entryOf(this.#byConditions, conditionsOf(one.rule), () => this.#newGroup(one.rule)).add(one);
     }
+    for (const one of old) this.#remove(one);
+    if (added.length === 0) this.#sets.delete(setName);
+    else this.#sets.set(setName, added);
   }
 
   /** The groups whose conditions the client meets. */
@@ -91,13 +140,35 @@ export class RuleIndex {
     for (const bits of this.#prefixLengths) {
       keys.push(...facts.addresses.filter(isIPv4).map(address => networkKey(address, bits)));
     }
-    const candidates = new Set(keys.flatMap(key => this.#groups.get(key) ?? []));
+    const candidates = new Set(keys.flatMap(key => [...(this.#groups.get(key) ?? [])]));
     return [...candidates].filter(group => group.isAbout(facts));
+  }
+
+  /** Rules that name a user rank before all others. */
+  #indexed(rule: AclRule, at: number, setName: string): IndexedRule {
+    const rank = (this.#origin - (rule.user === undefined ? 0 : 3)) * ranksPerOrigin + at;
+    const filters = rule.topics.map(topic => {
+      const isFixed = rule.isLiteral || placeholders(topic, '') === topic;
+      return { topic, levels: isFixed ? topic.split('/') : null, rule, rank, setName };
+    });
+    return { rule, filters };
+  }
+
+  #remove(one: IndexedRule): void {
+    const conditions = conditionsOf(one.rule);
+    const group = this.#byConditions.get(conditions)!;
+    group.remove(one);
+    if (!group.isEmpty) return;
+    this.#byConditions.delete(conditions);
+    for (const key of this.#keysOf(one.rule)) {
+      const groups = this.#groups.get(key);
+      if (groups?.delete(group) && groups.size === 0) this.#groups.delete(key);
+    }
   }
 
   #newGroup(rule: AclRule): RuleGroup {
     const group = new RuleGroup(rule);
-    for (const key of this.#keysOf(rule)) entryOf(this.#groups, key, () => []).push(group);
+    for (const key of this.#keysOf(rule)) entryOf(this.#groups, key, () => new Set()).add(group);
     return group;
   }
 
@@ -117,6 +188,20 @@ export class RuleIndex {
       return networkKey(address, Number(bits));
     });
   }
+}
+
+/** Equal for the rules that belong in one group. */
+function conditionsOf(rule: AclRule): string {
+  const { isDeny, anonymous, attributes, address } = rule;
+  return JSON.stringify([isDeny, anonymous, attributes, address, nameKeys.map(key => rule[key])]);
+}
+
+/** Orders filters by where their rules stand: file, rule sets by name, then the client's own. */
+export function byRank(a: RuleFilter, b: RuleFilter): number {
+  const origins = Math.floor(a.rank / ranksPerOrigin) - Math.floor(b.rank / ranksPerOrigin);
+  return (
+    origins || Number(a.setName > b.setName) - Number(a.setName < b.setName) || a.rank - b.rank
+  );
 }
 
 function networkKey(ipv4: string, bits: number): string {

@@ -9,7 +9,7 @@ const rule = aclRule({ allow: 'publish', topics: '#' }, 'test');
 
 function treeOf(topics: readonly string[]): RuleTree {
   const tree = new RuleTree();
-  for (const topic of topics) tree.add({ topic, levels: null, rule, rank: 0 });
+  for (const topic of topics) tree.add({ topic, levels: null, rule, setName: '', rank: 0 });
   return tree;
 }
 

@@ -13,6 +13,8 @@ export interface RuleFilter {
   readonly rule: AclRule;
   /** When several rules decide alike, the one with the lowest rank is reported. */
   readonly rank: number;
+  /** Orders the rules of one rank that come from different rule sets. */
+  readonly setName: string;
 }
 
 /** Returns a client's value of a variable, or undefined if it has none. */
@@ -42,16 +44,28 @@ const variable = String.raw`(?:%[uc]|\$\{[^}/+#]+\})`;
 const templateParts = new RegExp(`^(.*?)(${variable}(?:.*${variable})?)(.*)$`, 's');
 
 export class RuleTree {
-  #filters: RuleFilter[] | undefined;
+  #filters: Set<RuleFilter> | undefined;
   #children: Map<string, RuleTree> | undefined;
   #templates: Map<string, Template> | undefined;
 
   add(filter: RuleFilter): void {
     const leaf = filter.topic
       .split('/')
-      .reduce<RuleTree>((node, level) => node.#child(level), this);
-    leaf.#filters ??= [];
-    leaf.#filters.push(filter);
+      .reduce<RuleTree>((node, level) => node.#child(level, filter), this);
+    leaf.#filters ??= new Set();
+    leaf.#filters.add(filter);
+  }
+
+  /** Removes a filter, and the nodes that only it needed. @returns whether this tree is empty now */
+  remove(filter: RuleFilter, levels: Levels = filter.topic.split('/'), at = 0): boolean {
+    if (at === levels.length) this.#filters?.delete(filter);
+    else if (this.#child(levels[at], filter).remove(filter, levels, at + 1)) {
+      const template = templateOf(levels[at], filter);
+      const siblings = template ? this.#templates!.get(template.key)!.children : this.#children!;
+      siblings.delete(template ? template.prefix + template.suffix : levels[at]);
+      if (template && siblings.size === 0) this.#templates!.delete(template.key);
+    }
+    return !this.#filters?.size && !this.#children?.size && !this.#templates?.size;
   }
 
   /** @param at index of the level that this node's children stand for */
@@ -98,14 +112,15 @@ export class RuleTree {
     }
   }
 
-  #child(level: string): RuleTree {
-    const [, prefix, core, suffix] = templateParts.exec(level) ?? [];
-    if (core === undefined) {
+  #child(level: string, filter: RuleFilter): RuleTree {
+    const parts = templateOf(level, filter);
+    if (parts === null) {
       this.#children ??= new Map();
       return entryOf(this.#children, level, () => new RuleTree());
     }
+    const { key, prefix, core, suffix } = parts;
     this.#templates ??= new Map();
-    const template = entryOf(this.#templates, `${prefix.length}/${core}/${suffix.length}`, () => ({
+    const template = entryOf(this.#templates, key, () => ({
       prefixLength: prefix.length,
       core,
       suffixLength: suffix.length,
@@ -113,6 +128,16 @@ export class RuleTree {
     }));
     return entryOf(template.children, prefix + suffix, () => new RuleTree());
   }
+}
+
+/** Splits a level of a filter around its variables; null if it has none. */
+function templateOf(
+  level: string,
+  { levels }: RuleFilter,
+): Record<'key' | 'prefix' | 'core' | 'suffix', string> | null {
+  const [, prefix, core, suffix] = (levels === null && templateParts.exec(level)) || [];
+  if (core === undefined) return null;
+  return { key: `${prefix.length}/${core}/${suffix.length}`, prefix, core, suffix };
 }
 
 /** Returns the value of `key`, creating it first if it is missing. */

@@ -28,14 +28,17 @@ export class PasswordAuthenticator implements Authenticator {
   /**
    * Creates an authenticator for a password file.
    * @param gate limits concurrent checks
+   * @param skipsInvalid skip the lines that are not valid, as Mosquitto does
    * @throws Error if the file cannot be read, FileFaultError if it cannot be parsed
    */
   static async open(
     file: string,
     gate: Gate,
     random: Random = systemRandom,
+    skipsInvalid = false,
   ): Promise<PasswordAuthenticator> {
-    const authenticator = new PasswordAuthenticator(new PasswordFile(file), gate, random);
+    const users = new PasswordFile(file, skipsInvalid);
+    const authenticator = new PasswordAuthenticator(users, gate, random);
     await authenticator.reload();
     return authenticator;
   }
@@ -134,7 +137,7 @@ export class PasswordAuthenticator implements Authenticator {
 }
 
 /** Why a user with the right password is refused; null if the user may connect. */
-function whyRefused(user: User, clientId: string): string | null {
+export function whyRefused(user: User, clientId: string): string | null {
   if (user.disabled) return 'the user is disabled';
   if ((user.clientId ?? clientId) === clientId) return null;
   return `the user may use only the client identifier ${JSON.stringify(user.clientId)}`;

@@ -32,15 +32,22 @@ export const nameBytesMax = 65_535;
 /**
  * Users by name. Lines that are empty or begin with `#` are passed over.
  * @param file its name, for errors
+ * @param onSkipped gets each invalid line, which is then no error. As in Mosquitto 2.0, the last
+ *   line of a user counts.
  * @throws FileFaultError
  */
-export function parseUsers(file: string, text: string): ReadonlyMap<string, User> {
+export function parseUsers(
+  file: string,
+  text: string,
+  onSkipped?: (fault: LineFault) => void,
+): ReadonlyMap<string, User> {
   const users = new Map<string, User>();
   const faults: LineFault[] = [];
   for (const [index, line] of linesOf(text).entries()) {
     if (line.trim() === '' || line.trim().startsWith('#')) continue;
     const [name, hash] = partsOf(line);
-    const user = name === '' ? null : userOf(hash);
+    // Mosquitto ignores what follows a second colon.
+    const user = name === '' ? null : (userOf(hash) ?? userOf(hash.split(':', 1)[0].trim()));
     // Never quote the line: it may hold a password.
     const message =
       user === null
@@ -50,9 +57,12 @@ export function parseUsers(file: string, text: string): ReadonlyMap<string, User
           : users.size === usersMax
             ? `more than ${usersMax} users`
             : '';
-    if (message === '') users.set(name, user!);
-    else faults.push({ line: index + 1, message });
-    if (users.size === usersMax && message !== '') break;
+    if (message === '' || (onSkipped && user !== null && users.has(name))) users.set(name, user!);
+    if (message === '') continue;
+    const fault = { line: index + 1, message };
+    if (onSkipped && users.size < usersMax) onSkipped(fault);
+    else faults.push(fault);
+    if (users.size === usersMax) break;
   }
   if (faults.length > 0) throw new FileFaultError(file, faults);
   return users;

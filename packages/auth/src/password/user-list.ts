@@ -38,10 +38,12 @@ export function decoyOf(decoys: readonly User[], username: string): User | undef
 export class PasswordFile implements UserList {
   readonly name: string;
   readonly #file: string;
+  readonly #skipsInvalid: boolean;
   #users: ReadonlyMap<string, User>;
   #decoys: readonly User[];
 
-  constructor(file: string) {
+  constructor(file: string, skipsInvalid = false) {
+    this.#skipsInvalid = skipsInvalid;
     this.name = `password ${file}`;
     this.#file = file;
     this.#users = new Map();
@@ -61,7 +63,8 @@ export class PasswordFile implements UserList {
   }
 
   async reload(): Promise<void> {
-    this.#users = parseUsers(this.#file, decodeText(await readFile(this.#file)));
+    const text = decodeText(await readFile(this.#file));
+    this.#users = parseUsers(this.#file, text, this.#skipsInvalid ? () => {} : undefined);
     this.#decoys = decoysOf(this.#users);
   }
 }

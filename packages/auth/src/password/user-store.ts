@@ -84,7 +84,7 @@ export class UserStore implements UserList {
     this.#onChange = () => {};
   }
 
-  /** Calls `listener` for each changed or removed user, whose clients' permissions may differ now. */
+  /** Calls `listener` for each added, changed or removed user, whose clients' permissions may differ now. */
   onChange(listener: (username: string) => unknown): void {
     this.onChanges(usernames => Promise.all(usernames.map(name => listener(name))));
   }
@@ -134,40 +134,48 @@ export class UserStore implements UserList {
       check?.(!isNew);
       return [[name, changedUser(name, this.records.read(name), { ...change, hash })]];
     });
-    if (isNew) await this.#onChange([name]);
     return isNew;
   }
 
   /**
    * Adds or replaces many users, whose passwords are hashed already. One invalid user refuses all.
+   * An entry with only a hash changes only the hash, and a disabled user stays so unless its entry
+   * has `disabled: false`.
+   *
+   * @param onPlanned called just before the users are stored, when no other change runs
    * @throws RangeError whose field begins with the user's position, as in `3.hash`
    */
-  async putAll(users: readonly (UserChange & { readonly name: string })[]): Promise<void> {
-    const writes = users.map(({ name, ...fields }, at): Write => {
-      try {
-        checkUser(name, fields);
-        return [name, changedUser(name, null, fields)];
-      } catch (error) {
-        if (!(error instanceof UserFieldError)) throw error;
-        const [{ field, message }] = error.issues;
-        throw new UserFieldError(`${at}.${field}`, message);
-      }
-    });
-    await this.#change(() =>
-      [...new Map(writes)].filter(
+  async putAll(
+    users: readonly (UserChange & { readonly name: string })[],
+    onPlanned?: (changedNames: readonly string[]) => void,
+  ): Promise<void> {
+    await this.#change(() => {
+      const writes = users.map(({ name, ...fields }, at) => this.#imported(name, fields, at));
+      const changed = [...new Map(writes)].filter(
         ([name, user]) => !isDeepStrictEqual(this.records.read(name), user!.record),
-      ),
-    );
+      );
+      onPlanned?.(changed.map(([name]) => name));
+      return changed;
+    });
   }
 
-  /** Resolves when the removal is durable, or with false if the user does not exist. */
-  async remove(name: string): Promise<boolean> {
+  /**
+   * Resolves when the removal is durable, or with false if the user does not exist.
+   * @param check called if the user exists, when no other change runs; may throw
+   */
+  async remove(name: string, check?: () => void): Promise<boolean> {
     let exists = false;
     await this.#change(() => {
       exists = this.#users.has(name);
+      if (exists) check?.();
       return exists ? [[name, null]] : [];
     });
     return exists;
+  }
+
+  /** Whether the users are loaded. */
+  get isOpen(): boolean {
+    return this.#table !== null;
   }
 
   /** @throws Error before {@link open} */
@@ -178,6 +186,21 @@ export class UserStore implements UserList {
 
   decoy(username: string): User | undefined {
     return decoyOf(this.#decoys, username);
+  }
+
+  #imported(name: string, fields: UserChange, at: number): Write {
+    const old = this.records.read(name);
+    const { hash: _, ...rights } = fields;
+    const hasRights = Object.values(rights).some(value => value !== undefined);
+    try {
+      checkUser(name, fields);
+      const disabled = fields.disabled ?? old?.disabled;
+      return [name, changedUser(name, hasRights ? null : old, { ...fields, disabled })];
+    } catch (error) {
+      if (!(error instanceof UserFieldError)) throw error;
+      const [{ field, message }] = error.issues;
+      throw new UserFieldError(`${at}.${field}`, message);
+    }
   }
 
   /** Stores the writes of `plan` in its turn, then has the clients of those users checked again. */
@@ -202,7 +225,8 @@ export class UserStore implements UserList {
     const results = await Promise.allSettled(
       writes.map(async ([name, user]) => {
         await table.put(name, user && new TextEncoder().encode(JSON.stringify(user.record)));
-        if (this.#users.has(name)) changed.push(name);
+        // A new user may have clients already, which another authenticator has let in.
+        changed.push(name);
         if (user === null) this.#users.delete(name);
         else this.#users.set(name, user);
         for (const watcher of this.#watchers) watcher(name);

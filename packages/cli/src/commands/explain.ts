@@ -82,7 +82,7 @@ async function ask(
   const { group: groups, attribute: attributes } = values;
   const client = requestOf(values);
   const asked = { question, topic: topic ?? '', qos, retain, client, groups, attributes };
-  const answer = await explain(await Security.open(config), asked);
+  const answer = await explain(await Security.open(config), asked, null, undefined, config);
   for (const { authenticator, verdict, why } of answer.steps) {
     say(`${authenticator}: ${verdict}: ${why}`);
   }

@@ -89,7 +89,7 @@ async function migrate(values: Values): Promise<number> {
   }
   if (values.json === true) {
     process.stdout.write(
-      `${JSON.stringify({ ...report, unmapped, closed, bridgeNotes, ...(dynsec && { accessNotes }) })}\n`,
+      `${JSON.stringify({ ...report, unmapped, closed, bridgeNotes, ...((dynsec || accessNotes.length > 0) && { accessNotes }) })}\n`,
     );
     return ExitCode.success;
   }

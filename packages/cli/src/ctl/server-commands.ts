@@ -1,5 +1,5 @@
 /** The `ctl` commands for the server's status, configuration and audit log. */
-import type { Sample } from '@godwit/admin';
+import type { AuditEntry, Sample } from '@godwit/admin';
 import { ExitCode } from '../exit-code.ts';
 import { UsageError } from '../usage-error.ts';
 import {
@@ -159,6 +159,10 @@ function auditListing(...moreColumns: string[]): CtlCommand {
     path: '/audit',
     columns: ['time', 'who', 'address', 'method', 'path', 'status', ...moreColumns],
     options: [...paging, option('--details', 'also show the names and values of each change')],
-    row: entry => ({ ...entry, details: JSON.stringify(entry.details) }),
+    row: entry => ({ ...entry, details: detailsOf(entry as unknown as AuditEntry) }),
   });
+}
+
+function detailsOf({ details, changes }: AuditEntry): string {
+  return JSON.stringify({ ...details, values: changes });
 }

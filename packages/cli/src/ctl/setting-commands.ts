@@ -7,6 +7,7 @@ import type {
   StoredSetting,
 } from '@godwit/admin';
 import type { SettingInFile } from '@godwit/server/config';
+import { UsageError } from '../usage-error.ts';
 import { type AdminClient, ApiError } from './admin-client.ts';
 import { type CtlCommand, type CtlValues, listing, option, print, say } from './ctl-command.ts';
 import { inputText } from './input-text.ts';
@@ -28,7 +29,11 @@ export const settingCommands: readonly CtlCommand[] = [
   {
     usage: 'apply <file>',
     summary: 'shows how the settings in a TOML file (- for a pipe) differ, then stores them',
-    options: [dryRun, option('--prune', 'also remove the stored settings that the file lacks')],
+    options: [
+      dryRun,
+      option('--prune', 'also remove the stored settings that the file lacks'),
+      option('--allow-empty', 'with --prune: accept a file without settings, and so remove all'),
+    ],
     run: (api, [file], values) => apply(api, file, values),
   },
   {
@@ -86,6 +91,12 @@ async function apply(api: AdminClient, file: string, values: CtlValues): Promise
   const stored = new Map((await storedSettings(api)).map(one => [keyOf(one), one]));
   const inFile = new Map(wanted.map(one => [keyOf(one), one]));
   const pruned = [...stored.values()].filter(one => values.prune && !inFile.has(keyOf(one)));
+  // A failed `export > FILE` leaves an empty file.
+  if (wanted.length === 0 && pruned.length > 0 && !values.allowEmpty) {
+    throw new UsageError(
+      `${file} has no settings, so --prune would remove all ${pruned.length}; add --allow-empty if you mean that`,
+    );
+  }
   // With the ETags, the server refuses to overwrite a change that the differences do not show.
   const items = [...wanted, ...pruned.map(one => ({ ...one, document: null }))].map(one => {
     const { kind, name, document } = one;

@@ -1,7 +1,8 @@
 /** The `ctl` commands for users and their own rights. */
+import type { UserRights } from '@godwit/admin';
 import { promptedPassword } from '../password-prompt.ts';
 import { UsageError } from '../usage-error.ts';
-import { ApiError } from './admin-client.ts';
+import { type AdminClient, ApiError } from './admin-client.ts';
 import {
   assignments,
   type CtlCommand,
@@ -15,6 +16,7 @@ import {
 } from './ctl-command.ts';
 import { inputText } from './input-text.ts';
 import { pathSegment } from './path-segment.ts';
+import { table } from './table.ts';
 
 const importedAtOnce = 10_000;
 const userPath = (name: string): string => `/users/${pathSegment(name)}`;
@@ -46,6 +48,12 @@ export const userCommands: readonly CtlCommand[] = [
     run: async (api, [name]) => print(await api.call('GET', userPath(name))),
   },
   {
+    usage: 'rights <name>',
+    summary: 'what a user may do, and where each right comes from',
+    options: [option('--listener <name>', 'the listener that the user connects to')],
+    run: (api, [name], values) => showRights(api, name, values),
+  },
+  {
     usage: 'add-user <name>',
     summary: 'adds a user; asks for the password, or reads it from a pipe',
     options: fieldOptions,
@@ -67,14 +75,14 @@ export const userCommands: readonly CtlCommand[] = [
   },
   {
     usage: 'remove-user <name>',
-    summary: 'removes a user, whose clients are disconnected',
+    summary: 'removes a user, whose clients are disconnected and whose sessions end',
     async run(api, [name]) {
       await api.call('DELETE', userPath(name));
     },
   },
   {
     usage: 'import-users <file>',
-    summary: 'adds or replaces users: lines of name:hash, or of JSON with name, hash and rights',
+    summary: 'adds or changes users: lines of name:hash, or of JSON with name, hash and rights',
     async run(api, [file]) {
       const lines = (await inputText(file))
         .split(/\r\n?|\n/)
@@ -97,6 +105,23 @@ export const userCommands: readonly CtlCommand[] = [
     },
   },
 ];
+
+async function showRights(api: AdminClient, name: string, values: CtlValues): Promise<void> {
+  const query = { listener: values.listener as string | undefined };
+  const rights = (await api.call('GET', `${userPath(name)}/rights`, query)) as UserRights & {
+    disabled: boolean;
+  };
+  if (values.json !== undefined) return print(rights);
+  const rows = rights.items.map(({ isDeny, actions, topics, place }) => ({
+    rule: `${isDeny ? 'deny' : 'allow'} ${actions.join(',')}`,
+    topics: topics.join(' '),
+    from: place,
+  }));
+  if (rights.disabled) say('The user is disabled, and cannot connect.');
+  if (rows.length > 0) process.stdout.write(table(rows, ['rule', 'topics', 'from']));
+  if (!rights.isRestricted) say('The user may do everything that no rule denies.');
+  else if (rows.length === 0) say('No rule gives the user any right.');
+}
 
 /** The fields that the options set. @throws UsageError */
 function fieldsOf(values: CtlValues): object {

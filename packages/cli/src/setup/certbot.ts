@@ -2,8 +2,9 @@
  * Orders the broker's certificate with certbot. certbot remembers a hook that copies each renewal
  * to the broker's files, and the broker reloads them.
  */
+import { hash } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { say } from '../ctl/ctl-command.ts';
 import { runProgram, shellWord } from '../run-program.ts';
 import { writeForBroker } from '../service-user/ownership.ts';
@@ -13,28 +14,42 @@ import type { Rollback } from './rollback.ts';
 const hookLine = /^(renew|deploy)_hook\s*=.*\n?/m;
 
 const homeOf = (root: string): string => join(root, 'etc/letsencrypt');
-const renewalFile = (root: string): string => join(homeOf(root), 'renewal/godwit.conf');
+const renewalFile = (root: string, name: string): string =>
+  join(homeOf(root), `renewal/${name}.conf`);
+
+/**
+ * certbot's name for the certificate of the broker in `folder`. certbot keeps one hook for each name,
+ * so only the first broker on a machine gets the plain name.
+ */
+function certificateName(root: string, folder: string): string {
+  const own = `godwit-${hash('sha256', folder).slice(0, 8)}`;
+  if (existsSync(renewalFile(root, own))) return own;
+  const isOwn = ['acme', 'broker'].some(file => hookWritesTo(root, 'godwit', join(folder, file)));
+  const isTaken = hookOf(root, 'godwit') !== '' && !isOwn;
+  return isTaken ? own : 'godwit';
+}
 
 export function orderAcmeCertificate(
   { root, names, cert, key }: Pick<Plan, 'root' | 'names' | 'cert' | 'key'>,
   extraArgs: readonly string[],
   rollback: Rollback,
 ): void {
+  const name = certificateName(root, dirname(cert));
   const copies = [
-    [join(homeOf(root), 'live/godwit/privkey.pem'), key],
-    [join(homeOf(root), 'live/godwit/fullchain.pem'), cert],
+    [join(homeOf(root), `live/${name}/privkey.pem`), key],
+    [join(homeOf(root), `live/${name}/fullchain.pem`), cert],
   ];
   // `cp` keeps the owner and mode of a file that exists.
   const hook = copies.map(files => `cp ${files.map(shellWord).join(' ')}`).join(' && ');
   const hasEmail = extraArgs.some(arg => arg.startsWith('--email'));
-  const isHookStale = existsSync(renewalFile(root)) && !hookWritesTo(root, cert);
+  const isHookStale = existsSync(renewalFile(root, name)) && !hookWritesTo(root, name, cert);
   rollback.remember(cert, key);
   runProgram('certbot', [
     'certonly',
     '--standalone',
     '--non-interactive',
     '--agree-tos',
-    '--cert-name=godwit',
+    `--cert-name=${name}`,
     hasEmail ? '--no-eff-email' : '--register-unsafely-without-email',
     `--domains=${names.join()}`,
     `--config-dir=${homeOf(root)}`,
@@ -51,21 +66,26 @@ export function orderAcmeCertificate(
 
 /** Removes the hook of an earlier setup with ACME if it would overwrite the plan's certificate. */
 export function stopCertbotHook({ root, folder, tls, cert }: Plan, rollback: Rollback): void {
-  if (tls === 'acme' || !hookWritesTo(root, folder)) return;
-  if (tls !== 'none' && hookWritesTo(root, cert)) {
-    const file = renewalFile(root);
+  const name = certificateName(root, folder);
+  if (tls === 'acme' || !hookWritesTo(root, name, folder)) return;
+  if (tls !== 'none' && hookWritesTo(root, name, cert)) {
+    const file = renewalFile(root, name);
     rollback.remember(file);
     writeFileSync(file, readFileSync(file, 'utf8').replace(hookLine, ''));
   }
-  say('certbot still renews the earlier certificate. To stop: certbot delete --cert-name godwit');
+  say(`certbot still renews the earlier certificate. To stop: certbot delete --cert-name ${name}`);
 }
 
-/** Whether the remembered hook copies to `path`, or to a file below it. */
-function hookWritesTo(root: string, path: string): boolean {
+/** Whether the remembered hook of a certificate copies to a file whose path begins with `path`. */
+function hookWritesTo(root: string, name: string, path: string): boolean {
+  return hookOf(root, name).includes(` ${shellWord(path).replace(/'$/, '')}`);
+}
+
+/** The line with the remembered hook of a certificate; '' if there is none. */
+function hookOf(root: string, name: string): string {
   try {
-    const [line = ''] = hookLine.exec(readFileSync(renewalFile(root), 'utf8')) ?? [];
-    return line.includes(` ${shellWord(path).replace(/'$/, '')}`);
+    return hookLine.exec(readFileSync(renewalFile(root, name), 'utf8'))?.[0] ?? '';
   } catch {
-    return false;
+    return '';
   }
 }

@@ -9,7 +9,7 @@ export interface Administration {
 
 const quoted = (text: string): string => JSON.stringify(text);
 
-export const storeText = `
+const storeText = `
 # The users that you add in the dashboard or with "godwit ctl add-user".
 [[authenticators]]
 type = "store"

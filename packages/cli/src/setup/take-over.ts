@@ -15,7 +15,7 @@ import { handOverData, writeForBroker } from '../service-user/ownership.ts';
 import { asUser, type ServiceUser } from '../service-user/service-user.ts';
 import { UsageError } from '../usage-error.ts';
 import { administration, replaceConfig } from './config-file.ts';
-import { adminText, storeText } from './config-text.ts';
+import { adminText } from './config-text.ts';
 import type { Takeover } from './plan.ts';
 import type { Rollback } from './rollback.ts';
 import { disableUnit, isLive, stopService } from './service.ts';
@@ -23,7 +23,7 @@ import { disableUnit, isLive, stopService } from './service.ts';
 type ConfLine = Awaited<ReturnType<typeof readMosquittoConf>>[number];
 
 /** Copied in any case, so that purging Mosquitto takes no users away. */
-const accessFiles = /^(password|acl)_file$/;
+const accessFiles = /^((plugin|auth)_opt_)?(password|acl)_file$/;
 /** Copied only if the service cannot read them, because something may renew them in place. */
 const tlsFiles = /^(bridge_)?(cert|key|ca|crl)file$/;
 
@@ -46,11 +46,7 @@ export async function takeOverMosquitto(
     writeForBroker(path, text);
   }
   const admin = login && (await administration(configFile, login));
-  replaceConfig(
-    configFile,
-    mapped.toml + (admin ? adminText(admin) + storeFor(mapped.toml) : ''),
-    rollback,
-  );
+  replaceConfig(configFile, mapped.toml + (admin ? adminText(admin) : ''), rollback);
   if (unmapped.length > 0)
     say(`Settings without an equivalent: ${unmapped.length}. The end of ${configFile} lists them.`);
   for (const note of [...accessNotes, ...bridgeNotes]) say(note);
@@ -67,14 +63,6 @@ export async function takeOverMosquitto(
   return admin?.port;
 }
 
-/** Where one password file guards all listeners, the dashboard may add users beside it. */
-function storeFor(toml: string): string {
-  const { length } = toml.match(/^\[\[authenticators\]\]$/gm) ?? [];
-  return length === 1 && /^type = "password"\nfile = .*\n(?!listeners)/m.test(toml)
-    ? storeText
-    : '';
-}
-
 /** Copies the files that the broker needs into its folder. @returns the lines, naming the copies */
 async function withCopies(
   conf: readonly ConfLine[],
@@ -89,7 +77,7 @@ async function withCopies(
     const isNeeded =
       accessFiles.test(name) || (tlsFiles.test(name) && !(await canRead(file, user)));
     if (isNeeded && !copies.has(file)) {
-      const wanted = join(folder, name === 'password_file' ? 'users' : basename(file));
+      const wanted = join(folder, name.endsWith('password_file') ? 'users' : basename(file));
       const copy = existsSync(wanted) ? freeName(wanted) : wanted;
       rollback.remember(copy);
       writeForBroker(copy, contentOf(file, line));

@@ -2,9 +2,9 @@
  * Keeps a running broker's authenticators and rules up to date with the configuration and their
  * files, and disconnects the clients that a change shuts out.
  */
-import type { Explanation, Question, RuleImpact } from '@godwit/admin';
-import type { AclRule, UserTable } from '@godwit/auth';
-import type { Broker, Hooks, RefusalLog } from '@godwit/broker';
+import type { AuditChange, Explanation, Question, RuleImpact, UserRights } from '@godwit/admin';
+import type { AclRule, RuleIndex, UserTable } from '@godwit/auth';
+import type { Broker, ConnectRequest, Hooks, RefusalLog } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
 import type { Config } from '../config/config.ts';
 import { ConfigError } from '../config/config-error.ts';
@@ -14,18 +14,28 @@ import type { Log } from '../log/log.ts';
 import { isLoopback } from '../loopback.ts';
 import type { FileWatch } from '../reload/file-watch.ts';
 import type { Security } from './security.ts';
-import { accessHooks, serverHooks } from './server-hooks.ts';
+import { accessHooks, attributeHook, serverHooks } from './server-hooks.ts';
+
+/** The new rules of some rule sets, by name. A removed rule set has no rules. */
+export type RuleSetChanges = ReadonlyMap<string, readonly AclRule[]>;
+
+/** Rule sets that are indexed for a dry run before the event loop gets a turn. */
+const ruleSetsAtOnce = 256;
+const doubtsLoggedMax = 20;
 
 export class AccessControl {
   /** The broker's hooks. A reload changes them in place, because the broker holds this object. */
   readonly hooks: Hooks;
+  /** Gets the changes that come from files, for the audit log. */
+  onFileChanges: ((changes: readonly AuditChange[]) => void) | null = null;
   readonly #front: FrontEnd;
   readonly #broker: () => Broker;
   readonly #note: RefusalLog['note'] = (...noted) => this.#broker().refusals.note(...noted);
   #security: Security | null = null;
   /** The stored users; null without a data directory, and until it is read. */
   #userTable: UserTable | null = null;
-  #storedRules: readonly AclRule[] = [];
+  /** Null until there is a rule set. */
+  #ruleSets: RuleIndex | null = null;
   #watch: FileWatch | null = null;
 
   /** @param security null where there are neither authenticators nor rules */
@@ -45,24 +55,48 @@ export class AccessControl {
   async openUsers(table: UserTable): Promise<void> {
     this.#userTable = table;
     await this.#security?.openUsers(table);
+    // Another authenticator may have let a disabled user in while the store was being read.
+    if (this.#security?.users) await this.#broker().reauthorize();
   }
 
-  /** Replaces the rules of the rule sets, and disconnects the clients that are shut out now. */
-  async useStoredRules(rules: readonly AclRule[]): Promise<void> {
-    const old = this.#storedRules;
-    if (rules.length === old.length && rules.every((rule, at) => rule === old[at])) return;
-    this.#storedRules = rules;
-    this.#security?.useStoredRules(rules);
-    const disconnected = await this.#broker().reauthorize();
-    this.#front.log.info('rule sets are in force', { rules: rules.length, disconnected });
+  /** Changes rule sets, and checks the clients that their old or new rules are about. */
+  async useRuleSets(changes: RuleSetChanges): Promise<void> {
+    if (changes.size === 0) return;
+    const { RuleIndex } = await import('@godwit/auth');
+    this.#ruleSets ??= new RuleIndex();
+    const touched = new RuleIndex();
+    for (const [name, rules] of changes) {
+      touched.set(name, [...this.#ruleSets.rulesOf(name), ...rules]);
+      this.#ruleSets.set(name, rules);
+    }
+    const security = this.#security;
+    if (security === null) return;
+    security.useRuleSets(this.#ruleSets);
+    const disconnected = await this.#broker().reauthorize(client =>
+      security.authorizer.isAbout(touched, client),
+    );
+    this.#front.log.info('rule sets are in force', { changed: changes.size, disconnected });
   }
 
-  /** What the connected clients would lose if the rule sets had `rules`. */
-  async impactOf(rules: readonly AclRule[]): Promise<RuleImpact> {
+  /** What the connected clients would lose by changes of rule sets. */
+  async impactOf(changes: RuleSetChanges): Promise<RuleImpact> {
     const security = this.#security;
     if (security === null) return { disconnected: 0, affected: 0, clients: [] };
     const { ruleImpact } = await import('./rule-impact.ts');
-    return ruleImpact(this.#broker(), security, security.draft(rules));
+    return ruleImpact(this.#broker(), security, security.draft(await this.#ruleSetsAfter(changes)));
+  }
+
+  /** The rules that are about a user, with their sources. */
+  async rightsOf(client: ConnectRequest): Promise<UserRights> {
+    if (this.#security === null) return { isRestricted: false, items: [] };
+    return (await import('./user-rights.ts')).userRights(this.#security, client);
+  }
+
+  /** Warns of the lines of Mosquitto's files that are skipped, or may be misunderstood. */
+  warnOfDoubts(): void {
+    for (const line of this.#security?.doubts().slice(0, doubtsLoggedMax) ?? []) {
+      this.#front.log.warn('check this line of a Mosquitto file', { line });
+    }
   }
 
   /** Starts to watch the password and rule files. */
@@ -92,6 +126,7 @@ export class AccessControl {
     const { log } = this.#front;
     const hooks = accessHooks(config.auth, this.#security, log, systemClock, this.#note);
     Object.assign(this.hooks, { authenticate: undefined, isStillWelcome: undefined }, hooks);
+    Object.assign(this.hooks, attributeHook(config.attributes, this.#security));
     this.watch();
   }
 
@@ -109,22 +144,18 @@ export class AccessControl {
   async explain(
     question: Question,
     config: Config,
-    storedRules?: readonly AclRule[],
+    draftRuleSets?: RuleSetChanges,
   ): Promise<Explanation> {
-    const [{ banned, closedTopic, explain }, { Security }] = await Promise.all([
+    const [{ explain }, { Security }] = await Promise.all([
       import('./explain.ts'),
       import('./security.ts'),
     ]);
-    const { client } = question;
-    const ban = question.question === 'connect' ? this.#broker().banOf(client) : undefined;
-    if (ban !== undefined) return banned(ban.reason);
-    if (question.question === 'publish' && this.#broker().isClosedTopic(question.topic)) {
-      return closedTopic(question.topic);
-    }
+    const broker = this.#broker();
     const security = this.#security ?? (await Security.open(config));
     const isOpen = config.auth.sessionTakeover === 'any-user';
-    const session = isOpen ? undefined : this.#broker().inspector.session(client.clientId);
-    return explain(security, question, session?.owner, storedRules && security.draft(storedRules));
+    const session = isOpen ? undefined : broker.inspector.session(question.client.clientId);
+    const draft = draftRuleSets && security.draft(await this.#ruleSetsAfter(draftRuleSets));
+    return explain(security, question, session?.owner, draft, broker);
   }
 
   close(): void {
@@ -135,9 +166,20 @@ export class AccessControl {
   async #firstSecurity(inUse: Config, config: Config): Promise<Security> {
     const security = await (await import('./security.ts')).Security.open(inUse);
     if (this.#userTable !== null) await security.openUsers(this.#userTable);
-    security.useStoredRules(this.#storedRules);
+    if (this.#ruleSets !== null) security.useRuleSets(this.#ruleSets);
     await security.use(config);
     return security;
+  }
+
+  /** A copy of the rule sets with `changes`. It is built in steps, so that clients are served meanwhile. */
+  async #ruleSetsAfter(changes: RuleSetChanges): Promise<RuleIndex> {
+    const copy = new (await import('@godwit/auth')).RuleIndex();
+    const names = new Set([...(this.#ruleSets?.names() ?? []), ...changes.keys()]);
+    for (const [at, name] of [...names].entries()) {
+      if ((at + 1) % ruleSetsAtOnce === 0) await new Promise<void>(next => systemClock.defer(next));
+      copy.set(name, changes.get(name) ?? this.#ruleSets!.rulesOf(name));
+    }
+    return copy;
   }
 
   #adopt(security: Security | null): void {
@@ -147,7 +189,12 @@ export class AccessControl {
 
   async #readFiles(): Promise<readonly string[]> {
     const { log, faults } = this.#front;
-    const errors = (await this.#security?.reload()) ?? [];
+    const security = this.#security;
+    const changesOf =
+      security && this.onFileChanges && (await import('./file-changes.ts')).watchFiles(security);
+    const errors = (await security?.reload()) ?? [];
+    if (changesOf) this.onFileChanges?.(changesOf());
+    this.warnOfDoubts();
     for (const error of errors) log.error('users or rules stay as they were', { error });
     if (errors.length === 0) faults.delete('security');
     else faults.set('security', `users or rules stay as they were: ${errors.join('; ')}`);
@@ -162,12 +209,25 @@ export class AccessControl {
   async #reauthorize(usernames: readonly string[]): Promise<void> {
     const names = new Set<string | undefined>(usernames);
     const disconnected = await this.#broker().reauthorize(client => names.has(client.username));
-    for (const name of usernames) {
-      if (this.#security?.users?.get(name) === undefined) this.#broker().forgetPresenceOf(name);
-    }
+    this.#revoke(usernames);
     const { log } = this.#front;
     if (names.size === 1) log.info('a user was changed', { username: usernames[0], disconnected });
     else log.info('users were changed', { count: names.size, disconnected });
+  }
+
+  /** Removes what disabled and removed users have left behind. */
+  #revoke(usernames: readonly string[]): void {
+    const broker = this.#broker();
+    const security = this.#security!;
+    const removed = usernames.filter(name => security.users?.get(name) === undefined);
+    // A certificate or a token may still let a removed name in. Its sessions then stay its own.
+    const gone = new Set(removed.filter(name => !security.mayAccept(name)));
+    const disabled = usernames.filter(name => security.users?.get(name)?.disabled);
+    const silenced = new Set<string | undefined>([...gone, ...disabled]);
+    if (silenced.size > 0) broker.discardWills(({ username }) => silenced.has(username));
+    // Otherwise a later user of the same name would get the messages that wait.
+    if (gone.size > 0) broker.endSessionsOf(gone);
+    for (const name of removed) broker.forgetPresenceOf(name);
   }
 }
 

@@ -1,4 +1,4 @@
-/** Derives a client's attributes from the configured sources. */
+/** Derives a client's attributes from the configured sources and from its stored user. */
 import { identityOf } from '@godwit/auth';
 import type { Attribute, ClientInfo, Hooks } from '@godwit/broker';
 import type { UserProperty } from '@godwit/protocol';
@@ -15,18 +15,28 @@ const takes: Readonly<Record<AttributeOrigin, Take>> = {
   },
 };
 
+/** @param storedOf returns the attributes that a client has from its stored user */
 export function attributesOf(
   attributes: readonly AttributeConfig[],
+  storedOf: (client: ClientInfo) => Readonly<Record<string, string>> = () => ({}),
 ): NonNullable<Hooks['attributesOf']> {
   const taken = attributes.flatMap(({ name, from, key = name }) =>
     from === undefined ? [] : [{ path: name, from, key }],
   );
-  return (client, userProperties) =>
-    taken.flatMap(({ path, from, key }): Attribute[] => {
+  return (client, userProperties) => {
+    const found = new Map<string, Attribute>();
+    for (const { path, from, key } of taken) {
       const value = takes[from](client, userProperties, key);
       const source = from === 'userProperty' ? 'client' : 'identity';
-      return value === undefined ? [] : [{ path, value, source }];
-    });
+      if (value !== undefined && !found.has(path)) found.set(path, { path, value, source });
+    }
+    // As in the rules, a stored attribute replaces only what the client says of itself.
+    for (const [path, value] of Object.entries(storedOf(client))) {
+      if (found.get(path)?.source !== 'identity')
+        found.set(path, { path, value, source: 'identity' });
+    }
+    return [...found.values()];
+  };
 }
 
 /** The certificate's first subject part of this type. RFC 4514 writes it last: `CN=7,OU=north`. */

@@ -1,63 +1,117 @@
-/** Dry-runs a client's request and reports the answer and the deciding authenticator or rule. */
+/**
+ * Dry-runs a client's request and reports the answer and the deciding authenticator or rule. The
+ * broker itself says what a topic or filter means, and asks the same rules as for a real client.
+ */
 import type { Explanation, Question } from '@godwit/admin';
-import {
-  type AclDecision,
-  type Authorizer,
-  type ClientAcl,
-  Identity,
-  identityOf,
-  type User,
-} from '@godwit/auth';
-import { type ClientInfo, type ConnectRequest, isReserved } from '@godwit/broker';
-import { ReasonCode, reasonCodeText } from '@godwit/protocol';
+import { type AclDecision, type Authorizer, type ClientAcl, identityOf } from '@godwit/auth';
+import { Broker, type ConnectRequest, isReserved } from '@godwit/broker';
+import { type QoS, ReasonCode, reasonCodeText } from '@godwit/protocol';
+import { type Config, defaultConfig } from '../config/config.ts';
+import { assumedClient } from './assumed-client.ts';
 import type { Security } from './security.ts';
-
-/** An authenticated client, or the explanation of its refusal. */
-type Judged = { readonly client: ClientInfo } | { readonly refusal: Explanation };
 
 /**
  * @param owner the user who owns the client identifier's session; null: no owner
  * @param draft takes the place of the rules of `[acl]`
+ * @param at the broker that the client would reach, or the configuration of one that does not run
  */
 export async function explain(
   security: Security,
   asked: Question,
   owner: string | null = null,
   draft: Authorizer = security.authorizer,
+  at: Broker | Config = defaultConfig,
 ): Promise<Explanation> {
-  const { question, client, topic, qos, retain } = asked;
-  if (question === 'connect') return explainConnect(security, client, owner);
-  const judged = await judge(security, asked);
-  if ('refusal' in judged) return judged.refusal;
-  if (question === 'publish' && isReserved(topic)) return closedTopic(topic);
-  const inUse = security.authorizerOf(client);
-  const acl = (inUse === security.authorizer ? draft : inUse).resolve(judged.client);
-  if (acl === null) {
-    return allowed(inUse.rules ? 'the rules bind only stored users' : 'there are no rules', 2);
+  if (at instanceof Broker) return explainAt(at, security, asked, owner, draft);
+  const { limits, features, topics, presence, sparkplug, bans } = at;
+  const standIn = new Broker({ limits, features, topics, presence, sparkplug, bans });
+  standIn.dryRun.assume(at);
+  try {
+    return await explainAt(standIn, security, asked, owner, draft);
+  } finally {
+    await standIn.close();
   }
-  const decide: Readonly<Record<typeof question, (acl: ClientAcl) => AclDecision>> = {
-    publish: acl => acl.publish(topic, qos, retain),
-    subscribe: acl => acl.subscribe(topic),
-    receive: acl => acl.receiveDecision(topic),
-  };
-  return byRule(decide[question](acl));
 }
 
-/** The explanation for publishing to one of the broker's own topics. */
-export function closedTopic(topic: string): Explanation {
-  const [tree] = topic.split('/', 1);
-  return refused(ReasonCode.notAuthorized, `only the broker may publish below ${tree}`);
+async function explainAt(
+  broker: Broker,
+  security: Security,
+  asked: Question,
+  owner: string | null,
+  draft: Authorizer,
+): Promise<Explanation> {
+  const ban = broker.banOf(asked.client);
+  if (ban !== undefined) {
+    return refused(ReasonCode.banned, ban.reason === '' ? 'banned' : `banned: ${ban.reason}`);
+  }
+  if (asked.question === 'connect') return explainConnect(security, asked.client, owner);
+  const client = await assumedClient(security, asked);
+  if ('reasonCode' in client) {
+    return { ...refused(client.reasonCode, client.why), steps: client.steps ?? [] };
+  }
+  const mountPoint =
+    (identityOf(asked.client) && broker.inspector.mountPoint(client.clientId)) ??
+    broker.dryRun.mountPoint(security.mountPointOf(client), client);
+  if (mountPoint === null) {
+    const why = `it has no usable value for the mount point ${security.mountPointOf(client)}`;
+    return refused(ReasonCode.notAuthorized, why);
+  }
+  const inUse = security.authorizerOf(client);
+  const acl = (inUse === security.authorizer ? draft : inUse).resolve(client);
+  const unbound = inUse.hasRules ? 'the rules bind only stored users' : 'there are no rules';
+  const request = { ...asked, broker, mountPoint, acl, unbound };
+  if (asked.question === 'subscribe') return explainSubscribe(request);
+  return asked.question === 'publish' ? explainPublish(request) : explainReceive(request);
 }
 
-/** The explanation for a banned client. */
-export function banned(reason: string): Explanation {
-  return refused(ReasonCode.banned, reason === '' ? 'banned' : `banned: ${reason}`);
+/** A question about a client whose identity is known. */
+interface Request extends Question {
+  readonly broker: Broker;
+  readonly mountPoint: string;
+  /** Null if no rule restricts the client. */
+  readonly acl: ClientAcl | null;
+  /** Why no rule restricts the client. */
+  readonly unbound: string;
+}
+
+function explainPublish(request: Request): Explanation {
+  const { broker, acl, qos, retain } = request;
+  const topic = broker.dryRun.publishedTopic(request.topic, request.mountPoint);
+  if (topic === null) return refused(ReasonCode.topicNameInvalid, 'nobody can publish to it');
+  if (isReserved(topic) || broker.isClosedTopic(topic)) {
+    const [tree] = topic.split('/', 1);
+    return refused(ReasonCode.notAuthorized, `only the broker may publish below ${tree}`);
+  }
+  return byRule(request, topic, acl?.publish(topic, qos, retain));
+}
+
+function explainReceive(request: Request): Explanation {
+  const topic = request.mountPoint + request.topic;
+  return byRule(request, topic, request.acl?.receiveDecision(topic));
+}
+
+async function explainSubscribe(request: Request): Promise<Explanation> {
+  const { broker, acl, topic, mountPoint } = request;
+  const answers: Explanation[] = [];
+  const decide = (qos: QoS): Promise<number> =>
+    broker.dryRun.subscribe({ filter: topic, qos }, mountPoint, ({ filter }) => {
+      const answer = byRule(request, filter, acl?.subscribe(filter));
+      answers.push(answer);
+      return answer.isAllowed && answer.qosMax!;
+    });
+  const code = await decide(request.qos);
+  if (code < 0x80) return { ...answers.at(-1)!, qosMax: (await decide(2)) as QoS };
+  const why =
+    answers.length === 0
+      ? 'no client can use this filter'
+      : 'it names no stream or queue that the client could read in this way';
+  return answers.find(({ isAllowed }) => !isAllowed) ?? refused(code, why);
 }
 
 async function explainConnect(
   security: Security,
   request: ConnectRequest,
-  owner: string | null = null,
+  owner: string | null,
 ): Promise<Explanation> {
   const { answer, steps } = await security.decide(request);
   if (answer !== true && answer.reasonCode !== ReasonCode.success) {
@@ -76,47 +130,23 @@ async function explainConnect(
   return { isAllowed: true, reasonCode: 0, why, rule: null, qosMax: null, steps };
 }
 
-/** Identifies the client by its password, by its known identity, or else by its claimed name. */
-async function judge(security: Security, asked: Question): Promise<Judged> {
-  const { client } = asked;
-  if (client.password !== undefined) {
-    const { answer } = await security.decide(client);
-    if (answer === true || answer.reasonCode !== ReasonCode.success) {
-      return { refusal: await explainConnect(security, client) };
-    }
-    const { username = client.username, identity } = answer;
-    return { client: { ...client, username, identity } };
-  }
-  if (identityOf(client) !== undefined) return { client };
-  const { username } = client;
-  const known = username === undefined ? undefined : storedUser(security, username);
-  if (known?.disabled)
-    return { refusal: refused(ReasonCode.notAuthorized, 'the user is disabled') };
-  const identity = new Identity({
-    source: known === undefined ? 'explain' : 'store',
-    rules: known?.rules,
-    isAnonymous: username === undefined,
-    groups: asked.groups ?? known?.groups ?? [],
-    attributes: asked.attributes ?? known?.attributes ?? {},
-  });
-  return { client: { ...client, identity } };
-}
-
-/** Undefined also outside a running server, where the store is not open. */
-function storedUser({ users }: Security, name: string): User | undefined {
-  return users?.get(name) && users.find(name);
-}
-
-function byRule({ isAllowed, rule, qosMax }: AclDecision): Explanation {
+/**
+ * @param meant the topic or filter that the rules were asked about
+ * @param decision undefined if no rule restricts the client
+ */
+function byRule(request: Request, meant: string, decision: AclDecision | undefined): Explanation {
+  if (decision === undefined) return allowed(request.unbound, 2);
+  const { isAllowed, rule, qosMax } = decision;
   if (isAllowed && rule === null) return allowed('no rule applies', qosMax);
   const place = rule?.place ?? null;
-  const found = isAllowed
+  const { why, ...found } = isAllowed
     ? { ...allowed('', qosMax), why: `allowed by ${place}` }
     : refused(
         ReasonCode.notAuthorized,
         place === null ? 'no rule allows it' : `denied by ${place}`,
       );
-  return { ...found, rule: place };
+  const detail = meant === request.topic ? '' : ` (the rules were asked about ${meant})`;
+  return { ...found, why: why + detail, rule: place };
 }
 
 function allowed(why: string, qosMax: AclDecision['qosMax']): Explanation {

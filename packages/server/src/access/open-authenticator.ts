@@ -28,7 +28,12 @@ export async function openAuthenticator(
   const ca = config.ca === undefined ? undefined : authoritiesOf(config.ca);
   switch (config.type) {
     case 'password':
-      return PasswordAuthenticator.open(config.file ?? '', gate);
+      return PasswordAuthenticator.open(
+        config.file ?? '',
+        gate,
+        undefined,
+        config.skipInvalidLines,
+      );
     case 'store':
       return new PasswordAuthenticator(users, gate);
     case 'certificate':

@@ -28,14 +28,15 @@ export async function ruleImpact(
     const after = draft.resolve(client);
     if (after === null) continue;
     const before = security.authorizer.of(client);
-    const filters = Array.from(inspector.subscriptions(client.clientId) ?? [], one => one.filter);
+    const needed = inspector.permissionFilters(client.clientId);
+    const filters = [...needed.keys()];
     const ending: Loss[] = filters
-      .filter(filter => !after.subscribe(filter).isAllowed)
+      .filter(filter => !needed.get(filter)!.every(one => after.subscribe(one).isAllowed))
       .map(topic => ({ action: 'subscribe', topic }));
     if (will !== undefined && !after.publish(will.topic, will.qos, will.retain).isAllowed) {
       ending.push({ action: 'will', topic: will.topic });
     }
-    const lost = [...ending, ...quietLosses(before, after, filters)].slice(0, lossesMax);
+    const lost = [...ending, ...quietLosses(before, after, needed)].slice(0, lossesMax);
     if (lost.length === 0) continue;
     const isDisconnected = ending.length > 0;
     impact.affected += 1;
@@ -51,15 +52,16 @@ export async function ruleImpact(
 function* quietLosses(
   before: ClientAcl | null,
   after: ClientAcl,
-  filters: readonly string[],
+  needed: ReadonlyMap<string, readonly string[]>,
 ): Generator<Loss> {
   const topics = new Set<string>();
   for (const { topic, qos, retain } of before?.recentPublishes() ?? []) {
     if (!after.publish(topic, qos, retain).isAllowed) topics.add(topic);
   }
   for (const topic of topics) yield { action: 'publish', topic };
-  for (const topic of filters) {
-    const { filter } = parseTopicFilter(topic)!;
+  for (const [topic, filters] of needed) {
+    // The last filter of a stream or work queue names its topics.
+    const { filter } = parseTopicFilter(filters.at(-1)!)!;
     const gets = (acl: ClientAcl | null): boolean => acl?.receiveDecision(filter).isAllowed ?? true;
     if (gets(before) && !gets(after)) yield { action: 'receive', topic };
   }

@@ -12,11 +12,14 @@ import {
   type Authenticator,
   AuthenticatorChain,
   Authorizer,
+  CertificateAuthenticator,
   type ChainDecision,
   Gate,
   identityOf,
   joinedMethod,
   PasswordAuthenticator,
+  RuleIndex,
+  type RuleSets,
   UserStore,
   type UserTable,
 } from '@godwit/auth';
@@ -29,11 +32,12 @@ import type {
   Config,
   ListenerConfig,
 } from '../config/config.ts';
-import { readAcl } from '../config/files/security-files.ts';
+import { doubtsAbout, readAcl } from '../config/files/security-files.ts';
 import { type Access, hasOwnAccess } from '../config/live-keys.ts';
 import { isLocalClient } from '../loopback.ts';
 import { digestOfFiles } from '../reload/file-watch.ts';
 import { openAuthenticator } from './open-authenticator.ts';
+import { StoredUsers } from './stored-users.ts';
 
 /** An authenticator with what it was opened from. */
 interface Opened {
@@ -66,6 +70,11 @@ const closed: Policy = {
 export class Security {
   /** The rules of `[acl]`, for listeners without their own. */
   readonly authorizer: Authorizer;
+  /** Applies the stored users to the names that other authenticators have verified. */
+  readonly storedUsers: StoredUsers = new StoredUsers(
+    () => this.users,
+    () => this.#auth.storedRights === true,
+  );
   /** Called for each publish, subscription or delivery that the rules refuse. */
   onRefusal?: (refusal: AclRefusal) => void;
   #auth: AuthConfig;
@@ -76,7 +85,7 @@ export class Security {
   #access: Access;
   /** The rules of `[acl]` without the stored ones. */
   #fileRules: Acl | null;
-  #storedRules: readonly AclRule[] = [];
+  #ruleSets = new RuleIndex();
   /** The open authenticators, in the order of `#access`. */
   #opened: readonly Opened[] = [];
   /** By the listener's name; undefined stands for all listeners without a name. */
@@ -146,13 +155,21 @@ export class Security {
 
   /** Replaces the rules of the rule sets. They count only while `acl.store` is set. */
   useStoredRules(rules: readonly AclRule[]): void {
-    this.#storedRules = rules;
-    this.authorizer.replace(this.#joined(rules));
+    this.useRuleSets(new RuleIndex(rules));
+  }
+
+  /** Like {@link useStoredRules} for an index. Call it again after each change of the index. */
+  useRuleSets(index: RuleIndex): void {
+    this.#ruleSets = index;
+    this.authorizer.replace(this.#fileRules, joining(index, this.#access.acl));
   }
 
   /** The rules of `[acl]` as they would be with other stored rules. */
-  draft(stored: readonly AclRule[]): Authorizer {
-    return new Authorizer(this.#joined(stored));
+  draft(stored: readonly AclRule[] | RuleIndex): Authorizer {
+    const index = stored instanceof RuleIndex ? stored : new RuleIndex(stored);
+    const draft = new Authorizer(null);
+    draft.replace(this.#fileRules, joining(index, this.#access.acl));
+    return draft;
   }
 
   /** Authenticates `request` and reports which authenticator decided. */
@@ -161,7 +178,7 @@ export class Security {
     const decision = chain.decide(request, attempt);
     this.#deciding.set(decision, chain);
     try {
-      return await decision;
+      return this.storedUsers.decided(request, await decision);
     } finally {
       this.#deciding.delete(decision);
     }
@@ -203,6 +220,49 @@ export class Security {
     return isKnown && !client.username && allowsAnonymous(this.#policyOf(client).anonymous, client);
   }
 
+  /**
+   * Whether an authenticator of the client's listener has its user name, or lets it in without one.
+   * Undefined without authenticators, and if only a certificate, a token or a service could tell.
+   */
+  knows(client: ClientInfo): boolean | undefined {
+    const { authenticators, anonymous } = this.#policyOf(client);
+    const { username } = client;
+    if (username === undefined && allowsAnonymous(anonymous, client)) return true;
+    return authenticators.length === 0 ? undefined : this.#has(authenticators, username);
+  }
+
+  /** Whether any authenticator may still accept a user name. */
+  mayAccept(username: string): boolean {
+    const all = this.#opened.map(({ authenticator }) => authenticator);
+    return this.#has(all, username) !== false;
+  }
+
+  #has(all: readonly Authenticator[], username: string | undefined): boolean | undefined {
+    const answers = all.map(one => {
+      if (!(one instanceof PasswordAuthenticator)) return undefined;
+      if (username === undefined) return false;
+      if (one.users === this.#store && !this.#store.isOpen) return undefined;
+      return one.users.find(username) !== undefined;
+    });
+    return answers.includes(true) || (answers.includes(undefined) ? undefined : false);
+  }
+
+  /** Whether the client's listener checks passwords against the user store. */
+  usesStore(client: ClientInfo): boolean {
+    return this.#policyOf(client).authenticators.some(({ name }) => name === this.#store.name);
+  }
+
+  /** Whether the client's listener takes user names from certificates. */
+  checksCertificates(client: ClientInfo): boolean {
+    const { authenticators } = this.#policyOf(client);
+    return authenticators.some(one => one instanceof CertificateAuthenticator);
+  }
+
+  /** The mount point of the client's listener, with its variables; '' for none. */
+  mountPointOf({ listener }: ClientInfo): string {
+    return this.#access.listeners?.find(({ name }) => name === listener)?.mountPoint ?? '';
+  }
+
   /** The user store; null if no authenticator uses it. */
   get users(): UserStore | null {
     return hasStore(this.#access) ? this.#store : null;
@@ -220,7 +280,39 @@ export class Security {
     });
   }
 
-  /** Calls `listener` with the users of the store who are changed or removed, and awaits it. */
+  /** A copy of the password hashes of the files, by file and user name. */
+  fileHashes(): ReadonlyMap<string, ReadonlyMap<string, string>> {
+    const files = new Map<string, ReadonlyMap<string, string>>();
+    for (const { config, authenticator } of this.#opened) {
+      if (config.file === undefined || !(authenticator instanceof PasswordAuthenticator)) continue;
+      const { users } = authenticator;
+      files.set(
+        config.file,
+        new Map(Array.from(users.names!(), one => [one, users.find(one)!.hash])),
+      );
+    }
+    return files;
+  }
+
+  /** The rules of all files. */
+  fileRules(): readonly AclRule[] {
+    const ofListeners = Array.from(this.#listenerRules.values(), ({ rules }) => rules ?? []);
+    return [this.#fileRules?.rules ?? [], ...ofListeners].flat();
+  }
+
+  /** One sentence for each line of a Mosquitto file that is skipped, or may be misunderstood. */
+  doubts(): string[] {
+    const { acl, authenticators, listeners = [] } = this.#access;
+    const ruleFiles = [acl.mosquittoFile, ...listeners.map(one => one.mosquittoAclFile)];
+    return [
+      ...authenticators.flatMap(one =>
+        one.skipInvalidLines ? doubtsAbout('passwords', one.file!) : [],
+      ),
+      ...[...new Set(ruleFiles)].flatMap(file => (file ? doubtsAbout('rules', file) : [])),
+    ];
+  }
+
+  /** Calls `listener` with the users of the store who are added, changed or removed, and awaits it. */
   onUserChange(listener: (usernames: readonly string[]) => unknown): void {
     this.#store.onChanges(listener);
   }
@@ -319,11 +411,7 @@ export class Security {
 
   #readRules(acl: AclConfig): void {
     this.#fileRules = readAcl(acl);
-    this.authorizer.replace(this.#joined(this.#storedRules, acl));
-  }
-
-  #joined(stored: readonly AclRule[], { store }: AclConfig = this.#access.acl): Acl | null {
-    return store && stored.length > 0 ? this.#fileRules!.with(stored) : this.#fileRules;
+    this.authorizer.replace(this.#fileRules, joining(this.#ruleSets, acl));
   }
 
   /** Reuses an open authenticator if its settings and secrets are unchanged. */
@@ -383,8 +471,13 @@ export class Security {
       if (methods.length > 0) return joinedMethod(methods).begin(request);
       return { next: () => ({ reasonCode: ReasonCode.notAuthorized }) };
     };
-    return { name, begin };
+    return this.storedUsers.around({ name, begin });
   }
+}
+
+/** Rule sets count only while `acl.store` is set. */
+function joining(index: RuleIndex, { store }: AclConfig): RuleSets | undefined {
+  return store ? { index, source: store === 'users' ? 'store' : undefined } : undefined;
 }
 
 function allowsAnonymous(mode: AuthConfig['allowAnonymous'], client: ClientInfo): boolean {

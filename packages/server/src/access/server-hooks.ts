@@ -45,7 +45,7 @@ export function serverHooks(
   const often = new FrequentLog(log, clock);
   return {
     ...accessHooks(auth, security, log, clock, note),
-    ...(attributes.length > 0 && { attributesOf: attributesOf(attributes) }),
+    ...attributeHook(attributes, security),
     ...storageWarnings(often),
     ...topicWarnings(often, clock),
     onLoad({ state, reasons, loopDelayMs, memoryBytes }) {
@@ -58,6 +58,13 @@ export function serverHooks(
       often.write('warn', 'protocol error', fields);
     },
   };
+}
+
+/** The hook `attributesOf`, if clients can have attributes. */
+export function attributeHook(attributes: Config['attributes'], security: Security | null): Hooks {
+  if (attributes.length === 0 && !security?.users) return {};
+  const storedOf = security?.storedUsers.attributesOf.bind(security.storedUsers);
+  return { attributesOf: attributesOf(attributes, storedOf) };
 }
 
 /** The hooks that decide who gets in and what they may do. Parameters as for {@link serverHooks}. */

@@ -84,8 +84,9 @@ ${limits}
     deepEqual([answer.isAllowed, answer.rule, answer.qosMax], [true, place, 1]);
     equal((await ask({ ...publish, username: 'ada' })).isAllowed, true, 'by the groups in store');
     const stranger = await ask({ ...publish, username: 'eve' });
-    deepEqual([stranger.isAllowed, stranger.reasonCode], [false, 0x87]);
-    match(stranger.why, /no rule allows it/);
+    deepEqual([stranger.isAllowed, stranger.reasonCode], [false, 0x86]);
+    match(stranger.why, /there is no user "eve"/);
+    match((await ask({ ...publish, username: 'eve', groups: [] })).why, /no rule allows it/);
     const [, { items: rules }] = await call('GET', '/rules');
     deepEqual(
       [rules[0].place, rules[0].topics, rules[0].subject],

@@ -25,7 +25,10 @@ const apiSource = 'the HTTP API';
 
 /** The members of `HomeServer` that the admin listener uses. */
 export interface Administered
-  extends Pick<AdminSystem, 'broker' | 'users' | 'explain' | 'settings'> {
+  extends Pick<
+    AdminSystem,
+    'broker' | 'users' | 'explain' | 'settings' | 'rightsOf' | 'auditStreams' | 'onFileChanges'
+  > {
   readonly log: Log;
   /** Undefined unless the broker is part of a mesh. */
   readonly homeAdmin?: HomeAdmin | undefined;
@@ -72,11 +75,16 @@ export function adminSystem(server: Administered): AdminSystem {
     },
     rules: () => server.rules?.map(shownRule) ?? null,
     explain: question => server.explain(question),
+    rightsOf: server.rightsOf?.bind(server),
+    onFileChanges: server.onFileChanges?.bind(server),
+    get auditStreams() {
+      return server.auditStreams ?? null;
+    },
   };
 }
 
 function shownRule(rule: AclRule): AccessRule {
-  const { place, isDeny, actions, topics, qosMax, retain, shared, ...subject } = rule;
+  const { place, isDeny, actions, topics, qosMax, retain, shared, isLiteral: _, ...subject } = rule;
   return { place, isDeny, actions, topics, qosMax, retain, shared, subject };
 }
 

@@ -19,7 +19,7 @@ const sections: Readonly<Record<keyof Config, Section>> = {
   cluster: { door: 'all' },
   threads: { door: 'all' },
   storage: { door: ['dataDir'] },
-  auth: { live: ['allowAnonymous', 'clientIds'] },
+  auth: { live: ['allowAnonymous', 'clientIds', 'storedRights'] },
   authenticators: { live: 'all' },
   acl: { live: 'all' },
   bans: { live: 'all' },

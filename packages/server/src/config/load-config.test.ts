@@ -1,4 +1,4 @@
-import { deepEqual, equal, rejects } from 'node:assert/strict';
+import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -25,6 +25,11 @@ suite('loadConfig', () => {
     await writeFile(file, text);
     return loadConfig({ file, ...others });
   }
+
+  test('a mosquitto.conf is recognised, and a broken TOML file is not taken for one', async () => {
+    match((await faults(load('# mine\r\n  listener 1883\r\n')))[0], /godwit migrate mosquitto/);
+    match((await faults(load('[[listeners]]\nport 1883')))[0], /not TOML: /);
+  });
 
   /** The lines of the error, with the file's folder left out. */
   async function faults(loading: Promise<Config>): Promise<string[]> {

@@ -1,6 +1,7 @@
 /** Merges the configuration sources in order and validates the result. */
 import { checkConfig, unknownKey } from './check.ts';
 import { environmentPrefix } from './config.ts';
+import { ConfigError } from './config-error.ts';
 import type { ConfigSources, LoadedConfig } from './config-sources.ts';
 import { environmentPath, nearestVariable } from './environment.ts';
 import { Layers } from './layers.ts';
@@ -19,7 +20,7 @@ export async function readSources(
   text?: string,
 ): Promise<Omit<LoadedConfig, 'again'>> {
   const layers = new Layers(path => nodeAt(path)?.type === 'array');
-  if (sources.file !== undefined && text !== undefined) layers.addFile(sources.file, text);
+  if (sources.file !== undefined && text !== undefined) addFile(layers, sources.file, text);
   for (const [name, value] of Object.entries(sources.environment)) {
     if (name.startsWith(environmentPrefix) && value !== undefined) {
       addVariable(layers, name, value);
@@ -32,6 +33,23 @@ export async function readSources(
   const { dataDir } = sources.storage;
   if (dataDir !== undefined) layers.set(['storage', 'dataDir'], dataDir, '--data-dir');
   return { config: await checkConfig(layers), places: layers.places() };
+}
+
+/** A line that only a `mosquitto.conf` has: a well-known name, then a value without `=` before it. */
+const mosquittoLine =
+  /^[ \t]*(listener|port|bind_address|allow_anonymous|(password|acl|pid)_file|persistence\w*|include_dir|log_(dest|type)|per_listener_settings|connection|(global_)?plugin|max_\w+)[ \t]+[^\s=]/m;
+
+function addFile(layers: Layers, file: string, text: string): void {
+  try {
+    layers.addFile(file, text);
+  } catch (error) {
+    const firstLine = /^[ \t]*[^\s#].*/m.exec(text)?.[0] ?? '';
+    if (!mosquittoLine.test(text) || /^\s*(\[|[\w.]+\s*=)/.test(firstLine)) throw error;
+    const advice = `"godwit migrate mosquitto --conf ${file}" converts it, and "godwit setup --mosquitto" also takes over the data`;
+    throw new ConfigError([
+      { place: file, message: `this is Mosquitto's format, not TOML; ${advice}` },
+    ]);
+  }
 }
 
 function addVariable(layers: Layers, name: string, text: string): void {

@@ -59,7 +59,7 @@ function limits({ broker, role, live }: Home): Part {
 function rules({ access, live }: Home): Part {
   return {
     from: 'opened',
-    apply: () => access.useStoredRules(live.settings?.rules ?? []),
+    apply: () => access.useRuleSets(live.settings?.takeRuleSetChanges() ?? new Map()),
     close: () => access.close(),
   };
 }

@@ -4,17 +4,19 @@
  */
 import { resolve as absolutePath } from 'node:path';
 import type {
+  AuditChange,
   CertificateInfo,
   Explanation,
   HomeAdmin,
   PasswordFileUsers,
   Question,
+  UserRights,
 } from '@godwit/admin';
 import type { AclRule, UserStore, UserTable } from '@godwit/auth';
-import { type Broker, type Limits, settingsFormat } from '@godwit/broker';
+import { type Broker, type ConnectRequest, type Limits, settingsFormat } from '@godwit/broker';
 import type { Flows } from '@godwit/flows';
 import type { Clock } from '@godwit/runtime';
-import type { Engine } from '@godwit/storage';
+import type { Engine, Streams } from '@godwit/storage';
 import type { ByteStream } from '@godwit/transport';
 import { AccessControl, warnOfClosedListeners } from '../access/access-control.ts';
 import { Observers } from '../access/observers.ts';
@@ -179,8 +181,23 @@ export class HomeServer {
   /** Reports the answer that a client would get now, and the deciding authenticator or rule. */
   async explain(question: Question): Promise<Explanation> {
     const draft = question.ruleSet && [{ kind: 'rule-sets', ...question.ruleSet }];
-    const storedRules = draft && (await this.#home.live.settings?.rulesAfter(draft));
-    return this.#home.access.explain(question, this.config, storedRules);
+    const changes = draft && (await this.#home.live.settings?.ruleSetChanges(draft));
+    return this.#home.access.explain(question, this.config, changes);
+  }
+
+  /** The rules that are about a user, with their sources. */
+  rightsOf(client: ConnectRequest): Promise<UserRights> {
+    return this.#home.access.rightsOf(client);
+  }
+
+  /** Where the audit log is kept; null without a data directory, and until it is open. */
+  get auditStreams(): Streams | null {
+    return (this.settings && this.#home.storage?.engine.streams) ?? null;
+  }
+
+  /** Sets the one listener for the changes that reloaded files bring; null removes it. */
+  onFileChanges(listener: ((changes: readonly AuditChange[]) => void) | null): void {
+    this.#home.access.onFileChanges = listener;
   }
 
   /** Reads the stored data and starts the home's work. Call it once. A failure closes the home. */
@@ -202,7 +219,10 @@ export class HomeServer {
       throw error;
     }
     access.watch();
-    if (role.isFirst) warnOfClosedListeners(live.config, this.log);
+    if (role.isFirst) {
+      warnOfClosedListeners(live.config, this.log);
+      access.warnOfDoubts();
+    }
     return this;
   }
 

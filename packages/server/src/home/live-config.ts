@@ -2,6 +2,7 @@
  * The configuration that a home runs on, joined with its stored settings. Reloads and stored changes
  * take turns here, and each ends by applying the home's parts.
  */
+import type { AuditChange } from '@godwit/admin';
 import type { Limits } from '@godwit/broker';
 import { Serializer } from '@godwit/runtime';
 import type { Engine } from '@godwit/storage';
@@ -52,7 +53,7 @@ export class LiveConfig {
     this.settings = await StoredSettings.open(engine, {
       inUse: () => this,
       apply: () => this.#applySettings(),
-      impactOf: rules => this.#access.impactOf(rules),
+      impactOf: changes => this.#access.impactOf(changes),
       flows,
     });
     await this.#merge();
@@ -119,9 +120,25 @@ export class LiveConfig {
     const ignored = changes.filter(path => !isLiveKey(path));
     const changed = changes.filter(path => isLiveKey(path));
     this.#front.log.info('configuration was read again', { changed });
+    await this.#audit(before);
     if (ignored.length > 0) this.#front.log.warn('these changes need a restart', { keys: ignored });
     if (issues.length > 0) throw new ConfigError(issues);
     return ignored;
+  }
+
+  /** Tells the audit log which keys a reload has changed, without their secrets. */
+  async #audit(before: Config): Promise<void> {
+    if (this.#access.onFileChanges === null) return;
+    const { shownValue } = await import('../config/shown-config.ts');
+    const changes = configDiff(before, this.config).map(
+      ({ path, before, after }): AuditChange => ({
+        kind: 'config',
+        name: path,
+        before: shownValue(before, path) ?? null,
+        after: shownValue(after, path) ?? null,
+      }),
+    );
+    this.#access.onFileChanges?.(changes);
   }
 
   /** Puts the stored settings into force. Changes that arrive together share one run. */

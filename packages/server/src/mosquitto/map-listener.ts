@@ -55,11 +55,13 @@ export function mapListener(sections: ListenerSections): MappedListener {
   const keys = { ...tls, ...clientKeys(sections) };
   const tables = addresses(own, tls !== undefined, isLocalOnly).map(one => ({ ...one, ...keys }));
   const certificate = tls && certificateAuthenticator(own, tls);
-  const file = security.path('password_file');
+  const file = accessFile(sections, 'password_file');
   if (dynsecFile !== undefined) {
     const beside = 'cannot be migrated beside the dynamic security plugin';
-    const other = security.find('password_file', 'acl_file');
-    if (other !== undefined) security.reject(other.name, beside);
+    for (const section of [own, security, global]) {
+      const other = section.find('password_file', 'acl_file');
+      if (other !== undefined) section.reject(other.name, beside);
+    }
     if (certificate)
       own.reject(own.find('use_identity_as_username', 'use_subject_as_username')!.name, beside);
   }
@@ -71,9 +73,17 @@ export function mapListener(sections: ListenerSections): MappedListener {
     tables,
     allowAnonymous: isOpen && certificate === undefined ? whenOpen : 'never',
     authenticator: certificate ?? (file === undefined ? passwords : { type: 'password', file }),
-    aclFile: security.path('acl_file'),
+    aclFile: accessFile(sections, 'acl_file'),
     dynsecFile,
   };
+}
+
+/** A plugin may bring the file from any of a listener's sections. @throws SettingError for two files */
+function accessFile({ own, security, global }: ListenerSections, name: string): string | undefined {
+  const sections = [own, security, global].filter(one => one.path(name) !== undefined);
+  const [file, other] = new Set(sections.map(one => one.path(name)));
+  if (other !== undefined) sections[0].reject(name, 'is one of two for this listener; join them');
+  return file;
 }
 
 function isDynsec({ name, value }: Setting): boolean {

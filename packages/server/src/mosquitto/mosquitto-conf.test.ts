@@ -21,11 +21,46 @@ suite('mapMosquittoConf', () => {
     assert.deepEqual(mapped('', '# nothing'), {
       listeners: [{ type: 'mqtt', host: 'localhost', port: 1883 }],
       auth: { allowAnonymous: 'loopback' },
+      acl: { store: 'users' },
       storage: { dataDir: '/data' },
+      presence: {},
       sys: { intervalSeconds: 10 },
       topics: { controlCharacters: 'refuse' },
       shutdown: { notify: false },
     });
+  });
+
+  test('the password and ACL plugins of Mosquitto 2.1 are taken for their files', () => {
+    const listeners = ['listener 1 127.0.0.1', 'listener 2 127.0.0.1'];
+    const plugins = (load: (kind: string) => string): string[] =>
+      ['password', 'acl'].flatMap(kind => [
+        `${load(kind)} /usr/lib/mosquitto_${kind}_file.so`,
+        `plugin_opt_${kind}_file /${kind}`,
+      ]);
+    const files = ['password_file /password', 'acl_file /acl'];
+    const forAll = mapped(...files, ...listeners);
+    assert.deepEqual(forAll.acl, { mosquittoFile: '/acl', store: 'users' });
+    assert.deepEqual(forAll.authenticators, [
+      { type: 'password', file: '/password' },
+      { type: 'store' },
+    ]);
+    const each = 'per_listener_settings true';
+    assert.deepEqual(mapped(...plugins(() => 'plugin'), ...listeners), forAll);
+    assert.deepEqual(mapped(each, ...listeners, ...plugins(() => 'global_plugin')), forAll);
+    const forLast = mapped(each, ...listeners, ...files);
+    const uses = ['plugin_use password', 'plugin_use acl'];
+    assert.deepEqual(mapped(each, ...listeners, ...plugins(() => 'plugin')), forLast);
+    assert.deepEqual(
+      mapped(...plugins(kind => `plugin_load ${kind}`), ...listeners, ...uses),
+      forLast,
+    );
+    for (const unsafe of [
+      [plugins(() => 'plugin')[0]],
+      [...plugins(() => 'plugin'), 'acl_file /other'],
+    ]) {
+      const lines = confLines('m.conf', [...unsafe, ...listeners].join('\n'));
+      assert.equal(mapMosquittoConf(lines, '/data', {}).closed?.length, 2);
+    }
   });
 
   test('listeners with what belongs to them', () => {

@@ -4,6 +4,7 @@
  */
 import { dirname } from 'node:path';
 import { stringify } from 'smol-toml';
+import { doubtsAbout } from '../config/files/security-files.ts';
 import { type ConfSection, type Setting, SettingError } from './conf-section.ts';
 import { mapBridges, type SecretFile } from './map-bridges.ts';
 import { mapLimits } from './map-limits.ts';
@@ -24,7 +25,7 @@ export interface MappedConf {
   readonly secrets?: readonly SecretFile[];
   /** The file of the dynamic security plugin, which the caller has to migrate into the data. */
   readonly dynsecFile?: string | undefined;
-  /** One sentence for each listener whose clients may do less than before. */
+  /** One sentence for each listener whose clients may do less than before, and for each doubtful line. */
   readonly accessNotes?: readonly string[];
 }
 
@@ -68,9 +69,11 @@ export function mapMosquittoConf(
   const hasNoRetain = /^(false|0)/.test(global.all('retain_available').at(-1) ?? '');
   const queueQos0 = /^(true|1)/.test(global.all('queue_qos0_messages').at(-1) ?? '');
   const { tables: flowTables, notes: bridgeNotes, secrets } = mapBridges(bridges, secretsFolder);
+  const { checked, doubts } = withCheckedFiles(withFiles([...open.values()], files));
   const tables = {
-    ...accessTables(withFiles([...open.values()], files)),
+    ...accessTables(checked),
     storage: { dataDir },
+    presence: {},
     ...(queueQos0 && { delivery: { queueQos0 } }),
     ...(hasNoRetain && { features: { retain: false } }),
     ...(Object.keys(limits).length > 0 && { limits }),
@@ -100,7 +103,15 @@ export function mapMosquittoConf(
     comment('Without equivalent', lines),
   ];
   const toml = `${parts.filter(part => part !== '').join('\n\n')}\n`;
-  return { toml, unmapped, closed, bridgeNotes, secrets, dynsecFile, accessNotes: bound };
+  return {
+    toml,
+    unmapped,
+    closed,
+    bridgeNotes,
+    secrets,
+    dynsecFile,
+    accessNotes: [...bound, ...doubts],
+  };
 }
 
 function mapListeners(parsed: ParsedConf): {
@@ -181,6 +192,23 @@ function withFiles(
   });
 }
 
+/** Mosquitto skips the invalid lines of a password file, so an authenticator with such lines does too. */
+function withCheckedFiles(listeners: readonly MappedListener[]): {
+  checked: MappedListener[];
+  doubts: string[];
+} {
+  const doubts = new Set<string>();
+  const checked = listeners.map(one => {
+    const { authenticator, aclFile } = one;
+    const skipped = authenticator?.file ? doubtsAbout('passwords', authenticator.file) : [];
+    for (const line of [...skipped, ...(aclFile ? doubtsAbout('rules', aclFile) : [])])
+      doubts.add(line);
+    if (skipped.length === 0) return one;
+    return { ...one, authenticator: { ...authenticator, skipInvalidLines: true } };
+  });
+  return { checked, doubts: [...doubts] };
+}
+
 /** Writes a setting once if all listeners share it, and for each listener by name otherwise. */
 function accessTables(mapped: readonly MappedListener[]): object {
   const all = mapped.flatMap(one => one.tables.map(table => ({ ...one, table })));
@@ -200,6 +228,14 @@ function accessTables(mapped: readonly MappedListener[]): object {
   }));
   const first = all.at(0);
   const withRuleSets = all.filter(one => one.dynsecFile !== undefined);
+  // New users are stored, and may connect wherever a password file lets users in.
+  const withPasswords = names.filter((_, at) => all[at].authenticator?.type === 'password');
+  if (withPasswords.length > 0 && withRuleSets.length === 0) {
+    authenticators.push({
+      type: 'store',
+      ...(withPasswords.length < all.length && { listeners: withPasswords }),
+    });
+  }
   // A listener without the plugin stays unrestricted, unless anonymous clients need the rule sets.
   const bindsAll =
     !differs('dynsecFile') || withRuleSets.some(one => one.allowAnonymous !== 'never');
@@ -217,8 +253,11 @@ function accessTables(mapped: readonly MappedListener[]): object {
       ...(guarded.length > 0 && { sessionTakeover: 'any-user' }),
     },
     ...(guarded.length > 0 && { authenticators }),
-    ...(withRuleSets.length > 0 && { acl: { store: bindsAll || 'users' } }),
-    ...(first?.aclFile && !differs('aclFile') && { acl: { mosquittoFile: first.aclFile } }),
+    acl: {
+      ...(first?.aclFile && !differs('aclFile') && { mosquittoFile: first.aclFile }),
+      // With "users", the users that Mosquitto had keep their rights.
+      store: (withRuleSets.length > 0 && bindsAll) || 'users',
+    },
   };
 }
 

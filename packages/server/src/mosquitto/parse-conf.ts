@@ -3,6 +3,7 @@
  * where it belongs: `connection` does not end a listener, and each file starts outside of both.
  */
 import { ConfSection, type Setting } from './conf-section.ts';
+import { filePlugins } from './file-plugins.ts';
 import type { ConfLine } from './read-conf.ts';
 import { scopeOf } from './setting-scopes.ts';
 
@@ -35,10 +36,12 @@ export function parseMosquittoConf(lines: readonly ConfLine[]): ParsedConf {
   const main: Cursor = { listener: defaultListener };
   let included: Cursor = { listener: defaultListener };
   let isPerListener = false;
+  const plugins = filePlugins(lines);
+  const pluginOptions = new Set(Array.from(plugins.values(), ({ option }) => option));
   for (const source of lines) {
     if (source.line === 1) included = { listener: defaultListener };
     const [, name, value] = /^([^\s#]\S*)\s*(.*)$/s.exec(source.text) ?? [];
-    if (name === undefined) continue;
+    if (name === undefined || pluginOptions.has(source)) continue;
     const cursor = source.isIncluded ? included : main;
     if (name === 'per_listener_settings') isPerListener = /^(true|1)(\s|$)/.test(value);
     if (name === 'listener') cursor.listener = append(listeners);
@@ -49,6 +52,17 @@ export function parseMosquittoConf(lines: readonly ConfLine[]): ParsedConf {
       listener: name === 'port' || name === 'bind_address' ? defaultListener : cursor.listener,
       bridge: cursor.bridge ?? global,
     };
+    const label = name === 'plugin_use' ? value.split(/\s/, 1)[0] : null;
+    const plugin = plugins.get(source) ?? plugins.values().find(one => one.label === label);
+    if (plugin !== undefined) {
+      const section =
+        { global_plugin: global, plugin_use: cursor.listener }[name] ?? sections.security;
+      // `plugin_load` alone protects no listener.
+      if (name !== 'plugin_load') {
+        section.settings.push({ name: plugin.name, value: plugin.file, source: plugin.option });
+      }
+      continue;
+    }
     const setting = { name, value, source };
     sections[scopeOf(name) ?? 'global'].settings.push(setting);
     settings.push(setting);

@@ -44,14 +44,13 @@ export async function mergeSettings(
   }
   let config: MergedConfig = file;
   for (const [path, kind] of kinds) {
-    const unused = kind.whyUnused?.(file);
     const refuse = (setting: Setting, error: SettingError): void => {
       refused.set(setting, error);
       if (path === 'flows') failedFlows.push([setting.value as FlowSettings, error.message]);
     };
     const usable = (byKind.get(path) ?? []).filter(setting => {
       const place = placeOf(kind, setting.name);
-      const why = place === null ? unused : `it is in ${place}, and only the file can change it`;
+      const why = place === null ? null : `it is in ${place}, and only the file can change it`;
       const error = why ? new SettingError(409, why) : setting.error;
       const issue = error === undefined ? kind.refusal?.(setting.value, file) : null;
       if (error !== undefined) refused.set(setting, error);
@@ -101,9 +100,8 @@ function withValues(config: Config, kind: SettingKind, settings: readonly Settin
 }
 
 async function faultsOf(kind: SettingKind, config: Config): Promise<readonly ConfigFault[]> {
-  const { list, countMax, size } = kind;
-  const count = tablesOf(config, kind).reduce<number>((sum, one) => sum + (size?.(one) ?? 1), 0);
+  const { list, countMax } = kind;
+  const count = tablesOf(config, kind).length;
   if (count <= countMax) return (await kind.faults?.(config)) ?? [];
-  const what = size === undefined ? list : `entries in all ${list}`;
-  return [{ path: [list], message: `that makes ${count} ${what}; the most is ${countMax}` }];
+  return [{ path: [list], message: `that makes ${count} ${list}; the most is ${countMax}` }];
 }

@@ -11,19 +11,19 @@ import { flowsMax } from '@godwit/flows/keys';
 import { checkTable } from '../config/check.ts';
 import type { Config, SchemaConfig } from '../config/config.ts';
 import { invalid } from './setting-error.ts';
+import { storedFlowRefusal } from './stored-flow-refusal.ts';
 
 export interface SettingKind<Value = unknown> {
   /** The word for one setting in messages. */
   readonly noun: string;
   /** The list in the configuration that the values join, and the list's name in an export. */
   readonly list: string;
-  /** Upper bound on the settings, with those of the file, or on the sum of their `size`. */
+  /** Upper bound on the settings, with those of the file, or for rule sets on their rules. */
   readonly countMax: number;
   /** Checks a document by itself. @throws SettingError */
   parse(name: string, document: SettingDocument): Value;
   /** The name of a table of `list`. Default: its key `name`. */
   nameOf?(table: Value): string;
-  size?(value: Value): number;
   /** Why `config` leaves no use for any setting of this kind; null if there is one. */
   whyUnused?(config: Config): string | null;
   /** Why a stored value may not join the file's configuration, although it is valid; else null. */
@@ -43,8 +43,9 @@ const ruleSets: SettingKind<readonly AclRule[]> = {
   list: 'ruleSets',
   countMax: 100_000,
   parse: parseRuleSet,
-  size: rules => rules.length,
-  whyUnused: ({ acl }) => (acl.store ? null : 'rule sets need acl.store = true'),
+  // Without a rule file, `true` would take all rights from the clients that are no stored users.
+  whyUnused: ({ acl }) =>
+    acl.store ? null : `rule sets need acl.store = ${acl.file === undefined ? '"users"' : true}`,
 };
 
 const flows: SettingKind<FlowSettings> = {
@@ -52,15 +53,7 @@ const flows: SettingKind<FlowSettings> = {
   list: 'flows',
   countMax: flowsMax,
   parse: (name, document) => parseTable('flows', withName(name, document)),
-  // Whoever may store a flow must not learn anything about the machine's other files.
-  refusal: ({ proto }, file) =>
-    proto === undefined || file.flows?.some(flow => flow.proto === proto)
-      ? null
-      : {
-          field: 'proto',
-          message:
-            'proto: a stored flow may only name a file that a flow of the configuration names',
-        },
+  refusal: storedFlowRefusal,
   async faults(config) {
     const { checkFlows, checkProtoFiles } = await import('@godwit/flows');
     return [...checkFlows(config), ...(await checkProtoFiles(config))];

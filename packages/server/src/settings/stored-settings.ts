@@ -13,11 +13,11 @@ import type {
   SettingStore,
   StoredSetting,
 } from '@godwit/admin';
-import type { AclRule } from '@godwit/auth';
 import { settingsFormat } from '@godwit/broker';
 import type { FlowSettings, Flows } from '@godwit/flows';
 import { Serializer } from '@godwit/runtime';
 import type { Engine } from '@godwit/storage';
+import type { RuleSetChanges } from '../access/access-control.ts';
 import type { Config } from '../config/config.ts';
 import {
   type Kinds,
@@ -29,11 +29,12 @@ import {
   tablesOf,
 } from './merge-settings.ts';
 import { invalid, SettingError } from './setting-error.ts';
+import { applied, ruleSetChanges, ruleSetKind, SettingTable, type Write } from './setting-table.ts';
 
 const settingsMax = 10_000;
 const documentBytesMax = 256 * 1024;
 const totalBytesMax = 32 * 1024 * 1024;
-const ruleSets = 'rule-sets';
+const unusedNamedMax = 10;
 
 /** What the settings need of their home. */
 export interface SettingsHost {
@@ -41,19 +42,18 @@ export interface SettingsHost {
   inUse(): { readonly config: Config; readonly places: ReadonlyMap<string, string> };
   /** Puts the settings into force. It calls {@link StoredSettings.merge}. */
   apply(): Promise<void>;
-  impactOf(rules: readonly AclRule[]): Promise<RuleImpact>;
+  impactOf(changes: RuleSetChanges): Promise<RuleImpact>;
   flows?(): Flows | null;
 }
-
-type Write = readonly [key: string, setting: Setting | null];
 
 export class StoredSettings implements SettingStore {
   readonly #engine: Engine;
   readonly #host: SettingsHost;
   readonly #turns = new Serializer();
   readonly #watchers: ((key: string) => void)[] = [];
-  /** By `kind/name`, which is the key in the table. */
-  readonly #settings = new Map<string, Setting>();
+  readonly #table = new SettingTable();
+  /** By `kind/name`, which is the key in the engine's table. */
+  readonly #settings: ReadonlyMap<string, Setting> = this.#table.all;
   /** Empty until the first setting, so that a server without any does not load the schema. */
   #kinds: Kinds = new Map();
 
@@ -70,7 +70,8 @@ export class StoredSettings implements SettingStore {
     const settings = new StoredSettings(engine, host);
     for await (const { key, bytes } of engine.settings?.load() ?? []) {
       await settings.#loadKinds();
-      settings.#settings.set(key, settings.#read(key, JSON.parse(new TextDecoder().decode(bytes))));
+      const setting = settings.#read(key, JSON.parse(new TextDecoder().decode(bytes)));
+      settings.#table.apply([[key, setting]]);
     }
     return settings;
   }
@@ -98,7 +99,7 @@ export class StoredSettings implements SettingStore {
   }
 
   async shown({ kind, document }: StoredSetting): Promise<SettingDocument> {
-    if (kind === ruleSets) return document;
+    if (kind === ruleSetKind) return document;
     const { shownValue } = await import('../config/shown-config.ts');
     return shownValue(document, `${this.#kinds.get(kind)?.list}.0`) as SettingDocument;
   }
@@ -117,18 +118,31 @@ export class StoredSettings implements SettingStore {
 
   /** The configuration in use, joined with the settings, and a line for each that is not in force. */
   async merge(): Promise<{ config: MergedConfig; faults: readonly string[] }> {
-    const { config, refused } = await this.#merge(sorted(this.#settings));
+    const { config, refused } = await this.#merge(sorted(this.#table.others));
     const faults = Array.from(
-      refused,
+      [...this.#unusedRuleSets(), ...refused],
       ([setting, { message }]) =>
         `${this.#describe(setting)} is stored, but not in force: ${message}`,
     );
     return { config, faults };
   }
 
-  /** The rules of all rule sets. */
-  get rules(): readonly AclRule[] {
-    return rulesOf(this.#settings);
+  /** The rule sets that have changed since the last call; at first, all of them. */
+  takeRuleSetChanges(): RuleSetChanges {
+    return this.#table.takeRuleSetChanges();
+  }
+
+  /** The first rule sets, if the configuration leaves no use for any. */
+  #unusedRuleSets(): (readonly [Setting, SettingError])[] {
+    const why = this.#whyNoRuleSets();
+    if (why === null) return [];
+    const first = this.#settings.values().filter(({ kind }) => kind === ruleSetKind);
+    return Array.from(first.take(unusedNamedMax), one => [one, why]);
+  }
+
+  #whyNoRuleSets(): SettingError | null {
+    const why = this.#kinds.get(ruleSetKind)?.whyUnused?.(this.#host.inUse().config);
+    return why ? new SettingError(409, why) : null;
   }
 
   /** Names a setting in a message, as in `the flow "lake"`. */
@@ -136,7 +150,11 @@ export class StoredSettings implements SettingStore {
     return `the ${this.#kinds.get(kind)?.noun ?? kind} ${JSON.stringify(name)}`;
   }
 
-  async change(changes: readonly SettingChange[], isDryRun: boolean): Promise<SettingOutcome[]> {
+  async change(
+    changes: readonly SettingChange[],
+    isDryRun: boolean,
+    onChecked?: () => void,
+  ): Promise<SettingOutcome[]> {
     await this.#loadKinds();
     let isWritten = false;
     try {
@@ -145,6 +163,7 @@ export class StoredSettings implements SettingStore {
         const outcomes = changes.map((change, at) => this.#outcome(change, writes[at][1]));
         const needed = writes.filter((_, at) => outcomes[at].action !== 'unchanged');
         isWritten = !isDryRun;
+        onChecked?.();
         if (isWritten) await this.#store(needed);
         return outcomes;
       });
@@ -155,13 +174,13 @@ export class StoredSettings implements SettingStore {
   }
 
   async impactOf(changes: readonly SettingChange[]): Promise<RuleImpact> {
-    return this.#host.impactOf(await this.rulesAfter(changes));
+    return this.#host.impactOf(await this.ruleSetChanges(changes));
   }
 
-  /** The rules of all rule sets as they would be after valid changes. */
-  async rulesAfter(changes: readonly SettingChange[]): Promise<readonly AclRule[]> {
+  /** The new rules of the rule sets that valid changes name. */
+  async ruleSetChanges(changes: readonly SettingChange[]): Promise<RuleSetChanges> {
     await this.#loadKinds();
-    return rulesOf(this.#after(changes.map(change => this.#writeOf(change))));
+    return ruleSetChanges(changes.map(change => this.#writeOf(change)));
   }
 
   async flowTrial(name: string, document: SettingDocument): ReturnType<SettingStore['flowTrial']> {
@@ -204,10 +223,14 @@ export class StoredSettings implements SettingStore {
       const keys = writes.map(([key]) => key).sort();
       throw new SettingError(400, `${keys.find((key, at) => key === keys[at + 1])} is given twice`);
     }
-    const after = this.#after(writes);
-    const given = new Set(writes.flatMap(([, setting]) => setting ?? []));
-    if (given.size === 0) return writes;
-    checkTotals(after);
+    const all = writes.flatMap(([, setting]) => setting ?? []);
+    if (all.length === 0) return writes;
+    this.#checkTotals(
+      writes,
+      all.find(({ kind }) => kind === ruleSetKind),
+    );
+    const given = new Set(all.filter(({ kind }) => kind !== ruleSetKind));
+    const after = applied(new Map(this.#table.others), writes);
     // The given settings come last, so that they cannot push another one out of force.
     const kinds = new Set(Array.from(given, ({ kind }) => kind));
     const others = sorted(after).filter(one => kinds.has(one.kind) && !given.has(one));
@@ -217,6 +240,22 @@ export class StoredSettings implements SettingStore {
       if (error !== undefined) throw this.#named(setting, error);
     }
     return writes;
+  }
+
+  /** @param ruleSet one of the rule sets that `writes` store, if there is any */
+  #checkTotals(writes: readonly Write[], ruleSet: Setting | undefined): void {
+    const { settings, bytes, rules } = this.#table.totalsAfter(writes);
+    if (settings > settingsMax || bytes > totalBytesMax) {
+      const found = `that makes ${settings} stored settings of ${bytes} bytes`;
+      throw new SettingError(409, `${found}; the most is ${settingsMax} of ${totalBytesMax} bytes`);
+    }
+    if (ruleSet === undefined) return;
+    const unused = this.#whyNoRuleSets();
+    if (unused !== null) throw this.#named(ruleSet, unused);
+    const { countMax } = this.#kinds.get(ruleSetKind)!;
+    if (rules <= countMax) return;
+    const message = `that makes ${rules} rules in all rule sets; the most is ${countMax}`;
+    throw this.#named(ruleSet, invalid([{ field: '', message }]));
   }
 
   #naming<T>(name: SettingName, check: () => T): T {
@@ -256,7 +295,7 @@ export class StoredSettings implements SettingStore {
   /** Reads a document that was accepted before, perhaps by another version. */
   #read(key: string, document: SettingDocument): Setting {
     const setting = this.#parsed(key, document);
-    if (setting.error === undefined || setting.kind !== ruleSets) return setting;
+    if (setting.error === undefined || setting.kind !== ruleSetKind) return setting;
     const why = 'it cannot be skipped, because it may deny something';
     throw new Error(
       `${this.#describe(setting)} is unreadable, and ${why}: ${setting.error.message}`,
@@ -285,10 +324,6 @@ export class StoredSettings implements SettingStore {
     return { kind, name, action: old === undefined ? 'added' : 'changed', etag: setting.etag };
   }
 
-  #after(writes: readonly Write[]): Map<string, Setting> {
-    return applied(new Map(this.#settings), writes);
-  }
-
   /** The writes that are durable take effect together, even if others have failed. */
   async #store(writes: readonly Write[]): Promise<void> {
     if (writes.length === 0) return;
@@ -299,7 +334,7 @@ export class StoredSettings implements SettingStore {
       ),
     );
     const stored = writes.filter((_, at) => results[at].status === 'fulfilled');
-    applied(this.#settings, stored);
+    this.#table.apply(stored);
     for (const [key] of stored) for (const watcher of this.#watchers) watcher(key);
     for (const result of results) if (result.status === 'rejected') throw result.reason;
   }
@@ -351,18 +386,6 @@ function sorted(settings: ReadonlyMap<string, Setting>): Setting[] {
   return [...settings.keys()].sort().map(key => settings.get(key)!);
 }
 
-function rulesOf(settings: ReadonlyMap<string, Setting>): readonly AclRule[] {
-  return sorted(settings).flatMap(one => (one.kind === ruleSets ? (one.value as AclRule[]) : []));
-}
-
-function applied(settings: Map<string, Setting>, writes: readonly Write[]): Map<string, Setting> {
-  for (const [key, setting] of writes) {
-    if (setting === null) settings.delete(key);
-    else settings.set(key, setting);
-  }
-  return settings;
-}
-
 function checkMatch(stored: Setting | undefined, ifMatch: SettingChange['ifMatch']): void {
   if (ifMatch === undefined) return;
   if (ifMatch === null) {
@@ -374,11 +397,4 @@ function checkMatch(stored: Setting | undefined, ifMatch: SettingChange['ifMatch
   const tags = ifMatch.split(',').map(tag => tag.trim().replace(/^W\//, ''));
   if (tags.includes('*') || tags.includes(stored.etag)) return;
   throw new SettingError(412, `somebody has changed it; its ETag is now ${stored.etag}`);
-}
-
-function checkTotals(settings: ReadonlyMap<string, Setting>): void {
-  const bytes = settings.values().reduce((sum, one) => sum + one.bytes, 0);
-  if (settings.size <= settingsMax && bytes <= totalBytesMax) return;
-  const found = `that makes ${settings.size} stored settings of ${bytes} bytes`;
-  throw new SettingError(409, `${found}; the most is ${settingsMax} of ${totalBytesMax} bytes`);
 }

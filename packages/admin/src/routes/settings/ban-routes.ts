@@ -1,9 +1,10 @@
 /** Routes for temporary and permanent bans. */
-import { type Ban, type BanRequest, banKinds } from '@godwit/broker';
+import { type Ban, type BanRequest, type Broker, banKinds } from '@godwit/broker';
 import { z } from 'zod';
+import { noteChanges } from '../../audit-entry.ts';
 import type { List } from '../../http/pager.ts';
 import { Problem } from '../../http/problem.ts';
-import { type Route, route } from '../../http/route.ts';
+import { type Route, type RouteInput, route } from '../../http/route.ts';
 import { done } from '../done.ts';
 import { home } from '../home-field.ts';
 import { pageOf, pageQuery } from '../paging.ts';
@@ -57,7 +58,9 @@ export const banRoutes: readonly Route[] = [
     answer: z.object({ disconnected: z.int().describe('Connections that it ended.') }),
     async run({ body, note }, { broker }) {
       note(body);
-      return { disconnected: await done(broker.ban(body as BanRequest)) };
+      return {
+        disconnected: await noting(note, broker, body, () => broker.ban(body as BanRequest)),
+      };
     },
   }),
   route({
@@ -66,10 +69,25 @@ export const banRoutes: readonly Route[] = [
     summary: 'Removes a ban.',
     scope: 'write or access',
     query: z.strictObject(banned),
-    async run({ query }, { broker }) {
-      if (!(await done(broker.unban(query.kind, query.value)))) {
+    async run({ query, note }, { broker }) {
+      if (!(await noting(note, broker, query, () => broker.unban(query.kind, query.value)))) {
         throw new Problem(404, 'there is no such ban');
       }
     },
   }),
 ];
+
+/** Changes a ban, and notes it as it was before and after for the audit log. */
+async function noting<T>(
+  note: RouteInput['note'],
+  broker: Broker,
+  { kind, value }: Pick<Ban, 'kind' | 'value'>,
+  change: () => Promise<T>,
+): Promise<T> {
+  const find = (): Ban | null =>
+    broker.bans.find(one => one.kind === kind && one.value === value) ?? null;
+  const before = find();
+  const result = await done(change());
+  noteChanges(note, [{ kind: 'bans', name: `${kind}:${value}`, before, after: find() }]);
+  return result;
+}

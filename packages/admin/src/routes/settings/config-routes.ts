@@ -2,6 +2,7 @@
 import { optionalLimits } from '@godwit/broker';
 import { z } from 'zod';
 import type { AdminSystem } from '../../admin-system.ts';
+import { noteChanges } from '../../audit-entry.ts';
 import type { ConfigReport, Configuration, ConfigValue } from '../../configuration.ts';
 import { Problem } from '../../http/problem.ts';
 import { type Route, route } from '../../http/route.ts';
@@ -104,7 +105,17 @@ export const configRoutes: readonly Route[] = [
     body: z.record(z.string(), z.int()),
     async run({ body, note }, { configuration }) {
       note(body);
+      const old = configuration.limits?.().values ?? {};
       await done(configuration.setLimits(body));
+      noteChanges(
+        note,
+        Object.entries(body).map(([name, after]) => ({
+          kind: 'limits',
+          name,
+          before: old[name] ?? null,
+          after,
+        })),
+      );
     },
   }),
 ];

@@ -1,6 +1,7 @@
 /** The routes that all kinds of stored settings share, and builders for the routes of one kind. */
 import { z } from 'zod';
 import type { AdminSystem } from '../../admin-system.ts';
+import { type AuditChange, noteChanges } from '../../audit-entry.ts';
 import { Problem, type ProblemStatus } from '../../http/problem.ts';
 import { type Route, type RouteInput, route } from '../../http/route.ts';
 import type { Permission } from '../../http/scope.ts';
@@ -142,7 +143,22 @@ export async function changeSettings(
   const settings = settingsOf(system);
   const isDryRun = isDry(input);
   if (isDryRun) input.skipAudit();
-  const changes = await refusable(settings.change(wanted, isDryRun));
+  let old: (StoredSetting | undefined)[] = [];
+  const changes = await refusable(
+    settings.change(wanted, isDryRun, () => {
+      old = wanted.map(one => settings.get(one));
+    }),
+  );
+  if (!isDryRun) {
+    const values: AuditChange[] = [];
+    for (const [at, { kind, name, document }] of wanted.entries()) {
+      if (changes[at].action === 'unchanged') continue;
+      const before = old[at] ? await settings.shown(old[at]) : null;
+      const after = document && (await settings.shown({ kind, name, document, etag: '' }));
+      values.push({ kind, name, before, after });
+    }
+    noteChanges(input.note, values);
+  }
   const made = changes.filter(({ action }) => action !== 'unchanged');
   input.note({ changes: made.map(({ action, kind, name }) => `${action} ${kind}/${name}`) });
   const ruleSets = wanted.filter(({ kind }) => kind === ruleSetKind);

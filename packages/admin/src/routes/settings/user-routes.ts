@@ -1,8 +1,10 @@
 /** Who may connect, and with which rights: the stored users, and the users of password files. */
+import { hash } from 'node:crypto';
 import { z } from 'zod';
 import type { AdminSystem, UserDirectory, UserInfo } from '../../admin-system.ts';
+import { type AuditChange, noteChanges } from '../../audit-entry.ts';
 import { Problem } from '../../http/problem.ts';
-import { type Route, route } from '../../http/route.ts';
+import { type Route, type RouteInput, route } from '../../http/route.ts';
 import { done } from '../done.ts';
 import { pageQuery } from '../paging.ts';
 
@@ -61,14 +63,63 @@ export const userRoutes: readonly Route[] = [
   route({
     method: 'get',
     path: '/users/{name}',
-    summary: 'Shows a user.',
+    summary: 'Shows a user. A stored user has the header `ETag`.',
     scope: 'read or access',
     answer: user,
-    run({ params: { name } }, system) {
+    run({ params: { name }, call }, system) {
       const file = system.passwordFiles?.().find(one => one.has(name))?.file;
       const found = system.users?.get(name) ?? (file && { name, groups: [], file });
       if (!found) throw new Problem(404, 'there is no such user');
+      if (found.file === undefined) call.header('etag', etagOf(found));
       return found;
+    },
+  }),
+  route({
+    method: 'get',
+    path: '/users/{name}/rights',
+    summary: 'The rules that are about a user, each with its source.',
+    scope: 'read or access',
+    query: z.strictObject({
+      clientId: text.optional().describe('Without it, `%c` stays in the topics.'),
+      address: text.default('127.0.0.1').describe('Where the client connects from.'),
+      listener: text.optional().describe('Name of the listener that it connects to.'),
+    }),
+    answer: z.object({
+      isRestricted: z.boolean().describe('False: the user may do all that no rule denies.'),
+      disabled: z.boolean().describe('True: the user may do nothing, whatever the rules say.'),
+      items: z.array(
+        z.object({
+          source: z.enum(['user', 'rule-set', 'file']),
+          ruleSet: z.string().nullable(),
+          place: z.string(),
+          groups: z.array(z.string()).describe('The groups that the rule is for.'),
+          isDeny: z.boolean(),
+          actions: z.array(z.string()),
+          topics: z.array(z.string()).describe('With the user’s name and attributes filled in.'),
+          qosMax: z.int(),
+          retain: z.boolean().optional(),
+          shared: z.boolean().optional(),
+        }),
+      ),
+    }),
+    async run({ params: { name }, query }, system) {
+      const stored = system.users?.get(name) as z.infer<typeof user> | undefined;
+      if (stored === undefined && !system.passwordFiles?.().some(one => one.has(name))) {
+        throw new Problem(404, 'there is no such user');
+      }
+      if (system.rightsOf === undefined) throw new Problem(409, 'this server cannot list rights');
+      const rights = await system.rightsOf({
+        clientId: query.clientId ?? stored?.clientId ?? '%c',
+        username: name,
+        password: undefined,
+        protocolVersion: 5,
+        remoteAddress: query.address,
+        remotePort: 0,
+        listener: query.listener,
+        cleanStart: true,
+        userProperties: [],
+      });
+      return { ...rights, disabled: stored?.disabled ?? false };
     },
   }),
   route({
@@ -87,13 +138,15 @@ export const userRoutes: readonly Route[] = [
       };
       isNew(users.get(name) !== undefined);
       await done(users.put(name, { password, ...given }, isNew));
+      noteChanges(note, [changeOf(name, undefined, users.get(name), true)]);
       return users.get(name) ?? { name, groups: [] };
     },
   }),
   route({
     method: 'post',
     path: '/users/import',
-    summary: 'Adds or replaces up to 10,000 users with ready hashes, one line of JSON for each.',
+    summary:
+      'Adds or replaces up to 10,000 users with ready hashes, one line of JSON for each. A line with only a hash changes only the hash, and a disabled user stays so.',
     scope: 'write or access',
     bulk: 'lines',
     body: z.array(z.strictObject({ name: text, hash: text, ...fields })).max(importedMax),
@@ -103,39 +156,95 @@ export const userRoutes: readonly Route[] = [
       note({ count: body.length, names: body.slice(0, 100).map(({ name }) => name) });
       for (const { name } of body) refuseFileUser(system, name);
       if (users.putAll === undefined) throw new Problem(409, 'this store cannot import users');
-      await done(users.putAll(body));
+      let old: { name: string; before: UserInfo | undefined; hash: unknown }[] = [];
+      const hashOf = (name: string): unknown =>
+        (users.records?.read(name) as { hash: string } | null)?.hash;
+      await done(
+        users.putAll(body, names => {
+          old = names.map(name => ({ name, before: users.get(name), hash: hashOf(name) }));
+        }),
+      );
+      noteChanges(
+        note,
+        old.map(({ name, before, hash }) =>
+          changeOf(name, before, users.get(name), hash !== hashOf(name)),
+        ),
+      );
       return { count: body.length };
     },
   }),
   route({
     method: 'patch',
     path: '/users/{name}',
-    summary: 'Changes a user, whose clients are reauthorized. Null clears a field.',
+    summary:
+      'Changes a user, whose clients are reauthorized. Null clears a field. Honours `If-Match`.',
     scope: 'write or access',
     body: z.strictObject({ password: text.optional(), ...fields }),
     answer: user,
-    async run({ params: { name }, body, note }, system) {
+    async run({ params: { name }, body, note, call }, system) {
       const { password, ...given } = body;
       note({ ...given, hasNewPassword: password !== undefined });
       const users = storeWith(system, name);
-      const isThere = (exists: boolean): void => {
-        if (!exists) throw new Problem(404, 'there is no such user');
-      };
-      await done(users.put(name, body, isThere));
+      let before: UserInfo | undefined;
+      await done(
+        users.put(name, body, () => {
+          before = matching(users.get(name), call);
+        }),
+      );
+      noteChanges(note, [changeOf(name, before, users.get(name), password !== undefined)]);
       return users.get(name) ?? { name, groups: [] };
     },
   }),
   route({
     method: 'delete',
     path: '/users/{name}',
-    summary: 'Removes a user, whose clients are disconnected.',
+    summary:
+      'Removes a user, whose clients are disconnected and whose sessions end. Honours `If-Match`.',
     scope: 'write or access',
-    async run({ params: { name } }, system) {
-      const isGone = await done(storeWith(system, name).remove(name));
+    async run({ params: { name }, note, call }, system) {
+      const users = storeWith(system, name);
+      let before: UserInfo | undefined;
+      const isGone = await done(
+        users.remove(name, () => {
+          before = matching(users.get(name), call);
+        }),
+      );
       if (!isGone) throw new Problem(404, 'there is no such user');
+      noteChanges(note, [changeOf(name, before, undefined, false)]);
     },
   }),
 ];
+
+/** Changes with every field of a user but the password. */
+function etagOf(user: UserInfo): string {
+  return `"${hash('sha256', JSON.stringify(user), 'base64url').slice(0, 22)}"`;
+}
+
+/** @throws Problem unless the user exists, and is as the request's If-Match expects */
+function matching(user: UserInfo | undefined, { req }: RouteInput['call']): UserInfo {
+  if (user === undefined) throw new Problem(404, 'there is no such user');
+  // A proxy that compresses an answer makes its ETag weak.
+  const tags = (req.header('if-match') ?? '*')
+    .split(',')
+    .map(tag => tag.trim().replace(/^W\//, ''));
+  if (tags.includes('*') || tags.includes(etagOf(user))) return user;
+  throw new Problem(412, `somebody has changed this user; its ETag is now ${etagOf(user)}`);
+}
+
+function changeOf(
+  name: string,
+  before: UserInfo | undefined,
+  after: UserInfo | undefined,
+  hasNewPassword: boolean,
+): AuditChange {
+  const fieldsOf = ({ name: _, ...fields }: UserInfo): object => fields;
+  return {
+    kind: 'users',
+    name,
+    before: before ? fieldsOf(before) : null,
+    after: after ? { ...fieldsOf(after), ...(hasNewPassword && { hasNewPassword }) } : null,
+  };
+}
 
 function* allUsers(system: AdminSystem): Generator<UserInfo, void, undefined> {
   yield* system.users?.list() ?? [];

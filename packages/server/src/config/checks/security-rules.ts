@@ -96,7 +96,6 @@ function ruleStoreIssues({ acl, storage }: Config, layers: Layers): ConfigIssue[
   if (!acl.store) return [];
   const faults = [
     storage.dataDir === undefined && 'needs storage.dataDir',
-    acl.mosquittoFile !== undefined && 'cannot be used with acl.mosquittoFile; remove one',
     acl.store === 'users' &&
       acl.file !== undefined &&
       'is "users", which lets other clients do everything; beside acl.file expected true',
@@ -162,13 +161,15 @@ function authenticatorIssues(
   }
   if (issues.length > 0) return issues;
   return given.flatMap(key =>
-    fileIssues([...path, key], layers, () => readers[key]?.(String(config[key]))),
+    fileIssues([...path, key], layers, () => readers[key]?.(String(config[key]), config)),
   );
 }
 
 /** The keys that name a file, each with its reader. */
-const readers: Partial<Readonly<Record<Key, (file: string) => unknown>>> = {
-  file: readUsers,
+const readers: Partial<
+  Readonly<Record<Key, (file: string, config: AuthenticatorConfig) => unknown>>
+> = {
+  file: (file, { skipInvalidLines }) => readUsers(file, skipInvalidLines),
   secretFile: file => checkJwtKey('secret', file),
   keyFile: file => checkJwtKey('public', file),
   bearerFile: textOf,

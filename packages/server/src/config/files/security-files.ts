@@ -20,8 +20,23 @@ const rulesMax = 100_000;
 const membersMax = 1_000_000;
 
 /** @throws ConfigError listing the invalid lines; Error if the file is unreadable */
-export function readUsers(file: string): void {
-  explained(() => parseUsers(file, textOf(file)));
+export function readUsers(file: string, skipsInvalid = false): void {
+  explained(() => parseUsers(file, textOf(file), skipsInvalid ? () => {} : undefined));
+}
+
+/**
+ * One sentence for each line of a Mosquitto file that is skipped, or that may not mean what its
+ * author thinks. Empty for a file that cannot be used at all.
+ */
+export function doubtsAbout(kind: 'passwords' | 'rules', file: string): string[] {
+  const doubts: string[] = [];
+  const parse = kind === 'passwords' ? parseUsers : parseMosquittoAcl;
+  try {
+    parse(file, textOf(file), ({ line, message }) => doubts.push(`${file}:${line}: ${message}`));
+  } catch {
+    // Loading the configuration reports that.
+  }
+  return doubts;
 }
 
 /** The rules; null where there are none. @throws as {@link readUsers} */

@@ -18,6 +18,7 @@ export interface AuthConfig {
   readonly sessionTakeover: SessionTakeover;
   /** Which client identifiers a named user may use. */
   readonly clientIds: 'any' | 'own';
+  readonly storedRights?: boolean | undefined;
   readonly timeoutMs: number;
   readonly checksMax: number;
   readonly checksWaitingMax: number;
@@ -47,6 +48,13 @@ export const authKeys: Keys<AuthConfig> = {
       'The client identifiers that an authenticated user may use: `any`, or only its `own`, ' +
       'which are the user name and anything that starts with the user name and `/`. Others are ' +
       'refused with 0x87, so nobody can take the identifier of an offline user.',
+  },
+  storedRights: {
+    type: boolean,
+    help:
+      'Gives a client that signs in by certificate, token, service, directory or password file the ' +
+      'groups, attributes, rules and `clientId` of the stored user of its name. Without it, only ' +
+      'that user’s `disabled` and deny rules apply.',
   },
   timeoutMs: {
     type: integer(100, 60_000),
@@ -86,8 +94,8 @@ export const aclKeys: Keys<AclConfig> = {
   store: {
     type: either(boolean, oneOf(['users'])),
     help:
-      'Uses the stored rule sets beside `file`, and refuses all that no rule allows. With ' +
-      '`"users"` that holds only for stored users, and other clients may do everything.',
+      'Uses the stored rule sets beside `file` or `mosquittoFile`, and refuses all that no rule ' +
+      'allows. With `"users"` that holds only for stored users, and other clients keep their rights.',
   },
 };
 

@@ -22,6 +22,7 @@ export interface AuthenticatorConfig {
   readonly type: AuthenticatorType;
   readonly onError: 'refuse' | 'next';
   readonly file?: string | undefined;
+  readonly skipInvalidLines?: boolean | undefined;
   readonly identity?: CertificateName | undefined;
   readonly subjectFormat?: SubjectFormat | undefined;
   readonly listeners?: readonly string[] | undefined;
@@ -75,6 +76,13 @@ export const authenticatorKeys: Keys<AuthenticatorConfig, AuthenticatorType> = {
     help:
       'For `password`: file of users, as `godwit passwd` and mosquitto_passwd write it. Read ' +
       'again when it changes, and on SIGHUP.',
+  },
+  skipInvalidLines: {
+    type: boolean,
+    only: ['password'],
+    help:
+      'For `password`: skip the lines of `file` that are not valid, as Mosquitto does, instead of ' +
+      'refusing the file. Of two lines for one user, the later counts.',
   },
   identity: {
     type: oneOf(certificateNames),

@@ -1,0 +1,25 @@
+/** What a user may do, and where each right comes from. */
+
+export interface UserRight {
+  /** The user's own rules, a stored rule set, or a rule file. */
+  readonly source: 'user' | 'rule-set' | 'file';
+  /** The name of the rule set; null for the other sources. */
+  readonly ruleSet: string | null;
+  /** The rule's location, such as `acl.toml:12` or `rule set meters, rule 1`. */
+  readonly place: string;
+  /** The groups that the rule is for; empty if it names none. */
+  readonly groups: readonly string[];
+  readonly isDeny: boolean;
+  readonly actions: readonly string[];
+  /** With the user's name and attributes filled in. A topic whose value the user lacks is left out. */
+  readonly topics: readonly string[];
+  readonly qosMax: number;
+  readonly retain: boolean | undefined;
+  readonly shared: boolean | undefined;
+}
+
+export interface UserRights {
+  /** False if the user may do everything that no rule of `items` denies. */
+  readonly isRestricted: boolean;
+  readonly items: readonly UserRight[];
+}

@@ -1,0 +1,59 @@
+/**
+ * Applies a stored user to a name that another authenticator has verified, such as a certificate's.
+ * The identity follows the store while the client is connected.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { Identity, type Revision } from '../acl/identity.ts';
+import { whyRefused } from './password-authenticator.ts';
+import type { User } from './user-file.ts';
+
+export interface StoredUserLink {
+  /** The stored user of the verified name, as it is now. */
+  user(): User | undefined;
+  /**
+   * Whether all of the user's fields apply. Otherwise only `disabled` and its deny rules do, which
+   * can give no right and take none from anybody else.
+   */
+  givesRights(): boolean;
+}
+
+/** Why the stored user keeps a client with a verified name out; null if it does not. */
+export function whyStoredUserRefuses(link: StoredUserLink, clientId: string): string | null {
+  const user = link.user();
+  return user && (user.disabled || link.givesRights()) ? whyRefused(user, clientId) : null;
+}
+
+export function withStoredUser(
+  verified: Identity,
+  clientId: string,
+  link: StoredUserLink,
+): Identity {
+  const granting = (): User | undefined => (link.givesRights() ? link.user() : undefined);
+  const attributes = granting()?.attributes;
+  let last: { user: User | undefined; isGranting: boolean; revision: Revision } | undefined;
+  return new Identity({
+    source: verified.source,
+    groups: () => [...verified.groups, ...(granting()?.groups ?? [])],
+    attributes: { ...verified.attributes, ...attributes },
+    revision() {
+      const user = link.user();
+      if (user?.disabled) return null;
+      const isGranting = link.givesRights();
+      if (last === undefined || last.user !== user || last.isGranting !== isGranting) {
+        last = { user, isGranting, revision: revisionOf(verified, user, isGranting) };
+      }
+      return last.revision;
+    },
+    stillHolds: () =>
+      verified.stillHolds() &&
+      whyStoredUserRefuses(link, clientId) === null &&
+      // Sessions and mount points hold copies of the attributes, which only a new login renews.
+      isDeepStrictEqual(granting()?.attributes, attributes),
+  });
+}
+
+function revisionOf({ rules }: Identity, user: User | undefined, isGranting: boolean): Revision {
+  if (user === undefined) return { rules };
+  if (!isGranting) return { rules, denies: user.rules?.filter(({ isDeny }) => isDeny) };
+  return { rules: user.rules ? [...(rules ?? []), ...user.rules] : rules, alsoFrom: 'store' };
+}

@@ -1,0 +1,89 @@
+/** Applies the stored users to the names that other authenticators have verified. */
+import {
+  type ChainDecision,
+  Identity,
+  identityOf,
+  type StoredUserLink,
+  type UserStore,
+  whyStoredUserRefuses,
+  withStoredUser,
+} from '@godwit/auth';
+import type { AuthMethod, ClientInfo } from '@godwit/broker';
+import { ReasonCode } from '@godwit/protocol';
+
+const source = 'store';
+
+export class StoredUsers {
+  readonly #store: () => UserStore | null;
+  readonly #givesRights: () => boolean;
+
+  /**
+   * @param store returns null while no authenticator uses the store
+   * @param givesRights returns the value of `auth.storedRights`
+   */
+  constructor(store: () => UserStore | null, givesRights: () => boolean) {
+    this.#store = store;
+    this.#givesRights = givesRights;
+  }
+
+  /** Applies the stored user to the chain's decision about a CONNECT. */
+  decided(request: ClientInfo, decision: ChainDecision): ChainDecision {
+    const { answer, steps } = decision;
+    if (answer === true || answer.reasonCode !== ReasonCode.success) return decision;
+    const { username = request.username, identity } = answer;
+    const client = { ...request, username, identity };
+    if (!isVerifiedElsewhere(client)) return decision;
+    const why = whyStoredUserRefuses(this.#linkTo(username!), request.clientId);
+    if (why === null) return { answer: { ...answer, identity: this.identityOf(client) }, steps };
+    return {
+      answer: { reasonCode: ReasonCode.notAuthorized },
+      steps: [...steps, { authenticator: source, verdict: 'deny', why }],
+    };
+  }
+
+  /** Applies the stored user to each success of a method of enhanced authentication. */
+  around({ name, begin }: AuthMethod): AuthMethod {
+    return {
+      name,
+      begin: request => {
+        const exchange = begin(request);
+        return {
+          next: async data => {
+            const step = await exchange.next(data);
+            if (step.reasonCode !== ReasonCode.success) return step;
+            const { username, identity } = step;
+            return { ...step, identity: this.identityOf({ ...request, username, identity }) };
+          },
+        };
+      },
+    };
+  }
+
+  /** The identity of an authenticated client, joined with the stored user of its name. */
+  identityOf(client: ClientInfo): object | undefined {
+    if (!isVerifiedElsewhere(client)) return client.identity;
+    return withStoredUser(identityOf(client)!, client.clientId, this.#linkTo(client.username!));
+  }
+
+  /** The attributes that a client has from its stored user. */
+  attributesOf(client: ClientInfo): Readonly<Record<string, string>> {
+    const identity = identityOf(client);
+    if (identity?.source === source) return identity.attributes;
+    return (identity?.isFrom(source) && this.#linkTo(client.username!).user()?.attributes) || {};
+  }
+
+  #linkTo(name: string): StoredUserLink {
+    return {
+      user: () => {
+        const store = this.#store();
+        return store?.isOpen ? store.find(name) : undefined;
+      },
+      givesRights: this.#givesRights,
+    };
+  }
+}
+
+function isVerifiedElsewhere({ identity, username }: ClientInfo): boolean {
+  if (!(identity instanceof Identity) || username === undefined) return false;
+  return !identity.isAnonymous && identity.source !== source;
+}
