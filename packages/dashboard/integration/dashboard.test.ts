@@ -13,6 +13,7 @@ import type { Browser, Cookie } from 'playwright-core';
 import { chromiumMissing, type Look, Visitor } from './browser.ts';
 import { testDecoding, testFlowPages } from './flow-pages.ts';
 import { doorkeeper, Godwit, reader, root, user } from './godwit.ts';
+import { type Nginx, nginxMissing, nginxSetups, startNginx } from './nginx.ts';
 import { Plant, staff, staffPassword } from './plant.ts';
 import { testSettingPages } from './setting-pages.ts';
 import { signInProxy } from './sign-in-proxy.ts';
@@ -82,6 +83,8 @@ suite('dashboard', { skip: chromiumMissing }, () => {
   let godwit: Godwit;
   let plant: Plant;
   let browser: Browser;
+  /** With DASHBOARD_NGINX set to 0 or 1, the tests on the shared server go through that setup. */
+  let nginx: Nginx | undefined;
   /** The cookies by user name, so that each user signs in once. */
   const logins = new Map<string, Cookie[]>();
 
@@ -91,9 +94,12 @@ suite('dashboard', { skip: chromiumMissing }, () => {
     plant = await Plant.start(godwit.mqttUrl, 1);
     await plant.measure();
     browser = await Visitor.launch();
+    const setup = Object.values(nginxSetups)[Number(process.env.DASHBOARD_NGINX)];
+    nginx = setup && (await startNginx(godwit.adminUrl, setup));
   });
   after(async () => {
     await browser.close();
+    await nginx?.[Symbol.asyncDispose]();
     await plant[Symbol.asyncDispose]();
     await godwit[Symbol.asyncDispose]();
   });
@@ -102,7 +108,7 @@ suite('dashboard', { skip: chromiumMissing }, () => {
     look: Look = looks[0],
     as: { readonly name: string; readonly password: string } = user,
   ): Promise<Visitor> {
-    const visitor = await Visitor.come(browser, godwit.adminUrl, look);
+    const visitor = await Visitor.come(browser, nginx?.url ?? godwit.adminUrl, look);
     const context = visitor.page.context();
     const known = logins.get(as.name);
     if (known !== undefined) await context.addCookies(known);
@@ -128,6 +134,24 @@ suite('dashboard', { skip: chromiumMissing }, () => {
         }
         equal(await visitor.overhang(), 0, path);
       }
+      deepEqual(visitor.complaints, []);
+    });
+  }
+
+  for (const [name, setup] of Object.entries(nginxSetups)) {
+    test(`behind nginx ${name}`, { timeout, skip: nginxMissing }, async () => {
+      await using proxy = await startNginx(godwit.adminUrl, setup);
+      await using visitor = await Visitor.come(browser, proxy.url, looks[0]);
+      const { page } = visitor;
+      const clientId = 'hall//tablet 100%/..';
+      await using _client = await connect(godwit.mqttUrl, { clientId });
+      await visitor.goTo(`/client?id=${encodeURIComponent(clientId)}`);
+      await visitor.signIn(user.name, user.password);
+      await page.getByRole('button', { name: 'Disconnect' }).waitFor();
+      await visitor.goTo('/live?filter=plant/%23');
+      await page.getByText('plant/north/press-1/temperature').first().waitFor();
+      await visitor.goTo('/live?filter=$queue/jobs');
+      await page.getByText(/would take messages away/).waitFor();
       deepEqual(visitor.complaints, []);
     });
   }

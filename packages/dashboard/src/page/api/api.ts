@@ -28,9 +28,14 @@ import type {
 } from './answers.ts';
 import { ApiError, request } from './request.ts';
 
-/** A name as a part of a path. URLs drop `.` and `..`, so the API takes them after an `@`. */
+/**
+ * A name as a part of a path. URLs drop `.` and `..`, and proxies decode and merge slashes, so the API
+ * takes such names in base64url after `@name=`.
+ */
 export function pathSegment(name: string): string {
-  return name === '.' || name === '..' ? `@${name}` : encodeURIComponent(name);
+  if (!/^\.\.?$|^@|[/\\]/.test(name)) return encodeURIComponent(name);
+  const bytes = Array.from(new TextEncoder().encode(name), byte => String.fromCharCode(byte));
+  return `@name=${btoa(bytes.join('')).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')}`;
 }
 
 const client = (clientId: string): string => `/clients/${pathSegment(clientId)}`;
@@ -133,9 +138,19 @@ export const api = {
   users: (query: Query, signal?: AbortSignal) =>
     request<Page<User> & { hasStore: boolean }>('GET', '/users', { query, signal }),
   addUser: (user: object) => request<object>('POST', '/users', { body: user }),
-  /** Fields that `change` lacks stay as they are. */
-  changeUser: (name: string, change: object) =>
-    request<object>('PATCH', `/users/${pathSegment(name)}`, { body: change }),
+  async user(name: string): Promise<User & { etag: string }> {
+    let etag = '';
+    const onHeaders = (headers: Headers): void => {
+      etag = headers.get('etag') ?? '*';
+    };
+    return { ...(await request<User>('GET', `/users/${pathSegment(name)}`, { onHeaders })), etag };
+  },
+  /** Fields that `change` lacks stay as they are. With `etag`, the user must not have changed since. */
+  changeUser: (name: string, change: object, etag = '*') =>
+    request<object>('PATCH', `/users/${pathSegment(name)}`, {
+      body: change,
+      headers: { 'if-match': etag },
+    }),
   removeUser: (name: string) => request<void>('DELETE', `/users/${pathSegment(name)}`),
 
   bans: (query: Query, signal?: AbortSignal) =>

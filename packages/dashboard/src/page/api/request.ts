@@ -28,6 +28,8 @@ interface Init {
   readonly body?: object | undefined;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal | undefined;
+  /** Gets the headers of the answer. */
+  readonly onHeaders?: (headers: Headers) => void;
 }
 
 const unauthorized = new EventTarget();
@@ -51,11 +53,17 @@ export async function request<T>(method: string, path: string, init: Init = {}):
     redirect: 'manual',
     ...(signal !== undefined && { signal }),
     ...(body !== undefined && { body: JSON.stringify(body) }),
-    headers: { ...headers, ...(body !== undefined && { 'content-type': 'application/json' }) },
+    // Behind a proxy that changes Host, only this header shows the broker where its page is.
+    headers: {
+      ...headers,
+      'godwit-origin': location.origin,
+      ...(body !== undefined && { 'content-type': 'application/json' }),
+    },
   }).catch((error: Error) => {
     if (error.name === 'AbortError') throw error;
     throw new ApiError(0, 'The broker cannot be reached.');
   });
+  init.onHeaders?.(response.headers);
   if (response.ok) return (response.status === 204 ? undefined : response.json()) as Promise<T>;
   if (response.type === 'opaqueredirect') {
     unauthorized.dispatchEvent(new Event('sign-in'));

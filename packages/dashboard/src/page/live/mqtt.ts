@@ -52,6 +52,12 @@ export async function follow(
   onMessage: (message: Message) => void,
   init: SubscribeInit = {},
 ): Promise<() => void> {
+  if (/^\$(queue|share)\//.test(filter)) {
+    const advice = 'Watch the topics themselves instead.';
+    throw new Error(
+      `This filter would take messages away from the clients that wait for them. ${advice}`,
+    );
+  }
   const client = await connected();
   const subscription = await client.subscribe(filter, { ...init, timeoutMs: 10_000 });
   void subscription.each(async message => onMessage(message)).catch(() => {});

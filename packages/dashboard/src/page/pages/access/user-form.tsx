@@ -4,6 +4,7 @@ import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import type { User } from '../../api/answers.ts';
 import { api } from '../../api/api.ts';
+import { ApiError } from '../../api/request.ts';
 import { type Document, settingsApi } from '../../api/settings.ts';
 import { useResource } from '../../live/resource.ts';
 import { announce, type FormState, useFormState, Wrong } from '../../parts/form-state.tsx';
@@ -58,8 +59,12 @@ export function UserForm({ user, changed }: Props) {
       if (user === null) {
         announce(`${draft.value.name} is added`, await api.addUser({ ...draft.value, password }));
       } else {
-        const change = { ...changesOf({ ...user }, draft.value), password };
-        announce(`${user.name} is changed`, await api.changeUser(user.name, change));
+        const change = changesOf({ ...user }, draft.value);
+        const etag = await etagIfUnchanged(user, Object.keys(change));
+        announce(
+          `${user.name} is changed`,
+          await api.changeUser(user.name, { ...change, password }, etag),
+        );
       }
       changed();
     });
@@ -99,6 +104,19 @@ export function UserForm({ user, changed }: Props) {
 function changesOf(before: Document, after: Document): Document {
   const edited = Object.keys(cleared).filter(key => before[key] !== after[key]);
   return Object.fromEntries(edited.map(key => [key, after[key] ?? cleared[key]]));
+}
+
+/** @throws ApiError if somebody else has changed one of these fields since `user` was read */
+async function etagIfUnchanged(user: User, keys: readonly string[]): Promise<string> {
+  const now = await api.user(user.name);
+  const textOf = (one: object, key: string): string => JSON.stringify((one as Document)[key]);
+  const taken = keys.filter(key => textOf(user, key) !== textOf(now, key));
+  if (taken.length === 0) return now.etag;
+  const advice = 'Nothing was saved. Cancel, and open the user again.';
+  throw new ApiError(
+    412,
+    `Somebody else has changed the ${taken.join(' and ')} of ${user.name}. ${advice}`,
+  );
 }
 
 function Password({ isNew }: { readonly isNew: boolean }) {
@@ -170,7 +188,13 @@ function Revocation({
   };
   const restore = () => act('may connect again', () => api.changeUser(name, { disabled: false }));
   const remove = async (): Promise<void> => {
-    if (await ask(`Remove ${name}?`, 'Clients with this name are disconnected.', 'Remove'))
+    if (
+      await ask(
+        `Remove ${name}?`,
+        'Its clients are disconnected, and their sessions end.',
+        'Remove',
+      )
+    )
       await act('is removed', () => api.removeUser(name));
   };
   return (

@@ -62,12 +62,15 @@ function What({ text }: { readonly text: string }) {
   );
 }
 
-function whatOf({ method, path, details }: AuditEntry): string {
+function whatOf({ method, path, details, changes = [] }: AuditEntry): string {
   const about = Object.entries(details).map(
     ([name, value]) => `${name}=${typeof value === 'object' ? JSON.stringify(value) : value}`,
   );
   const [, , , ...place] = path.split('/').map(decoded);
-  return [method.toLowerCase(), place.join('/'), ...about].join(' ');
+  const values = changes.map(
+    ({ name, before, after }) => `${name}: ${JSON.stringify(before)} → ${JSON.stringify(after)}`,
+  );
+  return [method.toLowerCase(), place.join('/'), ...about, ...values].join(' ');
 }
 
 /** The log also has refused requests, whose paths need not be valid. */
