@@ -19,7 +19,7 @@ export class Receipt {
   /** The highest reason code among the answers. */
   reasonCode = 0;
   /** Sent with a refusal. */
-  properties: AcknowledgementPacket['properties'] = undefined;
+  declare properties: AcknowledgementPacket['properties'];
   /** Whether the message counts against the Receive Maximum of the current connection. */
   hasSlot = false;
   /** Whether PUBACK or PUBREC has been sent. */

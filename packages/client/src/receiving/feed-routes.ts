@@ -23,12 +23,11 @@ export function valuesOf(properties: UserProperties | undefined, wanted: string)
 
 /** The last value of a numeric property, which is the broker's if it adds one; 0 if there is none. */
 export function lastNumber(properties: UserProperties, wanted: string): number {
-  return Number(properties.findLast(([name]) => name === wanted)?.[1]) || 0;
+  return Number(valuesOf(properties, wanted).at(-1)) || 0;
 }
 
 export function parsePosition(text: string): Position {
-  const [streamId = 0, offset = 0, timeMs = 0] = text.split(':').map(Number);
-  return [streamId, offset, timeMs];
+  return text.split(':').map(Number) as [number, number, number];
 }
 
 /** The position after a message of a stream. @param streamId that of the position before it */
@@ -85,7 +84,7 @@ export class FeedRoutes<Route extends FeedRoute> {
   find({ topic, properties }: PublishPacket, all: RouteTree<Route>): Route[] | undefined {
     if (this.#positions.size === 0) return undefined;
     const ids = properties?.subscriptionIdentifiers;
-    const { userProperties = [] } = properties ?? {};
+    const userProperties = properties?.userProperties ?? [];
     const name = userProperties.at(-1)?.[0];
     let routes = [...this.#positions.keys()].filter(route => ids?.includes(route.id));
     if (routes.length === 0) {
@@ -130,10 +129,10 @@ export class FeedRoutes<Route extends FeedRoute> {
   /** Adds the routes' positions to their SUBSCRIBE, and keeps `now` at what it first meant. */
   renewalPacket(packet: SubscribePacket, routes: readonly Route[]): SubscribePacket {
     const placed = routes.filter(route => isStream(route) && this.#positions.get(route));
-    if (placed.length === 0 || !packet.properties || !this.#ends.has(placed[0])) return packet;
+    if (placed.length === 0) return packet;
     const end = this.#ends.get(placed[0]);
     const userProperties = [
-      ...(packet.properties.userProperties ?? [])
+      ...(packet.properties?.userProperties ?? [])
         .filter(([name]) => name !== 'stream-position')
         .map(
           ([name, value]) =>

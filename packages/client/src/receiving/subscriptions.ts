@@ -283,7 +283,7 @@ export class Subscriptions {
   }
 
   #onAnswered(routes: readonly Route[], { reasonCodes, properties }: Answered): void {
-    const { userProperties = [] } = properties ?? {};
+    const userProperties = properties?.userProperties ?? [];
     routes[0].inbox.grantedProperties = userProperties;
     this.#routes.feeds.onGranted(
       routes.filter((_, at) => reasonCodes[at] < 0x80),

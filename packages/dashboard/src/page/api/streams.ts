@@ -24,7 +24,6 @@ export function bytesOf({ payload, encoding }: StoredMessage): Uint8Array {
 }
 
 const stream = (name: string): string => `/streams/${pathSegment(name)}`;
-const queue = (name: string): string => `/queues/${pathSegment(name)}`;
 
 export const streamsApi = {
   /** @param topic selects the streams that keep this topic */
@@ -70,22 +69,4 @@ export const streamsApi = {
     }
     return all;
   },
-  queues: (signal: AbortSignal) => request<{ items: Queue[] }>('GET', '/queues', { signal }),
-  deadJobs: (name: string, query: Query, signal: AbortSignal) =>
-    request<HistoryPage<DeadJob>>('GET', `${queue(name)}/dead-letters`, {
-      query,
-      signal,
-    }),
-  jobs: (name: string, query: Query, signal: AbortSignal) =>
-    request<HistoryPage<Job>>('GET', `${queue(name)}/jobs`, { query, signal }),
-  retryJob: (name: string, list: JobList, offset: number) =>
-    request<unknown>('POST', `${queue(name)}/${list}/${offset}/retry`),
-  deleteJob: (name: string, list: JobList, offset: number) =>
-    request<unknown>('DELETE', `${queue(name)}/${list}/${offset}`),
-  act: (name: string, action: 'retry' | 'purge') =>
-    request<unknown>('POST', `${queue(name)}/${action}`),
-  deleteDeadJobs: (name: string) => request<unknown>('DELETE', `${queue(name)}/dead-letters`),
-  /** Makes a stored stream or queue `gone`; deletes the data of one that is gone. */
-  remove: (kind: 'streams' | 'queues', name: string) =>
-    request<unknown>('DELETE', `/${kind}/${pathSegment(name)}`),
 };

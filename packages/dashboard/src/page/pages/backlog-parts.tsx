@@ -3,8 +3,9 @@ import { queueKeys, streamKeys } from '@godwit/broker/stream-keys';
 import { systemClock } from '@godwit/runtime';
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
+import { removeBacklog } from '../api/queues.ts';
 import { settingsApi } from '../api/settings.ts';
-import { type Backlog, streamsApi } from '../api/streams.ts';
+import type { Backlog } from '../api/streams.ts';
 import { ago } from '../format/times.ts';
 import { bytes, gibibytes } from '../format/units.ts';
 import type { Resource } from '../live/resource.ts';
@@ -86,7 +87,7 @@ export function BacklogForm({ kind, backlog }: Props) {
           label="Remove"
           done={`${backlog.name} is removed`}
           warning={`This deletes its ${bytes(backlog.bytes)} of messages.`}
-          run={() => streamsApi.remove(kind, backlog.name).then(() => goTo(`/${kind}`))}
+          run={() => removeBacklog(kind, backlog.name).then(() => goTo(`/${kind}`))}
         />
       </div>
     );

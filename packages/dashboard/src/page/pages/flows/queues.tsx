@@ -1,13 +1,7 @@
 /** The list of work queues, and the page of one queue with its jobs and dead letters. */
 import { useSignal } from '@preact/signals';
-import {
-  bytesOf,
-  type DeadJob,
-  type Job,
-  type JobList,
-  type Queue,
-  streamsApi,
-} from '../../api/streams.ts';
+import { queuesApi } from '../../api/queues.ts';
+import { bytesOf, type DeadJob, type Job, type JobList, type Queue } from '../../api/streams.ts';
 import { longPayload, shortPayload } from '../../format/payload.ts';
 import { fullTime } from '../../format/times.ts';
 import { count, counted } from '../../format/units.ts';
@@ -39,7 +33,7 @@ const columns: readonly SimpleColumn<Queue>[] = [
 ];
 
 export function Queues() {
-  const list = useResource('queues', streamsApi.queues, refreshMs);
+  const list = useResource('queues', queuesApi.queues, refreshMs);
   return (
     <>
       <header class="head">
@@ -68,7 +62,7 @@ export function Queues() {
 }
 
 export function QueuePage() {
-  const list = useResource('queues', streamsApi.queues, refreshMs);
+  const list = useResource('queues', queuesApi.queues, refreshMs);
   return (
     <BacklogPage kind="queues" list={list}>
       {queue => (
@@ -92,7 +86,7 @@ export function QueuePage() {
                 label="Discard jobs"
                 done="The jobs are discarded"
                 warning={`This discards all waiting jobs, currently ${count(queue.waitingMessages)}.`}
-                run={() => streamsApi.act(queue.name, 'purge').then(list.reload)}
+                run={() => queuesApi.act(queue.name, 'purge').then(list.reload)}
               />
             </p>
           )}
@@ -134,14 +128,14 @@ function actionsColumn(
           <ActionButton
             label="Retry"
             done="The job is tried again"
-            run={() => streamsApi.retryJob(name, list, job.offset).then(reload)}
+            run={() => queuesApi.retryJob(name, list, job.offset).then(reload)}
           />
         )}
         <ActionButton
           label="Discard"
           done="The job is discarded"
           warning="This discards this one job."
-          run={() => streamsApi.deleteJob(name, list, job.offset).then(reload)}
+          run={() => queuesApi.deleteJob(name, list, job.offset).then(reload)}
         />
       </div>
     ),
@@ -155,7 +149,7 @@ function WaitingJobs({ name }: { readonly name: string }) {
   const query = { limit: lettersOfPage, cursor: cursor.value };
   const list = useResource(
     `jobs ${cursor.value}`,
-    signal => streamsApi.jobs(name, query, signal),
+    signal => queuesApi.jobs(name, query, signal),
     refreshMs,
   );
   const turn = (to: string): void => {
@@ -199,7 +193,7 @@ function DeadLetters({ queue: { name, deadLetters } }: { readonly queue: Queue }
   const query = { limit: lettersOfPage, cursor: cursor.value };
   const list = useResource(
     cursor.value,
-    signal => streamsApi.deadJobs(name, query, signal),
+    signal => queuesApi.deadJobs(name, query, signal),
     refreshMs,
   );
   const turn = (to: string): void => {
@@ -216,13 +210,13 @@ function DeadLetters({ queue: { name, deadLetters } }: { readonly queue: Queue }
             <ActionButton
               label="Retry all"
               done="The dead letters are jobs again"
-              run={() => streamsApi.act(name, 'retry').then(() => turn(''))}
+              run={() => queuesApi.act(name, 'retry').then(() => turn(''))}
             />
             <ActionButton
               label="Delete all"
               done="The dead letters are deleted"
               warning={`This deletes ${counted(deadLetters, 'dead letter')}.`}
-              run={() => streamsApi.deleteDeadJobs(name).then(() => turn(''))}
+              run={() => queuesApi.deleteDeadJobs(name).then(() => turn(''))}
             />
           </div>
         )}
