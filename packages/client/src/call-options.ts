@@ -103,8 +103,9 @@ export interface EachOptions<M> {
   /** Messages with the same key are handled one after the other. */
   keyBy?(message: M): unknown;
   /**
-   * Decides what happens when the handler throws. 'ack', 'nack' and 'abandon' call that method of
-   * the message and continue. 'stop' (default) rejects and keeps the message for the next reader.
+   * Decides what happens when the handler or `keyBy` throws. 'ack', 'nack' and 'abandon' call that
+   * method of the message and continue. 'stop' (default) rejects and keeps the message for the next
+   * reader.
    */
   onError?(error: unknown, message: M): 'ack' | 'nack' | 'abandon' | 'stop';
 }

@@ -32,6 +32,7 @@ export function connectPacket(
 ): ConnectPacket {
   const { protocolVersion: version = 5, session = {} } = options;
   const isVersion5 = version === 5;
+  if (!isVersion5 && session.expiryMs !== undefined) throw needsVersion5('session.expiryMs');
   // MQTT 3.1 allows a client id of at most 23 characters.
   const idPart = (): string => random.uint32().toString(36).padStart(7, '0');
   return {

@@ -232,6 +232,18 @@ test('each: onError decides', async t => {
   );
 });
 
+test('each: onError also decides when keyBy throws', async t => {
+  const meeting = await meet(t);
+  const subscription = await subscribed(meeting);
+  const keyBy = (message: Message) => (message.topic === 'a' ? JSON.parse('online') : 1);
+  subscription.each(() => {}, { keyBy, onError: () => 'nack' }).catch(() => {});
+  await sendAll(meeting, 'a', 'b');
+  assert.deepEqual(
+    meeting.server.got(PacketType.puback).map(packet => packet.reasonCode),
+    [0x80, 0],
+  );
+});
+
 test('what is unread when sessions are lost, again and again, is bounded', async t => {
   const network = new ScriptedNetwork();
   const client = network.client(t, { session: { expiryMs: 60_000 }, receiveMaximum: 3 });

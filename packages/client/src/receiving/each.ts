@@ -49,17 +49,21 @@ export function each(
     // The handler must not run while the packet is being read.
     await resolved;
     try {
-      const key = keyBy?.(message);
-      if (turn) {
-        const previous = turns.get(key);
-        turns.set(key, turn);
-        await previous?.promise;
-      }
-      if (failure) throw failure.error;
+      let key: unknown;
+      let hasStopped = false;
       try {
+        if (turn) {
+          key = keyBy(message);
+          const previous = turns.get(key);
+          turns.set(key, turn);
+          await previous?.promise;
+        }
+        hasStopped = failure !== undefined;
+        if (failure) throw failure.error;
         await inbox.call(handle, message);
         if (!inbox.isManual) message.ack();
       } catch (error) {
+        if (hasStopped) throw error;
         const verdict = onError?.(error, message);
         if (verdict === 'ack' || verdict === 'abandon') message[verdict]();
         else if (verdict === 'nack') message.nack(unspecifiedError);
