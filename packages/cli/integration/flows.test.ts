@@ -106,7 +106,10 @@ ${flows}`,
     await configure(hot.replace('payload.value >', 'paylod.value >'));
     match(await ctl('reload'), /godwit.toml:12:9: flows.0.when: Unknown variable: paylod/);
     await configure(hot);
-    for (const payload of ['{"value": 8', '{"value": 20}', '{"value": 81}']) await publish(payload);
+    await publish('{"value": 20}');
+    await drained();
+    match(await ctl('flows'), /hot has filtered out all its messages so far: 1\n/);
+    for (const payload of ['{"value": 8', '{"value": 81}']) await publish(payload);
     await drained();
     deepEqual(values.splice(0), ['81']);
   });

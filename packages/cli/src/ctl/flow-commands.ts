@@ -53,7 +53,11 @@ export const flowCommands: readonly CtlCommand[] = [
       const answer = (await api.call('GET', '/flows')) as { isCopy: boolean; items: FlowInfo[] };
       if (json !== undefined) print(answer);
       else process.stdout.write(table(answer.items.map(rowOf), columns));
-      for (const { name, stuck, skippedRows } of json === undefined ? answer.items : []) {
+      for (const { name, stuck, skippedRows, counts } of json === undefined ? answer.items : []) {
+        if (counts.filtered > 0 && counts.done === 0)
+          process.stderr.write(
+            `${name} has filtered out all its messages so far: ${grouped(counts.filtered)}\n`,
+          );
         if (skippedRows)
           process.stderr.write(
             `${name} has skipped rows whose key its table had already: ${grouped(skippedRows)}\n`,

@@ -128,7 +128,8 @@ export class Expression {
     } catch (error) {
       if (!this.#lacksObject(variables)) throw this.#explain(error as EvaluationError, variables);
     }
-    throw new Error(`${this.#key}: the payload is not a JSON object`);
+    const hint = variables.payload instanceof Uint8Array ? ', and not even text in UTF-8' : '';
+    throw new Error(`${this.#key}: the payload is not a JSON object${hint}`);
   }
 
   #lacksObject(variables: Variables): boolean {

@@ -39,6 +39,7 @@ describe('the condition of a rule', () => {
         assert.equal(apply({ when }, payload), 'dead: when: the payload is not a JSON object');
       }
     }
+    assert.match(apply(hot, Buffer.from('{"unit": "°C"}', 'latin1')), /not even text in UTF-8$/);
     for (const value of ['"85"', '"85,5"', 'null']) {
       assert.match(apply(hot, `{"value": ${value}}`), /^dead: when: wrong types: \w+ > int/);
     }

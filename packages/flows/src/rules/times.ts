@@ -47,7 +47,7 @@ export function toTime(value: unknown, unitOrZone?: string): Date {
   const shown = readTime(value.trim());
   if (shown !== null) return fromShown(shown, unitOrZone);
   throw new RangeError(
-    `${quoted(value)} is not a time in ISO 8601; name its format, as in timestamp(text, "%d.%m.%Y %H:%M")`,
+    `${quoted(value)} is not a time in ISO 8601; check that the day exists, or name its format, as in timestamp(text, "%d.%m.%Y %H:%M")`,
   );
 }
 
