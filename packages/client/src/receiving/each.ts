@@ -63,11 +63,7 @@ export function each(
         await inbox.call(handle, message);
         if (!inbox.isManual) message.ack();
       } catch (error) {
-        if (hasStopped) throw error;
-        const verdict = onError?.(error, message);
-        if (verdict === 'ack' || verdict === 'abandon') message[verdict]();
-        else if (verdict === 'nack') message.nack(unspecifiedError);
-        else throw error;
+        if (hasStopped || !answer(message, onError?.(error, message))) throw error;
       }
       if (turn && turns.get(key) === turn) turns.delete(key);
       if (failure) stop();
@@ -86,6 +82,14 @@ export function each(
   inbox.attach(consumer);
   for (let count = 0; count < concurrency; count += 1) inbox.read(reader);
   return ended.promise;
+}
+
+/** Returns false if the verdict leaves the message unanswered. */
+function answer(message: Message, verdict: string | undefined): boolean {
+  if (verdict === 'ack' || verdict === 'abandon') message[verdict]();
+  else if (verdict === 'nack') message.nack(unspecifiedError);
+  else return false;
+  return true;
 }
 
 function inOrder(entries: readonly [order: number, message: Message][]): Message[] {
