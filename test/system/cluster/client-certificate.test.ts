@@ -1,8 +1,8 @@
 /** A machine that joins gets a certificate for its own names from the authority of `godwit setup`. */
-import { equal, match, notEqual, ok } from 'node:assert/strict';
+import { equal, match, notEqual, ok, rejects } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -31,8 +31,8 @@ test('a joined machine has its own certificate for clients, and renews it', { sk
     await first.stop('SIGTERM');
     rmSync(folder, { recursive: true });
   });
-  const godwit = async (line: string): Promise<string> => {
-    const options = { cwd: folder, env: { ...process.env, ...environment } };
+  const godwit = async (line: string, more = {}): Promise<string> => {
+    const options = { cwd: folder, env: { ...process.env, ...environment, ...more } };
     return (await promisify(execFile)(process.execPath, [launcher, ...line.split(' ')], options))
       .stdout;
   };
@@ -46,7 +46,16 @@ test('a joined machine has its own certificate for clients, and renews it', { sk
   first.start();
   await until('the first machine serves', () => first.output.includes('listening on'));
 
-  match(await godwit(`cluster join ${token} ${own('b', 2)} --tls-name b.example.com`), /Issued/);
+  const joining = `cluster join ${token} ${own('b', 2)} --tls-name b.example.com`;
+  // The command is killed while it makes its key, and then while it makes its certificate.
+  for (const step of ['genpkey', 'req']) {
+    const script = `#!/bin/sh\n[ $1 = ${step} ] && kill -9 $PPID\nPATH=\${PATH#*:} exec openssl "$@"\n`;
+    writeFileSync(join(folder, 'openssl'), script, { mode: 0o755 });
+    await rejects(godwit(joining, { PATH: `${folder}:${process.env.PATH}` }), {
+      signal: 'SIGKILL',
+    });
+  }
+  match(await godwit(joining), /Issued/);
   const issued = read('b/broker-cert.pem');
   await godwit('setup --renew --dir b');
   notEqual(`${read('b/broker-cert.pem')}`, `${issued}`);
@@ -57,4 +66,8 @@ test('a joined machine has its own certificate for clients, and renews it', { sk
   }
   notEqual(`${read('b/broker-key.pem')}`, `${read('a/broker-key.pem')}`);
   equal(statSync(join(folder, 'b/ca-key.pem')).mode & 0o077, 0);
+
+  await first.stop('SIGTERM');
+  rmSync(join(folder, 'a/data'), { recursive: true });
+  await rejects(godwit(`cluster join ${token} ${own('a', 1)}`), /token" on another machine/);
 });

@@ -1,6 +1,6 @@
 /** Gives a joining machine a certificate for clients that has its own names, and that it can renew. */
 import { X509Certificate } from 'node:crypto';
-import { chmodSync, existsSync, readFileSync, rmSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { SharedSettings } from '@godwit/server/cluster';
 import { say } from '../ctl/ctl-command.ts';
@@ -66,9 +66,7 @@ export function certifyForClients(
     ];
     chmodSync(caOf(folder), 0o644);
     chmodSync(caKeyOf(folder), 0o600);
-    rollback.remember(key);
-    rmSync(key);
-    issueOwnCertificate({ folder, names, cert, key }, rollback);
+    issueOwnCertificate({ folder, names, cert, key, replacesKey: true }, rollback);
     say(`Issued ${cert} for ${names.join(', ')}; "godwit setup --renew" renews it.`);
   } else if (tlsName.length > 0) {
     if (!('acme-cert.pem' in files)) {

@@ -108,11 +108,25 @@ export async function joinCluster(text: string | undefined, flags: JoinFlags): P
     given.authority !== authorityDigest(machine.authority.cert);
   const request = { configOption, keepsConfig: flags.keepConfig, replaces: flags.replace };
   if (actionOf('join', facts, { ...request, isForeignToken }) === 'run') sayUnchanged(place);
-  else
+  else {
+    if (text !== undefined && facts.joined === undefined && flags.peers === undefined)
+      checkIssuer(given, config?.cluster);
     await join(place, flags, facts, async () =>
       parseToken(text ?? (await tokenIn(flags.tokenFile))),
     );
+  }
   return startMachine(place, flags);
+}
+
+/** A machine that has lost its data would wait for itself if it used a token that it had issued. */
+function checkIssuer(token: JoinToken | undefined, cluster: ClusterConfig | undefined): void {
+  if (token === undefined || cluster === undefined) return;
+  const { host, port } = addressOf(cluster.link, Port.members);
+  if (token.address.host !== host || token.address.port !== port) return;
+  throw new UsageError(
+    `this token names ${host}, which is the address in this machine's own [cluster]; run ` +
+      '"godwit cluster token" on another machine, and join with that token',
+  );
 }
 
 function prepare(flags: EnrolFlags): Promise<MachinePlace> {
@@ -132,7 +146,9 @@ function found(place: MachinePlace, flags: InitFlags): Promise<void> {
     if (flags.start && !place.isService) await checkStopped(place);
     if (!flags.keepConfig) {
       if (place.config?.cluster !== undefined) {
-        throw new UsageError(`${configFile} has a [cluster]; remove it, or add --keep-config`);
+        throw new UsageError(
+          `${configFile} has a [cluster]. If that cluster still runs, use "godwit cluster join". To start a new one, remove the table, or add --keep-config`,
+        );
       }
       const text = withDefaults(place.config === undefined ? '' : readTextFile(configFile), {
         storage: { dataDir },

@@ -43,7 +43,10 @@ export async function findPlace(flags: PlaceFlags): Promise<MachinePlace> {
     throw new UsageError(`${serviceConfig} belongs to the service; use sudo`);
   const folder = dirname(configFile);
   const sources = { file: configFile, environment: process.env, dataDir: flags.dataDir };
-  const config = existsSync(configFile) ? await loadConfig(sources) : undefined;
+  // A join that was interrupted may have replaced a key, but not yet its certificate.
+  const config = existsSync(configFile)
+    ? await loadConfig({ ...sources, skipsListeners: true })
+    : undefined;
   const usual = isSystem ? serviceData : join(folder, 'data');
   const dataDir = resolve(flags.dataDir ?? config?.storage.dataDir ?? usual);
   if (isService && dataDir !== serviceData) {

@@ -22,8 +22,11 @@ export const caOf = (folder: string): string => join(folder, 'ca.pem');
 export const caKeyOf = (folder: string): string => join(folder, 'ca-key.pem');
 
 /** Reuses an existing authority, so that devices keep their trust. */
-export function issueOwnCertificate(request: Request, rollback: Rollback): void {
-  const { folder, cert, key } = request;
+export function issueOwnCertificate(
+  request: Request & { readonly replacesKey?: boolean },
+  rollback: Rollback,
+): void {
+  const { folder, cert, key, replacesKey } = request;
   const [ca, caKey] = [caOf(folder), caKeyOf(folder)];
   rollback.remember(ca, caKey, cert, key);
   if (!existsSync(ca)) {
@@ -35,7 +38,8 @@ export function issueOwnCertificate(request: Request, rollback: Rollback): void 
     );
     chmodSync(ca, 0o644);
   }
-  if (!existsSync(key)) writeForBroker(key, runProgram('openssl', ['genpkey', ...keyOptions]));
+  if (replacesKey || !existsSync(key))
+    writeForBroker(key, runProgram('openssl', ['genpkey', ...keyOptions]));
   signCertificate(request);
 }
 

@@ -24,14 +24,15 @@ const listedMax = 32;
 const once = { jitless: true };
 
 /** @throws ConfigError listing every issue */
-export async function checkConfig(layers: Layers): Promise<Config> {
+export async function checkConfig(layers: Layers, skipsListeners = false): Promise<Config> {
   expandHomePaths(layers.value);
   const { success, data, error } = configSchema.safeParse(layers.value, once);
   const faults = (error?.issues ?? [])
     .flatMap(issue => faultsOf(issue, layers.value))
     .map(({ path, message }) => ({ place: layers.placeOf(path), message }));
   if (success) {
-    faults.push(...listenerIssues(data, layers), ...securityIssues(data, layers));
+    if (!skipsListeners) faults.push(...listenerIssues(data, layers));
+    faults.push(...securityIssues(data, layers));
     faults.push(...clusterIssues(data, layers));
     faults.push(...retainIssues(data, layers));
     for (const [key, message] of topicRuleFaults(data.topics ?? {}, data.features.retain)) {

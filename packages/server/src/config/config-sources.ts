@@ -12,6 +12,8 @@ export interface ConfigSources {
   readonly firstListener?: Partial<ListenerConfig>;
   /** Overrides `storage.dataDir`. */
   readonly dataDir?: string;
+  /** Leaves out the checks of the listeners and their certificates, for a command that opens none. */
+  readonly skipsListeners?: boolean;
 }
 
 /** A configuration that knows where it came from. */

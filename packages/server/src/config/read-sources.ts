@@ -13,8 +13,9 @@ import { shownValue } from './shown-config.ts';
  * @throws ConfigError listing every issue
  */
 export async function readSources(
-  sources: Required<Omit<ConfigSources, 'file' | 'dataDir'>> & {
+  sources: Required<Omit<ConfigSources, 'file' | 'dataDir' | 'skipsListeners'>> & {
     file?: string;
+    skipsListeners?: boolean;
     storage: { dataDir?: string };
   },
   text?: string,
@@ -32,7 +33,7 @@ export async function readSources(
   }
   const { dataDir } = sources.storage;
   if (dataDir !== undefined) layers.set(['storage', 'dataDir'], dataDir, '--data-dir');
-  return { config: await checkConfig(layers), places: layers.places() };
+  return { config: await checkConfig(layers, sources.skipsListeners), places: layers.places() };
 }
 
 /** A line that only a `mosquitto.conf` has: a well-known name, then a value without `=` before it. */
