@@ -17,7 +17,8 @@ export async function startMachine(
   const command = isService
     ? 'systemctl restart godwit'
     : `godwit serve -c ${shellWord(configFile)}`;
-  if (!start || !isService) say(`${start ? 'Next time, start' : 'Start'} it with: ${command}`);
+  if (!start) say(`Start it with: ${command}`);
+  else if (!isService) say(`This command now runs as the broker. Next time, use: ${command}`);
   if (!start) return ExitCode.success;
   if (!isService) return becomeServe(configFile);
   startService(new Rollback());
