@@ -91,6 +91,7 @@ export async function recoverMachine(
     say(`${cluster.node} has the data, and serves alone until two more machines join.`);
     say('Run "godwit cluster reset" on an old machine before it joins.');
     say('If there are flows, they pause until you run "godwit ctl flows continue".');
+    say('If that command asks for a login, run "godwit ctl login" first.');
     showToken(token, flags);
   } finally {
     handOverData(place.dataDir);

@@ -241,6 +241,7 @@ export const setupTrials: Trials = {
     await site.powerOff();
     for (const { node } of site.machines) node.start();
     for (const machine of site.machines) await site.problem(machine, /no quorum/);
+    match((await site.machines[0].status()).problems[0], /no quorum/);
     for (const { server } of site.machines) server.start();
     await expectQueued(await within(60, 'healthy', site.healthy()), 'kept');
   },

@@ -43,7 +43,7 @@ export async function planRecovery(
     if (running > 1 && 2 * running > machines.length) {
       throw new ClusterRefusal(
         `with this machine, ${running} of ${machines.length} are running, which is a majority; ` +
-          'replace the others with "godwit cluster join TOKEN --replace NAME", which loses ' +
+          'replace any lost one with "godwit cluster join TOKEN --replace NAME", which loses ' +
           'nothing. To recover all the same, stop the machines that run',
       );
     }

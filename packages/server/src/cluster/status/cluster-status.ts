@@ -61,7 +61,9 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     ),
     ...reports.flatMap(report => differences(report, home ?? reports[0])),
     (record === undefined || record.phase === 'adopting') && copyTimes(reports),
-  ].filter(one => one !== false);
+  ]
+    .filter(one => one !== false)
+    .sort((a, b) => Number(isLostQuorum(b)) - Number(isLostQuorum(a)));
   const severity = hasQuorum ? 'warning' : 'critical';
   const alarms = [
     ...found.map((one): Alarm => ({ name: 'cluster', severity, ...one })),
@@ -80,6 +82,11 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     notes: [...notesOf(reports), ...(facts.leaving ?? []).map(one => `node ${one} is leaving`)],
   };
   return several ? { ...status, homes: several.homes, sharesToMove: several.sharesToMove } : status;
+}
+
+/** A lost quorum causes most other problems, so it is listed first. */
+function isLostQuorum({ message }: Problem): boolean {
+  return message.includes('no quorum');
 }
 
 function nodeDown(name: string, { leaving, hasQuorum }: StatusFacts): Problem {

@@ -6,7 +6,7 @@ const nextSteps = {
   copy: "wait until the copy is complete; if it takes long, read that node's log",
   data: 'if the log servers have lost their data, restore a backup or these copies',
   down: 'start it, or the machine that runs it; if it is running, open its port',
-  home: 'wait for the takeover, which needs a quorum of the log servers',
+  home: 'if most log servers are down, start them; otherwise wait for the takeover',
   memory: 'give that node more memory, or spread the sessions over more homes',
   node: "solve the other problems, and read that node's log",
   replicas: 'keep all log servers running until the replicas are up to date',
