@@ -142,7 +142,7 @@ function rejoin(it: Situation): MachineAction {
 function refuseNew(it: Situation): never {
   throw new ClusterRefusal(
     `${it.dataDir} is not part of a cluster; run ${command(it, 'join TOKEN')} to join one, also ` +
-      `after this machine has lost its data, or ${command(it, it.isConfigured ? 'init --keep-config' : 'init')} to start a new one. With ` +
+      `after this machine has lost its data, or ${command(it, it.isConfigured ? 'init --keep-config' : 'init')} to start a new, empty one. With ` +
       'log servers of your own, set cluster.servers',
   );
 }

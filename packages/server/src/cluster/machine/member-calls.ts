@@ -6,7 +6,15 @@ import type { Clock } from '@godwit/runtime';
 import type { Log } from '../../log/log.ts';
 import { authorityDigest, newSecret, tokenText } from './join-token.ts';
 import type { MachineFolder } from './machine-folder.ts';
-import { admit, checkToken, type IsUp, NotYet, retire, withToken } from './member-changes.ts';
+import {
+  admit,
+  checkQuorum,
+  checkToken,
+  type IsUp,
+  NotYet,
+  retire,
+  withToken,
+} from './member-changes.ts';
 import type { MemberList } from './member-list.ts';
 import type { MemberCalls } from './member-port.ts';
 import { addressOf, type Member, type Members, Port } from './members.ts';
@@ -56,7 +64,11 @@ export function memberCalls(parts: CallParts): MemberCalls {
     async token({ uses, lifetimeMs }) {
       const secret = newSecret();
       const terms = { usesLeft: uses, expiresAtMs: clock.wallMs() + lifetimeMs };
-      await change(before => withToken(before, secret, terms));
+      await change(before => withToken(before, secret, terms)).catch(error => {
+        // The log's own error does not say which machines are down, or what to do.
+        checkQuorum(list.current, isUp);
+        throw error;
+      });
       log.info('a token was issued', { uses });
       const authority = authorityDigest(folder.authority.cert);
       return { token: tokenText({ address, authority, secret }) };

@@ -145,7 +145,7 @@ function withoutDead(members: Members, name: string, isUp: IsUp): Members {
 }
 
 /** Machines must not change while the log servers as a whole, or any one log, lack a majority. */
-function checkQuorum({ isFormed, machines, holders }: Members, isUp: IsUp): void {
+export function checkQuorum({ isFormed, machines, holders }: Members, isUp: IsUp): void {
   if (!isFormed) return;
   const voters = machines.filter(({ state }) => state !== 'joining').map(({ server }) => server);
   for (const group of [voters, ...Object.values(holders)]) {
